@@ -53,7 +53,7 @@ function aclIn({ user, body, note }: ActionRequest): Acl {
   if (!user.may(Operation.ALTER, ResourceType.CLUSTER, CLUSTER_NAME)) {
     throw new HttpError(403, 'you may not alter the cluster, which ACLs are a part of')
   }
-  // With `any`, a deletion would remove more than one.
+  // ANY is not accepted, because with it a deletion would remove more than one ACL.
   const codeIn = ({ ANY: _, ...codes }: Readonly<Record<string, number>>, field: string) => {
     const code = Object.values(codes).find((each) => wordsFor(codes, each) === body.text(field))
     if (code !== undefined) return code

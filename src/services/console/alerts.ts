@@ -6,9 +6,9 @@ import { type ConsoleRequest, partOfView } from './request.ts'
 import { queriesData } from './sql.ts'
 
 const MAX_OF_A_KIND = 5
-/** The figures of each subscription take a few requests. */
+/** The most subscriptions of a kind that are checked, since each takes a few requests. */
 const MAX_CHECKED = 200
-/** For so long, a failure counts against a webhook that still has records to send. */
+/** For this long, a failure raises an alert for a webhook that still has records to send. */
 const RECENT_MS = 60 * 60_000
 
 export function alert(
@@ -20,7 +20,7 @@ export function alert(
   return { isSevere, subject, text, place }
 }
 
-/** Keeps the worst, and counts the others in a last alert that leads to their page. */
+/** Keeps the most severe alerts, and sums up the others in a last one that links to their page. */
 export function limited(alerts: readonly AlertData[], ...place: string[]): AlertData[] {
   const sorted = alerts.toSorted((one, other) => Number(other.isSevere) - Number(one.isSevere))
   if (sorted.length <= MAX_OF_A_KIND + 1) return sorted
@@ -114,7 +114,7 @@ export async function serviceAlerts(request: ConsoleRequest): Promise<AlertData[
   ]
 }
 
-/** Returns an alert for the first finding that has a text. */
+/** Returns an alert for the first finding that has a text, or no alert. */
 export function firstOf(
   subject: string,
   place: readonly string[],

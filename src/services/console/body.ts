@@ -17,7 +17,7 @@ export class Body {
     return new Body(text === '' ? {} : jsonOfBody(text), 'the body')
   }
 
-  /** Null counts as missing. */
+  /** Reports whether the body has this field. Null counts as missing. */
   has(name: string): boolean {
     return (this.fields[name] ?? null) !== null
   }
@@ -51,7 +51,7 @@ export class Body {
     return this.has(name) ? this.number(name, min, max) : undefined
   }
 
-  /** Empty if the field is missing. */
+  /** Returns a field's list of objects, which is empty if the field is missing. */
   list(name: string): readonly Body[] {
     const value = this.fields[name] ?? []
     if (!Array.isArray(value)) throw wrong(name, 'a list')

@@ -7,7 +7,7 @@ import type { ConsoleRequest } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
 import { healthOf, visibleTo } from './topics.ts'
 
-/** `sizes=false` in the query saves the brokers a look at all their logs. */
+/** Describes the cluster. With `sizes=false` in the query, brokers need not measure their logs. */
 export async function clusterData({ client, user, query }: ConsoleRequest): Promise<ClusterData> {
   const hasSizes = query.get('sizes') !== 'false' && maySeeSizes(user)
   const [{ clusterId, controllerId, brokers }, { topics }, directories = []] = await Promise.all([

@@ -20,9 +20,9 @@ export interface ClusterLogin {
 
 /** The connections for one password or token, which its requests share. */
 interface Session {
-  /** Undefined if the cluster has refused. */
+  /** Resolves to undefined if the cluster has refused the credentials. */
   readonly login: Promise<ClusterLogin | undefined>
-  /** The requests in progress, and one more until it has expired. */
+  /** The number of requests in progress, plus one until the session has expired. */
   holders: number
   readonly expiry: Timer
 }
@@ -47,7 +47,8 @@ export class ClusterLogins {
   }
 
   /**
-   * The login lasts as long as the request. Rejects with `HttpError`, or the errors of a client.
+   * Resolves to a login that lasts as long as the request. Rejects with `HttpError`, or the errors
+   * of a client.
    */
   async of(request: HttpRequest, realm: string): Promise<ClusterLogin> {
     const authorization = request.header('authorization') ?? ''
@@ -110,7 +111,7 @@ function release(session: Session): void {
   if (--session.holders > 0) return
   session.login.then(
     (login) => login?.client.close(),
-    // Its requests have reported it.
+    // A failed login has been reported to the requests that waited for it.
     () => undefined,
   )
 }
@@ -124,9 +125,7 @@ function nameIn(sasl: SaslCredentials): string {
   return isObject(claims) && typeof claims['sub'] === 'string' ? claims['sub'] : 'bearer of a token'
 }
 
-/**
- * Asks the cluster whether the client may read a topic. Also true if it is told that there is none.
- */
+/** Asks the cluster whether the client may read a topic. A missing topic counts as readable. */
 export async function mayRead(client: KafkaClient, name: string): Promise<boolean> {
   const { topics } = await client.send('Metadata', {
     topics: [{ name }],

@@ -14,13 +14,13 @@ import { isLocal } from './write-access.ts'
 
 /** Who sent a request, and the clients that act for them. */
 export interface Caller {
-  /** Must be asked before `client` is used, which may have more rights. */
+  /** The visitor's rights. Check them before using `client`, which may have more. */
   readonly user: EndUser
   readonly client: KafkaClient
   readonly publisher: Publisher
-  /** Why the visitor may change nothing, though the console writes. */
+  /** Why this visitor may change nothing, even if the console allows writes. */
   readonly whyReadOnly: string | undefined
-  /** Schemas are read once for all, with the console's own client. */
+  /** Reports whether the visitor may see schemas, which the console reads with its own client. */
   maySeeSchemas(): Promise<boolean>
 }
 
@@ -37,7 +37,7 @@ const NEEDS_LOGIN = 'a change from another machine needs a login, and'
 const NO_LISTENER_LOGIN = `${NEEDS_LOGIN} the listener of this console has neither SASL nor client certificates`
 const NO_CLUSTER_LOGIN = `${NEEDS_LOGIN} this console connects to its cluster without SASL`
 
-/** Logs in those who must: to the listener in a broker, and else to the cluster. */
+/** Authenticates visitors: against the listener beside a broker, or else against the cluster. */
 export class ConsoleLogin {
   readonly #options: ConsoleLoginOptions
   readonly #publisher: Publisher
@@ -51,7 +51,7 @@ export class ConsoleLogin {
     this.#logins = hasLogins ? new ClusterLogins(client) : undefined
   }
 
-  /** Rejects with `HttpError`, or the errors of the client. */
+  /** Identifies the sender of a request. Rejects with `HttpError`, or the errors of the client. */
   async of(request: HttpRequest): Promise<Caller> {
     const { client, security, schemasTopic, isStandalone } = this.#options
     if (this.#logins !== undefined && !isLocal(request))

@@ -8,12 +8,12 @@ import { CONTROL } from './fields.ts'
 /** Without the byte order mark, Excel does not take the file for UTF-8. */
 export const CSV_HEAD = '\ufeffpartition,offset,timestamp,key,value,headers\r\n'
 
-/** Begins the cell of bytes that are no text, or of a text that begins like it. */
+/** The prefix of a cell in base64, which is used for binary data and for texts with this prefix. */
 const BINARY = 'base64:'
 /** The end of the year 9999. */
 const LATEST_MS = 253_402_300_799_999
 
-/** Null is an empty cell without quotes. */
+/** Formats a record as a line of CSV. Null becomes an empty cell without quotes. */
 export function csvRow(record: ReceivedRecord, decoded: Decoded = {}): string {
   const { partition, offset, timestampMs, key, value, headers } = record
   const isTime = timestampMs >= 0 && timestampMs <= LATEST_MS

@@ -5,7 +5,7 @@ export interface SessionData {
   readonly pages: readonly { readonly name: string; readonly title: string }[]
   /** The services beside the console, by their names for `--with`. Undefined without a broker. */
   readonly services?: readonly string[]
-  /** Undefined without a login. */
+  /** The visitor's user name, or undefined without a login. */
   readonly user?: string
   /** Undefined if the visitor can make changes, as far as the ACLs allow. */
   readonly whyReadOnly?: string
@@ -19,32 +19,31 @@ export interface ClusterData {
   readonly brokers: readonly BrokerData[]
 }
 
-/** Something that needs attention. */
 export interface AlertData {
-  /** False for a warning. */
+  /** True for a problem, and false for a warning. */
   readonly isSevere: boolean
   readonly subject: string
-  /** Continues the subject as a sentence. */
+  /** The rest of the sentence that begins with `subject`. */
   readonly text: string
-  /** The parts of the address of its page. */
+  /** The path segments of the page that the alert links to. */
   readonly place: readonly string[]
 }
 
 export interface OverviewData {
   readonly brokers: number
-  /** Those that have replicas, and are not available. */
+  /** The number of brokers that have replicas, and are not available. */
   readonly missingBrokers: number
-  /** These two leave out internal topics. */
+  /** The counts of topics and partitions leave out internal topics. */
   readonly topics: number
   readonly partitions: number
   readonly alerts: readonly AlertData[]
 }
 
 export interface TrafficData {
-  /** Records per second, in the step before each time. */
+  /** The records written per second, each averaged over the interval before its time. */
   readonly written: readonly Point[]
   readonly committed: readonly Point[]
-  /** In records. */
+  /** The lag of all groups, in records. */
   readonly lag: readonly Point[]
   /** The topics with the highest rates, and the groups with the largest lags. */
   readonly topics: readonly (readonly [name: string, perSecond: number])[]
@@ -57,13 +56,13 @@ export interface TopicClientsData {
   readonly readers: readonly ClientData[]
   /** Whether the brokers note who produces and fetches. */
   readonly isWatched: boolean
-  /** Sentences that say who may be missing. */
+  /** Sentences that say which clients may be missing from the lists, and why. */
   readonly gaps: readonly string[]
 }
 
 export interface ClientData {
   readonly name: string
-  /** Its protocol, or its kind. */
+  /** The client's protocol or kind, such as "Kafka" or "Webhook". */
   readonly through: string
   readonly details?: string
   readonly place?: readonly string[]
@@ -76,16 +75,16 @@ export interface BrokerData {
   readonly address: string
   readonly rack: string | null
   readonly isController: boolean
-  /** Number of partitions that it leads, and of all of its replicas. */
+  /** The number of partitions that the broker leads; `replicas` counts all that it holds. */
   readonly leads: number
   readonly replicas: number
-  /** Undefined if the broker does not say. */
+  /** The size of the broker's logs, or undefined if it is not known. */
   readonly bytes?: number
 }
 
 export interface TopicKind {
   readonly isInternal: boolean
-  /** Whose state the topic has, if it is that of a service. */
+  /** The service whose state the topic holds, if any. */
   readonly owner?: string
 }
 
@@ -102,7 +101,7 @@ export interface TopicData extends TopicKind {
 export interface TopicSize {
   readonly name: string
   readonly records: number | undefined
-  /** Of the leaders' logs. Undefined if the user may not describe the cluster. */
+  /** The size of the leaders' logs, or undefined if the user may not describe the cluster. */
   readonly bytes: number | undefined
 }
 
@@ -112,7 +111,7 @@ export interface Point {
 }
 
 export interface RateData {
-  /** Records per second, in the step before each time. */
+  /** The records per second, each averaged over the interval before its time. */
   readonly points: readonly Point[]
 }
 
@@ -130,7 +129,7 @@ export interface TopicDetails extends TopicKind {
 
 export interface PartitionData {
   readonly partition: number
-  /** -1 without a leader; the offsets are then unknown. */
+  /** The leader's id, or -1 without a leader; the offsets are then unknown. */
   readonly leader: number
   readonly replicas: readonly number[]
   readonly inSync: readonly number[]
@@ -142,7 +141,7 @@ export interface PartitionData {
 
 export interface SettingData {
   readonly name: string
-  /** Null if it is secret. */
+  /** The setting's value, or null if it is secret. */
   readonly value: string | null
   readonly isDefault: boolean
   readonly documentation: string
@@ -153,15 +152,15 @@ export type Cursor = string
 
 export interface RecordsData {
   readonly records: readonly RecordData[]
-  /** Says which batches among them cannot be read, and why. */
+  /** Says which batches on this page cannot be read, and why. */
   readonly unreadable: readonly string[]
-  /** Where reading continues in the same direction. */
+  /** Where the next page begins, in the same direction. */
   readonly position: Cursor
-  /** Whether nothing is left in that direction. */
+  /** Whether no records are left in the direction of reading. */
   readonly isComplete: boolean
   /** Number of records read, which is larger than that of `records` if they were filtered. */
   readonly scanned: number
-  /** Number of offsets that are left in that direction. */
+  /** The number of offsets that are left in the direction of reading. */
   readonly left: number
   /** The ends of the partitions, from where new records can be followed. */
   readonly end: Cursor
@@ -176,10 +175,10 @@ export interface PositionData {
 /** A page of the records of one key, the newest first. */
 export interface KeyData {
   readonly partition: number
-  /** For a conditional append. -1 if the key has no record, or is deleted. */
+  /** The offset for a conditional append to expect: -1 if the key has no record, or is deleted. */
   readonly expectedOffset: number
   readonly records: readonly RecordData[]
-  /** Selects the next page; undefined on the last. */
+  /** The `before` parameter that selects the next page; undefined on the last page. */
   readonly before?: number
 }
 
@@ -193,7 +192,7 @@ export interface RecordData {
    * counts as open, because they wait for that one.
    */
   readonly transaction?: 'aborted' | 'open'
-  /** Of a dead letter: where its record was. */
+  /** For a dead letter, the position of the original record. */
   readonly origin?: PositionData
   readonly key: FieldData | null
   readonly value: FieldData | null
@@ -203,8 +202,8 @@ export interface RecordData {
 /** A key, a value or the value of a header. */
 export interface FieldData {
   /**
-   * The beginning of a long field. Without text, the number in 4 or 8 bytes, and else dots for
-   * bytes that are not text.
+   * The field as text, cut if it is long. Binary data of 4 or 8 bytes is shown as a number, and
+   * other binary data with dots for the bytes that are not text.
    */
   readonly text: string
   /** Size of the whole field. */
@@ -217,21 +216,21 @@ export interface FieldData {
 }
 
 export interface ExportSize {
-  /** How many it reads. A filter, compaction or transactions make the records fewer. */
+  /** How many offsets the export reads. Filters, compaction and transactions lower the count. */
   readonly offsets: number
 }
 
 export interface RedriveStep {
-  /** The next step is that of `from=after:POSITION` and `until=END`. */
+  /** The next request continues with `from=after:POSITION` and `until=END`. */
   readonly position: Cursor
   readonly end: Cursor
-  /** Number of offsets between them. */
+  /** The number of offsets between `position` and `end`. */
   readonly left: number
 }
 
 export interface RedrivePlan extends RedriveStep {
   readonly topics: readonly { readonly name: string; readonly letters: number }[]
-  /** The webhook subscriptions that some of the letters are from. */
+  /** The webhook subscriptions that some of the dead letters are from. */
   readonly subscriptions: readonly string[]
 }
 
@@ -244,11 +243,11 @@ export interface RedriveResult extends RedriveStep {
   }[]
 }
 
-/** Where a reset would move a group, or a trim the start of a partition. */
+/** The offset to which a reset would move a group, or a trim would move a partition's start. */
 export interface OffsetChange extends PositionData {
-  /** The change is refused if the topic has another one by then. */
+  /** The topic's id. The change is refused if the topic has another id by then. */
   readonly topicId: string | undefined
-  /** Undefined if the group has not read the partition. */
+  /** The present offset, or undefined if the group has not read the partition. */
   readonly current: number | undefined
   readonly endOffset: number
 }
@@ -260,7 +259,7 @@ export interface GroupData {
   /** Undefined if the user may not describe the group, and when there are very many groups. */
   readonly members?: number
   readonly lag?: number
-  /** Only among the groups of a topic. */
+  /** The lag in seconds. It is set only in the list of a topic's groups. */
   readonly lagSeconds?: number | undefined
 }
 
@@ -269,9 +268,9 @@ export interface GroupDetails {
   readonly state: string
   readonly assignor: string
   readonly coordinator: number
-  /** When it was looked at. */
+  /** The time at which the group was looked at. */
   readonly timeMs: number
-  /** The largest of its partitions. */
+  /** The largest lag in seconds among the group's partitions. */
   readonly lagSeconds: number | undefined
   /** Why records of a share group wait for their dead letters. */
   readonly problem?: string | undefined
@@ -290,12 +289,12 @@ export interface ProgressData {
   readonly topic: string
   readonly partition: number
   readonly committedOffset?: number
-  /** Undefined without a leader. */
+  /** The end of the partition, or undefined if it has no leader. */
   readonly endOffset?: number
   readonly lag?: number
   /** The age of the first record that is not committed. Undefined if it was not read. */
   readonly lagSeconds: number | undefined
-  /** The client ids of the members that read it. */
+  /** The client ids of the members that read the partition. */
   readonly readBy: readonly string[]
 }
 
@@ -305,7 +304,7 @@ export interface VersionData {
   readonly schemaType: string
 }
 
-/** With its latest version. */
+/** A subject with its latest version. */
 export interface SubjectData extends VersionData {
   readonly subject: string
   readonly versions: number
@@ -313,9 +312,9 @@ export interface SubjectData extends VersionData {
 
 export interface SubjectDetails {
   readonly subject: string
-  /** Undefined unless a registry runs beside the console. */
+  /** The subject's compatibility level, known only if a registry runs beside the console. */
   readonly compatibility?: string | undefined
-  /** In ascending order. */
+  /** The subject's versions, in ascending order. */
   readonly versions: readonly VersionData[]
 }
 
@@ -332,7 +331,7 @@ export interface AclsData {
   /** Whether the cluster has an authorizer. */
   readonly isEnabled: boolean
   readonly acls: readonly AclData[]
-  /** What an ACL can name, by the type of its resource. */
+  /** The operations that an ACL can name, by the type of its resource. */
   readonly operations?: Readonly<Record<string, readonly string[]>>
 }
 

@@ -21,7 +21,7 @@ export function originOf(letter: ReceivedRecord): Position | undefined {
 export function subscriptionOf(letter: ReceivedRecord): string | undefined {
   const group = headerOf(letter, 'group') ?? ''
   const name = group.slice(GROUP_PREFIX.length, group.lastIndexOf('-'))
-  // The page shows it in a command, and anybody who may write a letter can choose it.
+  // The name is validated, since the page shows it in a command and any producer can forge it.
   return group.startsWith(GROUP_PREFIX) && NAME_PATTERN.test(name) ? name : undefined
 }
 
@@ -29,7 +29,7 @@ export function ownHeadersOf({ headers }: ReceivedRecord): ReceivedRecord['heade
   return headers.filter(({ key }) => !key.startsWith(HEADER))
 }
 
-/** A group copies the record only with `errors.deadletterqueue.copy.record.enable`. */
+/** Reports whether a letter contains its record (`errors.deadletterqueue.copy.record.enable`). */
 export function hasCopy(letter: ReceivedRecord): boolean {
   return letter.key !== null || letter.value !== null || ownHeadersOf(letter).length > 0
 }

@@ -6,9 +6,9 @@ import { mayHaveSchema, type ToJson } from './fields.ts'
 
 type DecodedRecord = readonly [ReceivedRecord, Decoded?]
 
-/** A few bytes can stand for a long text, so only so many are in memory at a time. */
+/** The most records that are decoded at a time, since a few bytes can stand for a long text. */
 const RECORDS = 200
-/** A filter parses them in one turn, and a small compressed batch may hold many large values. */
+/** The most bytes that are decoded at a time, since a filter parses them in one turn. */
 const BYTES = 256 * 1024
 
 /**

@@ -38,7 +38,7 @@ export function newExportSlots(): Slots {
   return new Slots('exports and analyses', MAX_EXPORTS, MAX_EXPORTS_OF_ONE)
 }
 
-/** Refuses as the export would, which a browser does not explain when it downloads a file. */
+/** Checks an export in advance, since a browser does not explain why a download was refused. */
 export async function exportSize(request: ConsoleRequest): Promise<ExportSize> {
   const { ranges } = await planOf(request)
   return { offsets: offsetsIn(ranges) }
@@ -71,7 +71,7 @@ async function planOf(request: ConsoleRequest) {
     const limit = `an export reads at most ${MAX_OFFSETS.toLocaleString('en')} records`
     throw new HttpError(400, `${limit}; choose a later start or a partition, or use ottla consume`)
   }
-  // The cluster may refuse, which must happen before the response has begun.
+  // Read one record first, so that a refusal by the cluster comes before the response begins.
   const first = ranges.filter((range) => !isEmpty(range)).slice(0, 1)
   await recordsAt(
     client,
@@ -121,7 +121,7 @@ async function* partsOf(
       }
     }
   } catch (error) {
-    // The console closes its client when it stops.
+    // Errors are ignored once the visitor is gone, as when the console stops and closes its client.
     if (!hasLeft) throw error
   }
   yield part

@@ -15,7 +15,7 @@ import { HttpError } from '../../http/http-error.ts'
 export type Condition = (fields: RecordFields) => boolean
 
 type Part = 'key' | 'value'
-/** A field may occur several times: in the elements of a list, or as headers of one name. */
+/** Tests all occurrences of a field: it may be in each element of a list, or in several headers. */
 type Test = (found: readonly string[], wanted: string, indexIn: Search) => boolean
 
 const ordered =
@@ -74,7 +74,7 @@ export class RecordFields {
     this.#decoded = decoded
   }
 
-  /** `indexIn` searches for a text in lower case. */
+  /** Reports whether `indexIn` finds its text in the lower-cased key, value or a header. */
   contains(indexIn: Search): boolean {
     const has = (text: string | undefined) =>
       text !== undefined && indexIn(text.toLowerCase()) !== -1
@@ -91,7 +91,7 @@ export class RecordFields {
     )
   }
 
-  /** Null counts as missing. */
+  /** Returns the texts at a path in the key or the value. Null counts as missing. */
   at(part: Part, path: string): readonly string[] {
     if (path === '' && this.#decoded[part] === undefined) {
       const text = this.#text(part)
@@ -107,7 +107,7 @@ export class RecordFields {
 }
 
 function jsonIn(text: string | undefined): ExactJson {
-  // Saves other texts the cost of an exception.
+  // This test saves texts that are clearly not JSON the cost of an exception.
   if (text === undefined || !/^\s*[[{"\d-]/.test(text)) return null
   try {
     return parseExactJson(text)
@@ -117,7 +117,7 @@ function jsonIn(text: string | undefined): ExactJson {
   }
 }
 
-/** A name may have dots in it. A list without an index stands for each of its elements. */
+/** Returns the texts at a path. Names may have dots. Without an index, all list items count. */
 function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
   if (json === undefined || json === null) return []
   // A scalar has no fields. This is checked first, since a list may have many scalars.
@@ -137,7 +137,7 @@ function textsAt(json: ExactJson | undefined, path: string): readonly string[] {
 /** Compares numbers as numbers, whole ones with all digits; a number and a text give NaN. */
 function compare(text: string, wanted: string): number {
   const isNumber = (each: string) => each.length <= MAX_NUMBER_LENGTH && NUMBER.test(each)
-  // Also for a hash such as 123e456, which as a number is infinite.
+  // Equal texts are always equal, even a hash such as 123e456, which as a number is infinite.
   if (text === wanted) return 0
   if (!isNumber(wanted)) return text < wanted ? -1 : 1
   if (!isNumber(text)) return Number.NaN

@@ -5,10 +5,9 @@ import { originOf } from './dead-letters.ts'
 
 /** Longer fields are cut, so that a page of large records stays small. */
 const MAX_TEXT_BYTES = 64 * 1024
-/** Replaces invalid bytes when UTF-8 is decoded. */
 const REPLACEMENT = '\ufffd'
 
-/** Resolves to undefined for data that has no schema. */
+/** Decodes data with its schema. Resolves to undefined for data that has no schema. */
 export type ToJson = (bytes: Buffer) => Promise<string | undefined>
 
 export async function recordData(record: ReceivedRecord, toJson: ToJson): Promise<RecordData> {
@@ -61,12 +60,12 @@ function numberIn(bytes: Buffer): string | undefined {
 
 function textOf(content: Buffer): { readonly text: string; readonly isBinary: false } | undefined {
   const shown = content.subarray(0, MAX_TEXT_BYTES).toString('utf8')
-  // The cut may have split the last character.
+  // Drop the last character if truncating the text has split it.
   const text = content.length > MAX_TEXT_BYTES ? shown.replace(/\ufffd$/, '') : shown
   return text.includes(REPLACEMENT) || CONTROL.test(text) ? undefined : { text, isBinary: false }
 }
 
-/** Control characters that texts do not have. */
+/** Matches the control characters that mark data as binary: all but tab and line breaks. */
 export const CONTROL = /(?![\t\n\r])\p{Cc}/u
 
 function dotted(content: Buffer): string {

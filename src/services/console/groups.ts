@@ -20,9 +20,9 @@ import { chosenPartitions } from './topics.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
 const MAX_MEASURED_GROUPS = 200
-/** The most groups that a cluster may have, since each is asked whether it reads a topic. */
+/** A topic's groups are found only in a cluster with at most this many, since each is asked. */
 const MAX_ASKED_GROUPS = 5_000
-/** The limit for one view, since the lag in seconds takes a fetch for each partition. */
+/** The most partitions whose lag in seconds one view measures, since each takes a fetch. */
 const MAX_TIMED_PARTITIONS = 200
 
 export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> {
@@ -98,7 +98,7 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
   }
 }
 
-/** Leaves out the topics that the user may not describe. */
+/** Returns a group's progress, without the topics that the user may not describe. */
 export async function progressOf(
   { client, user }: ConsoleRequest,
   groupId: string,
@@ -125,7 +125,7 @@ async function isReader(
   const hasTopic = (some: readonly TopicPartition[]) => some.some(({ topic }) => topic === name)
   if (protocolType === 'share') return hasTopic(await shareProgress(client, groupId))
   if (hasTopic(await committedOffsets(client, groupId, partitions))) return true
-  // Its members may not have committed yet. The workers of Kafka Connect have no partitions.
+  // Members may not have committed yet, so assignments count too. Connect's workers have none.
   if (state === 'Empty' || !['consumer', 'streams'].includes(protocolType)) return false
   const groups = await describeAnyGroups(client, [groupId])
   return groups.some(({ members }) => members.some(({ assignment }) => hasTopic(assignment)))
@@ -156,14 +156,14 @@ async function lagsInSeconds(
   const records = await ifAllowed(recordsAt(client, behind))
   const nowMs = client.world.clock.now()
   for (const [index, position] of records === undefined ? [] : behind.entries()) {
-    // Without a record, only the marker of a transaction is left.
+    // If no record was found, only a transaction marker is left, and the age is 0.
     const timestampMs = records?.[index]?.timestampMs ?? nowMs
     if (timestampMs >= 0) ages.set(partitionKey(position), Math.max(0, nowMs - timestampMs) / 1_000)
   }
   return ages
 }
 
-/** Undefined if it would be 0 only because nothing is known of the partitions with a lag. */
+/** Returns the largest age, or undefined if it would be 0 only because some ages are unknown. */
 function largestOf(ages: ReadonlyMap<string, number | undefined>): number | undefined {
   const all = [...ages.values()]
   const largest = all.reduce<number>((most, age = 0) => Math.max(most, age), 0)

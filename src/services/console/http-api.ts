@@ -22,7 +22,7 @@ import type { Sampler } from './sampler.ts'
 import { isForeign } from './write-access.ts'
 
 export interface ConsoleOptions {
-  /** A single HTML file. */
+  /** The console's page, as a single HTML file. */
   readonly page: string
   readonly writes: boolean
   readonly login: ConsoleLogin
@@ -40,15 +40,13 @@ export interface ConsoleOptions {
 /** A record of 1 MiB may take more as JSON. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
 const ONLY_READS = 'the console only reads'
-/** A page around the console could make its visitor click on anything. */
+/** These headers forbid frames, in which another site could trick a visitor into clicks. */
 const NO_FRAMES = { 'content-security-policy': "frame-ancestors 'none'", 'x-frame-options': 'DENY' }
 
-/** The routes that every console serves. */
 export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
   views.map(([path, show, method]) => [method ?? 'GET', `/api/${path}`, show] as const),
 )
 
-/** Serves the page, and the routes of its table. */
 export function consoleApi(options: ConsoleOptions): HttpApi {
   const { page, login, logger, ...parts } = options
   const { writes } = parts
@@ -104,7 +102,7 @@ function handlerOf(handle: (...given: Parameters<Handler>) => Promise<unknown>):
   }
 }
 
-/** Logs also what has failed, since a part of it may have been done. */
+/** Runs an action and logs it. A failure is logged too, since a part may have been done. */
 async function run(
   [, , what, act]: Action,
   request: ConsoleRequest,

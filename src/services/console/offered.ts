@@ -23,7 +23,7 @@ export function listed<Name extends keyof Offers>(
   }
 }
 
-/** Returns an action. The name is in the path, or else in the body. */
+/** Returns an action that passes a change to a service. The name is in the path or the body. */
 export function changing<Name extends Changing>(service: Name, verb: Verbs[Name]): Action[3] {
   return (request) => {
     const { body, note } = request
@@ -39,7 +39,7 @@ export function webhookData(request: ConsoleRequest): Promise<unknown> {
   return running(request.offers?.http, 'http').webhook(orderOf(request))
 }
 
-/** Only for the dialog that edits it. */
+/** Returns a connector's config for the dialog that edits it, so only to visitors who may write. */
 export function connectorConfig(request: ConsoleRequest): Promise<unknown> {
   if (!request.writes || request.whyReadOnly !== undefined) {
     throw new HttpError(403, 'a config is shown only to visitors who can make changes')
@@ -57,7 +57,7 @@ function running<Offer>(offer: Offer | undefined, service: string): NonNullable<
   )
 }
 
-/** A service on loopback trusts its users more: connectors may open files, for one. */
+/** Refuses remote changes to a service on loopback, which trusts its users more, as with files. */
 function requireReach(
   { host, http }: ConsoleRequest,
   offer: { readonly host: string },

@@ -22,8 +22,8 @@ export function destinationIn(query: URLSearchParams): Destination {
 }
 
 /**
- * Returns how a reset `to` the place in the query would move a group: in a `topic`, there also in
- * one `partition`, or in all topics that it has read.
+ * Previews a reset to the place that the query's `to` names. It covers all topics that the group
+ * has read, unless the query names a `topic`, and perhaps a `partition` of it.
  */
 export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]> {
   const { client, user, name, query } = request
@@ -33,7 +33,7 @@ export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]
   if (only !== null) authorize(user, 'DESCRIBE', 'TOPIC', only)
   const { partitions: read } = await progressOf(request, name)
   const current = new Map(read.map((each) => [partitionKey(each), each.committed?.offset]))
-  // Offsets may outlive their topic.
+  // Skip the committed offsets of topics that no longer exist.
   const alive = read.filter(({ endOffset }) => endOffset !== undefined)
   const topics = only === null ? [...new Set(alive.map(({ topic }) => topic))].sort() : [only]
   const ids = await topicIds(client, topics)
@@ -53,7 +53,7 @@ export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]
   })
 }
 
-/** Commits the `offsets` of the plan. */
+/** Commits the `offsets` in the body, which `planReset` has previewed. */
 export async function resetOffsets(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
   const planned = body.offsets('offsets')

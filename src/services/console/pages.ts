@@ -24,9 +24,9 @@ import { trafficData } from './traffic.ts'
 export interface PageRow {
   /** The page is at `#/NAME`, and `page/pages/NAME.tsx` exports it as `Page`. */
   readonly name: string
-  /** In the navigation. */
+  /** The page's title in the navigation. */
   readonly title: string
-  /** The paths of both kinds of routes are below `/api/`. */
+  /** The routes that only read. Their paths, like those of `actions`, are below `/api/`. */
   readonly views: readonly View[]
   readonly actions?: readonly Action[]
 }

@@ -67,8 +67,8 @@ export async function rangesFrom(
 }
 
 /**
- * Returns what a query chooses with `partition`, `from` and the cursor `until`, without the records
- * from an open transaction on.
+ * Returns the offset ranges that a query selects with `partition`, `from` and the cursor `until`.
+ * They end at the last stable offset.
  */
 export async function committedRanges(
   client: KafkaClient,
@@ -85,14 +85,14 @@ export async function committedRanges(
   return until === null ? ranges : endingAt(ranges, offsetsOf(until))
 }
 
-/** The ranges of partitions without an offset become empty. */
+/** Cuts the ranges off at `ends`. The range of a partition that `ends` lacks becomes empty. */
 function endingAt(ranges: readonly OffsetRange[], ends: ReadonlyMap<number, number>) {
   return ranges.map((range) => {
     return { ...range, end: Math.min(range.end, ends.get(range.partition) ?? range.start) }
   })
 }
 
-/** Keeps what the previous cursor says of partitions that have no leader at the moment. */
+/** Builds a cursor from one side of the ranges. Other partitions keep their previous offset. */
 export function cursorAt(
   ranges: readonly OffsetRange[],
   side: 'start' | 'end',

@@ -7,7 +7,7 @@ import type { Selection } from './record-search.ts'
 
 export interface PageRequest {
   readonly topic: string
-  /** What may be read. */
+  /** The offsets that may be read, for each partition. */
   readonly ranges: readonly OffsetRange[]
   readonly direction: 'newest first' | 'oldest first'
   readonly limit: number
@@ -19,33 +19,30 @@ export interface RecordPage {
   /** What remains of the ranges behind the page. */
   readonly rest: readonly OffsetRange[]
   readonly scanned: number
-  /** Batches between the records of the page, or at its ends. */
+  /** The unreadable batches between the records of the page, or at its ends. */
   readonly unreadable: readonly UnreadableBatch[]
 }
 
 /** After this time, a search returns what it has found. */
 const SEARCH_MS = 3_000
-/**
- * Limits the offsets in the windows of all partitions, since the time is checked only between
- * reads.
- */
+/** Limits the offsets of one read over all partitions, as the time is checked only in between. */
 const MAX_WINDOWS = 50_000
-/** When a window has more bytes in its values, the next one is not larger. */
+/** The window, the offsets read at once from a partition, stops growing at this many bytes. */
 const WINDOW_BYTES = 256 * 1024
 /**
- * Enough for most records. A small window of each of a hundred partitions must not fetch a megabyte
- * from each.
+ * The fetch size for each wanted record, which is enough for most. Small reads of a hundred
+ * partitions must not fetch a megabyte from each.
  */
 const FETCHED_BYTES_PER_RECORD = 1024
 const MAX_FETCHED_BYTES = 1024 * 1024
 const WAIT_MS = 20
 
-/** One partition while a page is read. */
+/** The state of one partition while a page is read. */
 interface PartitionScan {
   readonly partition: number
-  /** Not read yet. */
+  /** The offsets that have not been read yet. */
   range: OffsetRange
-  /** Read, matching, and not on the page yet, in the order of reading. */
+  /** The matching records that are not on the page yet, in the order of reading. */
   readonly found: ReceivedRecord[]
 }
 
@@ -64,7 +61,7 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
   )
   const byPartition = new Map(scans.map((scan) => [scan.partition, scan]))
   const records: ReceivedRecord[] = []
-  // Several windows may meet the same batch.
+  // Keyed by partition and offset, since several reads may meet the same unreadable batch.
   const unreadable = new Map<string, UnreadableBatch>()
   const onUnreadable = (batch: UnreadableBatch) => {
     unreadable.set(`${batch.partition}:${batch.offset}`, batch)
@@ -73,7 +70,7 @@ export async function readPage(client: KafkaClient, request: PageRequest): Promi
   let size = Math.ceil(limit / scans.length)
   const maxSize = Math.ceil(MAX_WINDOWS / scans.length)
   while (records.length < limit) {
-    // Any partition may have the next record.
+    // Any partition may have the next record, so each without a candidate is read first.
     const unknown = scans.filter(({ range, found }) => found.length === 0 && !isEmpty(range))
     if (unknown.length > 0 && clock.monotonicMs() < endMs) {
       const beganMs = clock.monotonicMs()
@@ -111,7 +108,7 @@ export function isEmpty({ start, end }: OffsetRange): boolean {
   return start >= end
 }
 
-/** Removes the next window from the unread range. */
+/** Takes the next `size` offsets off a partition's unread range, and returns them. */
 function takeWindow(scan: PartitionScan, size: number, isBackwards: boolean): OffsetRange {
   const { partition, start, end } = scan.range
   const border = isBackwards ? Math.max(start, end - size) : Math.min(end, start + size)
@@ -162,7 +159,7 @@ async function readRanges(
     partitionMaxBytes,
     onUnreadable,
   })
-  // Without an end, the others would be read on for as long as one partition waits for the bucket.
+  // Each range has an end, or the others would be read on while one waits for tiered storage.
   reader.assign(
     ranges.map(({ partition, start, end }) => ({
       topic,

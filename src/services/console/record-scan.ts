@@ -13,15 +13,14 @@ import { othersTurn } from '../../env/pause.ts'
 import type { OffsetRange } from '../analysis/strata.ts'
 import { isEmpty } from './record-pages.ts'
 
-/** What is fetched is decompressed in one turn of the event loop. */
+/** Fetches are small, because each is decompressed in one turn of the event loop. */
 const SCAN_BYTES = 256 * 1024
 const LOOKUP_BYTES = 32 * 1024
 const LOOKUPS_AT_ONCE = 8
 
 export interface Scanned {
-  /** May be empty. */
   readonly records: readonly ReceivedRecord[]
-  /** What is left of their range. */
+  /** What is left of the partition's range after these records. */
   readonly rest: OffsetRange
   /** Whether records were deleted before the scan got to them. */
   readonly isGap: boolean
@@ -65,7 +64,7 @@ export async function recordsAt(
   client: KafkaClient,
   positions: readonly Position[],
 ): Promise<readonly (ReceivedRecord | undefined)[]> {
-  // The last of each list is the next to find.
+  // The positions of each partition are sorted downwards, so the last is the next to find.
   const open = groupBy(
     positions.toSorted((one, other) => other.offset - one.offset),
     partitionKey,

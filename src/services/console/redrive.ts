@@ -30,7 +30,7 @@ interface Letter {
 /** The record to send for a letter, or why there is none. */
 type Prepared = RecordToPublish | string
 
-/** Limits of one request. The page asks again from `position`, and shows how far it is. */
+/** These limit one request. The page asks again from `position`, and shows its progress. */
 const STEP_MS = 1_000
 const STEP_BYTES = 4 * 1024 * 1024
 const PLANNED_LETTERS = 10_000
@@ -50,9 +50,9 @@ export async function planRedrive(request: ConsoleRequest): Promise<RedrivePlan>
 }
 
 /**
- * Sends the records of the next dead letters to their original partitions. `topics` in the body
- * names those of the plan, since anybody who may write a letter can name any. A request that is
- * refused has sent nothing.
+ * Sends the records of the next dead letters to their original partitions. Only the topics that the
+ * body confirms in `topics` are allowed, since any producer can forge a letter's origin. A request
+ * that is refused has sent nothing.
  */
 export async function redrive(request: ActionRequest): Promise<RedriveResult> {
   const confirmed = new Set(request.body.list('topics').map((each) => each.text('name')))
@@ -159,7 +159,7 @@ async function partitionCountOf({ client }: ConsoleRequest, topic: string): Prom
   }
 }
 
-/** Resolves to the reason for each that was not stored. */
+/** Sends the prepared records. Resolves to the reason for each that was not stored. */
 async function send(
   request: ConsoleRequest,
   topic: string,
@@ -170,7 +170,7 @@ async function send(
     ? Promise.resolve([])
     : publish(request, topic, records)
   ).catch((error: unknown) => {
-    // The records for other topics may be stored by now.
+    // The failure is reported per record, since the records for other topics may be stored by now.
     const refusal = refusalFor(error)
     if (refusal === undefined) throw error
     return records.map(() => refusal)

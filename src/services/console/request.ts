@@ -28,14 +28,14 @@ export interface ConsoleRequest extends Caller {
   readonly tasks: RequestedTasks
   readonly queryStores: QueryStores
   readonly sampler: Sampler
-  /** Undefined without a broker. */
+  /** What the other services of this node offer to the console, or undefined without a broker. */
   readonly offers: Offers | undefined
   /** The address of the console's port. */
   readonly host: string
   /** Whether the console was started with `--write`. */
   readonly writes: boolean
   readonly http: HttpRequest
-  /** Tells the clients of the console apart. */
+  /** A key for the visitor's user and address, by which limits are shared out. */
   readonly callerName: string
   /** `:name` in the path; empty if there is none. */
   readonly name: string
@@ -45,7 +45,10 @@ export interface ConsoleRequest extends Caller {
 
 export interface ActionRequest extends ConsoleRequest {
   readonly body: Body
-  /** Adds to the line in the log, once the visitor is authorized. Not the content of records. */
+  /**
+   * Adds fields to the log line. Call it once the visitor is authorized, and never with record
+   * data.
+   */
   note(fields: object): void
 }
 
@@ -58,15 +61,15 @@ export class Download {
   }
 }
 
-/** Changes nothing. Resolves to what is sent as JSON, or to a `Download`. */
+/** A route that changes nothing. `show` resolves to what is sent as JSON, or to a `Download`. */
 export type View = readonly [
   path: string,
   show: (request: ConsoleRequest) => Promise<unknown>,
-  /** For one that takes a body. Default: GET. */
+  /** POST is for a view that takes a body. The default is GET. */
   method?: 'POST',
 ]
 
-/** Runs only for visitors who may write, and is logged as `what`. */
+/** A route that changes something. It needs write access, and is logged as `what`. */
 export type Action = readonly [
   method: Exclude<Method, 'GET'>,
   path: string,
@@ -85,7 +88,10 @@ const VERBS = {
   ALTER_CONFIGS: 'configure',
 } as const
 
-/** Throws `HttpError` unless the ACLs allow it. The topic with secrets can only be described. */
+/**
+ * Throws `HttpError` unless the ACLs allow the operation. Topics with secrets can only be
+ * described.
+ */
 export function authorize(
   user: EndUser,
   operation: keyof typeof VERBS,
@@ -106,7 +112,7 @@ export function refuseInternal({ encoder }: ConsoleRequest, topic: string): void
   throw new HttpError(403, `${reason}; the command ottla can`)
 }
 
-/** Without an authorizer, every visitor could read it. */
+/** Throws for a topic with secrets, which every visitor could read if there is no authorizer. */
 function refuseSecret(topic: string): void {
   const own = ownTopic(topic)
   if (own?.secret === undefined) return
@@ -145,8 +151,8 @@ export function decodingFor(
 }
 
 /**
- * The same for an export or a redrive. Its filter would choose other records if some stayed
- * undecoded because the workers are busy or the schemas have no leader, so it rejects then.
+ * Like `decodingFor`, but rejects if the workers are busy or the schemas have no leader. The filter
+ * of an export or a redrive would select other records if some stayed undecoded.
  */
 export function strictDecodingFor(request: ConsoleRequest, topic: string): ToJson {
   const toJson = decodingFor(request, topic, request.strictDecoder)
@@ -164,7 +170,9 @@ export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {
   throw new HttpError(403, `you may not read the topic ${topic}, which has the schemas`)
 }
 
-/** Encodes JSON with the latest schema of a subject. Rejects with `HttpError` if it does not fit. */
+/**
+ * Encodes JSON with the latest schema of a subject. Rejects with `HttpError` if it does not fit.
+ */
 export async function encodeWithSchema(
   request: ConsoleRequest,
   part: 'key' | 'value',
@@ -184,8 +192,8 @@ export async function encodeWithSchema(
 }
 
 /**
- * For one of several sources of a view, which must not hide the others. It has no rows if it fails.
- * `failed` gets the reason, unless the visitor may not see that source.
+ * Awaits one of several sources of a view. A failure gives no rows, so that it hides no other
+ * source. `failed` gets the reason, unless the visitor may not see that source.
  */
 export async function partOfView<Row>(
   rows: Promise<readonly Row[]>,
@@ -201,7 +209,7 @@ export async function partOfView<Row>(
   }
 }
 
-/** Cuts a name that is too long for a topic. */
+/** Shortens a name for the log if it is longer than a topic's name may be. */
 export function forLog(name: string): string | null {
   return name.length <= MAX_NAME_LENGTH ? name : loggable(name)
 }

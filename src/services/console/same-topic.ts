@@ -7,19 +7,19 @@ import type { ConsoleRequest } from './request.ts'
 // A topic may be deleted and created again while a dialog is open. So a change can name the id of
 // the topic that its visitor has seen: as `topicId` in the query, or in each offset of a plan.
 
-/** By name. Lacks the topics that do not exist. */
+/** Returns the id of each topic by its name, without the topics that do not exist. */
 export async function topicIds(client: KafkaClient, names: readonly string[]) {
   const { topics } = await client.withRetries(() => client.metadata([...new Set(names)]))
   const found = topics.filter(({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   return new Map(found.map(({ name, topicId }) => [name, topicId]))
 }
 
-/** Rejects with `HttpError` if the topic of the path is not the one of the query. */
+/** Rejects with `HttpError` if the topic in the path no longer has the query's `topicId`. */
 export function requireShownTopic({ client, name, query }: ConsoleRequest): Promise<void> {
   return requireIds(client, [[name, query.get('topicId') ?? undefined]])
 }
 
-/** The same for the offsets of a plan. */
+/** Rejects with `HttpError` if a topic no longer has the `topicId` of its planned offset. */
 export function requirePlannedTopics(
   client: KafkaClient,
   planned: readonly (readonly [topic: string, offset: Body])[],

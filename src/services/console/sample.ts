@@ -7,7 +7,7 @@ import { ledIn } from '../../client/partition-sizes.ts'
 import { ownTopic } from '../../config/own-topics.ts'
 import { HttpError } from '../../http/http-error.ts'
 
-/** By partition. Undefined where the cluster has not told. */
+/** An offset for each partition, or undefined where the cluster has not reported one. */
 type Numbers = (number | undefined)[]
 
 interface Reader {
@@ -17,19 +17,21 @@ interface Reader {
   readonly lag: number
 }
 
-/** Where the topics of users end, and how far each group is in them. */
+/** The end offsets of the users' topics at one time, and how far each group is in them. */
 export interface Offsets {
   readonly timeMs: number
   readonly topics: ReadonlyMap<string, { readonly topicId: string; readonly ends: Numbers }>
-  /** By the id of the topic and that of the group. */
+  /** The progress of each group in each topic. The key is topic id, topic name and group id. */
   readonly groups: ReadonlyMap<string, Reader & { readonly done: Numbers }>
   /** False if a leader or a coordinator has not answered. */
   readonly isWhole: boolean
 }
 
-/** What has happened between two looks at the offsets. It leaves out what is idle and has no lag. */
+/**
+ * What has happened between two looks at the offsets. It leaves out what is idle and has no lag.
+ */
 export interface Sample extends Pick<Offsets, 'timeMs' | 'isWhole'> {
-  /** 0 for the first. */
+  /** The time since the previous sample, or 0 for the first. */
   readonly spanMs: number
   readonly written: ReadonlyMap<string, number>
   readonly groups: readonly (Reader & { readonly committed: number })[]
@@ -50,7 +52,7 @@ export async function readOffsets(client: KafkaClient, schemasTopic: string): Pr
       `the cluster has more than ${MAX_PARTITIONS} partitions or ${MAX_GROUPS} groups`,
     )
   }
-  // The ends are read after these, so that no group seems to be ahead of an end.
+  // The end offsets are read after the groups', so that no group seems to be ahead of an end.
   const progress = await progressOfGroups(client, listed)
   const timeMs = client.world.clock.now()
   const topics: Offsets['topics'] = new Map(
@@ -86,7 +88,7 @@ export async function readOffsets(client: KafkaClient, schemasTopic: string): Pr
         const end = ends[partition]
         if (end === undefined) continue
         reader.lag += lag ?? Math.max(0, end - offset)
-        // A share group may be done with records after its offset.
+        // Prefer the reported lag: a share group may be done with records after its start offset.
         done[partition] = lag === undefined ? offset : end - lag
       }
       if (topicId !== undefined) groups.set(`${topicId} ${topic} ${groupId}`, { done, ...reader })
@@ -119,7 +121,7 @@ export function sampleOf(now: Offsets, before = now): Sample {
   }
 }
 
-/** A step back counts as nothing, and so does an offset that is unknown. */
+/** Sums how far the offsets have advanced. A step back counts as 0, as does an unknown offset. */
 function advance(offsets: Numbers, earlierAt: (partition: number) => number | undefined): number {
   return offsets.reduce<number>(
     (sum, offset = 0, at) => sum + Math.max(0, offset - (earlierAt(at) ?? offset)),

@@ -11,7 +11,7 @@ export interface History {
 }
 
 interface Sampling extends History {
-  /** With connections of its own, so that no view waits for a sample. */
+  /** A client with connections of its own, so that no view waits for a sample. */
   readonly fork: KafkaClient
   first?: Promise<void>
   last?: Offsets
@@ -20,14 +20,14 @@ interface Sampling extends History {
 }
 
 const KEPT_MS = 60 * 60_000
-/** Consumers commit every five seconds, which a shorter time would show as peaks. */
+/** The usual time between samples. Consumers commit only every five seconds. */
 const STEP_MS = 10_000
-/** The first samples come sooner, so that there is a line. */
+/** The pauses before the first samples are short, so that a chart soon has a line. */
 const FIRST_STEPS_MS = [1_000, 2_000, 5_000]
 /** A sample that takes the cluster long is taken less often. */
 const REST_FACTOR = 50
 const MAX_REST_MS = 60_000
-/** The topics and groups in all samples of a history. Idle ones take no room. */
+/** The limit on topics and groups in all samples of a history. Idle ones do not count. */
 const MAX_ENTRIES = 200_000
 
 /**
@@ -56,7 +56,7 @@ export class Sampler {
     return own
   }
 
-  /** Stops, until somebody asks again. */
+  /** Stops sampling and drops all histories, until somebody asks again. */
   forget(): void {
     for (const [client, own] of this.#all) this.#end(client, own)
   }
@@ -97,6 +97,6 @@ function add(samples: Sample[], latest: Sample): void {
     entries += written.size + groups.length
     return entries > MAX_ENTRIES || latest.timeMs - timeMs > KEPT_MS
   })
-  // Fewer samples would bring back the short steps of the beginning.
+  // Keep a minimum of samples: with fewer, the short intervals of the start would be used again.
   samples.splice(0, Math.min(lastToDrop + 1, samples.length - FIRST_STEPS_MS.length - 1))
 }

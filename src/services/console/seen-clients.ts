@@ -7,7 +7,7 @@ import { readPage } from './record-pages.ts'
 import { authorize, type ConsoleRequest, chargeReading, forLog, partOfView } from './request.ts'
 import { chosenPartitions } from './topics.ts'
 
-/** A broker sees a gateway in place of its clients. These are their client ids. */
+/** The names of the gateways by client id. A broker sees a gateway in place of its clients. */
 const GATEWAYS: ReadonlyMap<string, string> = new Map([
   ['ottla-http', 'HTTP'],
   ['ottla-kinesis', 'Kinesis'],
@@ -22,7 +22,10 @@ const SENDER_HEADERS = [
 ] as const
 const NEWEST_RECORDS = 50
 
-/** Asks all brokers, since consumers may fetch from followers. It needs the rights of a node. */
+/**
+ * Asks all brokers who uses a topic, since consumers may fetch from followers. Needs a node's
+ * rights.
+ */
 export async function watchedClients({ client, name }: ConsoleRequest, gaps: string[]) {
   const [routes, nodes] = await Promise.all([leaseRoutes(client, name), client.nodes()])
   const ask = async (id: number) => {
@@ -40,7 +43,7 @@ export async function watchedClients({ client, name }: ConsoleRequest, gaps: str
   return (await Promise.all(answers))
     .flat()
     .flatMap(({ produces, clientId, principal, address, transactionalId, idleMs }) => {
-      // The console reads for this very view. Workers are listed as their connectors and queries.
+      // Hide the console's own reads, and workers, which are listed as connectors and queries.
       if (!produces && (clientId === client.settings.clientId || clientId === 'ottla-worker'))
         return []
       const gateway = GATEWAYS.get(clientId?.split('-filter-')[0] ?? '')
@@ -63,7 +66,7 @@ export async function watchedClients({ client, name }: ConsoleRequest, gaps: str
     })
 }
 
-/** All that Kafka's protocol tells of producers: the ids of idempotent ones. */
+/** Lists a topic's idempotent producers, the only ones that Kafka's protocol reveals. */
 export async function idempotentProducers({
   client,
   user,

@@ -58,7 +58,7 @@ export function chargeWriting(request: ConsoleRequest, records: readonly RecordT
   quota.produced(sizeOf(records))
 }
 
-/** Creates no topic. */
+/** Publishes records, without creating a missing topic. */
 export function publish(
   { publisher }: ConsoleRequest,
   topic: string,

@@ -11,7 +11,7 @@ export async function sqlData(): Promise<SqlData> {
   return whyNot === undefined ? {} : { whyNot }
 }
 
-/** As `POST /sql` of the SQL service. */
+/** Runs a query as `POST /sql` of the SQL service does. */
 export async function runSql({ tasks, http, user, client }: ConsoleRequest): Promise<Download> {
   try {
     return new Download(await tasks.answer({ request: http, user, client }))

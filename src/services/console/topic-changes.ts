@@ -23,13 +23,13 @@ import { requirePlannedTopics, requireShownTopic, topicIds } from './same-topic.
 import { allChosen } from './topics.ts'
 
 const MAX_INT16 = 2 ** 15 - 1
-/** The response to DeleteRecords has only codes. */
+/** Messages for the error codes of DeleteRecords, whose response has none. */
 const TRIM_REFUSALS: ReadonlyMap<number, string> = new Map([
   [ErrorCode.POLICY_VIOLATION, 'a topic can be trimmed only if its cleanup.policy has delete'],
   [ErrorCode.OFFSET_OUT_OF_RANGE, 'an offset is beyond the end of its partition'],
 ])
 
-/** The body has `name`, and may have `partitions`, `replicas` and `settings`. */
+/** Creates a topic. The body has `name`, and may have `partitions`, `replicas` and `settings`. */
 export async function create(request: ActionRequest): Promise<void> {
   const { client, user, body, note } = request
   const name = body.text('name')
@@ -70,7 +70,7 @@ export async function remove(request: ActionRequest): Promise<void> {
   await deleteTopics(client, [name])
 }
 
-/** The body has `settings`, a list of `name` and `value`. Null restores the default. */
+/** Applies the body's `settings`, a list of `name` and `value`. Null restores the default. */
 export async function configure(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
   const changes = body.list('settings').map((each): ConfigChange => {
@@ -85,7 +85,6 @@ export async function configure(request: ActionRequest): Promise<void> {
   await alterConfigs(client, { type: ResourceType.topic, name }, changes)
 }
 
-/** The body has `partitions`, the new total. */
 export async function addPartitions(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
   const partitionCount = body.number('partitions', 1)
@@ -107,7 +106,7 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
   if (typeof destination === 'object' && 'shiftBy' in destination) {
     throw new HttpError(400, 'a topic is trimmed to an offset, a time or its end')
   }
-  // First, so that offsets of an older topic never get the id of a newer one.
+  // The id is read first, so that offsets of an older topic never get the id of a newer one.
   const ids = await topicIds(client, [name])
   const partitions = await allChosen(client, name, query.get('partition'))
   const borders = await bordersOf(client, partitions)
@@ -126,7 +125,7 @@ export async function planTrim(request: ConsoleRequest): Promise<OffsetChange[]>
   })
 }
 
-/** Deletes the records before the `offsets` of the plan, so that none is hit that came after it. */
+/** Deletes the records before the previewed `offsets`, so that no record written since is hit. */
 export async function trim(request: ActionRequest): Promise<void> {
   const { client, user, name, body, note } = request
   const planned = body.offsets('offsets')

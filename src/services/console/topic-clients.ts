@@ -31,7 +31,7 @@ export async function topicClients(request: ConsoleRequest): Promise<TopicClient
     )
     return listing === undefined ? [] : read(kind, listing)
   }
-  // As the sizes of logs, the users and addresses of clients are facts about the cluster.
+  // Like the sizes of logs, the users and addresses of clients need DESCRIBE on the cluster.
   const isWatched = offers !== undefined && maySeeSizes(user)
   const [
     seen,
@@ -137,7 +137,7 @@ export async function topicClients(request: ConsoleRequest): Promise<TopicClient
   return { writers: merged(writers, gaps), readers: merged(readers, gaps), isWatched, gaps }
 }
 
-/** A client is seen by several brokers, or in several records. The latest time counts. */
+/** Merges the rows of a client that several brokers or records name. The latest time counts. */
 function merged(rows: readonly ClientData[], gaps: string[]): ClientData[] {
   const latest = new Map<string, ClientData>()
   for (const row of rows) {

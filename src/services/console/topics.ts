@@ -22,7 +22,7 @@ type PartitionMetadata = TopicMetadata['partitions'][number]
 const MAX_COUNTED_PARTITIONS = 5_000
 const MAX_MEASURED_TOPICS = 200
 
-/** `records=false` in the query leaves out their numbers. */
+/** Lists the topics. With `records=false` in the query, their records are not counted. */
 export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> {
   const { client, user, query } = request
   const metadata = await client.withRetries(() => client.metadata(undefined))
@@ -44,9 +44,7 @@ export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> 
     .sort((left, right) => (left.name < right.name ? -1 : 1))
 }
 
-/**
- * Measures those named by `topic` in the query: a long list asks only for the rows that it shows.
- */
+/** Measures the topics that the query names in `topic`, so a long list can ask for one page. */
 export async function topicSizes({ client, user, query }: ConsoleRequest): Promise<TopicSize[]> {
   const names = [...new Set(query.getAll('topic'))]
   if (names.length > MAX_MEASURED_TOPICS) {
@@ -126,7 +124,7 @@ export async function chosenPartitions(
   return { led, isWhole: led.length === chosen.length }
 }
 
-/** The same, for work that must not leave out a partition. */
+/** Like `chosenPartitions`, but rejects if one of the partitions has no leader. */
 export async function allChosen(
   ...choice: Parameters<typeof chosenPartitions>
 ): Promise<readonly TopicPartition[]> {
@@ -148,7 +146,7 @@ export function healthOf(partitions: readonly PartitionMetadata[]) {
   }
 }
 
-/** By topic. Empty if there are too many partitions. */
+/** Counts the records of each topic. The result is empty if there are too many partitions. */
 async function recordCounts(
   client: KafkaClient,
   partitions: readonly TopicPartition[],

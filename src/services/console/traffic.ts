@@ -48,7 +48,7 @@ export function trafficOf({ samples: all, problem }: History, user: EndUser): Tr
   }
 }
 
-/** A group without members counts only while its lag grows: many are simply no longer used. */
+/** Alerts on lagging groups that commit nothing. An empty group counts only while its lag grows. */
 function stuckGroups(samples: readonly Omit<Sample, 'written'>[]): AlertData[] {
   const { timeMs: nowMs = 0, groups = [] } = samples.at(-1) ?? {}
   const start = samples.findLastIndex(({ timeMs }) => nowMs - timeMs >= STUCK_MS)

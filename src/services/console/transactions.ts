@@ -8,13 +8,13 @@ import type { RecordData } from './data.ts'
 
 type Transaction = NonNullable<RecordData['transaction']>
 
-/** Enough for a page of most records; those that it does not cover are read one after the other. */
+/** This covers a page of most records. The others are read in further fetches. */
 const FETCHED_BYTES = 64 * 1024
 const WAIT_MS = 20
 
 /**
- * Returns which records belong to transactions that were aborted or are still open: no others are
- * missing for read_committed.
+ * Finds the records whose transactions were aborted or are still open, which are the ones that
+ * read_committed consumers do not get.
  */
 export async function unfinished(
   client: KafkaClient,
@@ -55,7 +55,7 @@ async function readFrom(client: KafkaClient, records: readonly ReceivedRecord[])
     reset: 'earliest',
     maxWaitMs: 0,
     partitionMaxBytes: FETCHED_BYTES,
-    // The page reports those in its range.
+    // Unreadable batches are ignored here, since the page of records reports those in its range.
     onUnreadable: () => undefined,
   })
   reader.assign(records.map(({ topic, partition, offset }) => ({ topic, partition, offset })))

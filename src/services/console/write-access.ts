@@ -27,7 +27,7 @@ export function isLocal(request: Sender): boolean {
 export function isForeign(request: Sender): boolean {
   const site = request.header('sec-fetch-site')
   if (site !== undefined) return site !== 'same-origin'
-  // Over plain HTTP, browsers send that header only to localhost.
+  // Fall back to Origin: over plain HTTP, browsers send Sec-Fetch-Site only to localhost.
   const origin = request.header('origin')
   return origin !== undefined && URL.parse(origin)?.host !== request.header('host')?.toLowerCase()
 }

@@ -57,7 +57,7 @@ export function App() {
   )
 }
 
-/** Finds the file of a row in the table of pages. The bundle has all files of that folder. */
+/** Loads the component of a page from the folder `pages`, all of whose files are in the bundle. */
 function usePage(name: string): Page | undefined {
   const [found, setFound] = useState<readonly [string, Page]>()
   useEffect(() => {
@@ -70,7 +70,7 @@ function usePage(name: string): Page | undefined {
   return found?.[0] === name ? found[1] : undefined
 }
 
-/** A link that was followed is gone, and the keyboard would begin at the top again. */
+/** Moves the focus to the content after navigation, or the keyboard would restart at the top. */
 function useFocusAfter(path: string) {
   const target = useRef<HTMLElement>(null)
   const previous = useRef(path)
@@ -98,7 +98,7 @@ function ReadOnly({ why }: { readonly why: string }) {
 }
 
 function Health({ cluster: { data, problem } }: { readonly cluster: Loaded<ClusterData> }) {
-  // The view says why.
+  // The reason is not shown here, since the current page shows it.
   if (problem !== undefined) return <span class="health bad">not available</span>
   if (data === undefined) return null
   const { leaderless, underReplicated, brokers } = data

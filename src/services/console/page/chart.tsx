@@ -6,7 +6,7 @@ interface ChartProps {
   readonly title: string
   readonly points: readonly Point[]
   readonly format: (value: number) => string
-  /** Shown while there is no line. */
+  /** The text that is shown until there are enough points for a line. */
   readonly waiting?: string
 }
 

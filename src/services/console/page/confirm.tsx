@@ -5,17 +5,17 @@ import { change } from './loading.ts'
 import { notify } from './notices.tsx'
 
 interface ConfirmProps {
-  /** The label of both buttons. */
+  /** The label of the button that opens the dialog, and of the one that confirms. */
   readonly verb: string
-  /** Follows the verb in the title. */
+  /** The words that follow the verb in the dialog's title. */
   readonly what: string
   readonly request: Readonly<Parameters<typeof change>>
   readonly done: string
   /** The address to go to afterwards. */
   readonly next?: string
-  /** For a button in each row of a table. */
+  /** Makes the button small enough for a row of a table. */
   readonly isSmall?: boolean
-  /** Says what will happen. */
+  /** The text in the dialog that says what will happen. */
   readonly children: ComponentChildren
 }
 

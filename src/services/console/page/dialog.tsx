@@ -11,7 +11,7 @@ export interface Closing {
 
 interface OpenerProps {
   readonly label: string
-  /** For screen readers, where several buttons have the same label. */
+  /** The button's name for screen readers, where several buttons have the same label. */
   readonly name?: string
   readonly look?: 'primary' | 'danger' | 'small'
   /** Shows the button in a console that only reads, too. */
@@ -39,14 +39,14 @@ interface DialogProps extends Closing {
   readonly action: string | undefined
   readonly isDestructive?: boolean
   readonly isDisabled?: boolean
-  /** A `Problem` is shown in the dialog. */
+  /** Carries out the dialog's action. If it rejects with a `Problem`, the dialog shows that. */
   readonly submit: () => Promise<void>
   /** Returns from a confirmation to the form. */
   readonly back?: (() => void) | undefined
   readonly children: ComponentChildren
 }
 
-/** The browser keeps the focus inside, closes it on Escape, and gives the focus back. */
+/** A modal dialog. The browser traps the focus, closes it on Escape, and restores the focus. */
 export function Dialog(props: DialogProps) {
   const { title, action, isDestructive = false, isDisabled = false, submit, back, close } = props
   const dialog = useRef<HTMLDialogElement>(null)
@@ -61,7 +61,7 @@ export function Dialog(props: DialogProps) {
   }, [])
   useLayoutEffect(() => {
     setProblem(undefined)
-    // Never the button that confirms, so that a second Enter destroys nothing.
+    // The confirming button never gets the focus, so that a second Enter destroys nothing.
     dialog.current?.querySelector<HTMLElement>('input, select, textarea, .leave')?.focus()
   }, [step])
   const submitted = async (event: Event) => {
@@ -101,9 +101,9 @@ export function Dialog(props: DialogProps) {
             <button
               type="submit"
               class={isDestructive ? 'primary danger' : 'primary'}
-              // A button that is disabled would lose the focus.
+              // This avoids `disabled`, with which the button would lose the focus.
               aria-disabled={isDisabled || isBusy}
-              // The second half of a double click on the step before.
+              // This ignores the second click of a double click on the previous step's button.
               onClick={(event) => event.detail > 1 && event.preventDefault()}
             >
               {action}

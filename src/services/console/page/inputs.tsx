@@ -49,7 +49,7 @@ interface TextProps extends Labelled {
   readonly placeholder?: string
   /** The id of a list of suggestions. */
   readonly list?: string
-  /** Makes it a field with several lines. */
+  /** If set, the field is a text area with this many lines. */
   readonly rows?: number
 }
 
@@ -137,7 +137,7 @@ interface CommittedProps {
   readonly state: State
 }
 
-/** Reports its text only on Enter, or when it is left: each question costs the cluster work. */
+/** An input that reports its text only on Enter or blur, as each query costs the cluster work. */
 export function Committed({ label, kind, state: [value, set] }: CommittedProps) {
   const [draft, setDraft] = useState(value)
   useEffect(() => setDraft(value), [value])
@@ -149,7 +149,7 @@ export function Committed({ label, kind, state: [value, set] }: CommittedProps) 
       value={draft}
       onInput={({ currentTarget }) => {
         setDraft(currentTarget.value)
-        // The cross in a search field commits nothing.
+        // Clearing a search field with its cross fires no change event, so it is reported here.
         if (kind === 'search' && currentTarget.value === '') set('')
       }}
       onChange={({ currentTarget }) => currentTarget.value !== value && set(currentTarget.value)}
@@ -178,7 +178,7 @@ export function Finder({
   )
 }
 
-/** Returns the test of a `Finder`. */
+/** Returns a function that tests a text against what was typed into the `Finder`. */
 export function finding(query: URLSearchParams): (text: string) => boolean {
   const wanted = (query.get('search') ?? '').trim().toLowerCase()
   return (text) => text.toLowerCase().includes(wanted)

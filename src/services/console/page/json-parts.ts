@@ -1,15 +1,13 @@
 export interface JsonPart {
   readonly text: string
-  /** Undefined for brackets, commas and spaces. */
+  /** The kind of token, for its colour. Brackets, commas and spaces have none. */
   readonly kind?: 'name' | 'string' | 'literal'
 }
 
-/**
- * A string with the colon behind a name, a bracket, a comma, or anything else up to one of these.
- */
+/** Matches one token: a string (with the colon of a name), a bracket, a comma or a literal. */
 const TOKEN = /("(?:[^"\\]|\\.)*")(\s*:)?|[[\]{},]|[^\s"[\]{},:]+/g
 const INDENT = '  '
-/** Otherwise 64 KiB of brackets would become 2 GB of spaces. */
+/** Indentation stops at this depth, or 64 KiB of brackets would become 2 GB of spaces. */
 const DEEPEST_INDENT = 50
 
 /**

@@ -7,7 +7,7 @@ export interface Loaded<Data> {
   readonly problem?: string
 }
 
-/** The message is for the visitor. */
+/** An error whose message is shown to the visitor. */
 export class Problem extends Error {}
 
 const REFRESH_MS = 3_000
@@ -70,18 +70,18 @@ export function change<Result>(path: string, body: object, method = 'POST'): Pro
   return send<Result>(path, body, method).finally(() => changes.dispatchEvent(new Event('change')))
 }
 
-/** Rejects with `Problem`. */
+/** Sends a change without reloading the views. Rejects with `Problem`. */
 export function send<Result>(path: string, body: object, method = 'POST'): Promise<Result> {
   const headers = { 'content-type': 'application/json' }
   return request(path, { method, headers, body: JSON.stringify(body) })
 }
 
-/** Without the login that the address of the page may have in it, which fetch refuses. */
+/** Returns the URL of an API path, without any login in the page's address, which fetch refuses. */
 export function apiUrl(path: string): URL {
   return new URL(`api/${path}`, location.origin + location.pathname)
 }
 
-/** Rejects with `Problem`. */
+/** Calls the console's API, and resolves to its JSON. Rejects with `Problem`. */
 export async function request<Data>(path: string, options: RequestInit = {}): Promise<Data> {
   let answer: [Response, unknown]
   try {

@@ -5,11 +5,11 @@ import { count } from './words.ts'
 
 interface Column<Row> {
   readonly head: string
-  /** Below the head. */
+  /** A small text below the column's heading. */
   readonly hint?: string
   readonly cell: (row: Row) => ComponentChildren
   readonly isNumber?: boolean
-  /** Has its head only for screen readers. */
+  /** If true, only screen readers get the column's heading. */
   readonly isPlain?: boolean
 }
 
@@ -21,10 +21,10 @@ export interface TableProps<Row> {
   readonly empty: ComponentChildren
 }
 
-/** Thousands of rows would occupy the browser with every refresh. */
+/** The rows on one page of a table. Thousands would occupy the browser with every refresh. */
 const ROWS = 100
 
-/** Returns the rows of one page, and the buttons to turn it. Another `list` begins at the first. */
+/** Returns the rows of one page, and the pager. When `list` changes, it goes to the first page. */
 export function usePaging<Row>(rows: readonly Row[], list = '') {
   const [wanted, setWanted] = useState({ list, start: 0 })
   const last = Math.max(0, Math.ceil(rows.length / ROWS) - 1) * ROWS
@@ -102,7 +102,7 @@ export function Table<Row>({ rows, keyOf, columns, empty }: TableProps<Row>) {
   )
 }
 
-/** Shows data once there is some, and why there is none, or no newer one. */
+/** Shows data once it has loaded, and the reason if the latest attempt to load it has failed. */
 export function WhenLoaded<Data>({
   loaded: { data, problem },
   children,

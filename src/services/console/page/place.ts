@@ -19,7 +19,7 @@ export function usePlace(): Place {
   return { parts: parts.map(decoded), query: new URLSearchParams(query) }
 }
 
-/** Returns the part as it is if somebody has typed it wrongly. */
+/** Percent-decodes a part of the address, or returns it as it is if it is malformed. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part)
@@ -49,9 +49,7 @@ export function changed(
   return copy
 }
 
-/**
- * Puts the query into the address. What is typed letter by letter takes no place in the history.
- */
+/** Puts the query into the address. `replaceState` keeps each typed letter out of the history. */
 export function ask(query: URLSearchParams, how: 'pushState' | 'replaceState' = 'pushState'): void {
   const [path] = location.hash.split('?')
   history[how](null, '', `${path || '#/'}${query.size === 0 ? '' : `?${query}`}`)

@@ -11,7 +11,7 @@ import { counted } from './words.ts'
 export const Session = createContext<SessionData | undefined>(undefined)
 
 interface ServiceProps {
-  /** Its name for `--with`. */
+  /** The service's name for `--with`. */
   readonly service: string
   readonly children: ComponentChildren
 }
@@ -35,7 +35,7 @@ export function WithService({
   )
 }
 
-/** The same for the buttons of a page that has something to show without the service. */
+/** Shows buttons if their service runs beside the console, and else how to turn it on. */
 export function ServiceButtons({ service, children }: ServiceProps) {
   const services = useContext(Session)?.services
   if (!useContext(MayWrite)) return null

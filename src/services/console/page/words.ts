@@ -1,17 +1,17 @@
 const integers = new Intl.NumberFormat('en')
 const UNITS = ['B', 'KB', 'MB', 'GB', 'TB']
 
-/** `1,234`; a dash for what is not known. */
+/** Formats a number as `1,234`, or as a dash if it is not known. */
 export function count(value: number | null | undefined): string {
   return value === undefined || value === null ? '–' : integers.format(value)
 }
 
-/** `3 topics`, `1 topic`. */
+/** Formats a count with its noun, as `3 topics` or `1 topic`. */
 export function counted(value: number, noun: string): string {
   return `${count(value)} ${noun}${value === 1 ? '' : 's'}`
 }
 
-/** `1.2 MB` */
+/** Formats bytes as `1.2 MB`. */
 export function size(bytes: number | undefined): string {
   if (bytes === undefined) return '–'
   const power = bytes < 1 ? 0 : Math.min(Math.floor(Math.log10(bytes) / 3), UNITS.length - 1)
@@ -22,31 +22,31 @@ export function size(bytes: number | undefined): string {
 /** The end of what a Date with four digits for the year can express. */
 const LATEST_MS = Date.UTC(9999, 11, 31)
 
-/** `Europe/Vienna` */
+/** The browser's time zone, such as `Europe/Vienna`. */
 export const zone = Intl.DateTimeFormat().resolvedOptions().timeZone
 
-/** `2026-12-24 18:00:00.000`, in the time of the reader. */
+/** Formats a time as `2026-12-24 18:00:00.000`, in the browser's time zone. */
 export function time(ms: number): string {
   if (ms < 0) return 'no time'
-  // Producers that send microseconds or nanoseconds.
+  // Such a value comes from a producer that sends microseconds or nanoseconds.
   if (ms > LATEST_MS) return String(ms)
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000)
   return local.toISOString().replace('T', ' ').replace('Z', '')
 }
 
-/** `2026-12-24T18:00:00`, for a field that takes a time. */
+/** Formats a time as `2026-12-24T18:00:00`, for a field that takes a time. */
 export function localTime(ms: number): string {
   return time(ms).slice(0, 19).replace(' ', 'T')
 }
 
 const amounts = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 })
 
-/** `0.25`, `1.23K` */
+/** Formats a number compactly, as `0.25` or `1.23K`. */
 export function amount(value: number): string {
   return amounts.format(value)
 }
 
-/** `4.2 s`, `3 min 20 s`, `2 d 5 h` */
+/** Formats seconds as `4.2 s`, `3 min 20 s` or `2 d 5 h`. */
 export function duration(seconds: number | undefined): string {
   if (seconds === undefined) return '–'
   if (seconds < 59.5) return `${Number(seconds.toFixed(seconds < 10 ? 1 : 0))} s`

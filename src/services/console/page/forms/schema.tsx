@@ -20,7 +20,7 @@ const LEVELS = [
 
 interface RegisterProps extends Closing {
   readonly subject?: string
-  /** The version that the form begins with. */
+  /** The version of the schema that the form is filled with at first. */
   readonly basis?: SchemaData
 }
 

@@ -7,12 +7,10 @@ export interface History {
 }
 
 const KEPT_MS = 30 * 60_000
-/** Consumers commit every five seconds, which a shorter time would show as peaks. */
+/** The least time over which a rate is measured. Consumers commit only every five seconds. */
 const RATE_MS = 10_000
 
-/**
- * Adds a look at a group to its charts. A cluster keeps only the latest commits, so the page must.
- */
+/** Adds a group's current figures to its charts. The cluster keeps no history, so the page does. */
 export function extended(history: History, group: GroupDetails): History {
   const { timeMs, lagSeconds } = group
   const { last } = history
@@ -30,7 +28,7 @@ export function extended(history: History, group: GroupDetails): History {
   return { lag, rate: [...recent(history.rate), { timeMs, value }], last: group }
 }
 
-/** A reset to an earlier offset counts as nothing. */
+/** Counts the records committed between two looks at a group. A reset backwards counts as 0. */
 function committedBetween(earlier: GroupDetails, later: GroupDetails): number {
   const keyOf = ({ topic, partition }: ProgressData) => `${topic} ${partition}`
   const before = new Map(earlier.partitions.map((each) => [keyOf(each), each.committedOffset]))

@@ -188,7 +188,7 @@ function problemOf({ status, progress }: ConnectorData): string | undefined {
   return causeOf(status) ?? 'The cause is shown to those who may change this connector.'
 }
 
-/** Apart from the table, whose columns these sentences would squeeze. */
+/** Shows a connector's problems and warnings outside the table, which they would squeeze. */
 function Notes({
   connector,
   lead = '',

@@ -7,7 +7,7 @@ import { amount, count } from '../words.ts'
 
 const ALERTS_MS = 10_000
 
-/** Each of its three views shows as soon as it has come. */
+/** The overview. It loads three views, and shows each as soon as it has arrived. */
 export function Page() {
   const cluster = useView<OverviewData>('overview')
   const traffic = useView<TrafficData>('traffic')

@@ -45,7 +45,7 @@ function Topics({ query }: Pick<Place, 'query'>) {
   )
 }
 
-/** Has only the topics measured that it shows. */
+/** The table of topics. It asks only for the sizes of the topics on its current page. */
 function TopicTable({
   topics,
   search,

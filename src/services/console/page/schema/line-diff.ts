@@ -8,7 +8,7 @@ export interface DiffLine {
  */
 const MAX_CELLS = 16_000_000
 
-/** Compares texts line by line. The comma that a line gets from the next one is no change. */
+/** Compares texts line by line, ignoring a comma at the end of a line. */
 export function lineDiff(before: string, after: string): readonly DiffLine[] {
   const [olds, news] = [before.split('\n'), after.split('\n')]
   const keyOf = (line: string) => line.replace(/,$/, '')
@@ -36,7 +36,7 @@ function same(count: number): DiffLine['change'][] {
   return Array.from({ length: count }, () => 'same')
 }
 
-/** By their longest common subsequence. */
+/** Compares two lists of lines by their longest common subsequence. */
 function changesBetween(olds: readonly string[], news: readonly string[]): DiffLine['change'][] {
   const width = news.length + 1
   if ((olds.length + 1) * width > MAX_CELLS) {

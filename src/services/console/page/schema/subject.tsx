@@ -15,11 +15,11 @@ import { lineDiff } from './line-diff.ts'
 
 interface SubjectProps {
   readonly subject: string
-  /** May name a `version`, and another one that it is compared `with`. */
+  /** The query may name a `version` to show, and in `with` another one to compare it with. */
   readonly query: URLSearchParams
 }
 
-/** A version does not change, unless it is deleted. */
+/** A schema is reloaded rarely, since a version does not change unless it is deleted. */
 const REFRESH_MS = 60_000
 
 export function typeName(schemaType: string): string {

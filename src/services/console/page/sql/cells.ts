@@ -17,7 +17,7 @@ export function textOf(cell: Cell | undefined = null): string {
   return typeof cell === 'string' ? cell : JSON.stringify(cell)
 }
 
-/** As the export of records: no text becomes a formula, and no number loses a digit. */
+/** Formats a result as CSV, in which no text becomes a formula, and no number loses a digit. */
 export function csvOf({ columns, rows }: ResultData): string {
   const cellOf = (cell: Cell, at: number) => {
     if (cell === null) return ''

@@ -9,7 +9,7 @@ import { Result } from './result.tsx'
 import { type Outcome, type QueryError, runSql } from './running.ts'
 
 interface Run {
-  /** Tells the runs apart. */
+  /** The time at which the run began, which also tells the runs apart. */
   readonly startMs: number
   readonly sql: string
   readonly reading?: ReadingData | null | undefined
@@ -20,13 +20,13 @@ interface Run {
 const RARELY_MS = 30_000
 /** How much of a line is shown on each side of an error. */
 const SHOWN_CHARACTERS = 60
-/** Longer addresses are not kept by all browsers. */
+/** Longer SQL is not put into the page's address, since not all browsers would keep it. */
 const MAX_LINKED_CHARACTERS = 8_000
 
 /** The text of the editor, which is kept while another page is shown. */
 let draft = ''
 
-/** `linked` is the SQL in the address. It is never run unasked. */
+/** The SQL editor. `linked` is the SQL in the page's address, which is never run unasked. */
 export function Editor({ linked }: { readonly linked: string | null }) {
   const whyNot = useView<SqlData>('sql', RARELY_MS).data?.whyNot
   const topics = useView<readonly TopicData[]>('topics?records=false', RARELY_MS).data ?? []
@@ -135,7 +135,7 @@ function Failure({ sql, error }: { readonly sql: string; readonly error: QueryEr
   )
 }
 
-/** Puts the cursor there. A selection would be lost to the next key. */
+/** Puts the cursor at the error. It selects nothing, since the next key would delete that. */
 function pointAt(field: HTMLTextAreaElement, error: QueryError): void {
   const at = partsAt(field.value, error)?.before.length
   if (at === undefined) return
@@ -143,7 +143,7 @@ function pointAt(field: HTMLTextAreaElement, error: QueryError): void {
   field.focus()
 }
 
-/** All before the mistake, the word there, and the rest of its line. Columns count code points. */
+/** Splits SQL into the text before an error, its word, and the rest of its line, by code points. */
 function partsAt(sql: string, { line, column }: QueryError) {
   if (line === undefined || column === undefined) return undefined
   const lines = sql.split('\n')

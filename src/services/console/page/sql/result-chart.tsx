@@ -12,10 +12,10 @@ interface PlotProps {
 }
 
 const MAX_BARS = 25
-/** As many as there are colours. */
+/** A chart has at most as many lines as there are colours. */
 const MAX_LINES = 6
 
-/** Lines over a time or over many numbers, and bars for anything else. */
+/** Draws a result as lines over a time or over many numbers, and otherwise as bars. */
 export function ResultChart({ result }: { readonly result: ResultData }) {
   const { columns, rows } = result
   const [axes, setAxes] = useState(() => likelyAxes(result))
@@ -43,7 +43,7 @@ export function ResultChart({ result }: { readonly result: ResultData }) {
   )
 }
 
-/** Includes zero, so that lengths can be compared. */
+/** Returns the range of an axis. It includes zero, so that lengths can be compared. */
 function rangeOf(values: readonly number[]): readonly [bottom: number, top: number] {
   const [least, most] = [Math.min(0, ...values), Math.max(0, ...values)]
   return [least < 0 ? -roundedUp(-least) : 0, most > 0 || least === 0 ? roundedUp(most) : 0]

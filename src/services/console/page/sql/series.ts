@@ -1,31 +1,31 @@
 import type { Cell, ResultData } from '../../../sql/data.ts'
 import { isNumber, isTime, textOf } from './cells.ts'
 
-/** Indexes of columns; -1 for none. */
+/** The indexes of the columns that a chart uses; -1 for none. */
 export interface Axes {
   readonly x: number
   readonly y: number
-  /** Each of its values has a line of its own. */
+  /** The column that splits the rows into series: each of its values gets a line. */
   readonly by: number
 }
 
 export interface Dot {
   readonly x: number
   readonly y: number
-  /** Of `x`, as the table has it. */
+  /** The text of `x`, as the table shows it. */
   readonly label: string
 }
 
 export interface Series {
   readonly name: string
-  /** In the order of `x`. */
+  /** The points of the line, ordered by `x`. */
   readonly dots: readonly Dot[]
 }
 
-/** What every record has. A chart of these is rarely wanted. */
+/** Matches the numeric columns that every record has. A chart of these is rarely wanted. */
 const OF_RECORDS = /^_?(partition|offset)$/
 
-/** Takes the last number over the first time, or else over the first other column. */
+/** Guesses the axes: the last numeric column, over the first time column or the first other. */
 export function likelyAxes({ columns, rows }: ResultData): Axes {
   const y = columns.findLastIndex((each) => isNumber(each) && !OF_RECORDS.test(each.name))
   const time = columns.findIndex(isTime)
@@ -35,14 +35,14 @@ export function likelyAxes({ columns, rows }: ResultData): Axes {
   return { x, y: y >= 0 ? y : columns.findLastIndex(isNumber), by: repeats ? by : -1 }
 }
 
-/** NaN for what has no place on an axis. A time without a zone counts as UTC. */
+/** Converts a cell to a position on an axis, or to NaN. A time without a zone counts as UTC. */
 export function numberOf(cell: Cell | undefined): number {
   if (typeof cell !== 'string') return typeof cell === 'number' ? cell : Number.NaN
   if (!/^\d{4}-/.test(cell)) return Number(cell)
   return Date.parse(/T[\d:.]+$/.test(cell) ? `${cell}Z` : cell)
 }
 
-/** Those with the most dots come first. */
+/** Groups the rows into series. Those with the most points come first. */
 export function seriesOf({ rows }: ResultData, { x, y, by }: Axes): Series[] {
   const all = new Map<string, Dot[]>()
   for (const row of rows) {

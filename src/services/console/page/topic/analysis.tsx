@@ -9,7 +9,7 @@ interface Analyzed {
   readonly analysis: TopicAnalysis
 }
 
-/** Unlike other views it is not loaded again by itself: it reads megabytes. */
+/** Shows a topic's analysis. It does not refresh itself, since it reads megabytes. */
 export function Analysis({ name }: { readonly name: string }) {
   const [round, setRound] = useState(0)
   const [{ data, problem }, setLoaded] = useState<Loaded<TopicAnalysis>>({})

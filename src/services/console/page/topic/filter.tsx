@@ -61,7 +61,7 @@ export function Conditions({ query }: { readonly query: URLSearchParams }) {
 
 interface AddConditionProps extends Closing {
   readonly query: URLSearchParams
-  /** Their fields are suggested. */
+  /** The records whose fields are offered as suggestions. */
   readonly records: readonly RecordData[]
 }
 

@@ -8,7 +8,7 @@ import { RecordTable } from './records.tsx'
 
 interface KeysProps {
   readonly topic: TopicDetails
-  /** The parameters of the server's `key`. They are in the address, so a key has a link. */
+  /** The parameters for the server's route `key`. They are in the address, so a key has a link. */
   readonly query: URLSearchParams
 }
 
@@ -21,7 +21,7 @@ const ENCODINGS: Options = [
 
 export function Keys({ topic, query }: KeysProps) {
   const { name, settings } = topic
-  // A visitor who may not see the settings has none, and hears from the broker.
+  // A visitor who may not see the settings gets none; the broker then reports a missing index.
   const lacksIndex =
     settings.length > 0 &&
     !settings.some((each) => each.name === 'ottla.key.index' && each.value === 'true')
@@ -65,7 +65,7 @@ export function Keys({ topic, query }: KeysProps) {
   )
 }
 
-/** The field has no milliseconds, and a record shown with this second must be among the results. */
+/** Returns the last millisecond of the chosen second, so that its records are included. */
 function endOfSecond(text: string): number {
   return new Date(text).getTime() + 999
 }

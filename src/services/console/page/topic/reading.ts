@@ -5,10 +5,10 @@ import { changed, pathOf } from '../place.ts'
 
 export interface Reading {
   readonly records: readonly RecordData[]
-  /** Of all pages so far. */
+  /** Descriptions of the unreadable batches on all pages so far. */
   readonly unreadable: readonly string[]
   readonly problem?: string
-  /** Undefined until the first page is there. */
+  /** The latest page, or undefined until the first has arrived. */
   readonly last?: RecordsData
 }
 
@@ -17,8 +17,8 @@ const FOLLOW_MS = 1_000
 /** After so many new records, the list begins again with the newest ones. */
 const MOST_FOLLOWED = 500
 /**
- * So many of the newest records are read again while their transactions are open. Fewer than a
- * page, which new ones join.
+ * This many of the newest records are read again while their transactions are open. It is less than
+ * a page, to leave room for new records.
  */
 const MOST_REPEATED = 25
 

@@ -13,7 +13,7 @@ interface RecordProps {
   readonly record: RecordData
 }
 
-/** Only the outcome of its transaction can change. */
+/** A record is reloaded rarely, since only the outcome of its transaction can change. */
 const REFRESH_MS = 30_000
 
 export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offset', string>>) {

@@ -15,7 +15,10 @@ import { recordPlace } from './sending.tsx'
 interface RecordsProps {
   readonly topic: string
   readonly partitionCount: number
-  /** The parameters of the server's `records`. They are in the address, so a search has a link. */
+  /**
+   * The parameters for the server's route `records`. They are in the address, so a search has a
+   * link.
+   */
   readonly query: URLSearchParams
 }
 
@@ -71,7 +74,7 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
           ))}
         </ul>
       )}
-      {/* New records would move one away that is open. */}
+      {/* Opening a record stops following, since new records would push it away. */}
       {records.length > 0 && (
         <RecordTable topic={topic} records={records} opened={() => setFollows(false)} />
       )}

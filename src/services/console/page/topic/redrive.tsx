@@ -11,7 +11,7 @@ import { useShownTopic } from './shown-topic.ts'
 
 interface RedriveProps extends Closing {
   readonly topic: string
-  /** Chooses the letters, as it does the records of a page. */
+  /** The query that selects the dead letters, as it selects the records of a page. */
   readonly query: URLSearchParams
 }
 
@@ -37,7 +37,7 @@ export function Redrive({ topic, query, close }: RedriveProps) {
   )
   const total = sumOf(plan?.topics ?? [], ({ letters }) => letters)
   const submit = async () => {
-    // Letters that come meanwhile are left, or a record that fails again would circle.
+    // Letters that arrive meanwhile are left out, or a record that fails again would loop forever.
     const chosen = changed(query, { until: plan?.end ?? '' })
     let sum: Done = done ?? { sent: 0, failed: [] }
     setDone(sum)
@@ -74,7 +74,7 @@ export function Redrive({ topic, query, close }: RedriveProps) {
   )
 }
 
-/** Counts step by step. The plan is complete when nothing is `left`. */
+/** Counts the dead letters, one request at a time. The plan is complete when nothing is `left`. */
 function usePlan(path: string, query: URLSearchParams) {
   const [state, setState] = useState<{ plan?: RedrivePlan; problem?: string | undefined }>({})
   const question = String(query)

@@ -9,7 +9,7 @@ import { pathOf } from '../place.ts'
 import { duration, size } from '../words.ts'
 import { useShownTopic } from './shown-topic.ts'
 
-/** Those that decide which records a topic keeps. */
+/** Matches the settings that decide which records a topic keeps. */
 const DELETES_RECORDS = /retention|cleanup\.policy|compaction/
 
 export function Settings({ topic }: { readonly topic: TopicDetails }) {
@@ -51,7 +51,7 @@ export function Settings({ topic }: { readonly topic: TopicDetails }) {
   )
 }
 
-/** `604800000 (7 d)` */
+/** Formats a setting's value with a readable form, such as `604800000 (7 d)`. */
 function explained(name: string, value: string | null): string {
   if (value === null || value === '') return value === null ? '(secret)' : '(empty)'
   if (!/^\d{4,14}$/.test(value)) return value
