@@ -24,7 +24,7 @@ export function* membersInSteps(
   return members
 }
 
-/** The same for an array. */
+/** Cuts a valid JSON array into the texts of its elements. Undefined for any other value. */
 export function elementsOf(json: string): string[] | undefined {
   return atOnce(elementsInSteps(json))
 }
@@ -42,8 +42,8 @@ function* partsOf(json: string, opening: string, maxParts = Infinity): Steps<str
 }
 
 /**
- * Cuts at the commas and colons of the object or array whose content begins at `start`. The JSON has
- * been checked, and with the tokenizer the REST Proxy would read a body at 0.7 of the speed.
+ * Cuts at the commas and colons of the valid object or array whose content begins at `start`. It
+ * avoids the tokenizer, with which the REST Proxy would read a body at 0.7 of the speed.
  */
 class Cutter {
   readonly parts: string[] = []
@@ -59,7 +59,7 @@ class Cutter {
     this.#at = start
   }
 
-  /** Makes a step, and reports whether it was the last. */
+  /** Scans the next `STEP_LENGTH` characters, and reports whether the value has ended. */
   advance(): boolean {
     const json = this.#json
     const limit = Math.min(json.length, this.#at + STEP_LENGTH)
@@ -126,12 +126,12 @@ function* compact(json: string): Steps<string> {
   return compacted + compactPart(json.slice(start))
 }
 
-/** For a part that begins and ends outside of strings. */
+/** Removes the whitespace from a piece of JSON that begins and ends outside of strings. */
 function compactPart(json: string): string {
   try {
     return withoutLayout(json)
   } catch (error) {
-    // The stack of a regular expression ends at some millions.
+    // The regular expression overflows its stack at some millions of escapes in one string.
     if (!(error instanceof RangeError)) throw error
     throw new InputError('has too many escapes in one string; send the value itself as a string')
   }

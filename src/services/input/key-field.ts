@@ -17,11 +17,11 @@ export function keyInField(json: string, path: string): KeyInField {
 
 export function* keyInSteps(json: string, path: string): Steps<KeyInField> {
   const keyJson = yield* fieldOf(json, path)
-  // A table has no other way to say that a row has no key.
+  // An empty string counts as no key, since a table such as CSV has no other way to say that.
   return { key: keyJson === '""' ? null : yield* bytesInSteps(keyJson), keyJson }
 }
 
-/** Returns a key as JSON, for a schema. Nobody writes one such as `alice` in quotes. */
+/** Returns a key as JSON, for a schema. Plain text such as `alice` is put in quotes. */
 export function keyAsJson(text: string): string {
   return /^\s*[[{"]/.test(text) && isJson(text) ? text : JSON.stringify(text)
 }
@@ -41,7 +41,7 @@ function* fieldOf(json: string, path: string): Steps<string> {
 }
 
 const MAX_NAMES_SHOWN = 12
-/** No spelling is this many times as long as another. `normalize` takes quadratic time. */
+/** Names this many times as long as the wanted one cannot match, so they are not normalized. */
 const MAX_GROWTH = 8
 
 /** Finds a field by its name, or else the only one in another letter case. Throws `InputError`. */

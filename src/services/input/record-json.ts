@@ -6,7 +6,7 @@ import { bytesInSteps, elementsInSteps, membersInSteps, membersOf } from './json
 
 export interface RecordInPartition extends RecordToBuild {
   readonly partition?: number | undefined
-  /** Whether it was read from a topic, so that its partition says where it was. */
+  /** Whether the record was read from a topic, so that its partition only says where it was. */
   readonly isCopy?: boolean
 }
 
@@ -68,7 +68,7 @@ function wholeIn(members: Members, name: string, fault: string): number | undefi
   return Number.isSafeInteger(Number(text)) ? Number(text) : refuse(`has a ${name} that ${fault}`)
 }
 
-/** With the type `json`, a string keeps its quotes, and null is four letters. */
+/** Returns the value. With the type `json`, a string keeps its quotes, and null is text. */
 function* valueIn(members: Members): Steps<Buffer | null> {
   const type = given(members, 'valueType')
   if (type === '"json"') return Buffer.from(members.get('value') ?? refuse('has no value'))
@@ -112,7 +112,7 @@ function* bytesIn(members: Members, name: string): Steps<Buffer | null> {
   return bytesOfBase64(json) ?? refuse(`has a ${name}Base64 that is not Base64`)
 }
 
-/** Undefined unless the JSON is a string in Base64. Node would skip what is not. */
+/** Decodes a JSON string in Base64, or returns undefined. Node would skip invalid characters. */
 export function bytesOfBase64(json: string): Buffer | undefined {
   if (!json.startsWith('"')) return undefined
   const text = parseJsonString(json)
