@@ -20,9 +20,9 @@ const PROMOTIONS: Readonly<Partial<Record<string, readonly Primitive[]>>> = {
 }
 /** Unions in unions multiply. A comparison that takes more steps is given up. */
 const MAX_STEPS = 1_000_000
-/** Types contain each other by name, and so can nest more deeply than their text. */
+/** Limits recursion. Types refer to each other by name, and so nest deeper than their text. */
 const MAX_DEPTH = 1_000
-/** The limit for each type, whose problems are repeated wherever it is used. */
+/** The most problems kept for each type, since they are repeated wherever it is used. */
 const MAX_PROBLEMS = 20
 
 /**
@@ -38,7 +38,7 @@ export function problemsReading(reader: AvroType, writer: AvroType): readonly st
   }
 }
 
-/** Ends the whole comparison: no other branch of a union makes up for it. */
+/** Ends the whole comparison, without trying the other branches of a union. */
 class GivenUp extends Error {}
 
 type Union = Extract<AvroType, { readonly kind: 'union' }>
@@ -91,7 +91,7 @@ class Comparison {
       : [`TYPE_MISMATCH at ${at || '/'}: ${reader.kind} cannot be read from ${writer.kind}`]
   }
 
-  /** Namespaces do not matter, except in aliases. */
+  /** Compares two named types. Namespaces do not matter, except in aliases. */
   #named(reader: NamedType, writer: NamedType, at: string): readonly string[] {
     this.#step(reader.aliases.length)
     if (reader.name !== writer.name && !reader.aliases.includes(fullName(writer))) {

@@ -4,8 +4,8 @@ import { type AvroType, typeName } from './avro-types.ts'
 import type { JsonForm } from './format.ts'
 
 /**
- * Nulls and records take no bytes, so that a few bytes can stand for any number of values. The
- * allowance grows with the data: a topic of tiny records must not cost the most for each.
+ * Data may decode to this many values, plus `VALUES_PER_BYTE` for each byte. A limit is needed
+ * since nulls and records take no bytes. It grows with the data, so that tiny records stay cheap.
  */
 const FREE_VALUES = 100_000
 const VALUES_PER_BYTE = 16
@@ -136,7 +136,7 @@ class Decoding {
     return items.join()
   }
 
-  /** Variable length, least significant bits first, with the sign in the last bit. */
+  /** Reads a zigzag varint. */
   #long(): bigint | number {
     // Seven bytes fit a number, which is many times faster.
     for (let at = this.#at, bits = 0, factor = 1; at < this.#at + 7; factor *= 128) {
@@ -175,7 +175,7 @@ function chosen<Each>(list: readonly Each[], index: bigint | number): Each {
   return found
 }
 
-/** JSON has no NaN and no infinity. */
+/** Formats a float, with NaN and the infinities as strings, since JSON lacks them. */
 function numberText(value: number): string {
   return Number.isFinite(value) ? String(value) : JSON.stringify(String(value))
 }
@@ -188,12 +188,12 @@ const SCALARS: Readonly<Record<JsonForm, AvroScalars>> = {
   standard: { integer: (value) => String(value), binary: bytesText },
 }
 
-/** One character for each byte, as in Avro's JSON encoding. */
+/** Formats bytes as a string with one character for each byte, as in Avro's JSON encoding. */
 function bytesText(bytes: Buffer): string {
   return JSON.stringify(bytes.toString('latin1'))
 }
 
-/** Undefined if the type is no decimal. */
+/** Formats a decimal. Returns undefined if the type is no decimal, or the value is too long. */
 export function decimalText(bytes: Buffer, type: AvroType): string | undefined {
   const scale = bytes.length > MAX_DECIMAL_BYTES ? undefined : decimalTypeOf(type)?.scale
   if (scale === undefined) return undefined

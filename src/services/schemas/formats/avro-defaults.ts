@@ -8,7 +8,7 @@ import {
 import type { AvroType } from './avro-types.ts'
 import { InvalidSchema } from './format.ts'
 
-/** For all defaults of a schema. Each branch of a union is tried, which multiplies in nested ones. */
+/** The limit for checking all defaults of a schema, since nested unions multiply the attempts. */
 const MAX_STEPS = 2_000_000
 const NOT_FINITE = /^[-+]?(?:NaN|Infinity)$/
 

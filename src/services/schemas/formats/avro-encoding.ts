@@ -12,15 +12,17 @@ import { type AvroRecord, type AvroType, fullName, typeName } from './avro-types
 import type { JsonForm } from './format.ts'
 import { withField } from './mismatch.ts'
 
-/** Defaults can contain defaults, and the branches of nested unions multiply. */
+/** Encoding needs a limit, since defaults can contain defaults, and nested unions multiply. */
 const MAX_STEPS = 5_000_000
 const MAX_BYTES = 64 * 1024 * 1024
 const END_OF_BLOCKS = encodeLong(0)
 const KEY: AvroType = { kind: 'string', properties: [] }
 
-/** Why a value does not fit. Most are dropped for another branch of a union, so it is no `Error`. */
+/**
+ * Why a value does not fit. Most are dropped for another branch of a union, so it is no `Error`.
+ */
 interface Mismatch {
-  /** From the value outwards. */
+  /** The path to the value, innermost step first. */
   readonly path: (string | number)[]
   readonly cause: () => string
 }
@@ -39,7 +41,7 @@ export function jsonToAvro(type: AvroType, json: ExactJson, form: JsonForm = 'pl
 class Encoding {
   readonly chunks: Buffer[] = []
   #steps = 0
-  /** Includes the bytes of branches that were tried and did not fit. */
+  /** The bytes written so far, including those of union branches that did not fit. */
   #bytes = 0
   #depth = 0
 

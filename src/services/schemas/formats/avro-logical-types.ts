@@ -11,7 +11,7 @@ export interface DecimalType {
 export interface TimeType {
   readonly name: string
   readonly example: string
-  /** Undefined if the text is no such time, or is more precise than the type. */
+  /** Parses a time. Returns undefined if the text is invalid, or more precise than the type. */
   parse(text: string): bigint | undefined
 }
 
@@ -32,7 +32,7 @@ const TIME_TYPES = new Map<string, TimeType>([
 
 const attributes = new WeakMap<AvroType, ReadonlyMap<string, ExactJson>>()
 
-/** Asked for each value, and a type may have any number of attributes. */
+/** Finds an attribute in a cached map, since this runs for each value and types may have many. */
 function attribute(type: AvroType, key: string): ExactJson | undefined {
   if (type.kind === 'union' || type.properties.length === 0) return undefined
   return getOrMake(attributes, type, () => new Map(type.properties)).get(key)
@@ -43,7 +43,7 @@ export function logicalTypeOf(type: AvroType): string | undefined {
   return typeof name === 'string' ? name : undefined
 }
 
-/** Undefined also for an invalid decimal, which Avro takes as plain bytes. */
+/** Returns undefined unless the type is a valid decimal. Avro takes an invalid one as bytes. */
 export function decimalTypeOf(type: AvroType): DecimalType | undefined {
   const isBinary = type.kind === 'bytes' || type.kind === 'fixed'
   if (!isBinary || logicalTypeOf(type) !== 'decimal') return undefined
@@ -68,7 +68,7 @@ function timeOfDay(name: string, digits: number): TimeType {
   return { name, example: `23:59:59.${'9'.repeat(digits)}`, parse: (text) => unitsOf(text, digits) }
 }
 
-/** A timestamp without a zone is in UTC. A local one has none. */
+/** Builds a timestamp type. A text without a zone is in UTC; a local timestamp must have none. */
 function timestamp(name: string, digits: number): TimeType {
   const isLocal = name.startsWith('local')
   return {
@@ -90,7 +90,7 @@ function offsetSeconds(zone: string): number {
   return (sign === '-' ? -60 : 60) * (Number(hours) * 60 + Number(minutes))
 }
 
-/** Since 1970, in the Gregorian calendar. Undefined for a day that does not exist. */
+/** Returns the days from 1970 to a Gregorian date, or undefined if that date does not exist. */
 function daysOf(text: string): bigint | undefined {
   const [year, month = 0, day = 0] = DATE.exec(text)?.slice(1).map(Number) ?? []
   if (year === undefined || month < 1 || month > 12 || day < 1) return undefined
@@ -105,7 +105,7 @@ function firstOfMonth(year: number, month: number): number {
   return years * 365 + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5)
 }
 
-/** Since midnight, in seconds with this many digits after the point. */
+/** Parses a time of day to the time since midnight, in units of 10^-`digits` seconds. */
 function unitsOf(text: string, digits: number): bigint | undefined {
   const [, hours, minutes, seconds = 0, fraction = ''] = TIME.exec(text) ?? []
   if (hours === undefined || /[^0]/.test(fraction.slice(digits))) return undefined

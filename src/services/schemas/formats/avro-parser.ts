@@ -28,15 +28,12 @@ import { InvalidSchema } from './format.ts'
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/
 const NAME_RULE = 'it may have only A-Z, a-z, 0-9 and _, and no digit first'
 const MAX_NAMES = 10_000
-/** Includes the namespace, which is repeated for each type and alias in it. */
+/** This limit includes the namespace, which is repeated for each type and alias in it. */
 const MAX_NAME_LENGTH = 1_000
 const MAX_FIXED_BYTES = 2 ** 31 - 1
 const NAMED_KINDS = ['record', 'error', 'enum', 'fixed']
 const ORDERS = ['ascending', 'descending', 'ignore']
-/**
- * Attributes that Avro's Java library does not take for properties that users have added, whatever
- * the type.
- */
+/** The attributes that Avro's Java library never treats as custom properties, whatever the type. */
 const RESERVED = [
   'type',
   'name',
@@ -256,10 +253,7 @@ export class AvroParser {
     return { name, namespace, aliases, doc: textIn(json, 'doc'), properties }
   }
 
-  /**
-   * A name with dots contains its namespace. Otherwise the type is in its own namespace, or in that
-   * around it.
-   */
+  /** Splits a type's name. Without dots, it is in its own `namespace`, or else in the outer one. */
   #nameOf(json: ExactObject, outer: string): Pick<Named, 'name' | 'namespace'> {
     const given = textIn(json, 'name') ?? ''
     const dot = given.lastIndexOf('.')

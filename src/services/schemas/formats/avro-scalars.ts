@@ -5,10 +5,10 @@ import { type AvroEnum, type AvroType, fullName } from './avro-types.ts'
 import { magnitude, parseDecimal, scaled, wholeOf } from './decimal.ts'
 
 /**
- * How a value is read. `complete`: only as `avroToJson` writes it. `exact`: fields with a default
- * may be missing. `converting`: also from a string, and rounded to a float. `default`: as in a
- * schema, where logical types have no form of their own. `standard`: as in Avro's own JSON
- * encoding, or else `exact` and rounded to a float.
+ * How JSON is read for an Avro type. `complete`: only as `avroToJson` writes it. `exact`: fields
+ * with a default may be missing. `converting`: also from a string, and rounded to a float.
+ * `default`: as in a schema, where logical types have no form of their own. `standard`: as in
+ * Avro's own JSON encoding, or else `exact` and rounded to a float.
  */
 export type Reading = 'complete' | 'exact' | 'converting' | 'default' | 'standard'
 
@@ -57,7 +57,7 @@ export function encodeScalar(type: AvroType, value: ExactJson, reading: Reading)
   }
 }
 
-/** Variable length, least significant bits first, with the sign in the last bit. */
+/** Encodes an integer as a zigzag varint. */
 export function encodeLong(value: bigint | number): Buffer {
   const bytes: number[] = []
   let bits = (BigInt(value) << 1n) ^ (BigInt(value) >> 63n)
@@ -83,7 +83,7 @@ function floating(kind: 'float' | 'double', text: string | undefined, reading: R
   if (!NOT_FINITE.includes(text ?? '')) {
     const decimal = parseDecimal(text ?? '')
     if (decimal === undefined || !Number.isFinite(value)) return `a ${kind}`
-    // Another branch of a union may keep all digits.
+    // Strict readings refuse a rounded number, since another branch of a union may keep all digits.
     const isLong = wholeOf(decimal, MAX_LONG_DIGITS) !== undefined
     const isRounded = value !== Number(text) || (isLong && !Number.isSafeInteger(value))
     if (isRounded && (reading === 'complete' || reading === 'exact')) return `a ${kind}`
@@ -123,7 +123,7 @@ function binary(type: AvroType, value: ExactJson, sizeBytes: number | undefined)
 /** Limits the padding, which a schema could make huge. No decimal of a fixed size needs more. */
 const MAX_PADDED_BYTES = 512
 
-/** In two's complement, most significant byte first. Never rounds. */
+/** Encodes a decimal's unscaled value in big-endian two's complement. It never rounds. */
 function unscaled(
   { precision, scale }: DecimalType,
   text: string | undefined,

@@ -18,9 +18,8 @@ import {
 const LOGICAL_ATTRIBUTES = ['logicalType', 'precision', 'scale']
 
 /**
- * Writes a schema with its attributes in the order in which Avro's Java library prints them, so
- * that clients in all languages register the same text. With `isNormalizing`, what users have added
- * is in order, too.
+ * Writes a schema with its attributes in the order of Avro's Java library, so that clients in all
+ * languages register the same text. With `isNormalizing`, custom attributes are sorted too.
  */
 export function avroText(
   type: AvroType,
@@ -113,7 +112,7 @@ class Writer {
     return this.#isNormalizing ? [...aliases].sort() : aliases
   }
 
-  /** Logical types come first, with their own attributes. */
+  /** Returns custom attributes. Normalizing sorts them, with the logical type's first. */
   #properties(properties: Properties): ExactObject {
     const given = Object.fromEntries(properties)
     if (!this.#isNormalizing) return given

@@ -6,11 +6,11 @@ const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes'
 export type Primitive = (typeof PRIMITIVES)[number]
 
 export interface Named {
-  /** Without the namespace. */
+  /** The type's name without its namespace. */
   readonly name: string
-  /** Empty if there is none. */
+  /** The type's namespace, or an empty string if it has none. */
   readonly namespace: string
-  /** Full names. */
+  /** The type's aliases, as full names. */
   readonly aliases: readonly string[]
   readonly doc: string | undefined
   readonly properties: Properties
@@ -29,7 +29,7 @@ export interface AvroField {
 export interface AvroRecord extends Named {
   readonly kind: 'record'
   readonly isError: boolean
-  /** Filled after the record is known by its name, since fields may refer to it. */
+  /** The fields are added after the record is known by its name, since they may refer to it. */
   readonly fields: AvroField[]
 }
 
@@ -57,7 +57,7 @@ export function fullName({ name, namespace }: Pick<Named, 'name' | 'namespace'>)
   return namespace === '' ? name : `${namespace}.${name}`
 }
 
-/** What tells a type from the others in a union. */
+/** Returns the name that tells a type from the others in a union. */
 export function typeName(type: AvroType): string {
   return 'name' in type ? fullName(type) : type.kind
 }

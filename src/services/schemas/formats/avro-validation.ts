@@ -8,7 +8,7 @@ import {
   type StepCounter,
 } from './mismatch.ts'
 
-/** Nulls and records take no bytes, so that a few bytes can stand for any number of values. */
+/** The number of values needs a limit, since nulls and records take no bytes. */
 const FREE_VALUES = 100_000
 const VALUES_PER_BYTE = 16
 const STRING: AvroType = { kind: 'string', properties: [] }
@@ -39,7 +39,7 @@ export function avroMismatch(
 }
 
 class AvroCheck {
-  /** Entries of maps are numbered too, since their keys are data. */
+  /** The path to the current value. Map entries appear by number, as their keys are user data. */
   readonly path: (string | number)[] = []
   values = 0
   readonly #bytes: Uint8Array
@@ -115,7 +115,7 @@ class AvroCheck {
     this.path.pop()
   }
 
-  /** A negative count is followed by the size of the block, by which readers skip it. */
+  /** Checks an array's or a map's blocks. A negative count is followed by the block's size. */
   #blocks(key: AvroType | undefined, item: AvroType): void {
     let index = 0
     for (let count = this.#number(64); count !== 0; count = this.#number(64)) {
@@ -128,7 +128,7 @@ class AvroCheck {
     }
   }
 
-  /** Exact up to 2^52, which is beyond any length or index. */
+  /** Reads a zigzag varint, exactly up to 2^52, which is beyond any length or index. */
   #number(bits: 32 | 64): number {
     const first = this.#bytes[this.#skip(1)]!
     let value = first & 127

@@ -29,7 +29,7 @@ export const avro: SchemaFormat = {
     }
     const known = new Set(parser.names)
     const parsed = new AvroSchema(parser.parse(jsonOf(schema), isLenient), known)
-    // Each type is written where it is first used, which can nest too deeply to be read again.
+    // Check that the normalized text parses: it inlines types at first use, and may nest deeper.
     if (!isLenient) jsonOf(parsed.text)
     return parsed
   },

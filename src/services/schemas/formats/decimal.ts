@@ -7,13 +7,13 @@ export interface Decimal {
 }
 
 const DECIMAL = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
-/** Keeps sums of exponents exact. */
+/** Exponents are clamped to this value, which keeps their sums exact. */
 const MAX_EXPONENT = 1e15
 /** A divisor has fewer factors 2 or 5 than this, so that further zeros change no remainder. */
 const ENOUGH_ZEROS = 4 * MAX_NUMBER_LENGTH
 export const ZERO: Decimal = { digits: 0n, exponent: 0 }
 
-/** Undefined if the text is no number. Beyond JSON's numbers, it takes `+1`, `007`, `.5` and `5.`. */
+/** Parses a JSON number, or one like `+1`, `007`, `.5` and `5.`. Undefined for other texts. */
 export function parseDecimal(text: string): Decimal | undefined {
   const match = text.length > MAX_NUMBER_LENGTH ? null : DECIMAL.exec(text)
   const [, sign = '', whole = '', fraction = '', power = '0'] = match ?? []
@@ -26,19 +26,19 @@ export function parseDecimal(text: string): Decimal | undefined {
   return { digits: BigInt(sign + all.slice(0, end)), exponent: exponent + whole.length - end }
 }
 
-/** For text that is known to be a number. */
+/** Like `parseDecimal`, but throws `RangeError` if the argument is not a number. */
 export function decimalOf(number: string | number | bigint): Decimal {
   const decimal = parseDecimal(String(number))
   if (decimal === undefined) throw new RangeError(`${number} is not a number`)
   return decimal
 }
 
-/** As JSON writes numbers. */
+/** Formats a decimal as a JSON number, with an exponent unless that is 0. */
 export function decimalText({ digits, exponent }: Decimal): string {
   return exponent === 0 ? String(digits) : `${digits}e${exponent}`
 }
 
-/** For messages: without an exponent where that is short. */
+/** Formats a decimal for a message, without an exponent where that is short. */
 export function shortText(decimal: Decimal): string {
   if (isInteger(decimal) && decimal.exponent <= 20) return String(scaled(decimal, 0))
   const usual = String(Number(decimalText(decimal)))
@@ -55,13 +55,12 @@ export function isInteger({ exponent }: Decimal): boolean {
   return exponent >= 0
 }
 
-/** Undefined unless it is an integer with at most this many digits. */
+/** Converts a decimal to a bigint. Undefined unless it is an integer of at most `maxDigits`. */
 export function wholeOf(decimal: Decimal | undefined, maxDigits: number): bigint | undefined {
   const isWhole = decimal && isInteger(decimal) && magnitude(decimal) <= maxDigits
   return isWhole ? scaled(decimal, 0) : undefined
 }
 
-/** Negative if `left` is less, zero if both are equal. */
 export function compareDecimals(left: Decimal, right: Decimal): number {
   const sign = signOf(left.digits)
   if (sign !== signOf(right.digits)) return sign - signOf(right.digits)

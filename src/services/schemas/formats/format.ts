@@ -5,13 +5,13 @@ export type SchemaType = (typeof SCHEMA_TYPES)[number]
 
 /** Names another registered schema, which this one uses. */
 export interface Reference {
-  /** How the schema names it: an Avro type, the URI of a JSON schema, or an imported file. */
+  /** The name by which the schema refers to the other: an Avro type, a URI, or an imported file. */
   readonly name: string
   readonly subject: string
   readonly version: number
 }
 
-/** The text behind a reference. Those that others refer to come first. */
+/** The text of a referenced schema. In a list, each comes before the schemas that refer to it. */
 export interface ReferencedSchema {
   readonly name: string
   readonly schema: string
@@ -24,13 +24,13 @@ export interface ReferencedSchema {
 export type JsonForm = 'plain' | 'standard'
 
 export interface ParsedSchema {
-  /** Equal for schemas that differ only in layout. It is stored, and clients get it. */
+  /** The text that is stored and served. It is equal for schemas that differ only in layout. */
   readonly text: string
-  /** Equal for schemas that are only written differently, if that is more than `text`. */
+  /** A text that is equal for equivalent schemas, if the format can normalize beyond `text`. */
   readonly normalized?: string
-  /** Something that it refers to and that is not there, which prevents registering it. */
+  /** A reference of the schema that cannot be resolved, which prevents registering it. */
   readonly missing?: string | undefined
-  /** The text for people and most clients, if another form was registered. */
+  /** The .proto text of a Protobuf schema, even if it was registered as a descriptor. */
   readonly readable?: string
   /** The form for clients that ask for `format=serialized`, if there is one. */
   readonly serialized?: string
@@ -56,17 +56,16 @@ export interface ParsedSchema {
 
 export interface RecordType {
   readonly name: string
-  /** The ways to write the indexes of a Protobuf message, as `packedIndexes` has them. */
+  /** The encodings of a Protobuf message's indexes, in the form that `packedIndexes` returns. */
   readonly messageIndexes: readonly number[] | undefined
 }
 
 export interface ParseOptions {
-  /** For stored and imported versions, which an older or laxer registry may have accepted. */
+  /** Skips checks, for stored and imported versions that a laxer registry may have accepted. */
   readonly isLenient?: boolean
 }
 
 export interface SchemaFormat {
-  /** Throws `InvalidSchema`. */
   parse(
     schema: string,
     references: readonly ReferencedSchema[],

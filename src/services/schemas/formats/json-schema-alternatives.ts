@@ -10,9 +10,9 @@ type Entry = readonly [index: number, schema: Schema]
 
 interface Index {
   readonly discriminator: Discriminator
-  /** By the `valueKey` of each value that they allow for it. */
+  /** The alternatives, by the `valueKey` of each value that they allow for the discriminator. */
   readonly byKey: ReadonlyMap<string, readonly Entry[]>
-  /** Those that do not list their values for it. */
+  /** The alternatives that do not list their values for the discriminator. */
   readonly others: readonly Entry[]
 }
 
@@ -23,7 +23,10 @@ interface Index {
 export class Alternatives {
   readonly #indexes = new Map<readonly Schema[], Index>()
 
-  /** `keysOf` returns the keys of the values that a discriminator can have, if they are known. */
+  /**
+   * Returns the alternatives that may fit. `keysOf` gives a discriminator's possible values, if
+   * known.
+   */
   candidates(
     schemas: readonly Schema[],
     keysOf: (discriminator: Discriminator) => Iterable<string> | undefined,

@@ -46,7 +46,7 @@ class Comparison {
   readonly #results = new Results<Values>()
   /** The constraint that no value meets. To prove it is to prove that there are no values. */
   readonly #nothing: Constraint
-  /** False while proving that values are excluded, where a default must not stand in. */
+  /** Whether a default may replace a missing property. False while proving values excluded. */
   #fillsDefaults = true
 
   constructor(sets: ValueSets) {
@@ -96,7 +96,7 @@ class Comparison {
         ? []
         : problems
     }
-    // Without its cases, each alternative of the reader would be tried against all of the writer.
+    // If both sides have alternatives, the writer is split into cases first, which is far cheaper.
     const needsCases = isChoice(reader) && isChoice(choice)
     if (!needsCases && this.#direct(reader, writer).length === 0) return []
     for (const each of writer.cases(choice)) {
@@ -163,7 +163,7 @@ class Comparison {
     const { steps, equality } = this.#sets
     const wanted = asAdditional(reader, 'stricter', steps)
     if (wanted === undefined) return []
-    // What the writer evaluates under a condition that the reader has too, the reader evaluates.
+    // If the reader shares the writer's conditions, it evaluates what the writer does under them.
     const conditions = conditionsOf(reader, steps)
     const known = writer.all('unevaluated').flatMap((each) => {
       const isShared = conditionsOf(each, steps).every((one) =>
@@ -293,7 +293,7 @@ class Comparison {
   }
 }
 
-/** For the constraints without schemas inside. `lost` are the listed values that violate it. */
+/** Compares a constraint that has no subschemas. `lost` are the writer's values that violate it. */
 function valueProblems(
   reader: Constraint,
   writer: Values,
@@ -360,7 +360,7 @@ function shortened(problem: string): string {
     : problem
 }
 
-/** The first problems of all items, each once. */
+/** Collects the distinct problems of all items, up to `MAX_PROBLEMS`. */
 function collected<Item>(items: Iterable<Item>, problemsOf: (item: Item) => Problems): Problems {
   let all: string[] = []
   for (const item of items) {

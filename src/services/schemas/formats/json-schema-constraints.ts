@@ -4,11 +4,11 @@ import type { Steps } from './json-schema-steps.ts'
 
 /** A JSON schema of any draft, as the constraints that a value must all meet. */
 export interface Schema {
-  /** Filled after the schema is known, since it may contain itself. */
+  /** The constraints are added after the schema is created, since it may contain itself. */
   readonly constraints: Constraint[]
 }
 
-/** Sets of types are sums of these. A fraction is a number that is no integer. */
+/** Bit flags for the types of JSON values. A fraction is a number that is no integer. */
 export const TYPE = {
   null: 1,
   boolean: 2,
@@ -29,9 +29,9 @@ export interface Bound {
 /** What one keyword demands, or several that depend on each other. */
 export type Demand =
   | { readonly kind: 'type'; readonly types: number }
-  /** By `valueKey`. */
+  /** The allowed values are stored by their `valueKey`. */
   | { readonly kind: 'enum'; readonly values: ReadonlyMap<string, ExactJson> }
-  /** On a number, or on the size of a string, an array or an object. */
+  /** A bound applies to a number, or to the size of a string, an array or an object. */
   | ({ readonly kind: 'bound'; readonly isUpper: boolean } & Bound)
   | { readonly kind: 'multipleOf'; readonly divisor: Decimal }
   | { readonly kind: 'pattern'; readonly pattern: string }
@@ -61,7 +61,7 @@ export type Demand =
   | { readonly kind: 'allOf'; readonly schemas: readonly Schema[] }
   | { readonly kind: 'anyOf'; readonly schemas: readonly Schema[] }
   | { readonly kind: 'oneOf'; readonly schemas: readonly Schema[] }
-  /** None of the schemas, apart from the one at the index `except`. */
+  /** A value must fit none of the schemas, apart from the one at the index `except`. */
   | { readonly kind: 'not'; readonly schemas: readonly Schema[]; readonly except?: number }
   | {
       readonly kind: 'if'
@@ -70,13 +70,13 @@ export type Demand =
       readonly unmet: Schema
     }
   | { readonly kind: 'unevaluated'; readonly schema: Schema; readonly owner: Schema }
-  /** What cannot be interpreted. It means the same wherever `text` is the same. */
+  /** A keyword that cannot be interpreted. Two of them are equal if their `text` is. */
   | { readonly kind: 'unknown'; readonly text: string; readonly why: string }
 
 export type Constraint = Demand & {
-  /** The types of the values that it is about. All others meet it. */
+  /** The `TYPE` flags of the values that the constraint applies to. All other values meet it. */
   readonly about: number
-  /** The JSON pointer of its schema, and its keyword, for messages. */
+  /** The JSON pointer of the constraint's schema, and its keyword, for messages. */
   readonly at: string
   readonly keyword: string
 }
@@ -85,7 +85,7 @@ export type Of<Kind extends Constraint['kind']> = Extract<Constraint, { readonly
 
 export const ANYTHING: Schema = { constraints: [] }
 
-/** For constraints that follow from others, and stand in no document. */
+/** Builds a constraint that follows from others, and stands in no document. */
 export function derived<Given extends Demand>(demand: Given, about: number = ALL_TYPES) {
   return { ...demand, about, at: '#', keyword: demand.kind }
 }
@@ -106,7 +106,7 @@ export function typeNames(types: number): string {
   return names.map(([name]) => (name === 'fraction' ? 'number' : name)).join(' or ') || 'nothing'
 }
 
-/** Equal for values that JSON Schema takes as equal, such as 1 and 1.0. */
+/** Returns a key that is equal for values that JSON Schema takes as equal, such as 1 and 1.0. */
 export function valueKey(value: ExactJson): string {
   if (value instanceof JsonNumber) return decimalText(decimalOf(value.text))
   if (isList(value)) return `[${value.map(valueKey).join()}]`
@@ -117,7 +117,6 @@ export function valueKey(value: ExactJson): string {
   return `{${members.sort().join()}}`
 }
 
-/** The schemas inside a constraint. */
 export function schemasIn(constraint: Constraint): readonly Schema[] {
   switch (constraint.kind) {
     case 'items':

@@ -18,7 +18,7 @@ export interface Resource {
   readonly json: ExactJson
   readonly at: string
   readonly draft: Draft
-  /** The resource that is the whole document, if this is not it. */
+  /** The resource of the whole document, or undefined if this is that resource. */
   readonly top: Resource | undefined
   readonly anchors: Map<string, Place>
 }
@@ -38,11 +38,11 @@ const DRAFTS: readonly (readonly [string, Draft])[] = [
   ['draft/2020-12', 2020],
 ]
 const DEFAULT_BASE = 'schema://registry/'
-/** Every relative reference repeats its base. Longer addresses identify nothing. */
+/** Longer URIs are ignored as identifiers, since every relative reference repeats its base. */
 const MAX_URI_LENGTH = 2_000
-/** Their values are data, in which `$id` has no meaning. */
+/** The keywords whose values are data, in which `$id` has no meaning. */
 const DATA_KEYWORDS = ['const', 'enum', 'default', 'examples']
-/** Their keys are names, not keywords. */
+/** The keywords whose values are objects with names as keys, not keywords. */
 const NAMING_KEYWORDS = [
   'properties',
   'patternProperties',
@@ -52,7 +52,7 @@ const NAMING_KEYWORDS = [
   'dependentSchemas',
 ]
 
-/** Undefined if the schema names no draft, or an unknown one. */
+/** Returns the draft that `$schema` names, or undefined if it names none that is known. */
 export function declaredDraft(json: ExactJson): Draft | undefined {
   const { $schema } = isExactObject(json) ? json : {}
   if (typeof $schema !== 'string') return undefined
@@ -67,7 +67,7 @@ export function pointer(at: string, key: string | number): string {
 export class Documents {
   readonly root: Place
   readonly #byUri = new Map<string, Resource>()
-  /** By the names under which they are registered as references. */
+  /** The referenced documents, by the names under which they are registered. */
   readonly #byName = new Map<string, Resource>()
   readonly #byFileName = new Map<string, Resource>()
   readonly #inner = new Map<ExactJson, Resource>()
@@ -89,7 +89,7 @@ export class Documents {
     return exactText([this.root.json, ...[...this.#byName].map(([name, { json }]) => [name, json])])
   }
 
-  /** The schema under a keyword of another one. */
+  /** Returns the place of a subschema of `outer`, which may be a resource of its own. */
   inside(outer: Place, json: ExactJson, at: string): Place {
     return { json, at, resource: this.#inner.get(json) ?? outer.resource }
   }
@@ -107,8 +107,8 @@ export class Documents {
   }
 
   /**
-   * The targets that a `$dynamicRef` or `$recursiveRef` may have, given that which a `$ref` would
-   * have. The outermost resource with the anchor wins, and validation always begins at the root.
+   * Returns the possible targets of a `$dynamicRef` or `$recursiveRef`. `target` is that of a plain
+   * `$ref`. The outermost resource with the anchor wins, and validation always begins at the root.
    */
   dynamicTargets(reference: string, target: Place): readonly Place[] {
     const all = this.#dynamicAnchors.get(split(reference)[1]) ?? []
@@ -232,7 +232,7 @@ function split(reference: string): readonly [address: string, fragment: string] 
   }
 }
 
-/** A base such as a URN has no relative addresses. They then stand for themselves. */
+/** Resolves a URI against a base. If the base allows none, as a URN, the URI stays as it is. */
 function resolved(address: string, base: string): string {
   if (address === '') return base
   const uri = URL.canParse(address, base) ? new URL(address, base).href : address

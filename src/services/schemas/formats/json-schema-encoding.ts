@@ -17,7 +17,7 @@ import { Steps, TooComplex } from './json-schema-steps.ts'
 import { Undecidable, Validator, type Violation, violationText } from './json-schema-validation.ts'
 import { mismatchAt, type SchemaMismatch, type StepCounter } from './mismatch.ts'
 
-/** Enough for the most deeply nested value, with a reference at each level. */
+/** This depth suffices for the most deeply nested value, with a reference at each level. */
 const MAX_DEPTH = 2 * MAX_NESTED
 const FREE_STEPS = 3_000_000
 const STEPS_PER_CHARACTER = 20
@@ -35,8 +35,8 @@ export class JsonEncoder {
   }
 
   /**
-   * A valid value keeps its text. CSV has only strings, so in an invalid one the properties at the
-   * top are converted where the schema wants a number, a boolean or null. Throws an `Error`.
+   * Validates JSON and returns its bytes, or throws. CSV has only strings, so if the value is
+   * invalid, its top-level strings are converted where the schema wants a number, boolean or null.
    */
   encode(text: string, form: JsonForm = 'plain'): Buffer {
     const value = parseExactJson(text)
@@ -64,7 +64,7 @@ export class JsonEncoder {
       const validator = new Validator(this.#patterns, this.#alternatives, steps)
       const violation = validator.violation(this.#schema, parseExactJson(data.toString()))
       if (violation === undefined) return undefined
-      // The names of properties are data too, unless the schema has them.
+      // The log message omits the path, since names of properties may be user data too.
       const { constraint, name } = violation
       const missing = name === undefined ? '' : `, which has ${name}`
       const withoutData = `it violates ${constraint.at}/${constraint.keyword}${missing}`

@@ -27,7 +27,7 @@ export class Equality {
     this.#steps = steps
   }
 
-  /** Equal for constraints that can differ only in the schemas inside them. */
+  /** Returns a number that is equal for constraints that can differ only in their subschemas. */
   signatureOf(constraint: Constraint): number {
     return getOrMake(this.#signatures, constraint, () => {
       const text =
@@ -38,7 +38,7 @@ export class Equality {
     })
   }
 
-  /** Schemas can contain themselves, so pairs count as equal until a difference reaches them. */
+  /** Compares two parts. Schemas may be recursive, so a pair is equal until shown to differ. */
   areEqual(left: Part, right: Part): boolean {
     const added: Pair[] = []
     const first = this.#pair(left, right, added)

@@ -21,11 +21,10 @@ import {
 } from './json-schema-constraints.ts'
 import { ANY_DRAFT, type Draft, type Place, pointer } from './json-schema-document.ts'
 
-/** What the keywords of one schema need from the parser. */
 export interface Context {
-  /** `at` is the JSON pointer of `json`. */
+  /** Returns the parsed subschema for `json`, whose JSON pointer is `at`. */
   schemaAt(json: ExactJson, at: string): Schema
-  /** Throws for a new schema. */
+  /** Reports an invalid keyword. It throws for a new schema, not for a stored or referenced one. */
   refuse(message: string): void
   reference(keyword: string, reference: string): Demand
   /** Tells that a keyword was skipped that counts in another draft. */
@@ -52,10 +51,10 @@ const FIRST_DRAFTS = new Map<string, Draft>([
   ...since(2019, 'dependentRequired dependentSchemas minContains maxContains'),
   ...since(2019, 'unevaluatedItems unevaluatedProperties $recursiveRef $dynamicRef'),
   ...since(2020, 'prefixItems'),
-  // OpenAPI's, which Ajv obeys.
+  // `nullable` comes from OpenAPI, and Ajv obeys it.
   ...since(ANY_DRAFT, 'nullable'),
 ])
-/** They say nothing about which values are valid. `format` asserts only by an option of a validator. */
+/** The keywords that do not decide validity. `format` asserts only by an option of a validator. */
 const ANNOTATIONS = new Set(
   `$schema $id id $anchor $dynamicAnchor $recursiveAnchor $vocabulary $comment $defs definitions title
   description default examples deprecated readOnly writeOnly format contentEncoding contentMediaType
@@ -103,7 +102,7 @@ export class Keywords {
     for (const keyword of this.#context.hasUnknownDialect ? this.#others().sort() : []) {
       this.#unknown(keyword, 'it may be an assertion in the dialect that "$schema" names')
     }
-    // Last, since they depend on what the others have evaluated.
+    // The `unevaluated…` keywords come last, since they depend on what the others have evaluated.
     for (const [keyword, about] of [
       ['unevaluatedItems', TYPE.array],
       ['unevaluatedProperties', TYPE.object],
@@ -243,7 +242,7 @@ export class Keywords {
     if (schema) this.#add('propertyNames', TYPE.object, { kind: 'propertyNames', schema })
   }
 
-  /** The meta-schemas of later drafts keep `dependencies`, and validators obey it. */
+  /** Reads the dependency keywords. Later drafts keep `dependencies`, and validators obey it. */
   #dependencies(): void {
     for (const keyword of ['dependencies', 'dependentRequired', 'dependentSchemas']) {
       for (const [name, value] of this.#entries(keyword)) {

@@ -22,6 +22,6 @@ export function withoutLookahead(pattern: string): { wanted: string[]; unwanted:
     }
   }
   const rest = pattern.slice(restStart)
-  // That would repeat the last lookahead.
+  // A quantifier here would repeat the last lookahead, so such a pattern is left as it is.
   return /^[*+?{]/.test(rest) ? whole : { wanted: [...wanted, `^${rest}`], unwanted }
 }

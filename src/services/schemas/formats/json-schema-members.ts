@@ -7,7 +7,7 @@ import { applying, isFalse, type ValueSets, type Values } from './json-schema-va
 /** A reader's schema for properties or items, and the writer's schemas that apply to them. */
 export interface MemberCheck {
   readonly reader: Schema
-  /** One of these lists must prove it. Each element is one case, with the schemas that apply in it. */
+  /** The proofs, of which one must hold. Each lists cases, each with the writer's schemas. */
   readonly proofs: readonly (readonly (readonly Schema[])[])[]
   /** The change as Confluent's registry calls it, if the reader's schema alone does not tell. */
   readonly change?: string | undefined
@@ -27,7 +27,7 @@ export function* itemChecks(reader: Of<'items'>, writer: Values): Generator<Memb
   }
 }
 
-/** Likewise for `properties`, `patternProperties` and `additionalProperties`. */
+/** Yields what must hold for the writer's objects to meet the reader's keywords for properties. */
 export function* propertyChecks(
   reader: Of<'properties'>,
   writer: Values,
@@ -91,8 +91,8 @@ function* namedChecks(
 }
 
 /**
- * `cases` has, for each constraint of the writer, the schemas of which one applies. An undefined
- * schema allows anything.
+ * Builds the proofs of a `MemberCheck`. `cases` has, for each constraint of the writer, the schemas
+ * of which one applies. An undefined schema allows anything.
  */
 function proofsOf(
   cases: readonly (readonly (Schema | undefined)[])[],

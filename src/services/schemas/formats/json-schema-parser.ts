@@ -4,19 +4,19 @@ import { ALL_TYPES, ANYTHING, type Demand, type Schema } from './json-schema-con
 import type { Documents, Place } from './json-schema-document.ts'
 import { type Context, Keywords } from './json-schema-keywords.ts'
 
-/** Each dynamic reference looks at all anchors of its name. */
+/** Dynamic references are limited, since each looks at all anchors of its name. */
 const MAX_DYNAMIC_REFERENCES = 2_000
 
 export interface ParsedDocuments {
   readonly schema: Schema
   /** A reference that leads nowhere. */
   readonly missing: string | undefined
-  /** Whether it has keywords that do not count in its draft, and do in another. */
+  /** Whether the schema has keywords that do not count in its draft, but do in another. */
   readonly dependsOnDraft: boolean
 }
 
 interface Options {
-  /** A keyword with a value of the wrong kind is then not refused, and may not change. */
+  /** Accepts a keyword with a value of the wrong kind. Later versions must then not change it. */
   readonly isLenient: boolean
   readonly hasUnknownDialect: boolean
 }
@@ -32,7 +32,7 @@ export function parseDocuments(documents: Documents, options: Options): ParsedDo
 class Parser {
   readonly #documents: Documents
   readonly #options: Options
-  /** Grows while it is walked, so that a chain of references needs no stack. */
+  /** The schemas found so far. The map grows as it is walked, so references need no recursion. */
   readonly #found = new Map<ExactJson, readonly [Place, Schema]>()
   #missing: string | undefined
   #dependsOnDraft = false
@@ -97,12 +97,12 @@ class Parser {
       const [only, second] = this.#documents.dynamicTargets(reference, target)
       if (only && !second) return { kind: 'allOf', schemas: [this.#schemaAt(only)] }
     }
-    // Any change anywhere may change the path to it.
+    // The target is ambiguous, so the whole text must stay the same: any change may affect it.
     this.#wholeText ??= this.#documents.wholeText()
     return unknown(this.#wholeText, 'its target depends on the path that leads to it')
   }
 
-  /** What is wrong in a referenced schema was accepted when that was registered. */
+  /** Throws, unless parsing is lenient or the fault is in a referenced schema, accepted earlier. */
   #refuse({ resource }: Place, message: string): void {
     const isOwn = (resource.top ?? resource) === this.#documents.root.resource
     if (isOwn && !this.#options.isLenient) throw new InvalidSchema(message)

@@ -5,15 +5,15 @@ import type { Steps } from './json-schema-steps.ts'
 /** What compiling costs, in steps of a comparison. */
 const STEPS_PER_INSTRUCTION = 20
 const STEPS_PER_CHARACTER = 20
-/** A Unicode class, or a range beyond ASCII, whose case may have to be folded. */
+/** The cost of a Unicode class, or of a range beyond ASCII, whose case may have to be folded. */
 const STEPS_PER_WIDE_CLASS = 15_000
 const WIDE_CLASSES = /\\p|-(?:\\[xu]|[^\0-\x7f])/gi
-/** Matching takes at most the length of the text times the instructions, this many in a step. */
+/** Matching costs at most the text's length times the instructions. This many make one step. */
 const MATCHING_PER_STEP = 10
-/** Instructions of the patterns that are kept. */
+/** The limit on the instructions of all compiled patterns in the cache. */
 const MAX_KEPT = 200_000
 
-/** The characters are listed one by one, since `compileRe2` allows only few ranges. */
+/** The spaces U+2000 to U+200A, listed one by one, since `compileRe2` allows only few ranges. */
 const EM_SPACES = String.fromCharCode(...Array.from({ length: 11 }, (_, index) => 0x2000 + index))
 const SPACES = String.raw`\t-\r \x{a0}\x{1680}${EM_SPACES}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}\x{feff}`
 const ANY = String.raw`\s\S`
@@ -32,8 +32,8 @@ export class Patterns {
   #kept = 0
 
   /**
-   * Undefined if RE2 cannot run the pattern: it is huge, or has backreferences, or lookaround other
-   * than lookahead right after its `^`.
+   * Tests a pattern. Returns undefined if RE2 cannot run it: it is huge, or has backreferences, or
+   * lookaround other than lookahead right after its `^`.
    */
   matches(pattern: string, text: string, steps: Steps): boolean | undefined {
     if (!this.#compiled.has(pattern)) this.#compile(pattern, steps)
@@ -86,7 +86,7 @@ function compiled(pattern: string, steps: Steps): Program | undefined {
   }
 }
 
-/** From ECMAScript's syntax, where RE2's differs or means something else. */
+/** Translates a pattern from ECMAScript's syntax to RE2's, where the two differ. */
 function translated(pattern: string): string {
   const tokens = pattern.match(TOKENS) ?? []
   const result: string[] = []

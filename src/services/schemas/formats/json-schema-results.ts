@@ -3,9 +3,9 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 export type Problems = readonly string[]
 
 interface Entry {
-  /** Undefined while the check runs. */
+  /** The result of the check, or undefined while it runs. */
   problems: Problems | undefined
-  /** How far inside the value the check began. */
+  /** How many properties or items deep in the value the check began. */
   readonly level: number
   isAssumed: boolean
 }
@@ -16,11 +16,11 @@ interface Entry {
  */
 export class Results<Subject> {
   readonly #entries = new Map<Subject, Map<number, Entry>>()
-  /** The successes in their order, to take back those that rest on a false assumption. */
+  /** The checks that succeeded, in order, so that they can be undone if an assumption fails. */
   readonly #successes: (readonly [Map<number, Entry>, number])[] = []
   #level = 0
 
-  /** `circular` is the result of a check that meets itself at the same value. */
+  /** Runs a check once, and caches it. `circular` is the result if it recurs on the same value. */
   of(
     subject: Subject,
     question: number,

@@ -9,18 +9,18 @@ import {
 } from './json-schema-constraints.ts'
 import type { Steps } from './json-schema-steps.ts'
 
-/** They evaluate properties or items of some values only. */
+/** The kinds of constraints that evaluate properties or items only for some values. */
 const CONDITIONAL = ['anyOf', 'oneOf', 'if', 'dependency', 'contains', 'unknown']
 
-/** What decides, beside the value, which members are unevaluated. */
+/** Returns the sibling constraints on whose outcome it depends which members are evaluated. */
 export function conditionsOf({ owner }: Of<'unevaluated'>, steps: Steps): readonly Constraint[] {
   return flattened(owner.constraints, steps).filter(({ kind }) => CONDITIONAL.includes(kind))
 }
 
 /**
- * `unevaluatedProperties` as `additionalProperties`, and likewise for items. It is `stricter` if
- * only what is always evaluated is exempt, and `laxer` if all is that may be. Undefined if
- * everything is exempt.
+ * Approximates `unevaluatedProperties` as `additionalProperties`, and likewise for items.
+ * `stricter` exempts only what is always evaluated, and `laxer` all that may be. Returns undefined
+ * if everything is exempt.
  */
 export function asAdditional(
   constraint: Of<'unevaluated'>,

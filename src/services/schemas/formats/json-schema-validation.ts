@@ -21,11 +21,10 @@ import type { Patterns } from './json-schema-patterns.ts'
 import type { Steps } from './json-schema-steps.ts'
 import { withField } from './mismatch.ts'
 
-/** Why a value is invalid. */
 export interface Violation {
   readonly constraint: Constraint
   readonly value: ExactJson
-  /** From the value outwards. */
+  /** The path to the invalid value, innermost step first. */
   readonly path: (string | number)[]
   /** The property that is missing. */
   readonly name?: string
@@ -72,7 +71,7 @@ export class Validator {
     })
   }
 
-  /** Undefined if that cannot be decided. */
+  /** Reports whether a value meets a constraint, or returns undefined if that cannot be decided. */
   meets(constraint: Constraint, value: ExactJson): boolean | undefined {
     const schema =
       constraint.kind === 'unevaluated' ? constraint.owner : { constraints: [constraint] }
@@ -89,7 +88,10 @@ export class Validator {
     return found === false ? { constraint, value, path: [] } : found === true ? undefined : found
   }
 
-  /** False if the value violates this constraint itself, not one inside it. */
+  /**
+   * Returns true if the value is valid, false if it violates this constraint, or an inner
+   * violation.
+   */
   #inner(constraint: Constraint, value: ExactJson, evaluated: Evaluated): Violation | boolean {
     const fits = (schema: Schema) => this.violation(schema, value, evaluated) === undefined
     switch (constraint.kind) {
@@ -253,7 +255,7 @@ export class Validator {
     return key
   }
 
-  /** What a bound limits. */
+  /** Returns what a bound limits: a number itself, or the size of a string, array or object. */
   #measureOf(value: ExactJson): Decimal {
     if (value instanceof JsonNumber) {
       this.#steps.take(value.text.length)

@@ -54,7 +54,10 @@ export class ValueSets {
     return only && !second ? getOrMake(this.#ofSchemas, only, make) : make()
   }
 
-  /** `settled` are the alternatives of which one has been chosen. */
+  /**
+   * Returns the values that meet the constraints. `settled` are the choices already split into
+   * cases.
+   */
   meeting(constraints: readonly Constraint[], settled: readonly Constraint[]): Values {
     const all = flattened(constraints, this.steps)
     const key = [all, settled]
@@ -85,7 +88,7 @@ export class ValueSets {
     )
   }
 
-  /** None of `schemas`, which are those of `source`, apart from the one at `except`. */
+  /** Returns a constraint that excludes all `schemas` of `source`, but the one at `except`. */
   noneOf(source: Constraint, schemas: readonly Schema[], except = -1): Constraint {
     return getOrMake(this.#derived, `not ${this.idOf(source)} ${except}`, () =>
       derived({ kind: 'not', schemas, except }),
@@ -100,7 +103,7 @@ export class ValueSets {
 export class Values {
   readonly constraints: readonly Constraint[]
   readonly required: ReadonlySet<string>
-  /** All values, if they can be listed. */
+  /** All values of this set, if they can be listed. */
   readonly listed: readonly ExactJson[] | undefined
   readonly types: number
   readonly #sets: ValueSets
@@ -135,7 +138,7 @@ export class Values {
     return all.filter((each): each is Of<Kind> => each.kind === kind)
   }
 
-  /** Whether an equal constraint is among its own. */
+  /** Reports whether this set has a constraint that equals the given one. */
   has(constraint: Constraint): boolean {
     const { equality } = this.#sets
     if (this.#bySignature === undefined) {
@@ -161,7 +164,7 @@ export class Values {
     )
   }
 
-  /** Alternatives among its constraints of which none has been chosen. */
+  /** Returns the next `anyOf`, `oneOf` or `if` that has not been split into cases yet. */
   nextChoice(): Of<'anyOf' | 'oneOf' | 'if'> | undefined {
     const settled = new Set(this.#settled)
     return [...this.all('anyOf'), ...this.all('oneOf'), ...this.all('if')].find(
@@ -169,7 +172,7 @@ export class Values {
     )
   }
 
-  /** Sets that together are this one, one for each of the alternatives. */
+  /** Splits this set into one set for each alternative of `next`. */
   *cases(next: Of<'anyOf' | 'oneOf' | 'if'>): Generator<Values> {
     const sets = this.#sets
     if (next.kind === 'if') {
@@ -192,7 +195,6 @@ export class Values {
     })
   }
 
-  /** The schemas that apply to an item. */
   schemasAt(index: number): readonly Schema[] {
     return this.all('items').flatMap(({ first, rest }) => first[index] ?? rest ?? [])
   }
@@ -216,7 +218,7 @@ export class Values {
     return tightest
   }
 
-  /** A quick test for the usual alternatives: of other types, or objects with another discriminator. */
+  /** A quick test that two sets are disjoint: they differ in type, or in a discriminator. */
   #isPlainlyApartFrom(other: Values): boolean {
     const { steps } = this.#sets
     steps.take(1)
@@ -231,7 +233,7 @@ export class Values {
     return false
   }
 
-  /** The alternatives that some of its values may fit, with their indexes. */
+  /** Returns the alternatives that some values of this set may fit, with their indexes. */
   near(schemas: readonly Schema[]): readonly (readonly [index: number, schema: Schema])[] {
     const { alternatives, steps } = this.#sets
     const keysOf = (name: Discriminator) => {
@@ -317,7 +319,7 @@ export function isClosed({ patterns, additional }: Of<'properties'>): boolean {
   return patterns.size === 0 && isFalse(additional)
 }
 
-/** The last integer within a bound. */
+/** Tightens a bound to the last integer within it. */
 function rounded(bound: Bound, isUpper: boolean): Bound {
   const { limit, isExclusive } = bound
   if (Math.abs(magnitude(limit)) > MAX_ROUNDED_DIGITS) return bound

@@ -71,8 +71,8 @@ class JsonSchema implements ParsedSchema {
   }
 
   /**
-   * Without a draft that it knows, Confluent's registry assumes draft 7, and other validators obey
-   * every keyword. A change between such schemas must be compatible for both.
+   * Checks compatibility. Without a known draft, Confluent's registry assumes draft 7, and other
+   * validators obey every keyword. A change between such schemas must be compatible for both.
    */
   problemsReading(writer: ParsedSchema): readonly string[] {
     if (!(writer instanceof JsonSchema))

@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer'
 
-/** Why the data of a record does not fit its schema. */
 export interface SchemaMismatch {
   /** Names the field and the cause. It may quote the record. */
   readonly message: string
@@ -13,7 +12,7 @@ export interface StepCounter {
   steps: number
 }
 
-/** Names of fields and indexes in lists, from the outside. */
+/** The way to a value: names of fields and indexes in lists, outermost first. */
 export type FieldPath = readonly (string | number)[]
 
 /** Ends the check of binary data. The message has nothing of the data. */

@@ -49,7 +49,7 @@ function read(name: string, schema: string, isLenient: boolean): ProtoFile {
   return isDescriptor(text) ? parseDescriptor(name, text) : parseProto(name, text, isLenient)
 }
 
-/** It is stored already, so it is not checked again. */
+/** Reads a referenced schema leniently, since it was checked when it was stored. */
 function readReference({ name, schema }: ReferencedSchema): ProtoFile {
   try {
     return read(name, schema, true)
@@ -59,10 +59,10 @@ function readReference({ name, schema }: ReferencedSchema): ProtoFile {
   }
 }
 
-/** protobufjs finds a type by its plain name anywhere, and stored schemas may rely on it. */
+/** Resolves unknown types by plain name, as protobufjs does. Stored schemas may rely on it. */
 function guessTypes(file: ProtoFile, symbols: Symbols): void {
   const unresolved = fieldsIn(file).filter((field) => !hasType(field))
-  // The name may also be that of a type in an import that is not at hand.
+  // Do not guess while an import is missing, since the type may be declared there.
   const hasImports = file.imports.every(({ path }) => symbols.file(path) !== undefined)
   if (unresolved.length === 0 || !hasImports) return
   const types = messagesIn(file).flatMap(({ messages, enums }) => [...messages, ...enums])
@@ -71,8 +71,8 @@ function guessTypes(file: ProtoFile, symbols: Symbols): void {
 }
 
 /**
- * Options are messages, so reading them needs the features of their fields; and features are
- * options, which a descriptor has only once they are read.
+ * Interprets a file's options. Features are applied before, since reading options needs them, and
+ * again afterwards, since features are options themselves.
  */
 function complete(file: ProtoFile, symbols: Symbols): Options {
   applyFeatures(file)

@@ -45,7 +45,7 @@ export function parseDescriptor(name: string, base64: string): ProtoFile {
   return fileOfDescriptor(name, proto)
 }
 
-/** Options stay encoded, since other files may declare them. */
+/** Converts a descriptor to a file. Options stay encoded, since other files may declare them. */
 export function fileOfDescriptor(name: string, proto: wkt.FileDescriptorProto): ProtoFile {
   const syntax = syntaxOf(proto)
   const file: ProtoFile = {
@@ -115,7 +115,7 @@ function messageOf(proto: wkt.DescriptorProto, syntax: string): Message {
   return message
 }
 
-/** The message of a group lies beside its field, and a text declares both at once. */
+/** Links each group field to its message, which a descriptor has beside it. */
 function markGroups({ messages }: Container, fields: readonly Field[]): void {
   const groups = fields.filter(({ isGroup }) => isGroup)
   if (groups.length === 0) return

@@ -77,8 +77,8 @@ class Writer {
   }
 
   /**
-   * A client can load a descriptor only if it has all its imports, each once, and if these have all
-   * that it uses. A text may have left out some, or name files that are not there.
+   * Returns the imports for a descriptor: each once, none that is unknown, and all that the file
+   * uses. A text need not be so exact, but a client cannot load the descriptor otherwise.
    */
   #imports(): readonly Import[] {
     const { file, symbols, options } = this.#compiled
@@ -185,7 +185,7 @@ class Writer {
   }
 }
 
-/** The end of a range of fields does not belong to it, and is an int32. */
+/** Converts an inclusive end of a range of fields to a descriptor's exclusive one, an int32. */
 function endOf(to: number): number {
   return Math.min(to + 1, 2 ** 31 - 1)
 }

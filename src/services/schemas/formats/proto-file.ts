@@ -56,7 +56,7 @@ export interface Option {
 
 export interface Element {
   readonly name: string
-  /** The offset in the text. */
+  /** The element's offset in the text of its file. */
   readonly at?: number
   options: Option[]
   /** The options of a descriptor that are not in `options`, since nothing declares them. */
@@ -67,29 +67,29 @@ export type Label = 'optional' | 'required' | 'repeated'
 
 export interface Field extends Element {
   readonly number: number
-  /** As a text has it: none in a oneof, and none for a plain field of proto3 or an edition. */
+  /** The label as a text has it: none in a oneof, or for a plain field of proto3 or an edition. */
   readonly label: Label | undefined
   readonly typeName: string
   readonly isGroup?: boolean
   readonly oneof?: Element | undefined
   readonly jsonName?: string | undefined
   readonly defaultValue?: Constant | undefined
-  /** Set for an extension. */
+  /** For an extension, the name of the message that it extends. */
   readonly extendeeName?: string | undefined
-  /** Undefined for a scalar, and for a name that leads nowhere. */
+  /** The resolved type. Undefined for a scalar, and for a name that is not defined. */
   type?: Message | Enum | undefined
   extendee?: Message | undefined
-  /** Set for an extension. */
+  /** The full name, which only an extension has. */
   fullName?: string
   isRequired?: boolean
   isPacked?: boolean
-  /** Written between a start and an end tag, like a group. */
+  /** Whether the field is written between a start and an end tag, like a group. */
   isDelimited?: boolean
-  /** Whether its default value is written too. */
+  /** Whether the field is written even if it has its default value. */
   hasPresence?: boolean
 }
 
-/** Both ends belong to it. */
+/** A range of numbers that includes both ends. */
 export interface Range {
   readonly from: number
   readonly to: number
@@ -103,7 +103,6 @@ interface Type extends Element {
   file?: ProtoFile
 }
 
-/** A file or a message. */
 export interface Container extends Element {
   readonly messages: Message[]
   readonly enums: Enum[]
@@ -115,7 +114,7 @@ export interface Message extends Type, Container {
   readonly fields: Field[]
   readonly oneofs: Element[]
   readonly extensionRanges: (Range & Element)[]
-  /** Declared by a `map` or `group` field, not by a `message` of its own. */
+  /** True if a `map` or `group` field declares this message, and not a `message` of its own. */
   isImplicit?: boolean
   isMapEntry?: boolean
 }
@@ -127,7 +126,7 @@ export interface EnumValue extends Element {
 export interface Enum extends Type {
   readonly kind: 'enum'
   readonly values: EnumValue[]
-  /** Whether it takes only the numbers that it lists. */
+  /** Whether the enum accepts only the numbers that it lists. */
   isClosed?: boolean
 }
 
@@ -151,13 +150,13 @@ export interface Import {
   readonly modifier?: 'public' | 'weak' | 'option' | undefined
 }
 
-/** Its name is the path under which others import it. */
+/** A .proto file. Its `name` is the path under which others import it. */
 export interface ProtoFile extends Container {
-  /** Undefined for a descriptor. */
+  /** The source text, or undefined if the file came as a descriptor. */
   readonly text: string | undefined
   /** `proto2`, `proto3`, or the year of an edition. */
   readonly syntax: string
-  /** Empty if there is none. */
+  /** The file's package, or an empty string if it has none. */
   readonly packageName: string
   readonly imports: Import[]
   readonly services: Service[]
@@ -189,13 +188,12 @@ export function messagesIn(container: Container, found: Message[] = []): Message
   return found
 }
 
-/** All fields and extensions at any depth. */
 export function fieldsIn(file: ProtoFile): Field[] {
   const nested = messagesIn(file).flatMap(({ fields, extensions }) => fields.concat(extensions))
   return file.extensions.concat(nested)
 }
 
-/** Undefined unless the field is a map, or a list of its entries. */
+/** Returns a map's key and value fields. Undefined unless the field is a list of map entries. */
 export function mapOf({ type, label }: Field): { key: Field; value: Field } | undefined {
   if (label !== 'repeated' || type?.kind !== 'message' || !type.isMapEntry) return undefined
   const [key, value] = type.fields.toSorted(byNumber)
@@ -221,12 +219,12 @@ export function wordOf(options: readonly Option[], name: string): string | undef
   return value?.kind === 'word' ? value.text : undefined
 }
 
-/** A name or a value from outside, as part of a message. */
+/** Quotes a name or a value from a client for an error message, and cuts it if it is long. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}…` : text)
 }
 
-/** Begins the message with the line and the column, if there is a text. */
+/** Returns an error whose message begins with the line and the column, if there is a text. */
 export function invalidAt(
   text: string | undefined,
   at: number | undefined,

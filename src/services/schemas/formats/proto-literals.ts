@@ -46,7 +46,7 @@ const ESCAPES = 'abfnrtv\\\'"'
 const ESCAPE =
   /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|(u[\da-fA-F]{4}(?:\\u[\da-fA-F]{4})?)|U(00(?:0[\da-fA-F]|10)[\da-fA-F]{4})|(.))/gs
 
-/** The bytes of what stands between the quotes. An unknown escape stands for its character. */
+/** Returns the bytes of a string literal's content. An unknown escape stands for its character. */
 export function unescaped(text: string): Buffer {
   if (!text.includes('\\')) return Buffer.from(text)
   const asBytes = (characters: string) => Buffer.from(characters).toString('latin1')
@@ -63,7 +63,7 @@ export function unescaped(text: string): Buffer {
   return Buffer.from(bytes, 'latin1')
 }
 
-/** In quotes. Text stays readable, and other bytes are escaped. */
+/** Writes bytes as a quoted string literal. Text stays readable, and other bytes are escaped. */
 export function stringLiteral(bytes: Uint8Array): string {
   if (!isUtf8(bytes)) return `"${escapedBytes(bytes)}"`
   const text = textOf(bytes).replace(/[^ -~\x80-\uffff]|["'\\]/g, (character) => {
@@ -73,7 +73,7 @@ export function stringLiteral(bytes: Uint8Array): string {
   return `"${text}"`
 }
 
-/** As a descriptor has the default value of `bytes`. */
+/** Escapes bytes as a descriptor does for the default value of a `bytes` field. */
 export function escapedBytes(bytes: Uint8Array): string {
   return textOf(bytes, 'latin1').replace(/[^ -~]|["'\\]/g, (character) =>
     '\n\r\t"\'\\'.includes(character)

@@ -8,7 +8,6 @@ export function readOption(tokens: Tokenizer, options: Option[]): void {
   readAt(tokens, path, options)
 }
 
-/** Reads the options in square brackets, if there are any. */
 export function readOptionList(tokens: Tokenizer): Option[] {
   const options: Option[] = []
   // Confluent's parser also takes a comma at the end, and protobufjs several lists.
@@ -60,7 +59,7 @@ function readValue(tokens: Tokenizer): OptionValue {
   return { kind: 'word', text: sign + tokens.word('a value') }
 }
 
-/** A message in the text format. */
+/** Reads a message in Protobuf's text format. */
 function readMessage(tokens: Tokenizer, end: string): OptionValue {
   const fields: Option[] = []
   while (!tokens.take(end)) {
@@ -72,7 +71,7 @@ function readMessage(tokens: Tokenizer, end: string): OptionValue {
   return { kind: 'message', fields }
 }
 
-/** A name, an extension, or the type of what an `Any` holds. */
+/** Reads the name of a field or of an extension, or the type URL of what an `Any` holds. */
 function readFieldName(tokens: Tokenizer, end: string): string {
   const close = tokens.take('[') ? ']' : tokens.take('(') ? ')' : undefined
   if (close === undefined) return tokens.word(`the name of a field or "${end}"`)

@@ -29,7 +29,7 @@ import {
   written,
 } from './proto-wire.ts'
 
-/** Each has a message in descriptor.proto, such as `FileOptions`. */
+/** The kinds of elements with options. Each has its options message, such as `FileOptions`. */
 type Kind =
   | 'File'
   | 'Message'
@@ -109,7 +109,7 @@ export class Options {
     element.options = this.#optionsOf(values).concat(others).sort(byName)
   }
 
-  /** Leaves the bytes in the element if they have more than what is declared. */
+  /** Decodes an element's options. Their bytes stay in the element if some are not declared. */
   #decoded(element: Element, type: Message): Values {
     const bytes = element.encodedOptions
     if (bytes === undefined) return new Map()
@@ -125,7 +125,7 @@ export class Options {
     }
   }
 
-  /** Undefined if anything does not fit. */
+  /** Converts options to the values of a message. Returns undefined if any of them does not fit. */
   #message(type: Message, options: readonly Option[], scope: Scope): Values | undefined {
     const values: Values = new Map()
     for (const option of options) {
@@ -149,7 +149,7 @@ export class Options {
     return converted === undefined ? undefined : new Map([[field, [converted]]])
   }
 
-  /** `[type.googleapis.com/a.B] { … }` */
+  /** Converts the expanded form of an `Any`, such as `[type.googleapis.com/a.B] { … }`. */
   #any(any: Message, { name, value }: Option, scope: Scope): Values | undefined {
     const url = name.slice(1, -1)
     const type = this.#symbols.type(url.slice(url.lastIndexOf('/') + 1))
@@ -200,7 +200,7 @@ export class Options {
     return { name, value: { kind: 'message', fields } }
   }
 
-  /** One list of options can stand behind many ranges of extensions. */
+  /** Limits the total size of options, since many extension ranges can share one long list. */
   #count(name: string): void {
     this.#size += name.length + 8
     if (this.#size > MAX_WRITTEN) {
@@ -209,7 +209,7 @@ export class Options {
   }
 }
 
-/** The default value of a field in one form, or as it was written if it does not fit. */
+/** Returns a field's default in a canonical form, or as written if it does not fit the type. */
 export function defaultOf(field: Field): Constant | undefined {
   const { defaultValue, type } = field
   if (defaultValue === undefined || type !== undefined) return defaultValue
@@ -257,7 +257,7 @@ export function byName(left: Option, right: Option): number {
   return compared(bare(left.name), bare(right.name))
 }
 
-/** The order inside a value, where the brackets count. */
+/** Orders the fields inside an option's value, where the brackets of a name do count. */
 function byKey(left: Option, right: Option): number {
   return compared(left.name, right.name)
 }

@@ -118,7 +118,7 @@ class Parser {
     return true
   }
 
-  /** Returns false if no option follows. */
+  /** Reads an `option` statement into the element. Returns false if none follows. */
   #option({ options }: Element): boolean {
     const tokens = this.#tokens
     if (!this.#takeKeyword('option')) return false
@@ -127,7 +127,7 @@ class Parser {
     return true
   }
 
-  /** The value of an enum may be named like a keyword. */
+  /** Takes a keyword unless `=` follows, since the value of an enum may be named like a keyword. */
   #takeKeyword(keyword: string): boolean {
     const tokens = this.#tokens
     return tokens.token === keyword && tokens.following !== '=' && tokens.take(keyword)
@@ -168,7 +168,7 @@ class Parser {
     const oneof = this.#named('a oneof')
     const before = message.fields.length
     this.#block(() => this.#option(oneof) || message.fields.push(this.#field(message, { oneof })))
-    // No descriptor may have a oneof without fields.
+    // Drop a oneof without fields, which no descriptor may have.
     if (message.fields.length > before) message.oneofs.push(oneof)
   }
 
@@ -247,7 +247,7 @@ class Parser {
     })
   }
 
-  /** `default` and `json_name` are written like options, but belong to the field itself. */
+  /** Reads a field's options, apart from `default` and `json_name`, which belong to the field. */
   #fieldOptions(): Pick<Field, 'options' | 'jsonName' | 'defaultValue'> {
     const all = readOptionList(this.#tokens)
     const last = (name: string) => all.findLast((each) => each.name === name)?.value

@@ -146,7 +146,7 @@ class Printer {
     const options = this.#optionsOf(field).slice()
     const value = defaultOf(field)
     if (value !== undefined) options.push({ name: 'default', value })
-    // Some descriptors have it for every field, and others only where the text has it.
+    // A default JSON name is omitted: some descriptors have one for every field, and others not.
     if (jsonName !== undefined && jsonName !== camelCase(name)) {
       options.push({ name: 'json_name', value: { kind: 'string', bytes: Buffer.from(jsonName) } })
     }
@@ -296,8 +296,8 @@ class Printer {
 }
 
 /**
- * The entry types that `map<…>` can stand for. The message indexes of a record count an entry that
- * is spelled out, and not a map, so one before another message stays unless `mayRenumber`.
+ * Returns the entry types to print as `map<…>`. Message indexes count an entry type that is spelled
+ * out, but not a map, so one before another message stays unless `mayRenumber`.
  */
 function foldedEntries(file: ProtoFile, mayRenumber: boolean): ReadonlySet<Message> {
   const uses = groupBy(fieldsIn(file), ({ type }) => type)

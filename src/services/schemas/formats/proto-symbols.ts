@@ -33,13 +33,13 @@ export class Symbols {
   readonly #root: Scope = { fullName: '', parent: undefined, children: new Map() }
   readonly #scopes = new Map<Container, Scope>()
   readonly #files = new Map<string, ProtoFile>()
-  /** By the full name of the message that they extend, and by number. */
+  /** The extensions, by the full name of the message that they extend, and by number. */
   readonly #extensions = new Map<string, Map<number, Field>>()
   readonly #extensionFiles = new Map<Field, ProtoFile>()
   readonly #builtIn: (() => Symbols) | undefined
   #namesLength = 0
 
-  /** `builtIn` is called only for what these files lack. */
+  /** `builtIn` returns the well-known types. It is called only for what these files lack. */
   constructor(files: readonly ProtoFile[], builtIn?: () => Symbols) {
     this.#builtIn = builtIn
     for (const file of files) this.#addFile(file)
@@ -60,7 +60,7 @@ export class Symbols {
     return this.#scopes.get(container) ?? this.#root
   }
 
-  /** Looks in the scope, then in those around it. */
+  /** Resolves the name of a type: first in the scope, then in those around it. */
   type(name: string, scope = this.#root): Message | Enum | undefined {
     return this.#find(name, scope, 'type')?.type
   }
@@ -133,7 +133,7 @@ export class Symbols {
     return type
   }
 
-  /** A short text can stand for many long names. */
+  /** Limits the total length of full names, since a short text can stand for many long names. */
   #count(fullName: string): void {
     this.#namesLength += fullName.length
     if (this.#namesLength > MAX_WRITTEN) {

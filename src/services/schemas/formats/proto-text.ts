@@ -3,9 +3,9 @@ import { compile } from './proto-compiler.ts'
 import { printProto } from './proto-printer.ts'
 
 /**
- * Equal for a text and its descriptor, and for texts that differ only in layout, in comments, or in
- * what a descriptor does not keep, such as the order of options. Without `references`, the custom
- * options that these declare keep a text and its descriptor apart. Never throws.
+ * Returns a key that is equal for a text and its descriptor, and for texts that differ only in
+ * layout, comments, or what a descriptor does not keep, such as the order of options. Custom
+ * options compare equal only if the `references` that declare them are given. Never throws.
  */
 export function protoTokens(schema: string, references: readonly ReferencedSchema[] = []): string {
   try {

@@ -2,7 +2,7 @@ import type { InvalidSchema } from './format.ts'
 import { invalidAt, MAX_DEPTH, quoted } from './proto-file.ts'
 import { integerOf, unescaped } from './proto-literals.ts'
 
-/** A name with its dots, or a number. A hyphen stays inside, so that a message can quote it all. */
+/** Matches a dotted name or a number. A hyphen is included, so that an error can quote it all. */
 const WORD = /[\w.][\w.+-]*/y
 const SPACE = /[ \t\r\n\f\v]+/y
 const ANY_SPACE = /\s+/y
@@ -67,7 +67,7 @@ export class Tokenizer {
     return this.next()
   }
 
-  /** There may be spaces around the dots: formatters break long names there. */
+  /** Reads a name that may have spaces around its dots, where formatters break long names. */
   dottedName(what: string): string {
     const words = [this.word(what)]
     while (this.isAtWord && (words.at(-1)?.endsWith('.') || this.token.startsWith('.'))) {
@@ -88,7 +88,7 @@ export class Tokenizer {
     return Number(int32)
   }
 
-  /** Strings in a row are one. */
+  /** Reads a string. Adjacent string literals are joined. */
   string(what: string): Buffer {
     if (!this.isAtString) throw this.unexpected(what)
     const parts: Buffer[] = []
@@ -96,7 +96,7 @@ export class Tokenizer {
     return Buffer.concat(parts)
   }
 
-  /** Reads something inside of something else. */
+  /** Runs `read` one level deeper, and throws if that is too deep. */
   nested<Result>(read: () => Result): Result {
     if (++this.#depth > MAX_DEPTH) throw this.invalid(`nested more than ${MAX_DEPTH} levels deep`)
     const result = read()

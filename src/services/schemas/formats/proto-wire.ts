@@ -22,7 +22,7 @@ export type Values = Map<Field, Value[]>
 
 export interface Members {
   readonly byNumber: ReadonlyMap<number, Field>
-  /** Also by the name in JSON. */
+  /** The fields by their names, and also by their names in JSON. */
   readonly byName: ReadonlyMap<string, Field>
   readonly required: readonly Field[]
 }
@@ -41,7 +41,7 @@ const WIRE_TYPES: Readonly<Record<string, WireType>> = {
 const members = new WeakMap<Message, Members>()
 const enumValues = new WeakMap<Enum, ReadonlyMap<string | number, EnumValue>>()
 
-/** Without the fields of types that lead nowhere, which are skipped like unknown ones. */
+/** Indexes a message's fields. Those of undefined types are left out, like unknown ones. */
 export function membersOf(message: Message): Members {
   const known = members.get(message)
   if (known !== undefined) return known
@@ -58,7 +58,7 @@ export function membersOf(message: Message): Members {
   return made
 }
 
-/** By name, or the first with the number. */
+/** Finds the value of an enum by its name, or the first value with a number. */
 export function enumValueOf(type: Enum, key: string | number): EnumValue | undefined {
   const known =
     enumValues.get(type) ??
@@ -79,14 +79,14 @@ export function isPackable(field: Field): boolean {
   return field.type?.kind !== 'message' && wireTypeOf(field) !== WireType.LengthDelimited
 }
 
-/** Whether the type of the field has this integer. */
+/** Reports whether an integer is within the range of the field's type. */
 export function holds(field: Field, value: bigint): boolean {
   const name = scalarOf(field)
   const bits = name.endsWith('64') ? 64 : 32
   return value === (/^[uf]/.test(name) ? BigInt.asUintN(bits, value) : BigInt.asIntN(bits, value))
 }
 
-/** The fields by number, without those that only have the value of an absent one. */
+/** Returns the fields to write, by number. A zero is left out if its field has no presence. */
 export function written(values: Values): (readonly [Field, readonly Value[]])[] {
   const set = [...values].filter(
     ([field, [first]]) => first !== undefined && (field.hasPresence !== false || !isZero(first)),
@@ -100,10 +100,7 @@ export function encoded(values: Values): Uint8Array {
   return writer.finish()
 }
 
-/**
- * Throws an `Error` if the bytes are no message. `onUnknown` is called for each field that is
- * skipped.
- */
+/** Decodes a message, or throws if the bytes are none. Calls `onUnknown` for each skipped field. */
 export function decoded(
   type: Message,
   bytes: Uint8Array,

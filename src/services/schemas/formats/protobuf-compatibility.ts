@@ -13,7 +13,7 @@ import {
 const MAX_PROBLEMS = 100
 const MAX_PROBLEM_LENGTH = 1_000
 
-/** Types of a group have the same wire format, if the value fits. */
+/** Groups the scalar types that have the same wire format, if the value fits. */
 const SCALAR_GROUPS: Readonly<Record<string, string>> = {
   int32: 'number',
   int64: 'number',
@@ -48,7 +48,7 @@ class Comparison {
   readonly #reader: ProtoFile
   readonly #writer: ProtoFile
   readonly #compared = new Map<Message, Set<Message>>()
-  /** A queue, since a chain of fields can be longer than the stack is deep. */
+  /** The imported messages to compare. A chain of fields can be too long for recursion. */
   readonly #imported: Imported[] = []
   readonly #problems: string[] = []
 
@@ -95,7 +95,7 @@ class Comparison {
     const nextFields = new Map(reader.fields.map((each) => [each.number, each]))
     const oldFields = new Map(writer.fields.map((each) => [each.number, each]))
     this.#oneofs(reader, oldFields)
-    // A oneof may go only as a whole.
+    // A field may be removed from a oneof only if the whole oneof is removed.
     const remaining = new Set([
       ...reader.oneofs.map((oneof) => oneof.name),
       ...writer.fields.map(({ number, oneof }) => nextFields.has(number) && oneof?.name),
@@ -114,10 +114,7 @@ class Comparison {
     this.#types(reader, writer)
   }
 
-  /**
-   * Fields of a oneof must have excluded each other before: of several, the reader would keep the
-   * last.
-   */
+  /** Checks that a oneof's fields excluded each other before, or the reader would lose some. */
   #oneofs(reader: Message, oldFields: ReadonlyMap<number, Field>): void {
     const origins = new Map<Element, Set<Element>>()
     for (const { oneof, number } of reader.fields) {
@@ -146,7 +143,7 @@ class Comparison {
     }
   }
 
-  /** Returns true for scalars of the same group. */
+  /** Compares the types of two fields. Returns true for scalars with the same wire format. */
   #values(reader: Field, writer: Field, at: string): boolean {
     const [kind, oldKind] = [kindOf(reader), kindOf(writer)]
     const change = `${at} is ${typeNameOf(reader)} instead of ${typeNameOf(writer)}`
@@ -159,7 +156,7 @@ class Comparison {
     return false
   }
 
-  /** A message may move to another file and another package. */
+  /** Compares message types by their local names, since a message may move to another package. */
   #isSameMessage(reader: Field, writer: Field, at: string): boolean {
     const [next, old] = [reader.type, writer.type]
     if (next?.kind !== 'message' || old?.kind !== 'message') {
@@ -178,7 +175,7 @@ function kindOf(field: Field): 'scalar' | 'map' | 'group' | 'message' {
   return field.isDelimited ? 'group' : 'message'
 }
 
-/** Enums are sent as numbers. */
+/** Returns a scalar's entry in `SCALAR_GROUPS`. Enums are sent as numbers. */
 function groupOf({ type, typeName }: Field): string | undefined {
   return type?.kind === 'enum' ? 'number' : SCALAR_GROUPS[typeName]
 }
@@ -191,7 +188,7 @@ function typeNameOf({ type, typeName }: Field): string {
   return type?.fullName ?? typeName
 }
 
-/** Without the package. */
+/** Returns a message's full name without its package. */
 function localName({ fullName, file }: Message): string {
   return file?.packageName ? fullName.slice(file.packageName.length + 1) : fullName
 }

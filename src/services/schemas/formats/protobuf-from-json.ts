@@ -131,7 +131,7 @@ class JsonReader {
     }
   }
 
-  /** Undefined unless the value is in a form that JSON has for this type alone. */
+  /** Reads a well-known type from its special JSON form. Undefined for other types and forms. */
   #wellKnown(type: Message, json: ExactJson, path: string, depth: number): Values | undefined {
     const { fullName, fields } = type
     if (!fullName.startsWith('google.protobuf.')) return undefined
@@ -208,7 +208,7 @@ function enumOf(field: Field, type: Enum, json: ExactJson, path: string): bigint
   throw mismatch(path, json, `a value of ${type.fullName} (${list})`)
 }
 
-/** Exact, also for forms like `1.0` and `1e3`. */
+/** Parses an integer exactly, also from forms like `1.0` and `1e3`. */
 function wholeNumberOf(text: string | undefined): bigint | undefined {
   return wholeOf(parseDecimal(text ?? ''), MAX_INTEGER_DIGITS)
 }

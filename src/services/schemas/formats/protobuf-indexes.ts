@@ -11,7 +11,7 @@ import { protobufMismatch } from './protobuf-validation.ts'
 // in the file, of the one inside that, and so on. An empty list is short for the first message.
 // @kafkajs/confluent-schema-registry writes no indexes, and by default the first message.
 
-/** A byte below it would be the tag of a field 0, so no message begins with it. */
+/** A lower byte would be the tag of a field 0, so no message begins with one. */
 const LOWEST_TAG = 8
 const NO_MESSAGE = 'its message indexes name no message of the schema'
 
@@ -27,7 +27,7 @@ export function readIndexes(compiled: CompiledFile, data: Uint8Array): [Message,
     if (indexed === undefined) throw new MismatchError(NO_MESSAGE)
     return indexed
   }
-  // The first byte is a tag, or it counts four indexes or more.
+  // The first byte is a field's tag, or a count of four indexes or more. Try it as a tag.
   const { symbols } = compiled
   const mismatch = protobufMismatch(first, data, symbols, { steps: 0 }, 'refuse')
   if (mismatch !== undefined) {
@@ -55,7 +55,7 @@ function behindIndexes(file: ProtoFile, data: Uint8Array): [Message, Uint8Array]
     }
     return message && [message, data.subarray(reader.pos)]
   } catch {
-    // The reader has several kinds of errors for bytes that are no numbers.
+    // The reader throws several kinds of errors for bytes that are no varints.
     return undefined
   }
 }
@@ -114,7 +114,7 @@ function noMessage(file: ProtoFile, name: string | undefined): string {
 
 const countedMessages = new WeakMap<Container, readonly Message[]>()
 
-/** In a text, maps and groups do not count as messages. In a descriptor they do. */
+/** Returns the messages that indexes count. Maps and groups count only in a descriptor. */
 function counted(container: Container, { text }: ProtoFile): readonly Message[] {
   return getOrMake(countedMessages, container, () =>
     container.messages.filter(({ isImplicit }) => text === undefined || !isImplicit),

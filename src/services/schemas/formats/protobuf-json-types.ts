@@ -7,7 +7,7 @@ export const AS_STRING: ReadonlyMap<string, readonly [DescMessage, example: stri
   ['google.protobuf.Duration', [wkt.DurationSchema, 'a duration like 1.5s']],
   ['google.protobuf.FieldMask', [wkt.FieldMaskSchema, 'paths like user.displayName,photo']],
 ])
-/** Those that stand for any JSON. */
+/** The well-known types that stand for arbitrary JSON. */
 export const AS_JSON = new Map<string, DescMessage>([
   ['google.protobuf.Struct', wkt.StructSchema],
   ['google.protobuf.Value', wkt.ValueSchema],

@@ -12,7 +12,7 @@ import {
 } from './proto-wire.ts'
 import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 
-/** In characters. Two bytes of a record can stand for a long name. */
+/** The limit on a record's JSON, in characters. Two bytes of a record can stand for a long name. */
 const MAX_JSON = 64 * 2 ** 20
 
 /**
@@ -123,7 +123,7 @@ export function scalarJson({ type, typeName }: Field, value: Scalar): string {
   return JSON.stringify(enumValueOf(type, Number(value))?.name ?? Number(value))
 }
 
-/** What an entry of a map has for a key or a value that it leaves out. */
+/** Returns a field's zero value, as for a key or a value that a map's entry leaves out. */
 export function zeroOf({ type, typeName }: Field): Value {
   if (type !== undefined)
     return type.kind === 'enum' ? BigInt(type.values[0]?.number ?? 0) : new Map()

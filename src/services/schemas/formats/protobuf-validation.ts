@@ -133,7 +133,7 @@ class ProtobufCheck {
     return last
   }
 
-  /** Exact up to 2^53, which is beyond any tag or length. */
+  /** Reads a varint, exactly up to 2^53, which is beyond any tag or length. */
   #varint(end: number): number {
     let value = 0
     this.#low = 0

@@ -25,7 +25,7 @@ export const protobuf: SchemaFormat = {
 
 class ProtobufSchema implements ParsedSchema {
   readonly text: string
-  /** Made at once, so that a schema that is too long for it is refused. */
+  /** The normalized text. It is made at once, so that a schema with too long a one is refused. */
   readonly normalized: string
   readonly #compiled: CompiledFile
 

@@ -3,7 +3,7 @@ import { fileOfDescriptor } from './proto-descriptor-reader.ts'
 import type { ProtoFile } from './proto-file.ts'
 import { parseProto } from './proto-parser.ts'
 
-/** Each is proto3, in the package that its folder names. */
+/** The built-in files kept as text. Each is proto3, in the package that its folder names. */
 const FILES: Readonly<Record<string, string>> = {
   'confluent/meta.proto': `import "google/protobuf/descriptor.proto";
     message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }
