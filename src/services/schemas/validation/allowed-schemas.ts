@@ -11,7 +11,7 @@ import { type SchemaSource, sourceOf } from '../schema-source.ts'
 import { contextOf, DEFAULT_CONTEXT } from '../subjects.ts'
 import type { FollowedSchemas } from './followed-schemas.ts'
 
-/** A schema that records name, and where they are sent. */
+/** A schema that records name, with the topic and the subject name strategy that apply. */
 export interface Wanted {
   readonly topic: string
   readonly part: RecordPart
@@ -21,9 +21,9 @@ export interface Wanted {
 
 export interface Allowed {
   readonly schema: StoredSchema
-  /** Undefined if the subject does not depend on the type of the record. */
+  /** The allowed record types, or undefined if the subject does not depend on the record's type. */
   readonly recordNames: readonly string[] | undefined
-  /** The message indexes of those types, as `packedIndexes` has them. Undefined if any will do. */
+  /** The allowed Protobuf message indexes, from `packedIndexes`. Undefined if any will do. */
   readonly messageIndexes: ReadonlySet<number> | undefined
 }
 
@@ -41,7 +41,7 @@ export class AllowedSchemas {
     this.#schemas = schemas
   }
 
-  /** Undefined unless `find` has allowed it. */
+  /** Returns the cached result of `find`, if that has allowed the schema. */
   known(wanted: Wanted): Allowed | undefined {
     const { revision } = this.#schemas.stored
     if (revision !== this.#revision || this.#kept.size > MAX_KEPT) this.#kept.clear()
@@ -49,7 +49,10 @@ export class AllowedSchemas {
     return this.#kept.get(keyOf(wanted))
   }
 
-  /** Resolves to the reason if it is not allowed. Rejects as `sourceOf` and `findTypes` do. */
+  /**
+   * Resolves to the allowed schema, or to why it is refused. Rejects like `sourceOf` and
+   * `findTypes`.
+   */
   async find(wanted: Wanted, findTypes: FindRecordTypes): Promise<Allowed | string> {
     const { revision } = this.#schemas.stored
     const found = this.known(wanted) ?? (await this.#decide(wanted, findTypes))
@@ -109,6 +112,6 @@ function lackOf([subject, ...others]: readonly string[]): string {
 }
 
 function keyOf({ topic, part, strategy, id }: Wanted): string {
-  // The names of the strategies are long, and differ in length.
+  // The strategy's length stands in for its long name, since the names all differ in length.
   return `${id} ${part} ${strategy.length} ${topic}`
 }

@@ -27,7 +27,7 @@ export class BatchValidator {
   readonly #workers: WorkerChecks
   readonly #sources = new WeakMap<Allowed, SchemaSource>()
 
-  /** It closes the client in the end. */
+  /** The validator owns the client, and closes it in `close`. */
   constructor(client: KafkaClient, schemasTopic: string, startWorker: StartWorker) {
     this.#client = client
     this.#schemas = new FollowedSchemas(client, schemasTopic)
@@ -51,7 +51,7 @@ export class BatchValidator {
     return true
   }
 
-  /** Never rejects. */
+  /** Checks a batch fully, with workers if necessary. Never rejects. */
   async validate(
     topic: string,
     config: TopicConfig,
@@ -121,7 +121,7 @@ export class BatchValidator {
         : await this.#workers.invalidAmong(records, toCheck, checksContent, sender)
     if (refused.length + mismatched.length === 0) return { kind: 'valid' }
     const all = [...refused, ...mismatched].sort((one, other) => one.batchIndex - other.batchIndex)
-    // The Java client looks its records up by index, so a bad key hides a bad value.
+    // Each record is named once, since the Java client looks errors up by index. The key's wins.
     const distinct = all.filter((each, at) => each.batchIndex !== all[at - 1]?.batchIndex)
     return { kind: 'invalid', records: distinct.slice(0, MAX_INVALID_RECORDS) }
   }
@@ -153,7 +153,7 @@ function wantedBy({ part, id }: SchemaUse, topic: string, config: TopicConfig): 
   return { topic, part, strategy, id }
 }
 
-/** Also returns false if only a worker can tell. */
+/** Reports whether the records' message types are known to be allowed without asking a worker. */
 function hasAllowedTypes(use: SchemaUse, { messageIndexes }: Allowed): boolean {
   if (messageIndexes === undefined) return true
   return use.messageIndexes?.every((each) => messageIndexes.has(each)) ?? false
@@ -168,7 +168,7 @@ function addRecords(all: InvalidRecord[], { ranges }: SchemaUse, message: string
   }
 }
 
-/** No single record is to blame, so all are named: a sender would try the others again. */
+/** Refuses a whole batch. All its records are named, or the sender would try the others again. */
 function invalidBatch({ count }: RecordsToValidate, message: string): SchemaVerdict {
   const length = Math.min(count, MAX_INVALID_RECORDS)
   const records = Array.from({ length }, (_, batchIndex) => ({

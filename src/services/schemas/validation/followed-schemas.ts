@@ -9,14 +9,14 @@ import type { StoredSchemas } from '../stored-schemas.ts'
 
 /** How long a batch, and so its connection, waits for the topic to be read. */
 const READ_WAIT_MS = 2_000
-/** A broker that hangs does not count when the others are asked whether the topic exists. */
+/** How long each broker has to say whether the topic exists. One that hangs is ignored. */
 const ASK_WAIT_MS = 500
 
 /** The schemas in the topic of a registry, read again when they are used and may have changed. */
 export class FollowedSchemas {
   readonly topic: string
   readonly stored: StoredSchemas
-  /** Why the topic could not be read the last time. Nobody waits for it until it can. */
+  /** Why the last read of the topic failed, if it did. Batches then do not wait for reads. */
   failure: string | undefined
   readonly #client: KafkaClient
   readonly #log: StateTopic
@@ -32,13 +32,13 @@ export class FollowedSchemas {
     this.stored = stored
   }
 
-  /** The topic is known to have changed. */
+  /** Called when the topic is known to have changed, so that it is read again. */
   outdate(): void {
     this.#invalidations++
     this.#freshUntilMs = 0
   }
 
-  /** False if `refresh` must come first. While the topic is away, what was read stays in force. */
+  /** Returns false if `refresh` must come first. While reads fail, known schemas stay in force. */
   isUsable(): boolean {
     if (this.failure === undefined)
       return this.#client.world.clock.monotonicMs() < this.#freshUntilMs
@@ -50,7 +50,7 @@ export class FollowedSchemas {
     if (!this.isUsable()) await this.#waitFor(this.#read(false))
   }
 
-  /** Afterwards there is a `failure`, or `stored` has all that was registered before the call. */
+  /** Reads the topic. Afterwards `failure` is set, or `stored` has all earlier registrations. */
   async catchUp(): Promise<void> {
     if (this.failure === undefined) await this.#waitFor(this.#read(true))
   }

@@ -11,12 +11,12 @@ import { LimitExceeded, SchemaWorkers } from '../schema-workers.ts'
 
 /** The records of one job are limited, since copying them to a worker blocks the event loop. */
 const JOB_BYTES = 256 * 1024
-/** Their schemas are copied with each job too. */
+/** The schemas of a batch are limited too, since they are copied with each job. */
 const MAX_SCHEMA_CHARACTERS = 32 * 1024 * 1024
-/** The work for one batch. Usual records take less than a step for each byte. */
+/** A batch may take these steps plus `STEPS_PER_BYTE`. Usual records take under one per byte. */
 const FREE_STEPS = 30_000_000
 const STEPS_PER_BYTE = 50
-/** A job with more work or schema text marks its sender as costly for this long. */
+/** A job with more steps or schema text than this marks its sender as costly for `COSTLY_MS`. */
 const COSTLY_STEPS = 3 * STEPS_PER_JOB
 const COSTLY_CHARACTERS = 1024 * 1024
 const COSTLY_MS = 60_000
@@ -101,7 +101,7 @@ export class WorkerChecks {
   }
 }
 
-/** Returns the first records from `start` on, and at least one. */
+/** Returns the records for one job: about `JOB_BYTES` from `start` on, and at least one record. */
 function partOf(bytes: Buffer, start: number, count: number): { data: Buffer; count: number } {
   if (bytes.length - start <= JOB_BYTES) return { data: bytes.subarray(start), count }
   const records = new RecordCursor(bytes, start, bytes.length, count)
