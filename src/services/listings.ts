@@ -2,7 +2,7 @@
 // secret, and of a URL it has only the origin, since the rest may be one.
 
 export interface Listing<Row> {
-  /** How many fit the search. `rows` is one page of them. */
+  /** The number of rows that fit the search. `rows` is one page of them. */
   readonly total: number
   readonly rows: readonly Row[]
 }
@@ -21,7 +21,7 @@ export interface WebhookRow {
   readonly deadLetterTopic: string
   readonly group: string
   readonly owner: string | null
-  /** These three are null if the cluster does not tell in time. */
+  /** The lag, lost records and dead letters are null if the cluster does not answer in time. */
   readonly lag: number | null
   readonly lostRecords: number | null
   readonly deadLetters: number | null
@@ -36,19 +36,19 @@ export interface WebhookRow {
 
 export interface MqttClientRow {
   readonly clientId: string
-  /** Empty without a login. */
+  /** The client's user name, which is empty without a login. */
   readonly user: string
-  /** Null if it is not connected. */
+  /** The id of the node that the client is connected to, or null if it is not connected. */
   readonly node: number | null
   readonly isPersistent: boolean
-  /** Its first filters. Null if only the node that it is connected to knows them. */
+  /** The client's first topic filters. Null if only the node that it is connected to knows them. */
   readonly filters: Listing<string> | null
 }
 
 export interface DeviceRow {
   readonly deviceId: string
   readonly state: 'connected' | 'disconnected' | 'disabled'
-  /** When it has last connected or disconnected. */
+  /** When the device last connected or disconnected. */
   readonly changedMs: number | null
   readonly waitingCommands: number
   readonly owner: string
@@ -59,17 +59,17 @@ export interface StreamRow {
   readonly isOnDemand: boolean
   readonly openShards: number
   readonly closedShards: number
-  /** Those that are registered for enhanced fan-out. */
+  /** The consumers that are registered for enhanced fan-out. */
   readonly consumers: readonly string[]
 }
 
 export interface PubSubRow {
-  /** `projects/P/subscriptions/S` */
+  /** The subscription's full name, such as `projects/P/subscriptions/S`. */
   readonly name: string
   /** The Kafka topic. */
   readonly topic: string
   readonly group: string
-  /** Null if its messages are pulled. */
+  /** The origin of the push endpoint, or null if the subscription's messages are pulled. */
   readonly pushOrigin: string | null
   readonly filter: string
   readonly isDetached: boolean

@@ -18,7 +18,7 @@ export interface Offers {
     compatibilityOf(subject: string): string
   }
   readonly connect?: Changes<'create' | 'edit' | 'pause' | 'resume' | 'restart' | 'delete'> & {
-    /** Has `[hidden]` in place of each value that may be a secret. */
+    /** Returns a connector's config, with `[hidden]` in place of each value that may be secret. */
     config(order: Order): Promise<Readonly<Record<string, string>>>
   }
   readonly http?: Changes<'create' | 'change' | 'pause' | 'resume' | 'redrive' | 'delete'> & {
@@ -36,7 +36,7 @@ export interface Changes<Verb extends string> {
   change(verb: Verb, order: Order): Promise<void>
 }
 
-/** Who wants something done, and to what. */
+/** A request from the console to a service: its user, the name of its target, and its body. */
 export interface Order {
   readonly user: EndUser
   readonly address: string
@@ -47,9 +47,9 @@ export interface Order {
 export type List<Row> = (user: EndUser, selection: Selection) => Promise<Listing<Row>>
 
 export interface Selection {
-  /** A part of the name, in lower case. */
+  /** Selects the items whose names contain this text, which is in lower case. */
   readonly search: string
-  /** Selects those that read this Kafka topic. */
+  /** Selects the items that read this Kafka topic. */
   readonly topic?: string
   readonly start: number
   readonly count: number

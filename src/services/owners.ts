@@ -1,4 +1,4 @@
-/** Whose rights work has that goes on after its user has left. */
+/** Decides whose rights apply to stored work, such as a query, that outlasts its user's request. */
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Logger } from '../env/env.ts'
 import { HttpError } from '../http/http-error.ts'
@@ -10,16 +10,16 @@ import type { ServiceContext } from './service.ts'
 /** An owner or an editor, as it is stored. */
 export interface StoredUser {
   readonly principal: Principal
-  /** For ACLs that name a host. */
+  /** The user's IP address, for ACLs that name a host. */
   readonly address: string
 }
 
 export interface Ownership<User = StoredUser> {
-  /** Without one, the work has the rights of the node. */
+  /** The user who owns the work. Without an owner, the work has the rights of the node. */
   readonly owner?: User | null | undefined
   /**
-   * The others who have chosen what it reads or where that goes. It needs their rights too, or an
-   * edit would lend them the owner's.
+   * The other users who have chosen what the work reads or where that goes. The work needs their
+   * rights too, or an edit would lend them the owner's.
    */
   readonly editors?: readonly User[] | undefined
 }
@@ -51,7 +51,7 @@ export function keepsOwner(refusal: string, work: string): HttpError {
   return new HttpError(403, `${refusal}; ${work} keeps its owner until somebody adopts it`)
 }
 
-/** What users see. */
+/** Returns the names of the owner and the editors, as users are shown them. */
 export function describeOwnership({ owner, editors = [] }: Ownership<Named>) {
   return {
     owner: owner ? printPrincipal(owner.principal) : null,
@@ -59,9 +59,9 @@ export function describeOwnership({ owner, editors = [] }: Ownership<Named>) {
   }
 }
 
-/** The rights that the owner and all editors have at the moment. Methods return why not. */
+/** The current rights that the owner and all editors share. Methods return a refusal, if any. */
 export class OwnerRights {
-  /** Its quotas apply. */
+  /** The owner of the work, whose quotas apply. */
   readonly owner: EndUser
   readonly #users: readonly EndUser[]
 
@@ -75,7 +75,7 @@ export class OwnerRights {
     return deleted && `${this.#nameOf(deleted)} is deleted`
   }
 
-  /** `what` completes "User:ann may not …". */
+  /** Returns a refusal unless all users pass `may`. `what` completes "User:ann may not …". */
   whyNot(what: string, may: (user: EndUser) => boolean): string | undefined {
     const refused = this.#users.find((user) => !may(user))
     return refused && (this.whyDeleted() ?? `${this.#nameOf(refused)} may not ${what}`)
@@ -91,7 +91,7 @@ export class OwnerRights {
     return this.whyNot(`read in the group ${group}`, mayRead)
   }
 
-  /** One of them is enough, since an editor may be who has made it connect. */
+  /** Returns why the work may not open connections. One owner's or editor's right suffices. */
   whyNotConnect(): string | undefined {
     const users = this.#users.filter((user) => user !== ANYBODY)
     if (users.length === 0 || users.some(mayConnect)) return undefined
@@ -125,7 +125,7 @@ export function ownerRightsIn<User extends Named>(
 /** Tells the log when a subscription stops for lack of a right, and when it goes on. */
 export class RefusedWork {
   readonly #logger: Logger
-  /** By the name of the subscription. */
+  /** The reason for each refused subscription, by its name. */
   #reasons = new Map<string, string>()
 
   constructor(logger: Logger) {

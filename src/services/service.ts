@@ -12,31 +12,31 @@ import type { SharedSchemas } from './schemas/shared-schemas.ts'
  * All that a service or a gateway gets. It is a client of the cluster, never a part of the broker.
  */
 export interface ServiceContext {
-  /** Tests may stop and move its clock. That of a client always follows the machine. */
+  /** The service's outside world. Tests may stop and move its clock, but not that of a client. */
   readonly env: Omit<Env, 'disk'> & HttpEnv
   readonly config: BrokerConfig
-  /** Without a broker beside it: `client` has the login of the command, and no more rights. */
+  /** True if there is no broker beside the service. `client` then has only the command's login. */
   readonly isStandalone?: boolean
-  /** Like the node's readiness probe: nothing if it is ready. Absent without a broker. */
+  /** Returns the reasons why the node is not ready, if any. Absent without a broker. */
   readonly whyNotReady?: () => readonly string[]
   /**
    * Returns an object that is replaced whenever this node learns of a change of the topic, and
    * undefined if there is no topic. For caches. Absent without a broker.
    */
   readonly topicVersion?: (name: string) => object | undefined
-  /** For work whose cost a client decides. The service ends those that it has started. */
+  /** Starts a worker for work whose cost a client decides. The service must end its workers. */
   readonly startWorker: StartWorker
-  /** One for all services of the process. The host closes it, and voids its cache at a restore. */
+  /** The schemas that all services of the process share. The host closes and invalidates them. */
   readonly schemas: Omit<SharedSchemas, 'close'>
-  /** Of the services that have started in this process. Absent without a broker. */
+  /** What the services that have started here offer to the console. Absent without a broker. */
   readonly offers?: Offers
   /** Returns a new client with the rights of the node. It is closed after the service. */
   client(clientId: string): KafkaClient
   /** The listener whose security the service has. Absent if it has none. */
   readonly listener?: ListenerConfig | undefined
-  /** The address, TLS and login of its port. `launch/access-rule.ts` decides whose they are. */
+  /** The address, TLS and login of the service's port, as `launch/access-rule.ts` decides them. */
   readonly security: ListenerSecurity
-  /** For work that goes on after its user has left. Without a broker, the user may do everything. */
+  /** Returns a stored user, for work that outlasts a request. Without a broker, no ACLs apply. */
   userOf(principal: Principal, remoteAddress: string): EndUser
 }
 
@@ -67,18 +67,18 @@ export interface RunningService {
   readonly url?: string
   /** Called when a test has replaced all data of the broker: what was read from it is void. */
   restored?(how: Restoring): void
-  /** While it creates the resources in its configuration, a promise of the end. It never rejects. */
+  /** Resolves, and never rejects, once the resources in the service's configuration are created. */
   declaring?(): Promise<void> | undefined
   /** Takes the connections that the listener for Event Hubs relays. */
   readonly accept?: ((socket: Socket, client: RelayedClient) => void) | undefined
-  /** Served with those of the node. */
+  /** Returns the service's metrics, which are served with those of the node. */
   metrics?(): readonly Metric[]
-  /** For the command that runs it without a broker: its HTTP API, without port and login. */
+  /** Calls the service's HTTP API without port and login, for the command that runs it alone. */
   readonly call?: LocalCall | undefined
-  /** For the console. */
+  /** What this service lets the console see and do. */
   readonly offers?: Offers
   close(): Promise<void>
 }
 
-/** If it rejects, it leaves nothing running. */
+/** Starts a service. If it rejects, it leaves nothing running. */
 export type StartService = (context: ServiceContext) => Promise<RunningService>
