@@ -54,7 +54,7 @@ export function openPrivatePort(
         )
       } else socket.destroy()
     }
-    // 'close' follows each error.
+    // An error needs no handling beyond a listener, since 'close' follows it.
     socket.on('readable', look).on('close', leave).on('error', leave)
   })
   const close = () => {

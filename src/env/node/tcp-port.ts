@@ -85,8 +85,8 @@ export class TcpPort {
   close(): void {
     // The callback is not used, since it also waits for open sockets.
     this.#server.close()
-    // A regular end could mean that the broker expects TLS. franz-go then gives up records instead
-    // of trying again.
+    // Reset the waiting connections. A regular close could mean that the broker expects TLS, and
+    // franz-go then gives up records instead of trying again.
     for (const socket of this.#waiting.splice(0)) socket.resetAndDestroy()
   }
 }
