@@ -11,7 +11,7 @@ import { type AllFetchers, Fetchers, type LedPartition } from './fetchers.ts'
 import { problemOf, someOf } from './problems.ts'
 import { sourceClient } from './source.ts'
 
-/** The part that this broker has in one mirror, for as long as its definition is the same. */
+/** Runs one mirror on this broker. It is replaced when the mirror's definition changes. */
 export class RunningMirror {
   /** Undefined unless this broker coordinates the mirror, and the mirror is not stopped. */
   coordinator: Coordinator | undefined
