@@ -252,12 +252,12 @@ function constantOf({ type, typeName }: Field, value: Scalar): Constant {
   return { kind: 'word', text: named?.name ?? String(value) }
 }
 
-/** Confluent's order, in which the brackets of a custom option do not count. */
+/** Sorts options like Confluent's registry, ignoring the brackets around a custom one's name. */
 export function byName(left: Option, right: Option): number {
   return compared(bare(left.name), bare(right.name))
 }
 
-/** Orders the fields inside an option's value, where the brackets of a name do count. */
+/** Sorts the fields in an option's value by name, including the brackets around an extension. */
 function byKey(left: Option, right: Option): number {
   return compared(left.name, right.name)
 }
