@@ -268,7 +268,6 @@ export class FollowerFetcher {
     }
   }
 
-
   async #accept(response: FetchResponse): Promise<void> {
     const later: Promise<void>[] = []
     let workEnd = codecWork() + CODEC_WORK_PER_TURN

@@ -44,6 +44,8 @@ export class ShareClient {
   static async join(port: number, memberId: string, groupId = 'group', topic = 'orders') {
     const connection = await HostileClient.connect(port)
     const member = new ShareClient(connection, memberId, groupId, topic)
+    // This makes a new broker create the topic of its group coordinator.
+    await connection.send('FindCoordinator', 1, { key: groupId, keyType: 0 })
     await vi.waitUntil(
       async () => {
         const { assignment } = await member.heartbeat(0)
