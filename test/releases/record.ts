@@ -1,7 +1,7 @@
 // npx tsx test/releases/record.ts CHECKOUT
 //
-// Records what the release in that checkout promises, in a folder here. The checkout must be built,
-// with `npm ci`.
+// Records what the release in that checkout promises, in a folder here, and raises the minor
+// number of the version. The checkout must be built, with `npm ci`.
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import type { OptionTable } from '../../src/cli/parse-options.ts'
 import type { Route } from '../../src/http/router.ts'
-import { archive, extract, fileOf } from './archives.ts'
+import { archive, extract, fileOf, RELEASES } from './archives.ts'
 import { contentOf, fill, resume } from './content.ts'
 import { DEPLOYMENTS } from './deployments.ts'
 import { complaintAbout, keysOf, openPorts, type PortName, type Surface } from './surface.ts'
@@ -149,3 +149,14 @@ for (const [name, deploy] of Object.entries(DEPLOYMENTS)) {
     save(name, await content.finally(() => deployment.end()))
   })
 }
+
+// What is committed from now on belongs to the next release.
+const npm = (...args: string[]) =>
+  execFileSync('npm', args, { cwd: join(import.meta.dirname, '../..') })
+npm(
+  'version',
+  `0.${new Set([...RELEASES, release]).size - 1}.0`,
+  '--no-git-tag-version',
+  '--allow-same-version',
+)
+npm('run', 'docs')

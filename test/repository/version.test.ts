@@ -1,0 +1,25 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { outdatedMentions } from '../../scripts/version-mentions.ts'
+import { RELEASES } from '../releases/archives.ts'
+import { root } from './sources.ts'
+
+const read = (path: string) => readFileSync(join(root, path), 'utf8')
+const { version } = JSON.parse(read('package.json'))
+
+it('the minor number rises with each release that is recorded', () => {
+  // The first three releases share the number 0.1.0.
+  expect(version).toMatch(new RegExp(`^0\\.${RELEASES.length - 1}\\.\\d+$`))
+})
+
+it('other files have the version of package.json; `npm run docs` writes it', () => {
+  expect(outdatedMentions().map(({ path }) => path)).toEqual([])
+  expect(JSON.parse(read('package-lock.json')).version).toBe(version)
+})
+
+it('the page on upgrading has the steps of this release, and names each recorded one', () => {
+  const page = read('docs/operating/upgrading.md')
+  expect(page).toContain(`\n## Steps for ${version}\n`)
+  expect(RELEASES.filter((commit) => !page.includes(commit))).toEqual([])
+})
