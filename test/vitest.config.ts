@@ -1,25 +1,9 @@
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { defaultExclude, defineConfig } from 'vitest/config'
+import { SETS } from './sets.ts'
 
-/**
- * Long simulations, models and walks through the manual. `npm run test:slow` runs them and `npm
- * test` all others, so that it stays short. Without a mode, any file can be run by its name.
- */
-const SLOW = [
-  'test/sim/{breakages,cluster,enumeration,failover,metadata-damage,quorum,simulate}.test.ts',
-  'test/sim/services/simulate.test.ts',
-  'test/cluster/*.test.ts',
-  'test/slow/**/*.test.ts',
-  'test/docs/{examples,first-pages}.test.ts',
-  'test/hostile/fuzz.test.ts',
-  'test/unit/broker/group/{properties,consumer-properties}.test.ts',
-  'test/unit/broker/log/crash.test.ts',
-  'test/unit/broker/quorum/{raft-simulation,three-nodes}.test.ts',
-  'test/unit/broker/replica/random-run.test.ts',
-  'test/unit/cli/local-cluster/{health,ottla-cluster}.test.ts',
-  'test/unit/services/sql/continuous/unwindowed.test.ts',
-]
+const NAMES = ['quick', ...Object.keys(SETS)]
 
 const LONG = {
   name: 'long',
@@ -31,7 +15,11 @@ const OF_GATEWAYS = ['test/unit/gateways/**/*.test.ts']
 /** These start no broker. */
 const OF_PARTS = ['**/{json-records,messages,packets,parts,response-order}.test.ts']
 
+/** The mode names one set or several, as in `system,slow`. Without one, all files can be run. */
 export default defineConfig(({ mode }) => {
+  const chosen = mode === 'test' ? NAMES : mode.split(',')
+  const unknown = chosen.find((name) => !NAMES.includes(name))
+  if (unknown !== undefined) throw new Error(`there is no set of tests named ${unknown}`)
   const root = fileURLToPath(new URL('..', import.meta.url))
   const project = (name: string, include: string[], exclude: string[], ...setup: string[]) => ({
     root,
@@ -54,11 +42,19 @@ export default defineConfig(({ mode }) => {
       experimental: { fsModuleCache: true },
     },
   })
-  const all = project(
-    'all',
-    mode === 'slow' ? SLOW : ['test/**/*.test.ts'],
-    mode === 'quick' ? SLOW : [],
-  )
+  const patternsOf = (isWanted: (name: string) => boolean) =>
+    Object.entries(SETS).flatMap(([name, patterns]) => (isWanted(name) ? patterns : []))
+  const all = chosen.includes('quick')
+    ? project(
+        'all',
+        ['test/**/*.test.ts'],
+        patternsOf((name) => !chosen.includes(name)),
+      )
+    : project(
+        'all',
+        patternsOf((name) => chosen.includes(name)),
+        [],
+      )
   const apart = project('services-apart', OF_GATEWAYS, OF_PARTS, 'test/services-apart.ts')
   return {
     root,
@@ -67,7 +63,7 @@ export default defineConfig(({ mode }) => {
       maxWorkers: Math.ceil(availableParallelism() * 1.5),
       tags: [LONG],
       globalSetup: ['test/global-setup.ts'],
-      projects: mode === 'quick' ? [all] : [all, apart],
+      projects: mode.includes('slow') ? [all, apart] : [all],
     },
   }
 })

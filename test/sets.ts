@@ -1,0 +1,74 @@
+/**
+ * The sets of tests that `npm test` leaves out. A file that none of them names is in the set
+ * `quick`. Add it to `system` if it takes more than two seconds, or needs the build in `dist/`.
+ */
+export const SETS = {
+  /** The packed package, and what earlier releases have promised and stored. */
+  release: ['test/{package,releases}/**/*.test.ts'],
+  /** Long simulations, models, clusters of processes and walks through the manual. */
+  slow: [
+    'test/{cluster,slow}/**/*.test.ts',
+    'test/sim/{breakages,cluster,enumeration,failover,metadata-damage,quorum,simulate}.test.ts',
+    'test/sim/services/simulate.test.ts',
+    'test/docs/{examples,first-pages}.test.ts',
+    'test/hostile/fuzz.test.ts',
+    'test/unit/broker/group/{properties,consumer-properties}.test.ts',
+    'test/unit/broker/log/crash.test.ts',
+    'test/unit/broker/quorum/{raft-simulation,three-nodes}.test.ts',
+    'test/unit/broker/replica/random-run.test.ts',
+    'test/unit/cli/local-cluster/{health,ottla-cluster}.test.ts',
+    'test/unit/services/sql/continuous/unwindowed.test.ts',
+  ],
+  /** Access, bad input, commands as processes, and the longer tests of each module. */
+  system: [
+    'test/{access,fuzz}/**/*.test.ts',
+    'test/hostile/!(fuzz).test.ts',
+    'test/repository/sets.test.ts',
+    'test/sim/slow-nodes.test.ts',
+    ...Object.entries({
+      broker: 'roles',
+      'broker/api': 'authorization,checked-batches,response-sizes',
+      'broker/backup': 'clean-stop,copies',
+      'broker/group': 'lost-responses,restart',
+      'broker/log': 'check-pool,cleaner-thread,compaction-model,damage-fuzz,inspection-wal',
+      'broker/log/**': 'cut-crash,log-manager,model,read,truncation,two-disks',
+      'broker/metrics': 'metrics',
+      'broker/quorum': 'sole-voter-log',
+      'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication',
+      'broker/server': 'forwarding,limits,sasl,secure-cluster,tls',
+      'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
+      'broker/tiered': 'local-faults,probe,reading',
+      cli: 'command-table,first-port,healthcheck,image-nodes,main,registry-access,run,services',
+      'cli/restore': 'restore-cluster,restore-command',
+      'cli/tools':
+        'bootstrap-controller,commands,input-records,kafka-admin,produce,reassignment-throttles,sql',
+      client: 'kafka-client,leases,share-consumer,transactional-producer',
+      config: 'bitnami',
+      embed: 'admin-port,compiled-code,faults,gateways,reset,slips,sql,start-cluster',
+      env: 'directory-lock,http-admission,http-server,network,object-stores,send-files',
+      gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',
+      'gateways/event-hubs': 'links,messages,owner-levels,tokens',
+      'gateways/events': 'guards,streams',
+      'gateways/iot-hub': 'devices',
+      'gateways/kinesis': 'fan-out,records,resharding,streams',
+      'gateways/mqtt/**': 'access,conformance,metrics,sessions',
+      'gateways/pubsub': 'delivery,losses,replay-and-push,resources',
+      http: 'health',
+      launch: 'access-rule,services',
+      mirror: 'copying,stopping',
+      protocol: 'round-trip',
+      records: 'codecs',
+      'security/sasl': 'http-login,oauth-bearer',
+      services: 'new-topics,own-topics,secret-commands,secrets,state-topics',
+      'services/connect/files': 'changing-types,exactly-once,options',
+      'services/console': 'acting,services',
+      'services/registry': 'lasting-ids,registry',
+      'services/schemas': '*-properties,json-schema,record-decoder,schema-workers',
+      'services/sql': 'changing-json,other-dialects',
+      'services/sql/adhoc': 'columns,pruning',
+      'services/sql/continuous': 'change-events,check,clocks,guarantees,operators,stored-state',
+    }).flatMap(([folder, names]) =>
+      names.split(',').map((name) => `test/unit/${folder}/${name}.test.ts`),
+    ),
+  ],
+}
