@@ -14,11 +14,12 @@ import { SHORT_LIVED_JVM, ToolchainMissing, toolsFolder } from './toolchains.ts'
 
 const say = (line: string) => process.stdout.write(`${line}\n`)
 
-const USAGE = `usage: compat-tests/run [--all] [--quick] [--serial] [--prepare] [--list] [SUITE...]
+const USAGE = `usage: compat-tests/run [--all] [--quick] [--serial] [--prepare] [--record] [--list] [SUITE...]
   --all      also runs the slow parts and suites, except those that run only by name
   --quick    leaves out the slow parts of named suites too
   --serial   runs one suite at a time
   --prepare  only installs what the suites need, for runs without a network
+  --record   writes the results into results.json and the table of README.md
   --list     shows the suites, and the code that each slow one guards`
 
 function refuse(lines: readonly string[]): never {
@@ -29,7 +30,14 @@ function refuse(lines: readonly string[]): never {
 function readArguments() {
   const flag = { type: 'boolean', default: false } as const
   try {
-    const options = { all: flag, quick: flag, serial: flag, prepare: flag, list: flag }
+    const options = {
+      all: flag,
+      quick: flag,
+      serial: flag,
+      prepare: flag,
+      record: flag,
+      list: flag,
+    }
     return parseArgs({ options, allowPositionals: true })
   } catch {
     return refuse([USAGE])
@@ -242,6 +250,8 @@ const listed = new Set(
 const kept = results.filter(
   ({ suite, tests }) => listed.has(suite) && !tests.some(({ test }) => test === wholeSuite),
 )
-if (target() === 'ottla' && !isSecured()) keepResults(kept)
+if (flags.record && target() === 'ottla' && !isSecured()) keepResults(kept)
+const leftOut = suites.filter((suite) => !chosen(names, flags.all).includes(suite))
+if (names.length === 0) say(`left out as slow: ${leftOut.map(({ name }) => name).join(', ')}`)
 say(`${tests.length - failed} passed, ${failed} failed`)
 process.exit(failed === 0 && tests.length > 0 ? 0 : 1)
