@@ -1,6 +1,7 @@
-import { posix } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { importsOf, sourcesBelow } from './sources.ts'
+import { importsOf, root, sourcesBelow } from './sources.ts'
 
 /**
  * The layers of the modules in a folder, from the top. A module imports only from lower layers.
@@ -165,6 +166,14 @@ describe('layers', () => {
       })
       expect(found).toEqual([])
     })
+  })
+
+  it.each(['src', 'src/broker'])('the README of %s has the table of its layers', (folder) => {
+    const page = readFileSync(join(root, folder, 'README.md'), 'utf8')
+    const rows = [...page.matchAll(/^\| (\[[^|]*) \|/gm)].map(([, links]) =>
+      links!.match(/(?<=\[)[^\]]+/g),
+    )
+    expect(rows).toEqual(layersIn[folder]!.filter(([module]) => module !== '.'))
   })
 
   it('modules do not reach past their neighbours', () => {
