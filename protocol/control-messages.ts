@@ -39,7 +39,7 @@ export const LeaseOutcome = {
   /** The lease had ended. */
   stale: 0,
   applied: 1,
-  /** An earlier record of its key has to be accepted first. */
+  /** An earlier record with the same key has to be accepted first. */
   unordered: 2,
 } as const
 

@@ -60,8 +60,8 @@ export function generateProto(name: string): void {
 }
 
 /**
- * Most brokers never talk to other nodes or receive metrics of clients, and creating all classes
- * takes time and memory.
+ * Rewrites the output of pbjs so that its classes are created on first use, which saves time and
+ * memory. Most brokers never talk to other nodes or receive metrics of clients.
  */
 function builtOnDemand(code: string, name: string): string {
   const [before, classes, after] = code.split(

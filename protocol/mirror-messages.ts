@@ -1,15 +1,15 @@
 import type { MirrorRecord, MirrorState } from './mirror-records.ts'
 
-/** What `details` of OttlaMirror contain, as JSON, by action. */
+/** The JSON in the `details` field of OttlaMirror requests and responses, for each action. */
 export interface MirrorActions {
   readonly create: { request: NewMirror; response: MirrorDescription }
   /** The name '' stands for all mirrors. */
   readonly describe: { request: null; response: readonly MirrorDescription[] }
   readonly stop: { request: MirrorStop; response: StopProgress }
   readonly delete: { request: null; response: null }
-  /** Only between nodes: what one broker knows. */
+  /** Nodes send this action to each other, to get one broker's view of a mirror. */
   readonly status: { request: null; response: MirrorStatus }
-  /** Only between nodes: a change of the metadata, which the active controller decides on. */
+  /** Nodes send this action to the active controller, to change a mirror's metadata. */
   readonly alter: { request: MirrorChange; response: readonly MirrorProblem[] }
 }
 
@@ -19,20 +19,20 @@ export type Entries = readonly (readonly [key: string, value: string])[]
 
 export interface NewMirror
   extends Pick<MirrorRecord, 'topics' | 'patterns' | 'excludedPatterns' | 'copiesAcls'> {
-  /** Of a client of the source. Keys and certificates are PEM text, never paths. */
+  /** The client properties for the source cluster. Keys and certificates are PEM, never paths. */
   readonly properties: Entries
-  /** Whether a running mirror of this name gets this definition. */
+  /** If true, a running mirror of this name gets this definition. */
   readonly replaces: boolean
 }
 
 export interface MirrorStop {
-  /** Empty for the whole mirror. */
+  /** The topics to stop copying. An empty list stops the whole mirror. */
   readonly topics: readonly string[]
-  /** Stops at once, without the source. */
+  /** If true, the mirror stops at once, without contacting the source. */
   readonly isForced: boolean
   /** `sourceEnd` of an earlier response. A planned stop happens only if it is still the same. */
   readonly expectedSourceEnd: number | null
-  /** A planned stop happens only if `pace` has no longer pause. Default: any. */
+  /** A planned stop happens only if `StopProgress.pace` is at most this. Default: no limit. */
   readonly maxPauseMs?: number | undefined
 }
 
@@ -53,7 +53,7 @@ export interface StopProgress {
   readonly undecided: readonly string[]
   /** Groups whose members at the source may still commit other offsets. */
   readonly readingGroups: readonly string[]
-  /** Known only when nothing else is awaited. */
+  /** The source producers' longest recent pause, set only when nothing else delays the stop. */
   readonly pace?: ProducerPace | undefined
   /** Records that have reached the source while a planned stop took effect. */
   readonly lateRecords: number
@@ -61,7 +61,7 @@ export interface StopProgress {
 }
 
 export interface MirrorProblem {
-  /** Null if it concerns the whole mirror. */
+  /** Null if the problem concerns the whole mirror. */
   readonly topic: string | null
   readonly message: string
 }
@@ -74,14 +74,14 @@ export interface CopyStatus {
   /** Null until the source has answered. */
   readonly sourceEndOffset: number | null
   readonly lagRecords: number | null
-  /** How long ago the source had nothing that the copy now lacks. */
+  /** How long ago the copy last had all records of the source. */
   readonly lagMs: number | null
-  /** Why it is not being copied. */
+  /** Why the partition is not being copied, or null. */
   readonly problem: string | null
 }
 
 export interface MirrorStatus {
-  /** Of the partitions that the broker leads. */
+  /** The status of each copied partition that the broker leads. */
   readonly copies: readonly CopyStatus[]
   /** Null unless the broker coordinates the mirror. */
   readonly sync: SyncStatus | null
@@ -103,7 +103,7 @@ export interface MirrorDescription extends SyncStatus {
   readonly sourceClusterId: string
   readonly patterns: readonly string[]
   readonly excludedPatterns: readonly string[]
-  /** Null if that of a partition is unknown. */
+  /** The lag of all partitions together, or null if that of any partition is unknown. */
   readonly lagRecords: number | null
   readonly lagMs: number | null
   readonly topics: readonly MirroredTopicDescription[]
@@ -127,7 +127,7 @@ export interface SourceTopic {
   readonly name: string
   readonly sourceTopicId: string
   readonly replicationFactor: number
-  /** By partition. */
+  /** The leader epoch of each partition. */
   readonly leaderEpochs: readonly number[]
   readonly configs: Entries
   /** Id of an empty topic of this name here, which becomes the copy. */
@@ -173,13 +173,13 @@ export type MirrorChange =
         readonly endOffset: number
       })[]
     }
-  /** Their leaders have done what the state of the topic asks for. */
+  /** The leaders of these partitions have done what the topic's state asks of them. */
   | {
       readonly type: 'confirm'
       readonly state: 'checking' | 'stopping'
       readonly partitions: readonly CopiedPartitionId[]
     }
-  /** The topic has turned out not to be empty, and is no copy. */
+  /** The local topic has turned out not to be empty, so it does not become a copy. */
   | { readonly type: 'release'; readonly topicId: string }
   | { readonly type: 'fail'; readonly topicId: string; readonly reason: string }
   | { readonly type: 'acls'; readonly added: readonly CopiedAcl[]; readonly removedIds: string[] }

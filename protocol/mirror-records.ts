@@ -7,7 +7,7 @@ export interface MirrorRecord {
   readonly type: 'MirrorRecord'
   readonly name: string
   readonly sourceClusterId: string
-  /** Of a client of the source, with its secrets. */
+  /** The client properties for the source cluster, including secrets. */
   readonly properties: ReadonlyMap<string, string>
   readonly topics: readonly string[]
   readonly patterns: readonly string[]
@@ -24,7 +24,7 @@ export interface RemoveMirrorRecord {
   readonly unknownFields?: readonly Uint8Array[]
 }
 
-/** By their numbers in metadata.proto. */
+/** Each state's index is its number in metadata.proto. */
 export const MIRROR_STATES = ['checking', 'copying', 'failed', 'stopping'] as const
 export type MirrorState = (typeof MIRROR_STATES)[number]
 
@@ -89,7 +89,7 @@ export function mirrorFromWire(wire: WireMirror): MirrorRecord {
   }
 }
 
-/** Without the topic id. */
+/** Converts all fields but the topic id, which the caller adds. */
 export function mirroredTopicToWire(record: MirroredTopicRecord): WireTopic {
   const { mirrorName, sourceTopicId, failure } = record
   return {

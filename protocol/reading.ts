@@ -8,21 +8,21 @@ export const MAX_ELEMENTS = 1_000_000
 export const MAX_REQUEST_ELEMENTS = 50_000
 
 /**
- * Of all strings in what a client sends. The name in an item of a list counts again for each item
- * below it, as a topic for its partitions, since handlers join them into keys. 50,000 topic names
- * of the greatest length fit.
+ * The limit on all strings of a request together, enough for 50,000 topic names of the greatest
+ * length. A name in a list item counts again for each item nested in it, such as a topic's name for
+ * each partition, since handlers join them into keys.
  */
 export const MAX_TEXT_BYTES = 16 * 1024 * 1024
 
 /**
- * V8 hashes a string of over 16,383 characters by its length alone. In a Map or a Set, such keys are
- * all compared with each other, which takes seconds for a few thousand. A key that is made of
- * several names, or of an escaped one, stays below that length unless one of them is long.
+ * A request may have only `MAX_LONG_NAMES` names that are longer than this. V8 hashes a string of
+ * over 16,383 characters by its length alone, so a few thousand such keys in a Map take seconds. A
+ * key that joins or escapes names stays below that length unless one of them is long.
  */
 export const LONG_NAME_BYTES = 2_048
 export const MAX_LONG_NAMES = 16
 
-/** In one section. Kafka defines a handful, and unknown ones would cost time without a limit. */
+/** The most tagged fields in one section. Kafka defines a handful, and unknown ones cost time. */
 export const MAX_TAGS = 64
 
 /** Kafka's zero uuid, which means "no id". */
@@ -121,9 +121,7 @@ const RECENT_TEXT_BYTES = 48
 
 const recentTexts: string[] = []
 const recentUuids: string[] = []
-/**
- * Four words per slot. The size is a literal, because bundlers keep calls with a computed argument.
- */
+/** The cached uuids, as four int32 each. The size is a literal, so that bundlers can drop this. */
 const recentUuidWords = /* @__PURE__ */ new Int32Array(4096)
 
 /**

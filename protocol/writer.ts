@@ -6,7 +6,7 @@ export function inexpressible(path: string, version: number): never {
   throw new RangeError(`${path} cannot be expressed in version ${version}`)
 }
 
-/** Enough for all but the longest messages. */
+/** The size of the shared scratch buffer, which is enough for all but the longest messages. */
 const SCRATCH_BYTES = 64 * 1024
 
 /**
@@ -318,7 +318,7 @@ export class Writer {
     const small = Buffer.allocUnsafe(this.#position)
     this.#scratch.copy(small, 0, 0, this.#position)
     if (this.#scratch.length === SCRATCH_BYTES) spareScratch = this.#scratch
-    // If it is used anyway, it must not overwrite the buffer of the next writer.
+    // A writer that is used after this call must not overwrite the next writer's buffer.
     this.#scratch = small
     return this.#chunks.length === 0 ? [small] : this.#interleave(small)
   }

@@ -12,9 +12,9 @@ import { defaultExpression, isNullable } from './fields.ts'
 import { mayBeLeftOut } from './types.ts'
 
 const ERROR_CODES = ['errorCode', 'partitionErrorCode']
-/** Besides its first field, these tell which item of a request is meant. */
+/** The fields that identify an item of a request, besides the item's first field. */
 const NAMING = ['name', 'topicId', 'resourceName']
-/** Where the items of a response are in the request, if names and versions do not tell. */
+/** The request lists that a response list answers, where field names and versions do not tell. */
 const PATHS: Readonly<Record<string, readonly (readonly string[])[]>> = {
   'AlterReplicaLogDirsResponse.results': [['dirs', 'topics']],
   'DescribeLogDirsResponse.results': [],
@@ -38,7 +38,7 @@ export function errorResponseCode({ request, response }: Api): string {
   return `(_request, _error) => (${object})`
 }
 
-/** `given` has the code of the fields that are taken from the request. */
+/** Returns the code of a response struct. `given` has that of fields copied from the request. */
 function objectCode(
   message: Message,
   { fields }: Struct,
@@ -66,7 +66,10 @@ function objectCode(
   return `{ ${members.join(', ')} }`
 }
 
-/** One item for each of the request's list of the same name, or else of all its lists. */
+/**
+ * Returns the code of a response list, with one item for each item in the request's list of the
+ * same name, or else in all its lists.
+ */
 function listCode(message: Message, list: Field, items: Struct, source: Source): string {
   const lists = source.fields.filter(
     ({ type, versions }) => type.kind === 'array' && !isEmpty(intersect(versions, list.versions)),

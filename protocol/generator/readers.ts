@@ -44,7 +44,7 @@ const ownNames = new Set([
   'presence',
 ])
 
-/** Strings that nothing is looked up by, and of which a real request may have many long ones. */
+/** These string fields are never map keys and are often long, so `MAX_LONG_NAMES` exempts them. */
 const valueFields = new Set(['value', 'committedMetadata'])
 
 export function localName(field: Field): string {
@@ -65,7 +65,7 @@ interface Scope {
   /** Expression for the exclusive end of the readable bytes. */
   readonly end: string
   readonly depth: number
-  /** In an item with lists: the variable with the bytes of its names, and of those above it. */
+  /** In a list item with lists, the variable that sums the bytes of its and its parents' names. */
   readonly nameBytes?: string | undefined
 }
 
@@ -415,7 +415,7 @@ function hasString(fields: readonly { readonly type: FieldType }[]): boolean {
   })
 }
 
-/** The subscriptions and assignments of classic consumers come inside of requests. */
+/** True for requests, and for the subscriptions and assignments that classic consumers embed. */
 function isFromClient({ role, name }: Message): boolean {
   return role === 'request' || name.startsWith('ConsumerProtocol')
 }

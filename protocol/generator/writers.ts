@@ -194,7 +194,7 @@ class WriterEmitter {
     else out.either(`${value} === null`, whenNull, writeList)
   }
 
-  /** Writes a list that may recur as a whole, or else most of its elements. */
+  /** Generates code that copies the earlier encoding of a recurring list, or of its elements. */
   #writeRecurring(field: Field, element: FieldType, value: string, scope: Scope): void {
     const out = this.#out
     const item = `item${scope.depth}`
