@@ -13,7 +13,7 @@ export interface Taken {
   readonly sizeBytes: number
 }
 
-/** Collects these from one slice of the log after the other. Adjacent batches share one buffer. */
+/** Builds a `Taken` from successive chunks of the log. Adjacent batches share one buffer. */
 export class AcquiredRecordsBuilder implements Taken {
   readonly acquisition: Acquisition
   readonly records: Buffer[] = []

@@ -30,9 +30,12 @@ export interface AcquirerOptions {
  * have the records already.
  */
 const READ_BYTES = 128 * 1024
-/** A request that has records does not wait while a long line is read. */
+/** A request that already has records stops after this many reads in a row that add none. */
 const MAX_READS_IN_VAIN = 16
-/** Any number of records may be parked, and other partitions get their turn meanwhile. */
+/**
+ * A request stops after this many reads in a row that add no records while keys are parked (see
+ * `ParkedKeys`), so that its other partitions get their turn.
+ */
 const MAX_READS_PAST_PARKED = 256
 const NO_ROOM = () => 0
 
@@ -44,7 +47,7 @@ export class Acquirer {
   readonly #window: Window
   #isLeased = false
   #isOrderedByKey = false
-  /** What the contents of records are read for. It never becomes less. */
+  /** The parts of records that are parsed: headers for delays, keys for order. It only grows. */
   #inspects: 'nothing' | 'headers' | 'keys too' = 'nothing'
   #hasWarned = false
 
@@ -58,13 +61,13 @@ export class Acquirer {
     return this.#isOrderedByKey
   }
 
-  /** From now on, it reads committed records only. Once any request asks for order, all get it. */
+  /** Switches to reading only committed records. Once a request asks for key order, all get it. */
   lease(isOrderedByKey: boolean): void {
     this.#isLeased = true
     this.#isOrderedByKey ||= isOrderedByKey
   }
 
-  /** Like `lease`, for a subscription. */
+  /** Does what `lease` does, and applies the higher in-flight limits of a Pub/Sub subscription. */
   subscribe(isOrderedByKey: boolean): void {
     this.lease(isOrderedByKey)
     this.#window.subscribe()
@@ -78,7 +81,7 @@ export class Acquirer {
     hold: (bytes: number) => boolean,
   ): Promise<Taken> {
     const { source, clock } = this.#options
-    // Parked records come back through their lines, whoever reads now.
+    // Only delivery in key order brings parked records back, so it is turned on for any reader.
     if (!records.parked.isEmpty) {
       this.lease(true)
       await this.#refill(records)
@@ -88,14 +91,14 @@ export class Acquirer {
     let position = 0
     let readsInVain = 0
     for (let reads = 0; !acquisition.isOver && builder.sizeBytes < maxBytes; reads++) {
-      // Thousands of records that have to wait may come before the first that need not.
+      // Yield to the event loop, since thousands of records may be parsed before one is due.
       if (reads > 0 && this.#inspects !== 'nothing') await endOfTurn(clock)
       this.#requireOpen()
       this.#chooseInspection(records)
       records.beginAt(source.log.logStartOffset)
       const next = picker.nextToRead(position)
-      // Other requests can make earlier records due for inspection. Clients would take those of a
-      // batch that is out of order in a response for gaps.
+      // Other requests can move `next` backwards. The response ends then, because clients would
+      // mistake the records of a batch that is out of order for gaps.
       if (!this.#mayRead(records, next) || (next < position && builder.sizeBytes > 0)) break
       if (acquisition.count > 0 && readsInVain > MAX_READS_IN_VAIN) break
       const passesParked = next >= records.endOffset && !records.parked.isEmpty
@@ -133,8 +136,8 @@ export class Acquirer {
   }
 
   /**
-   * Uses the same conditions as `take`. Otherwise a request that is woken in vain would wait again,
-   * and be woken in an endless loop.
+   * Reports whether `take` has something to read. Both must use the same conditions, or a waiting
+   * request would be woken, find nothing and wait again in an endless loop.
    */
   hasMore(records: InFlight): boolean {
     if (this.#mayRead(records, records.nextToRefill(NO_ROOM))) return true
@@ -162,7 +165,7 @@ export class Acquirer {
     return true
   }
 
-  /** Reads parked records again, once a key has none left in flight. */
+  /** Reads parked records from the log again, once one of their keys has no record in flight. */
   async #refill(records: InFlight): Promise<void> {
     const { source, clock } = this.#options
     const { locks } = this.#window
@@ -205,7 +208,7 @@ export class Acquirer {
     return remoteLog?.reader.failureAt(offset)?.code === ErrorCode.CORRUPT_MESSAGE
   }
 
-  /** Returns the error if the next records are in a bucket that is away. */
+  /** Returns an error if the next records are in tiered storage and the bucket is unavailable. */
   outage(records: InFlight): KafkaError | undefined {
     const { log, remoteLog } = this.#options.source
     const offset = records.nextToRead(records.startOffset)
@@ -271,7 +274,7 @@ export class Acquirer {
       else if (this.#inspects === 'nothing') {
         builder.add(picker.acquire(batch, room()), start, end)
       } else if (records.inspect(batch, (from) => inspected(chunk, start, from, times), room)) {
-        // What is inspected is in flight already.
+        // The room is 0, because `inspect` has already taken the records into flight.
         builder.add(picker.acquire(batch, 0), start, end)
       }
       nextOffset = lastOffset + 1

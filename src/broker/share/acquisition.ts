@@ -12,13 +12,13 @@ export interface Acquisition {
    * batch is acquired completely.
    */
   readonly isStrict: boolean
-  /** For subscriptions: records with fewer earlier deliveries are left. */
+  /** A Pub/Sub subscription's request skips records that have had fewer deliveries than this. */
   readonly minDeliveryCount?: number | undefined
   /** Number of records acquired so far. */
   count: number
   /**
-   * The number of earlier deliveries that all records must have, if few of them may be delivered at
-   * once.
+   * Set if the request's first record has failed so often that its delivery is throttled. All other
+   * records of the request must then have had this same number of deliveries.
    */
   onlyDelivered?: number | undefined
   /** True if the request must not acquire any more records. */
@@ -27,7 +27,7 @@ export interface Acquisition {
 
 /** Chooses the records of one partition for one request. */
 export interface Picker {
-  /** Whether it leaves out records at the start, which the next picker does not. */
+  /** True if this picker skips records at the start of the partition. The next picker will not. */
   readonly beginsLater: boolean
   /** See `InFlight.nextToRead`. */
   nextToRead(from: number): number
@@ -35,15 +35,18 @@ export interface Picker {
   acquire(batch: OffsetRange, room: number): AcquiredRange[]
 }
 
-/** What becomes of the lease of one record. */
+/** An action on the lease of one record, such as accepting, releasing or extending it. */
 export interface LeaseSettlement {
   readonly offset: number
-  /** Those of the lease. */
+  /** The delivery count and the epoch identify the lease. */
   readonly deliveryCount: number
   readonly leaseEpoch: number
   readonly type: (typeof LEASE_SETTLEMENTS)[number]
-  /** For `release` and `return`: a time in the future, or 0. Default: the group's backoff, none. */
+  /**
+   * For `release` and `return`, the time before which the record is not delivered again, or 0. By
+   * default, `release` uses the group's backoff and `return` has no delay.
+   */
   readonly notBeforeMs?: number | undefined
-  /** For `extend`. */
+  /** The new deadline of the lease, if the type is `extend`. */
   readonly lockedUntilMs: number
 }

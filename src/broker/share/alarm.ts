@@ -17,7 +17,7 @@ export class Alarm {
     this.#ring = ring
   }
 
-  /** Does nothing if it is set for an earlier time. */
+  /** Sets the alarm to ring at `atMs`, unless it is already set for an earlier time. */
   set(atMs: number): void {
     if (atMs >= this.#atMs) return
     this.#timer?.cancel()
@@ -29,7 +29,7 @@ export class Alarm {
     })
   }
 
-  /** It cannot be set again. */
+  /** Stops the alarm for good: later calls of `set` do nothing. */
   stop(): void {
     this.#timer?.cancel()
     this.#atMs = Number.NEGATIVE_INFINITY

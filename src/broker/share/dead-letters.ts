@@ -37,7 +37,7 @@ export interface DeadLettersOptions {
 export interface DeadRecords {
   readonly groupId: string
   readonly source: SharedLog
-  /** In ascending order. */
+  /** The offset ranges of the records, in ascending order. */
   readonly ranges: readonly DeadRange[]
   /** Called after each attempt: with the reason if it has failed, and else with undefined. */
   readonly onAttempt: (failure: DeadLetterFailure | undefined) => void
@@ -128,7 +128,7 @@ export class DeadLetters {
         return left
       } catch (error) {
         const code = error instanceof KafkaError ? error.code : undefined
-        // Exceeds max.message.bytes or segment.bytes.
+        // These errors mean that the batch exceeds max.message.bytes or segment.bytes.
         const isTooLarge =
           code === ErrorCode.MESSAGE_TOO_LARGE || code === ErrorCode.RECORD_LIST_TOO_LARGE
         const count = countOf(ranges)
@@ -283,7 +283,8 @@ function lettersIn(chunk: Buffer, dead: DeadRecords, copying: Copying): RecordTo
       letters.push(letterFor(headers, copying === 'copied' ? cursor : undefined))
     }
     if (cursor !== undefined && cursor.defect === undefined) continue
-    // Members could not read the rest either, and may have rejected it for that reason.
+    // The rest of the batch is unreadable, which may be why members rejected it. Its dead letters
+    // get only the error headers.
     for (const range of from(ranges, nextOffset)) {
       const end = Math.min(range.lastOffset, lastOffset)
       for (let offset = range.firstOffset; offset <= end; offset++) {

@@ -7,7 +7,7 @@ import type { RecordCursor } from '../../records/record-cursor.ts'
 import type { Inspected } from './delivery.ts'
 
 const DELIVER_AT = 'ottla-deliver-at'
-/** The rest of the retention is for the delivery. */
+/** A delay may use up this fraction of `retention.ms`, which leaves time to deliver the record. */
 const SHARE_OF_RETENTION = 0.9
 
 /** Returns how long after its timestamp a record may be delayed; 0 if the header is ignored. */
@@ -44,7 +44,7 @@ export function* inspected(
   }
 }
 
-/** Returns 0 without the header, or if it is not a number. */
+/** Returns the time in the `ottla-deliver-at` header, or 0 if it is missing or not a number. */
 function deliverAtMs(cursor: RecordCursor): number {
   if (cursor.headerCount === 0) return 0
   const value = cursor.headers().findLast(({ key }) => key === DELIVER_AT)?.value

@@ -58,13 +58,13 @@ export interface OffsetRange {
 export interface Inspected {
   readonly offset: number
   readonly key: Buffer | null
-  /** A time in the future, or 0. */
+  /** The future time before which the record must not be delivered, or 0 if it is due. */
   readonly notBeforeMs: number
 }
 
-/** The records of one key within these offsets are not done, and not in flight either. */
+/** A key whose unfinished records in this offset range are left in the log, not in flight. */
 export interface ParkedKey extends OffsetRange {
-  /** See `keyIdOf`. */
+  /** The record's key, or its hash if the key is long (see `keyIdOf`). */
   readonly key: Buffer
   readonly count: number
 }

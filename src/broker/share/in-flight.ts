@@ -40,12 +40,12 @@ export interface InFlightOptions {
  */
 export class InFlight {
   readonly parked: ParkedKeys
-  /** Records that this object has found to be removed before they were done. */
+  /** Number of records that this object has found removed from the log before they were done. */
   lostCount = 0
   protected readonly runs: Runs
   #dead: DeadRange[] = []
   protected order: KeyOrder | undefined
-  /** Offsets that `order` has let go during the current change. */
+  /** The offsets that the current change has made the first unfinished record of their key. */
   readonly #unblocked: number[] = []
   /** Unfinished records from here on must be inspected before anything later is acquired. */
   #uninspectedOffset = MAX_OFFSET
@@ -91,7 +91,7 @@ export class InFlight {
     return this.runs.openCount
   }
 
-  /** How many of them wait. */
+  /** Number of in-flight records that wait for a time, or for an earlier record of their key. */
   get waitingCount(): number {
     return this.runs.waitingCount
   }
@@ -133,15 +133,16 @@ export class InFlight {
     }
   }
 
-  /** From now on, each batch goes through `inspect`, also those that are in flight already. */
+  /** Makes every batch go through `inspect` before it is acquired, even if it is in flight. */
   startInspecting(isOrderedByKey: boolean): void {
     this.#uninspectedOffset = this.startOffset
     this.order = isOrderedByKey ? new KeyOrder() : undefined
   }
 
   /**
-   * Takes the records of a batch into flight while there is `room`, and lets those wait that must.
-   * `recordsFrom` returns them from an offset on. Returns false if an earlier batch comes first.
+   * Takes a batch's records into flight while there is `room`, and holds back those that are
+   * delayed or follow an unfinished record of their key. `recordsFrom` yields them from an offset
+   * on. Returns false if an earlier batch has to be inspected first.
    */
   inspect(
     batch: OffsetRange,
@@ -159,7 +160,7 @@ export class InFlight {
       }
       this.#holdBack(record)
     }
-    // Offsets at the end whose records are removed or unreadable.
+    // This adds the offsets at the end of the batch whose records are removed or unreadable.
     this.lookAt(batch, room())
     this.#uninspectedOffset = Math.min(batch.lastOffset + 1, this.endOffset)
     return true
@@ -183,12 +184,12 @@ export class InFlight {
     })
   }
 
-  /** Undefined while a record in flight may be missing in its line. */
+  /** The order by key, or undefined while it lacks in-flight records that are not inspected yet. */
   get #wholeOrder(): KeyOrder | undefined {
     return this.nextUninspected < this.endOffset ? undefined : this.order
   }
 
-  /** Makes room. See `ParkedKeys.parkLine`. */
+  /** Makes room by parking the waiting records of a failing key. See `ParkedKeys.parkLine`. */
   parkLine(keptCount = 1): boolean {
     const order = this.#wholeOrder
     return order !== undefined && this.parked.parkLine(order, keptCount)
@@ -328,8 +329,8 @@ export class InFlight {
   }
 
   /**
-   * Releases records whose acquisition lock has expired: those of members, or those that are leased,
-   * which have another clock. Returns true if there were any.
+   * Releases the records whose acquisition lock has expired, and returns true if there were any.
+   * `ofLeases` selects leases instead of members' locks, because the two use different clocks.
    */
   expire(nowMs: number, ofLeases = false): boolean {
     return this.#changeWhere(
@@ -338,7 +339,7 @@ export class InFlight {
     )
   }
 
-  /** Returns the time at which the next of these locks expires; infinity if there is none. */
+  /** Returns when the next lock (or lease, with `ofLeases`) expires; infinity if there is none. */
   nextExpiryMs(ofLeases = false): number {
     let next = Number.POSITIVE_INFINITY
     for (const run of this.runs.all) {
@@ -366,7 +367,7 @@ export class InFlight {
     )
   }
 
-  /** Archives the records before the log start offset as lost. Leased ones may still be accepted. */
+  /** Archives the records before the log start offset as lost, except those that are leased. */
   beginAt(offset: number): void {
     if (offset <= this.startOffset) return
     this.lostCount += this.parked.beginAt(offset)
@@ -428,7 +429,7 @@ export class InFlight {
     return this.parked.withPassed(batches)
   }
 
-  /** Returns the wall-clock time before which another leader must not deliver these, or 0. */
+  /** Returns the wall-clock time before which another leader must not deliver the run, or 0. */
   protected reservedUntilMs(_run: Readonly<Run>): number {
     return 0
   }

@@ -5,7 +5,7 @@ interface Line {
   readonly id: string
   length: number
   lastOffset: number
-  /** Whether its first record has failed, or takes long. */
+  /** True if the key's first unfinished record has failed, or its lease has been extended. */
   isStuck: boolean
 }
 
@@ -19,7 +19,7 @@ interface Entry {
 
 /** Longer keys are kept as their hash. */
 const MAX_KEY_BYTES = 64
-/** Fewer records are not worth parking. */
+/** The records of a key are parked (see `ParkedKeys`) only if there are at least this many. */
 export const LONG_LINE = 50
 
 export function keyIdOf(key: Buffer): string {
@@ -27,7 +27,7 @@ export function keyIdOf(key: Buffer): string {
   return createHash('sha256').update(key).digest('binary')
 }
 
-/** The unfinished records of a partition, in a line for each key. */
+/** The unfinished records of a partition, in one queue (a `Line`) for each key. */
 export class KeyOrder {
   readonly #byOffset = new Map<number, Entry>()
   readonly #lines = new Map<string, Line>()
@@ -35,14 +35,14 @@ export class KeyOrder {
   #adjoiningCount = 0
 
   /**
-   * Untouched records that wait for the one at the offset before theirs. They make the stored state
-   * no longer, since no gap can open before them.
+   * The number of never-delivered records that wait for the record at the offset just before
+   * theirs. They do not enlarge the stored state, since no finished record can come in between.
    */
   get adjoiningCount(): number {
     return this.#adjoiningCount
   }
 
-  /** The offsets of a key must ascend. Returns true if the record has to wait for an earlier one. */
+  /** Queues a record, in offset order. Returns true if an earlier one of its key is unfinished. */
   add(offset: number, id: string, isUntouched: boolean): boolean {
     const line = this.#lines.get(id) ?? { id, length: 0, lastOffset: -1, isStuck: false }
     const previous = this.#byOffset.get(line.lastOffset)
@@ -61,7 +61,7 @@ export class KeyOrder {
     return this.#lines.get(id)
   }
 
-  /** Marks the lines that begin with one of these records. */
+  /** Marks each key whose first unfinished record is in this offset range as failing or slow. */
   markStuck(firstOffset: number, lastOffset: number): void {
     for (let offset = firstOffset; offset <= lastOffset; offset++) {
       const entry = this.#byOffset.get(offset)
@@ -69,13 +69,13 @@ export class KeyOrder {
     }
   }
 
-  /** Returns the long lines that are stuck, the longest first. */
+  /** Returns the queues of failing or slow keys that are long enough to park, longest first. */
   stuckLines(): Readonly<Line>[] {
     const stuck = [...this.#longLines].filter(({ isStuck }) => isStuck)
     return stuck.sort((left, right) => right.length - left.length)
   }
 
-  /** Returns the offset of the unfinished record before this one in its line. */
+  /** Returns the offset of the previous unfinished record with the same key. */
   before(offset: number): number | undefined {
     return this.#byOffset.get(offset)?.previous?.offset
   }
@@ -88,7 +88,7 @@ export class KeyOrder {
     return this.#byOffset.get(offset)?.isAdjoining === true
   }
 
-  /** From now on, the record does not count as adjoining. */
+  /** Stops counting the record in `adjoiningCount`. */
   touch(offset: number): void {
     this.#touch(this.#byOffset.get(offset))
   }
@@ -99,7 +99,7 @@ export class KeyOrder {
     this.#adjoiningCount--
   }
 
-  /** Returns the offset of the record that has become the first of its key, if there is one. */
+  /** Removes a record. If it was the first of its key, returns the offset of the key's next one. */
   remove(offset: number): number | undefined {
     const entry = this.#byOffset.get(offset)
     if (entry === undefined) return undefined

@@ -32,7 +32,7 @@ type WireSettlement = controlWire.control.LeaseSettlement.$Properties
 export interface LeaseManagerOptions {
   /** Clock of the broker, for the times that records wait for. */
   readonly clock: Clock
-  /** For the deadlines of leases: a test that moves the other clock must not end deliveries. */
+  /** The clock for lease deadlines, so that a test that advances `clock` does not expire leases. */
   readonly connectionClock: Clock
   readonly random: Random
   readonly metadata: MetadataView
@@ -53,7 +53,7 @@ const MAX_EPOCH = 2 ** 31 - 1
 export class LeaseManager {
   readonly #options: LeaseManagerOptions
   readonly #held = new Map<string, { readonly key: ShareKey; isUsed: boolean }>()
-  /** With their partitions. */
+  /** The requests that are waiting for records, each with its partitions. */
   readonly #waiting = new Map<ShareFetch, readonly ShareKey[]>()
   readonly #subscriptions: SubscriptionRequests
   #lastEpoch: number | undefined
@@ -143,8 +143,8 @@ export class LeaseManager {
   }
 
   /**
-   * Each request has its own, since a record that was returned is leased with the same delivery
-   * count again. The first is random, so that they differ from those of other leaders.
+   * Returns a new lease epoch. Each request needs its own, since a returned record is leased again
+   * with the same delivery count. The first is random, so that leaders use different epochs.
    */
   #nextEpoch(): number {
     this.#lastEpoch = 1 + ((this.#lastEpoch ?? this.#options.random.below(MAX_EPOCH)) % MAX_EPOCH)
@@ -230,7 +230,7 @@ function toWire(taken: PartitionTaken, { memberId, isTrimmed }: WantedLeases): W
   return { partitionIndex, errorCode, errorMessage, leaseEpoch, records, acquired: [...acquired] }
 }
 
-/** Reads the state, or checks it: the group may have been deleted and created again. */
+/** Loads or rechecks a partition's state, since the group may have been deleted and recreated. */
 async function load(
   key: ShareKey,
   open: (key: ShareKey) => SharePartition,

@@ -9,16 +9,16 @@ import {
 import { type KeyOrder, keyIdOf, LONG_LINE } from './key-order.ts'
 import type { Run, Runs } from './runs.ts'
 
-/** Of one share partition. Each may need a pass of its own over the log when it goes on. */
+/** The limit per share partition. Each key may need its own pass over the log when it resumes. */
 export const MAX_PARKED_KEYS = 100
-/** The most records that a subscription leases at once. Lines are refilled to this length. */
+/** The most records of one key that a subscription leases at once, or that `refill` brings back. */
 export const BATCH_OF_KEY = 1_000
 
 type Parked = { -readonly [Field in keyof ParkedKey]: ParkedKey[Field] }
 
 /**
- * The keys whose waiting records are left in the log, so that any number of them takes the same
- * space. `Runs` has these records as done, until they are read again.
+ * The parked keys of a share partition: failing keys whose waiting records are left in the log, so
+ * that any number of them takes the same space. `Runs` has them as done until they are read again.
  */
 export class ParkedKeys {
   readonly #runs: Runs
@@ -51,8 +51,8 @@ export class ParkedKeys {
   }
 
   /**
-   * Marks what is done in `Runs`, but may have parked records, as passed. A release that knows no
-   * parked keys takes that for available, and so loses nothing.
+   * Gives the state `passed` to finished batches that may contain parked records. A release of
+   * Ottla that does not know this state treats it as available, and so loses nothing.
    */
   withPassed(batches: StateBatch[]): StateBatch[] {
     if (this.isEmpty) return batches
@@ -73,7 +73,7 @@ export class ParkedKeys {
     })
   }
 
-  /** Parks the end of the longest line that is stuck. Returns false if there is none. */
+  /** Parks the waiting records of the failing key with the most. False if none can be parked. */
   parkLine(order: KeyOrder, keptCount: number): boolean {
     for (const { id, length, lastOffset } of order.stuckLines()) {
       const known = this.#byKey.get(id)
@@ -109,7 +109,7 @@ export class ParkedKeys {
     return true
   }
 
-  /** Returns the first parked offset of the keys that have an empty line, or room in a short one. */
+  /** Returns the lowest parked offset among the keys that can take more records into flight. */
   nextToRefill(order: KeyOrder, room: () => number): number {
     let next = Number.POSITIVE_INFINITY
     for (const [id, { firstOffset }] of this.#byKey) {
@@ -153,8 +153,8 @@ export class ParkedKeys {
   }
 
   /**
-   * Notes that the keys have no records before the offset. Returns how many are certainly missing:
-   * those for which too few offsets are left. So all are counted by the end of their key.
+   * Notes that the keys have no parked records before `offset`. Returns how many are certainly
+   * lost, as a key's count exceeds the offsets left in its range. Later calls count the others.
    */
   beginAt(offset: number, keys: ReadonlyMap<string, Parked> = this.#byKey): number {
     let missing = 0
@@ -169,7 +169,7 @@ export class ParkedKeys {
   }
 }
 
-/** The first record of a key needs no room, since the records that fill it may never be done. */
+/** A key with no record in flight gets one even without room, since room may never become free. */
 function wantsMore(order: KeyOrder, id: string, room: () => number): boolean {
   const line = order.lineOf(id)
   return line === undefined || (!line.isStuck && line.length < BATCH_OF_KEY && room() > 0)

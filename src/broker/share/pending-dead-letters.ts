@@ -2,7 +2,7 @@ import { pushAll } from '../../base/push-all.ts'
 import { countOf } from './dead-letters.ts'
 import type { DeadRange } from './in-flight.ts'
 
-/** A member may reject every other one of thousands of records with a single request. */
+/** A write has a limit, because a single request may reject thousands of separate ranges. */
 const RANGES_PER_WRITE = 100
 
 /**

@@ -1,20 +1,20 @@
 import { Delivery, isDone } from './delivery.ts'
 
-/** The id of a member, or the epoch of leases: a number for the request that has acquired them. */
+/** Who holds a record: a member's id, or the lease epoch of the request that has leased it. */
 export type Holder = string | number
 
 /** Adjacent records in the same state. */
 export interface Run {
   first: number
-  /** Inclusive. */
+  /** The last offset, inclusive. */
   last: number
   state: Delivery
   deliveryCount: number
-  /** Undefined if they are not acquired, or while their dead letters are being written. */
+  /** Undefined if the records are not acquired, or while their dead letters are being written. */
   holder: Holder | undefined
   /** Monotonic time at which the acquisition lock expires. */
   lockedUntilMs: number
-  /** Wall-clock time before which they are not delivered; 0 if there is none, or it has come. */
+  /** Wall-clock time before which the records are not delivered, or 0 if they are due. */
   notBeforeMs: number
   /** Whether an earlier record with the same key is not done. */
   isBlocked: boolean
@@ -51,12 +51,12 @@ export class Runs {
     return this.#openCount
   }
 
-  /** How many of them wait for a time, or for another record. */
+  /** Number of records that wait for a time, or for an earlier record of their key. */
   get waitingCount(): number {
     return this.#waitingCount
   }
 
-  /** How many of them have been delivered. */
+  /** Number of records that have been delivered and are not done. */
   get deliveredCount(): number {
     return this.#deliveredCount
   }
@@ -73,7 +73,7 @@ export class Runs {
     this.#merge(this.#runs.push(run) - 1, this.#runs.length)
   }
 
-  /** Makes an offset that is done available, also one before `startOffset`. */
+  /** Makes a finished offset available again, even if it is before `startOffset`. */
   reopen(offset: number): void {
     if (offset < this.#startOffset) {
       this.#runs.unshift(runOf(offset, this.#startOffset - 1, Delivery.archived))
@@ -99,7 +99,7 @@ export class Runs {
     return undefined
   }
 
-  /** Calls `change` with runs of exactly those offsets from `first` to `last` that are here. */
+  /** Splits the runs at `first` and `last`, and calls `change` for each run within that range. */
   change(first: number, last: number, change: (run: Run) => void): void {
     const to = Math.min(last, this.#endOffset - 1)
     if (Math.max(first, this.#startOffset) > to) return
@@ -109,7 +109,7 @@ export class Runs {
     this.#merge(begin, end)
   }
 
-  /** Returns true if any run has passed the test. */
+  /** Calls `change` for each run that passes the test. Returns true if there was any. */
   changeWhere(test: (run: Readonly<Run>) => boolean, change: (run: Run) => void): boolean {
     const passed = this.#runs.filter(test)
     for (const run of passed) this.#apply(run, change)

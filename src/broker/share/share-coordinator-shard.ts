@@ -19,7 +19,7 @@ import {
 export type StateAction =
   /** Sets the start offset, and resets the state if the epoch is higher. */
   | { readonly do: 'initialize'; readonly stateEpoch: number; readonly startOffset: number }
-  /** With `leaderEpoch` -1, only reads. Otherwise earlier leaders can no longer write. */
+  /** Reads the state and fences earlier leaders. With `leaderEpoch` -1, it fences nobody. */
   | { readonly do: 'read'; readonly leaderEpoch: number }
   | { readonly do: 'write'; readonly state: ShareState }
   | { readonly do: 'delete' }
@@ -70,7 +70,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
   }
 
   loaded(): void {
-    // Compaction would keep only the last update of each state.
+    // Kafka's update records are rewritten as snapshots at once: compaction keeps only the last.
     const hasUpdates = [...this.#states.values()].some(({ isUpdate }) => isUpdate)
     this.#scheduleSweep(hasUpdates ? 0 : SWEEP_PAUSE_MS)
   }
@@ -106,7 +106,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
   ): Decision<ShareStateRecord, ShareState> {
     const { stateEpoch: knownEpoch, snapshotEpoch, leaderEpoch } = known ?? UNKNOWN
     if (stateEpoch < knownEpoch) throw fenced(ErrorCode.FENCED_STATE_EPOCH, stateEpoch, knownEpoch)
-    // A repeated request. The group may have made progress since the first one.
+    // The request is a repeat, so the state is kept: the group may have made progress since.
     if (known !== undefined && stateEpoch === knownEpoch) return { records: [], response: known }
     const state = { ...UNKNOWN, stateEpoch, leaderEpoch, startOffset }
     return this.#store(key, known, { ...state, snapshotEpoch: snapshotEpoch + 1 })
@@ -151,8 +151,8 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
       throw fenced(ErrorCode.FENCED_LEADER_EPOCH, state.leaderEpoch, before.leaderEpoch)
     }
     if (state.snapshotEpoch > before.snapshotEpoch) return this.#store(key, known, state)
-    // Repeated after a lost answer, or outdated: then members must not learn that their
-    // acknowledgements are stored.
+    // The write is a retry after a lost response, or is outdated. An outdated write must fail, so
+    // that members are not told that their acknowledgements are stored.
     const isStored =
       state.startOffset === before.startOffset &&
       isDeepStrictEqual(state.batches, before.batches) &&
@@ -189,8 +189,8 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
   }
 
   /**
-   * Removes the states of deleted topics, and stores those that Kafka has updated as a whole.
-   * Groups remove the states of topics that they no longer read.
+   * Removes the states of deleted topics, and writes snapshots of those that end in an update
+   * record of Kafka. Groups themselves remove the states of topics that they have stopped reading.
    */
   #tidy(): readonly ShareStateRecord[] {
     const { topicsById } = this.#options.metadata.current

@@ -44,7 +44,7 @@ export interface PartitionTaken {
 /** The connection of the request. */
 export interface ShareFetchCaller {
   readonly closed: boolean
-  /** Returns a function that removes `run` again. */
+  /** Calls `run` when the connection closes. Returns a function that cancels this. */
   onClose(run: () => void): () => void
 }
 
@@ -102,7 +102,7 @@ export class ShareFetch {
     }
   }
 
-  /** Reported only at the end of the wait, since clients retry without a pause. */
+  /** Returns tiered storage errors. They are sent after the wait, since clients retry at once. */
   #outages(keys: readonly ShareKey[]): PartitionTaken[] {
     const failed: PartitionTaken[] = []
     this.#each(keys, ({ key, outage }) => {

@@ -21,9 +21,9 @@ import { SubscribedRecords, type SubscriptionTerms } from './subscribed-records.
 export interface SharePartitionOptions extends AcquirerOptions {
   readonly states: StateStore
   readonly deadLetters: DeadLetters
-  /** For leases, and for pauses that a test must not stop. */
+  /** The clock for leases, and for pauses that must end even if a test has stopped `clock`. */
   readonly connectionClock: Clock
-  /** Called when it is stored that so many more records are lost. */
+  /** Called with the number of newly lost records, once the state that counts them is stored. */
   readonly onLost: (count: number) => void
 }
 
@@ -43,7 +43,7 @@ export interface WaitingDeadLetters {
   readonly failure: DeadLetterFailure
 }
 
-/** What those who acquire leases ask of a partition. */
+/** The settings that a service sends with its request for leases. */
 export interface LeaseTerms {
   readonly startAt: 'earliest' | 'latest' | undefined
   readonly isOrderedByKey: boolean
@@ -54,7 +54,7 @@ export interface LeaseTerms {
  * may have left, and an administrator may have reset or deleted it.
  */
 const UNWATCHED_MS = 1_000
-/** Waiting records can make a state long. Beyond a usual size, it is written less often. */
+/** Once waiting records make a state longer than this many batches, it is written less often. */
 const USUAL_BATCHES = 1_000
 const BATCHES_PER_MS = 100
 
@@ -82,7 +82,7 @@ export class SharePartition {
   #nextWriteMs = Number.NEGATIVE_INFINITY
   #state: ShareState | undefined
   #deadLetterFailure: DeadLetterFailure | undefined
-  /** The counters of `#records` as far as they are stored. */
+  /** The counters of `#records` at the last successful write. */
   #stored = { lostCount: 0, refillCount: 0 }
   /** When records were last acquired, or the stored state was last checked. */
   #confirmedAtMs = 0
@@ -122,8 +122,8 @@ export class SharePartition {
   }
 
   /**
-   * A leader that is cut off refuses for a while, and may then go on in the same epoch. This object
-   * cannot, since it has given up its timers and dead letters meanwhile.
+   * The first leadership error, which is kept for good. A leader that was cut off may resume in the
+   * same epoch, but this object cannot, since it has given up its timers and dead letters.
    */
   get #refusal(): ErrorCode {
     this.#firstRefusal ||= this.#options.source.refusal(this.#leaderEpoch)
@@ -146,7 +146,7 @@ export class SharePartition {
     const taken = await this.#acquirer.take(records, acquisition, maxBytes, hold)
     const { lockedUntilMs, memberId } = acquisition
     if (taken.acquired.length > 0) this.expireAt(lockedUntilMs, isLease(memberId))
-    // Markers that were skipped would otherwise count as lost, if removed before the next write.
+    // The new start offset is stored, or skipped transaction markers could later count as lost.
     else if (records.startOffset > startOffset) this.#writer.changed()
     this.#afterChange(records)
     if (taken.acquired.length > 0) {
@@ -160,11 +160,12 @@ export class SharePartition {
 
   /** Returns the write that acquired records wait for before they are sent, if there is one. */
   #storedForDelivery({ parked }: InFlight): Promise<void> | undefined {
-    // The next leader could not accept a record that it takes for parked.
+    // Records that were parked are stored as in flight first, or the next leader would ignore their
+    // acknowledgements.
     const isRefilled = parked.refillCount > this.#stored.refillCount
     if (this.storesDeadlines || isRefilled) return this.#writer.stored()
-    // Otherwise the next leader could deliver a record after a later one of its key. Pub/Sub
-    // allows that, since the later one then comes again too.
+    // Key order waits for earlier writes, or the next leader could deliver a record after a later
+    // one of its key. Pub/Sub allows that, since the later one then comes again too.
     const keepsOrder = this.#acquirer.isOrderedByKey && this.#subscription === undefined
     return keepsOrder ? this.#writer.storedSoFar() : undefined
   }
@@ -216,7 +217,7 @@ export class SharePartition {
     this.#acquirer.lease(isOrderedByKey)
   }
 
-  /** Called before each request of a subscription. Returns false if it was loaded for others. */
+  /** Applies a subscription's settings. Returns false if the state was loaded without them. */
   subscribe(terms: SubscriptionTerms): boolean {
     if (this.#loading !== undefined && this.#subscription === undefined) return false
     this.#subscription = terms
@@ -224,7 +225,7 @@ export class SharePartition {
     return true
   }
 
-  /** After `subscribe`. Resolves to the result of `change`; with `isToStore`, once it is stored. */
+  /** Runs `change` on a subscription's records. With `isToStore`, waits until they are stored. */
   async changeSubscribed<Result>(
     change: (records: SubscribedRecords, logEndOffset: number) => Result,
     isToStore: boolean,
@@ -238,12 +239,12 @@ export class SharePartition {
     return result
   }
 
-  /** So that the next leader delivers no record of an exactly-once subscription too early. */
+  /** An exactly-once subscription stores its deadlines, so that the next leader respects them. */
   get storesDeadlines(): boolean {
     return this.#subscription?.isExactlyOnce === true
   }
 
-  /** Called when a lock or lease may have got this deadline. */
+  /** Schedules the check for expired locks, or leases, for this time at the latest. */
   expireAt(monotonicMs: number, ofLeases: boolean): void {
     const alarm = ofLeases ? this.#leases : this.#locks
     alarm.set(monotonicMs)
@@ -254,7 +255,7 @@ export class SharePartition {
     return !this.isClosed && (isAny(true) || (this.#subscription !== undefined && isAny(false)))
   }
 
-  /** Resolves, when they are stored, to whether each lease was still running. */
+  /** Applies and stores the settlements. Resolves to whether each lease was still running. */
   async settleLeases(settlements: readonly LeaseSettlement[]): Promise<boolean[]> {
     const records = await this.#ready()
     let isToStore = false
@@ -314,7 +315,7 @@ export class SharePartition {
     }
   }
 
-  /** The error if its next records are in a bucket that is away. */
+  /** An error if the next records are in tiered storage and the bucket is unavailable. */
   get outage(): KafkaError | undefined {
     return this.#records && this.#acquirer.outage(this.#records)
   }
@@ -352,7 +353,7 @@ export class SharePartition {
     await this.#confirm()
   }
 
-  /** Loads the state only to note a loss or to write dead letters. Rejects with `KafkaError`. */
+  /** Loads the state only if records are lost or need dead letters. Rejects with `KafkaError`. */
   async status(): Promise<ShareStatus> {
     const { states, source } = this.#options
     if (this.#loading === undefined) {
@@ -506,7 +507,7 @@ export class SharePartition {
     const { groupId, topic, partition } = waiting
     const fields = { groupId, topic, partition, reason: problemOf(waiting) }
     if (isNew) this.#options.logger.error(fields, 'records wait for their dead letters')
-    // The wait may be long. It ends if the group is deleted or moved meanwhile.
+    // This rechecks the stored state, so that the retries end if the group is deleted or reset.
     this.prepare()
   }
 

@@ -11,7 +11,7 @@ const HIGHEST_EPOCH = 2_147_483_647
 
 /** The connection of a member. */
 export interface SessionCaller {
-  /** Returns a function that removes `run` again. */
+  /** Calls `run` when the connection closes. Returns a function that cancels this. */
   onClose(run: () => void): () => void
 }
 

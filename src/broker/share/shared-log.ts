@@ -11,7 +11,7 @@ export interface SharedLog extends WholeLog {
   readonly config: TopicConfig
   /** Called when there may be more records, or after a change of leader. */
   readonly watchers: Set<() => void>
-  /** For the metrics. */
+  /** The bytes delivered from this partition, which are counted for the metrics. */
   consumedBytes: number
   /** Returns the error if this broker is not the leader with that epoch, or `NONE`. */
   refusal(leaderEpoch: number): ErrorCode

@@ -33,12 +33,12 @@ export interface ShareState {
   /** Number of finished records after the start offset. */
   readonly completeCount: number
   readonly batches: readonly StateBatch[]
-  /** Records that were removed before they were done. */
+  /** Number of records that were removed from the log before they were done. */
   readonly lostCount?: number
   readonly parkedKeys?: readonly ParkedKey[]
 }
 
-/** Returns the fields that Kafka's states lack, as far as they are used. The keys are copied. */
+/** Returns the fields that Ottla adds to Kafka's state, leaving out empty ones. Keys are copied. */
 export function ownFields(
   lostCount = 0,
   parked: readonly ParkedKey[] = [],
@@ -53,7 +53,7 @@ export const NOT_READ = -1
 /** A record of `__share_group_state`. A null value is a tombstone. */
 export interface ShareStateRecord extends ShareKey {
   readonly value: StoredShareState | null
-  /** True for a record of Kafka that changes the state before it; see `updated`. */
+  /** True for Kafka's ShareUpdate record, which holds only changes to the state; see `updated`. */
   readonly isUpdate?: boolean
 }
 

@@ -60,7 +60,7 @@ export class StateWriter {
 
   async #writeAll(): Promise<void> {
     this.#isWriting = true
-    // Combines all changes of one turn, possibly by many members.
+    // This wait lets one write combine all changes of this turn, possibly by many members.
     await Promise.resolve()
     while (this.#isDirty) {
       this.#isDirty = false

@@ -17,7 +17,7 @@ export interface SubscriptionTerms {
   readonly isExactlyOnce: boolean
   readonly minBackoffMs: number
   readonly maxBackoffMs: number
-  /** No backoff follows this attempt, since its record becomes a dead letter. */
+  /** The number of the last delivery attempt. No backoff follows it, but a dead letter. */
   readonly lastAttempt: number
 }
 
@@ -28,9 +28,9 @@ export interface LeaseRange extends OffsetRange {
 }
 
 export interface RangeSettlement {
-  /** `reject` ends a record whatever its order. */
+  /** The action on the leases. `reject` finishes a record even before earlier ones of its key. */
   readonly type: (typeof LEASE_SETTLEMENTS)[number]
-  /** For `extend`: the deadline by the machine's clock, or by the broker's. */
+  /** For `extend`, returns the new deadline by `connectionClock` (true) or the broker's clock. */
   readonly lockedUntilMs: (byMachineClock: boolean) => number
   /** For `release`: when the backoff begins. Default: now. */
   readonly failedMs?: number | undefined
@@ -51,13 +51,19 @@ const { stale, applied, unordered } = LeaseOutcome
 export class SubscribedRecords extends InFlight {
   readonly #terms: () => SubscriptionTerms
   readonly #clock: Pick<Clock, 'now' | 'monotonicMs'>
-  /** The epochs of the requests that have come here. Others are those of an earlier leader. */
+  /** The range of lease epochs that this object has seen. Others come from an earlier leader. */
   #firstEpoch = Number.POSITIVE_INFINITY
   #lastEpoch = Number.NEGATIVE_INFINITY
-  /** For exactly-once: the epochs that have finished records with several leases, in two generations. */
+  /**
+   * For exactly-once delivery, maps the offset of a record that was leased more than once to the
+   * lease epoch that finished it. When this map is full, it replaces `#olderAccepts`.
+   */
   #accepts = new Map<number, number>()
   #olderAccepts = new Map<number, number>()
-  /** Before it, a first delivery may have had another lease: of an earlier leader, or one that did not count. */
+  /**
+   * Records before this offset may have been leased before, even with a delivery count of 1: by an
+   * earlier leader, or in a delivery that was not counted.
+   */
   #repeatedBefore = this.endOffset
   #resumeOffset = 0
 
@@ -101,12 +107,12 @@ export class SubscribedRecords extends InFlight {
     return Math.max(from, this.runs.find(from, this.endOffset, isDue)?.first ?? this.endOffset)
   }
 
-  /** A parked record looks done to a late accept, so exactly-once keeps all that may have had a lease. */
+  /** Exactly-once parks no record that may have been leased: a late accept would find it done. */
   override parkLine(): boolean {
     return super.parkLine(this.#terms().isExactlyOnce ? BATCH_OF_KEY : 1)
   }
 
-  /** Returns false if the keys up to this offset have to be read first: the leader is new. */
+  /** True if the keys of all records up to this offset have been read. A new leader lacks them. */
   knowsOrderUpTo(offset: number, logEndOffset: number): boolean {
     if (offset < logEndOffset) this.#reach(offset)
     return this.order !== undefined && offset < this.nextUninspected
@@ -121,11 +127,11 @@ export class SubscribedRecords extends InFlight {
     return expired.length > 0
   }
 
-  /** The ranges ascend. Returns one of `LeaseOutcome` for each of their offsets. */
+  /** Settles leases, given in ascending order. Returns a `LeaseOutcome` for each offset. */
   settle(ranges: readonly LeaseRange[], settlement: RangeSettlement, logEndOffset: number): Buffer {
     const outcomes = Buffer.alloc(ranges.reduce((sum, range) => sum + lengthOf(range), 0))
     const { type } = settlement
-    // Backwards, since giving back a record ends the leases of the later ones of its key.
+    // Records are given back last first, since that ends the leases of later records of their key.
     const isBackwards = type === 'release' || type === 'return'
     let at = isBackwards ? outcomes.length : 0
     for (const range of isBackwards ? ranges.toReversed() : ranges) {
@@ -137,7 +143,7 @@ export class SubscribedRecords extends InFlight {
     return outcomes
   }
 
-  /** Returns the start offset, and then the lengths of runs of open and of done records, in turn. */
+  /** Returns the start offset, then the lengths of alternating unfinished and finished runs. */
   progress(): number[] {
     const progress = [this.startOffset]
     let offset = this.startOffset
@@ -149,7 +155,7 @@ export class SubscribedRecords extends InFlight {
     return progress
   }
 
-  /** Finishes what is done in the result of `progress` of another group. */
+  /** Finishes the records that another group has finished, given the result of its `progress`. */
   advanceTo([startOffset = 0, ...lengths]: readonly number[]): void {
     if (startOffset > this.endOffset) this.runs.append(startOffset - 1, Delivery.archived)
     this.#finish(0, startOffset - 1)
@@ -182,7 +188,7 @@ export class SubscribedRecords extends InFlight {
     if (isAccepted) this.finish(run, Delivery.acknowledged)
   }
 
-  /** An earlier leader may have leased records that this one has not read yet. */
+  /** Takes the offsets up to this one into flight, since an earlier leader may have leased them. */
   #reach(offset: number): void {
     const count = offset + 1 - this.endOffset
     if (count > 0 && this.openCount + count <= MAX_STORED) {
@@ -215,7 +221,7 @@ export class SubscribedRecords extends InFlight {
     }
   }
 
-  /** A client repeats an acknowledgement whose answer was lost. */
+  /** Settles a finished record. A repeated accept succeeds, as its response may have been lost. */
   #settleDone(offset: number, { leaseEpoch }: LeaseRange, { type }: RangeSettlement): number {
     if (type !== 'accept' || offset >= this.endOffset) return stale
     const epoch = this.#accepts.get(offset) ?? this.#olderAccepts.get(offset) ?? leaseEpoch
@@ -235,7 +241,7 @@ export class SubscribedRecords extends InFlight {
       Number(holder) === leaseEpoch &&
       deliveryCount === lease.deliveryCount &&
       lockedUntilMs !== ACCEPTED
-    // Holders are not stored. The lease of an earlier leader holds if nobody has had the record since.
+    // Holders are not stored, so an earlier leader's lease is valid until the next lease.
     const isInherited =
       holder === undefined &&
       deliveryCount < lease.deliveryCount &&
@@ -273,7 +279,10 @@ export class SubscribedRecords extends InFlight {
     }
   }
 
-  /** A record with one lease needs no memory, so late ids are told apart however busy it is. */
+  /**
+   * Remembers which lease finished the records, so that late accepts of other leases are refused.
+   * Records that were leased only once need no entry, so heavy traffic does not evict the others.
+   */
   #rememberAccept(first: number, last: number, { deliveryCount, leaseEpoch }: LeaseRange): void {
     if (deliveryCount === 1 && first >= this.#repeatedBefore) return
     if (this.#accepts.size >= REMEMBERED_ACCEPTS) {
@@ -308,7 +317,7 @@ export class SubscribedRecords extends InFlight {
     })
   }
 
-  /** The later records of their keys come again too. That is not their fault, and does not count. */
+  /** Gives back the records, and undoes the delivery of later leased records of their keys. */
   #giveBackLine(first: number, last: number, giveBack: (run: Run) => void): void {
     this.change(first, last, giveBack)
     const { order } = this

@@ -10,27 +10,27 @@ export interface PickedRecords {
   order(): KeyOrder | undefined
   nextUninspected(): number
   lookAt(batch: OffsetRange, room: number): void
-  /** Tells where the next picker begins. */
+  /** Sets the offset at which the next request's picker begins. */
   resumeAt(offset: number): void
 }
 
 const NOWHERE = Number.MAX_SAFE_INTEGER
 
-/** Returns how many more records may have their first delivery: the stored state grows with each. */
+/** Returns how many more records may have a first delivery. Each enlarges the stored state. */
 export function roomToDeliver(runs: Runs): number {
   return MAX_STORED - runs.deliveredCount
 }
 
 /**
- * Takes the first record of a key together with those that follow it. After a request that
- * redeliveries have helped to fill, the next goes on behind it: thousands of records that keep
- * failing would otherwise be all that is ever delivered.
+ * Picks records for one request of a Pub/Sub subscription: the first of a key with those after it.
+ * If the request fills up and includes redeliveries, the next one continues after its last record.
+ * Otherwise thousands of records that keep failing could be all that is ever delivered.
  */
 export class SubscriptionPicker implements Picker {
   readonly #acquisition: Acquisition
   readonly #firstOffset: number
   readonly #records: PickedRecords
-  /** With order by key: the last offset of each key that it has acquired. */
+  /** With order by key, the last offset that this request has acquired of each key. */
   readonly #tails = new Set<number>()
   #hasLeased = false
   #hasRedelivery = false
@@ -52,7 +52,7 @@ export class SubscriptionPicker implements Picker {
     (deliveryCount > 0 || roomToDeliver(this.#records.runs()) > 0)
 
   nextToRead(position: number): number {
-    // The first of a long line may have become due while the line is read.
+    // The search starts over, since a key's first record may become due while later ones are read.
     const looksBack = !this.#hasLeased && this.#records.order() !== undefined
     const from = Math.max(looksBack ? 0 : position, this.#firstOffset)
     const runs = this.#records.runs()

@@ -29,7 +29,7 @@ export interface SubscriptionRequestsOptions {
   readonly clock: Clock
   readonly connectionClock: Clock
   readonly partitions: SharePartitions
-  /** These four are those of `LeaseManager`. */
+  /** `LeaseManager` implements these four functions. */
   readonly hold: (key: ShareKey) => void
   readonly interrupt: (groupId: string) => void
   readonly nextEpoch: () => number
@@ -75,7 +75,7 @@ export class SubscriptionRequests {
     return { subscription: { results: await Promise.all(results) } }
   }
 
-  /** Answers `ShareStatusRequest`, which has terms only for a subscription. */
+  /** Answers `ShareStatusRequest`, whose `terms` are set only for a Pub/Sub subscription. */
   async status(
     request: controlWire.control.ShareStatusRequest.$Properties,
   ): Promise<ControlResponseBody> {
@@ -92,7 +92,10 @@ export class SubscriptionRequests {
     return { shareStatus: { partitions: all } }
   }
 
-  /** The terms are set once for each partition: those of a request that waits become outdated. */
+  /**
+   * Returns a function that opens a partition with the subscription's settings. It applies them
+   * only once, so that a request that has waited does not overwrite newer settings.
+   */
   #opener(terms: SubscriptionTerms): Open {
     const opened = new Set<SharePartition>()
     const open: Open = (key) => {
@@ -160,7 +163,7 @@ export class SubscriptionRequests {
     return { outcomes }
   }
 
-  /** A new leader would otherwise accept a record before an earlier one of its key. */
+  /** Reads the records' keys if this leader is new, so that accepts keep each key's order. */
   async #readKeys(partition: SharePartition, ranges: readonly LeaseRange[]): Promise<void> {
     const offset = ranges.at(-1)?.lastOffset ?? 0
     const isKnown = await partition.changeSubscribed(

@@ -7,19 +7,22 @@ export interface WaitingRecords {
 }
 
 /**
- * Of one share partition, besides its locks. The state is stored whole, in one batch of at most
- * 1 MiB: a waiting record and the finished ones after it take 51 bytes, and 10,000 locks as much.
+ * The most waiting records of one share partition, besides the locked ones. The state is stored in
+ * one batch of at most 1 MiB, where each waiting or locked record takes up to 51 bytes.
  */
 export const MAX_WAITING = 10_000
 const MAX_LOCKS = 10_000
-/** Of a subscription, which may lease them all. */
+/** The most unfinished records in the stored state of a subscription, which may lease them all. */
 export const MAX_STORED = MAX_LOCKS + MAX_WAITING
-/** Each takes up to 300 bytes of memory. */
+/** The most waiting records on a broker. Each takes up to 300 bytes of memory. */
 const MAX_WAITING_OF_BROKER = 500_000
-/** Adjoining records of subscriptions take memory only, and leave half of it to others. */
+/**
+ * The most records of a subscription's partition that wait without enlarging the stored state (see
+ * `KeyOrder.adjoiningCount`). They may fill only half of the broker's limit.
+ */
 const MAX_ADJOINING = 200_000
 const ADJOINING_OF_BROKER = MAX_WAITING_OF_BROKER / 2
-/** So many of them count like any other, which keeps room to lease them in batches. */
+/** This many adjoining records count against the usual limits, leaving room to lease in batches. */
 const RESERVED = 2_000
 
 /** Limits the records that a share partition has in flight. */
@@ -28,7 +31,7 @@ export class Window {
   readonly #config: () => GroupConfig
   #isSubscribed = false
   #counted = 0
-  /** The part of that for adjoining records. */
+  /** The part of `#counted` that is for the records of `KeyOrder.adjoiningCount`. */
   #adjoining = 0
   #isClosed = false
 
@@ -41,7 +44,7 @@ export class Window {
     return this.#isSubscribed ? MAX_LOCKS : this.#config()['share.partition.max.record.locks']
   }
 
-  /** A subscription has the most locks, and may also lease what others can only have waiting. */
+  /** Switches to the limits of a Pub/Sub subscription, which may lease `MAX_STORED` records. */
   subscribe(): void {
     this.#isSubscribed = true
   }
