@@ -19,7 +19,7 @@ export interface ListedSchema {
   readonly aliases: readonly string[] | undefined
 }
 
-/** The reads that need no parser. They see everything that was stored before they began. */
+/** Answers the queries that parse no schema. Each sees all that was stored before it began. */
 export class Catalog {
   readonly #log: StateTopic
   readonly #stored: StoredSchemas
@@ -73,7 +73,7 @@ export class Catalog {
     return versions
   }
 
-  /** A subject that names no context is also looked for in the others. */
+  /** Finds a version. A subject name without a context is looked up in all contexts. */
   async version(name: string, which: VersionName, withDeleted: boolean): Promise<StoredSchema> {
     await this.#log.catchUp()
     const named = this.#stored.aliased(name)
@@ -120,7 +120,7 @@ export class Catalog {
     return found
   }
 
-  /** Every place in its context where the schema with this id is registered. */
+  /** Returns every subject version that has this schema id, within the id's context. */
   async placesOf(id: number, subject: string): Promise<readonly StoredSchema[]> {
     await this.#log.catchUp()
     return this.#stored.withId(id, contextOf((await this.withId(id, subject)).subject))
@@ -137,7 +137,7 @@ export class Catalog {
     return first
   }
 
-  /** Every place in any context where the schema is registered. */
+  /** Returns every subject version, in any context, that has this GUID. */
   async placesOfGuid(guid: string): Promise<readonly StoredSchema[]> {
     await this.#log.catchUp()
     await this.withGuid(guid)
@@ -155,7 +155,7 @@ export class Catalog {
     return [...new Set(ids)].sort((left, right) => left - right)
   }
 
-  /** The schema with the context in the subjects of its references. */
+  /** Returns the schema with the subject of each reference qualified by its context. */
   withQualifiedReferences(stored: StoredSchema): StoredSchema {
     const references = stored.references.map((each) => ({
       ...each,

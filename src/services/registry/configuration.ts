@@ -26,9 +26,8 @@ import type { StateTopic } from '../state/state-topic.ts'
 
 export interface ConfigurationOptions {
   readonly log: StateTopic
-  /** What the log contains. */
   readonly stored: StoredSchemas
-  /** In force as long as the log has none. */
+  /** The compatibility level that applies while the topic stores none. */
   readonly defaultLevel: CompatibilityLevel
   readonly isModeMutable: boolean
 }
@@ -122,7 +121,7 @@ export class Configuration {
     })
   }
 
-  /** Returns the mode before. If `isRecursive`, the subjects of a context lose theirs, too. */
+  /** Returns the deleted mode. With `isRecursive`, also deletes those of a context's subjects. */
   async deleteMode(scope: string, isRecursive: boolean): Promise<Mode | undefined> {
     this.#mustBeMutable()
     return this.#log.change(() => {
@@ -140,7 +139,7 @@ export class Configuration {
     if (!this.#isModeMutable) throw notPermitted('Mode changes are not allowed')
   }
 
-  /** What the scopes above this one have, the nearest first. */
+  /** Returns the values of the scopes that this scope inherits from, the nearest first. */
   #inherited<Value>(values: ReadonlyMap<string, Value>, scope: string): readonly Value[] {
     const context = contextOf(scope)
     const shared = this.#stored.isSharing(context) ? [DEFAULT_CONTEXT] : []

@@ -99,8 +99,8 @@ export class Deletion {
   }
 
   /**
-   * Deleted schemas can be read until they are deleted permanently, and need those that they refer
-   * to. `leaving` is a subject that is deleted as a whole.
+   * Throws if another schema refers to `target`. Soft-deleted schemas can still be read, so they
+   * block a permanent deletion. References from `leaving`, a subject being deleted, do not count.
    */
   #mustBeUnused(target: StoredSchema, permanent: boolean, leaving?: string): void {
     const user = this.#stored
@@ -112,9 +112,9 @@ export class Deletion {
     throw new RegistryError(RegistryErrorCode.REFERENCE_EXISTS, reason)
   }
 
-  /** A subject without versions loses its settings, too. */
+  /** Returns the tombstones for the settings and mode of a subject that loses its last version. */
   #withoutSettings(subject: string): readonly KeyAndValue[] {
-    // The settings under such a name are those of a whole context.
+    // An empty subject name stands for a whole context, whose settings must stay.
     if (nameOf(subject) === '') return []
     return [
       ...(this.#stored.settings.has(subject) ? [settingsRecord(subject, undefined)] : []),

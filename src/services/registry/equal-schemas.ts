@@ -36,8 +36,8 @@ export class EqualSchemas {
   }
 
   /**
-   * Tries `forms` in order, and resolves to the latest version that equals one. The forms differ
-   * only in their contracts.
+   * Resolves to the subject's latest version that equals one of `forms`, which are tried in order.
+   * The forms are the same schema with different metadata and rules.
    */
   async inSubject(
     subject: string,
@@ -63,8 +63,8 @@ export class EqualSchemas {
   }
 
   /**
-   * Prepares `inContext`. In a large store that takes several registrations, and until then a
-   * schema that another subject has in another text may get a second id.
+   * Parses the context's stored schemas for `inContext`, for a limited time. A large store takes
+   * several registrations, and until then a schema stored with another text may get a second id.
    */
   async prepareContext(context: string, schema: Schema, client: string): Promise<void> {
     if (this.#stored.content.unparsed({ context }, schema.schemaType).size === 0) return
@@ -75,7 +75,7 @@ export class EqualSchemas {
     })
   }
 
-  /** A version of any subject that has this schema. */
+  /** Returns a version of any subject in the context that has this schema. */
   inContext(context: string, described: DescribedSchema): StoredSchema | undefined {
     const { content } = this.#stored
     const { given, description } = described
@@ -147,7 +147,7 @@ function latestOf(
     .sort((left, right) => right.version - left.version)
   const isEqual = (each: StoredSchema) => isSameContract(each, form)
   const isSerialized = isDescriptor(form)
-  // Where a text and its descriptor are stored as two schemas, each keeps finding its own.
+  // If a Protobuf schema is stored both as text and as a descriptor, the given form is preferred.
   return (
     fitting.find((each) => isDescriptor(each) === isSerialized && isEqual(each)) ??
     fitting.find(isEqual)

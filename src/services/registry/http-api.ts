@@ -22,7 +22,7 @@ const MESSAGES: ReadonlyMap<number, string> = new Map([
   [405, 'HTTP 405 Method Not Allowed'],
 ])
 
-/** A list is sent in parts of this size, with a turn for others in between. */
+/** A list is sent in parts of this size, and the event loop runs other work in between. */
 const PART_CHARACTERS = 256 * 1024
 
 /** Serves the routes with the media type and the errors of Confluent's registry. */

@@ -54,7 +54,7 @@ export function newSchemaIn(body: JsonObject): NewSchema {
   }
 }
 
-/** Clients also send 0, -1 or null for what they leave to the registry. */
+/** Returns undefined for 0, -1 and null, which clients send to let the registry choose. */
 function positiveIn(body: JsonObject, field: string): number | undefined {
   const value = body[field] ?? 0
   const number = typeof value === 'string' ? Number(value) : value
@@ -74,7 +74,7 @@ export function isSet(query: URLSearchParams, name: string): boolean {
   return query.get(name)?.toLowerCase() === 'true'
 }
 
-/** The part of a list that `offset` and `limit` name. A negative limit is none. */
+/** Returns the part of a list that `offset` and `limit` select. A negative limit means all. */
 export function pageOf<Item>(list: readonly Item[], query: URLSearchParams): readonly Item[] {
   const offset = integerIn(query, 'offset', /^\d+$/) ?? 0
   const limit = integerIn(query, 'limit', /^-?\d+$/) ?? -1

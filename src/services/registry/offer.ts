@@ -5,7 +5,7 @@ import { qualified } from '../schemas/subjects.ts'
 import { schemaIn, versionNamed } from './http-fields.ts'
 import type { Registry } from './registry.ts'
 
-/** Deletions are soft, so that stored records can still be decoded. */
+/** Lets the console change schemas. Deletions are soft, so that records can still be decoded. */
 export function registryOffer(
   { registration, configuration, deletion }: Registry,
   topic: string,

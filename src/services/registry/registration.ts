@@ -56,7 +56,7 @@ interface Accepted extends DescribedSchema {
 /** Handles the requests that contain a schema: to find it, to check it, or to register it. */
 export class Registration {
   readonly #parts: RegistrationParts
-  /** The last registration of each client in each subject, while it lasts. */
+  /** The latest registration in progress for each subject and client. The next one waits for it. */
   readonly #last = new Map<string, Promise<unknown>>()
   /** The client of each registration that is under way. */
   readonly #clients: string[] = []
@@ -81,7 +81,7 @@ export class Registration {
     if (subjects.length === 0) throw subjectNotFound(named)
     for (const subject of subjects) {
       const schema = this.#withVersions(subject, given)
-      // In another context, its references may lead nowhere.
+      // A subject of another context is skipped if the schema's references do not resolve there.
       const isForeign = schema.references.some((each) => !stored.referenced(subject, each))
       if (isForeign && subject !== named) continue
       const found = await this.#known(
@@ -108,7 +108,7 @@ export class Registration {
     const schema = this.#withVersions(subject, given)
     const { flaw } = await work.describe(subject, schema, options)
     this.#mustBeValid(subject, schema, flaw)
-    // Pipelines check a schema also before there is a first one.
+    // A subject without versions is no error, since CI pipelines check their first schema too.
     const visible = stored.versionsOf(subject, false)
     if (typeof which !== 'number') {
       return this.#problems(subject, schema, which ? visible.slice(-1) : visible, options)
@@ -127,7 +127,7 @@ export class Registration {
     if (this.#clients.filter((each) => each === how.client).length >= waitingPerClient) {
       throw tooMany(`${waitingPerClient} schemas of this client`)
     }
-    // They run one after the other, since each that is stored makes the others check again.
+    // A client's registrations in a subject are serialized: each write makes the others recheck.
     const key = JSON.stringify([subject, how.client])
     const run = () => this.#register(subject, schema, how)
     const registering = this.#last.get(key)?.then(run, run) ?? run()
@@ -146,8 +146,8 @@ export class Registration {
   }
 
   /**
-   * The checks may take long, so they are made before the turn to write, and again if what they
-   * rest on has changed by then.
+   * Checks the schema and stores it. The slow checks run before the write is queued, and are
+   * repeated if the subject, its settings or a referenced schema has changed by then.
    */
   async #register(subject: string, schema: NewSchema, how: RegisterOptions): Promise<StoredSchema> {
     const { log, stored } = this.#parts
@@ -216,7 +216,7 @@ export class Registration {
       if (holder !== undefined) await equal.parse(holder, how.client)
       return { ...accepted, given: schema }
     }
-    // Clients that register what they use also do so during an import, but only known schemas.
+    // Serializers that auto-register keep working in import mode, but only with known schemas.
     if (isImport) throw notPermitted(`Subject ${subject} is in import mode, which requires an id`)
     if (version !== next) {
       const reason = `Invalid schema: the next version is ${next}, not ${version}`
@@ -245,7 +245,7 @@ export class Registration {
     if (id > MAX_NUMBER) {
       throw notPermitted(`There is no id for a new schema: the highest, ${MAX_NUMBER}, is taken`)
     }
-    // An id stands for one text, also if others write it differently.
+    // An existing id keeps its stored text, even if this request formats the schema differently.
     const content = { ...given, schema: same?.schema ?? description.text }
     const added = { ...content, subject, version, id, guid: guidOf(content), deleted: false }
     const formerGuid = same === undefined && !force ? stored.deletedGuid(id, context) : undefined
@@ -263,7 +263,7 @@ export class Registration {
     return { client, normalize: normalize || settings.normalize === true }
   }
 
-  /** References may name the version -1, which is the latest one now. */
+  /** Replaces the version -1 in references with the latest version of the referenced subject. */
   #withVersions<Given extends Schema>(subject: string, schema: Given): Given {
     const { stored } = this.#parts
     const references = schema.references.map((each) => {
@@ -276,7 +276,7 @@ export class Registration {
     return { ...schema, references }
   }
 
-  /** Clients need not repeat what the registry adds to a schema. */
+  /** Finds the schema in the subject, as given or with the metadata and rules that it would get. */
   #known(subject: string, schema: Schema, withDeleted: boolean, options: WorkOptions) {
     const completed = { ...schema, ...this.#contract(subject, schema) }
     const hasContract = completed.metadata !== undefined || completed.ruleSet !== undefined
@@ -285,8 +285,8 @@ export class Registration {
   }
 
   /**
-   * A contract that the client leaves out is that of the version before. The settings of the
-   * subject add to it.
+   * Returns the metadata and rules of a new version: those of the request, or else of the latest
+   * version, merged with the defaults and overrides in the subject's settings.
    */
   #contract(subject: string, { metadata, ruleSet }: Schema): Contract {
     const before = this.#parts.stored.versionsOf(subject, false).at(-1)
@@ -349,7 +349,7 @@ export class Registration {
   }
 }
 
-/** Returns what a new version takes from the latest if it changes only the contract. */
+/** Returns the fields that a request with only metadata or rules takes from the latest version. */
 function textOf(latest: Schema | undefined): Partial<Schema> {
   if (latest === undefined) return {}
   const { schema, schemaType, references } = latest

@@ -23,7 +23,7 @@ import type { WorkOptions } from './schema-work.ts'
 export interface RegistryInfo {
   readonly clusterId: () => Promise<string>
   readonly version: string
-  /** Its ACLs decide who may read and change schemas. */
+  /** The topic that stores the schemas. Its ACLs decide who may read and change them. */
   readonly topic: string
 }
 
@@ -37,14 +37,14 @@ interface RegistryRequest {
   readonly subject: string
   readonly query: URLSearchParams
   readonly body: JsonObject
-  /** Tells clients apart. */
+  /** A name for the caller, by which jobs are queued and limited per client. */
   readonly client: string
 }
 
 /** Returns what is sent as JSON, or undefined for no content. */
 export type RegistryHandler = (request: RegistryRequest) => unknown
 
-/** A schema as the whole body of the response. */
+/** Marks a schema's text that is sent as the response body itself, not as a JSON string. */
 export class RawText {
   readonly text: string
 
@@ -53,7 +53,7 @@ export class RawText {
   }
 }
 
-/** These are also below `/contexts/:context`. */
+/** These routes are also served below `/contexts/:context`. */
 const inContext: readonly Route<RegistryHandler>[] = [
   [
     'GET',
@@ -262,7 +262,7 @@ async function register(request: RegistryRequest): Promise<unknown> {
   const how = { ...workOptions(request), force: isSet(query, 'force') }
   const stored = await registry.registration.register(subject, given, how)
   const { subject: _, id, ...fields } = versionFields(await inRequestedForm(request, given, stored))
-  // The id comes first, as from Confluent's, for scripts that cut it out.
+  // The id comes first, as in Confluent's response, for scripts that extract it by position.
   return { id, ...fields }
 }
 
@@ -270,7 +270,7 @@ function workOptions({ client, query }: RegistryRequest): WorkOptions {
   return { client, normalize: isSet(query, 'normalize') }
 }
 
-/** Clients keep the answer in place of what they have sent, so a descriptor must remain one. */
+/** Echoes a Protobuf descriptor as sent, since clients replace their schema with the response. */
 async function inRequestedForm(request: RegistryRequest, given: Schema, stored: StoredSchema) {
   const format = request.query.get('format') ?? 'serialized'
   const isEchoed = format === 'serialized' && given.schema !== '' && isDescriptor(given)
@@ -294,7 +294,7 @@ function mustHaveFormat(query: URLSearchParams, { schemaType, references }: Sche
   if (!isKnown) throw notSupported(`The query parameter format=${format} for this schema`)
 }
 
-/** The id, and the subject or context that it is asked for in. */
+/** Returns the schema id in the path, and the subject or context in which to look it up. */
 function idIn({ path: { id = '' }, context, query }: RegistryRequest): [number, string] {
   if (!/^\d{1,10}$/.test(id)) throw new HttpError(404, 'the id is not a number')
   return [Number(id), qualified(query.get('subject') ?? '', context)]
@@ -333,7 +333,7 @@ async function checkCompatibility(request: RegistryRequest): Promise<unknown> {
   return isSet(query, 'verbose') ? { ...verdict, messages } : verdict
 }
 
-/** A context may be written without its last colon. */
+/** Returns the subject or context that the path names. A context may lack its last colon. */
 function scopeIn({ subject }: RegistryRequest): string {
   return nameOf(subject) === '' ? qualified(contextOf(subject)) : subject
 }

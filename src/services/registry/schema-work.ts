@@ -19,8 +19,8 @@ const MAX_KEPT = 2_000
 const MAX_KEPT_CHARACTERS = 8 * 1024 * 1024
 
 /**
- * All that the registry learns by parsing. It asks the workers, and keeps the answers that clients
- * need again and again. All methods reject with `RegistryError`.
+ * Parses, compares and converts schemas in the workers, and caches the results that clients need
+ * again and again. All methods reject with `RegistryError`.
  */
 export class SchemaWork {
   readonly #stored: StoredSchemas
@@ -68,7 +68,7 @@ export class SchemaWork {
     }
   }
 
-  /** Returns the schema in the form that a client wants: Protobuf has two. */
+  /** Returns a Protobuf schema as text or as a serialized descriptor, and others unchanged. */
   async formatted(
     stored: StoredSchema,
     isSerialized: boolean,

@@ -16,7 +16,7 @@ export const start: StartService = async (context) => {
   const { topic, log, stored, clock } = schemas.cache
   // The broker that deletes the topic warns too, but it may be on another machine, or be Kafka.
   const onLoss = () => env.logger.warn({ topic }, SCHEMAS_LOST)
-  // Schemas may be loaded into the topic while the registry only reads.
+  // Settings are corrected on opening, since another program may have created and filled the topic.
   const onOpen = () =>
     correctAndTell(client, topic, env.logger).catch((error: unknown) => {
       env.logger.warn({ topic, reason: errorText(error) }, 'retention may delete the schemas')
