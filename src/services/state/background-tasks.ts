@@ -2,7 +2,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { LastingFailure } from './lasting-failure.ts'
 
-/** Work in the background, of which each kind runs once at a time. */
+/** Runs named tasks in the background, at most one of each name at a time. */
 export class BackgroundTasks {
   readonly #clock: Clock
   readonly #logger: Logger
@@ -14,7 +14,7 @@ export class BackgroundTasks {
     this.#logger = logger
   }
 
-  /** Resolves when it has ended. A failure is logged; the caller begins it again later. */
+  /** Starts the task unless it is running, and resolves when it ends. Failures are only logged. */
   begin(name: string, run: () => Promise<void>): Promise<void> {
     const failure = getOrMake(
       this.#failures,

@@ -7,13 +7,13 @@ import { type Keyring, keyringOf, type Place, Undecryptable } from '../../securi
 
 export interface EncryptedTopic {
   readonly topic: string
-  /** That of its `StateTopic`. Null for an `IndexedTopic`. */
+  /** The transactional id of the topic's `StateTopic`, or null if it is an `IndexedTopic`. */
   readonly transactionalId: string | null
 }
 
 /**
- * Says of each topic whether its values are encrypted. They are as a whole, since a secret may be
- * anywhere: in a URL, a statement, or the message of an error.
+ * Says of each topic whether its values are encrypted. Whole values are encrypted, since a secret
+ * may be anywhere: in a URL, a statement, or the message of an error.
  */
 const ROWS: Record<keyof typeof OWN_TOPICS, Omit<EncryptedTopic, 'topic'> | 'has no secrets'> = {
   webhooks: { transactionalId: 'ottla-webhooks' },
@@ -43,11 +43,11 @@ export class SecretsUnreadable extends BrokerError {
   override readonly name = 'SecretsUnreadable'
 }
 
-/** Encrypts and decrypts the values of a topic, if it has secrets, for one who reads all of it. */
+/** Encrypts and decrypts a topic's values if it has secrets, and tracks the keys that fail. */
 export class TopicCipher {
   readonly #topic: string
   readonly #keyring: Keyring | undefined
-  /** By the keys whose last record cannot be decrypted. */
+  /** The error for each record key whose last record cannot be decrypted. */
   readonly #failures = new Map<string, Undecryptable>()
 
   constructor(client: KafkaClient, topic: string) {
@@ -67,7 +67,7 @@ export class TopicCipher {
     return { ...record, value: keyring.encrypt(record.value, this.#placeOf(record)) }
   }
 
-  /** For the last record of a key. Throws `SecretsUnreadable`. */
+  /** Decrypts the latest record of a key. Throws `SecretsUnreadable`. */
   decrypt(record: ReceivedRecord): ReceivedRecord {
     const result = this.#decrypted(record)
     if (result instanceof Undecryptable) throw this.#refusal(this.#placeOf(record), result)
@@ -75,8 +75,8 @@ export class TopicCipher {
   }
 
   /**
-   * For each record of the log, in order. Leaves out one that cannot be decrypted. That is no fault
-   * if a later one replaces it, so an old key is not needed for what awaits compaction.
+   * Decrypts the next record of the log, or returns undefined if it cannot. That is harmless if a
+   * later record replaces it, so records that await compaction do not need old encryption keys.
    */
   next(record: ReceivedRecord): ReceivedRecord | undefined {
     const result = this.#decrypted(record)

@@ -13,17 +13,17 @@ import { ensureTopic, findTopic, type WantedTopic } from './topics.ts'
 
 export interface Followed {
   readonly topic: WantedTopic
-  /** Leaves out the records that are there when it begins. */
+  /** If true, the records that are already in the topic at the start are skipped. */
   readonly skipsOld?: boolean
-  /** Gets committed records, those of each partition in order; again if it rejects. */
+  /** Called with committed records, in order per partition. They come again if it rejects. */
   apply(records: readonly ReceivedRecord[]): void | Promise<void>
-  /** It starts again if the log start moves, so that memory has nothing that the topic lacks. */
+  /** If true, reading restarts when the log start moves, so that memory matches the topic. */
   readonly isState?: boolean
-  /** Called before the first records, and when it starts again, as with a new topic of the name. */
+  /** Called before the first records, and whenever reading restarts, as for a recreated topic. */
   begin?(): void | Promise<void>
-  /** With this, it closes where it would start again or create a deleted topic, and calls this. */
+  /** If set, the follower closes and calls this instead of restarting or recreating the topic. */
   onLoss?(): void
-  /** Records were removed while it was following, before it had read them. */
+  /** Called when records were removed from the log before the follower had read them. */
   onRemoved?(partition: number, count: number): void
 }
 
@@ -39,7 +39,7 @@ interface Waiter {
   readonly resolve: () => void
 }
 
-/** How soon it notices more partitions, other leaders, or that the topic was deleted. */
+/** The interval of the check for new partitions, new leaders and the deletion of the topic. */
 const LOOK_MS = 1_000
 const MAX_WAIT_MS = 5_000
 /** After this time without an answer, another broker may be the leader. */
@@ -50,7 +50,7 @@ const PART_BYTES = 256 * 1024
 /** Reads all partitions of a topic for as long as it lives, and creates it when it is missing. */
 export class Follower {
   readonly #client: KafkaClient
-  /** For questions to the leaders. */
+  /** A client with a short timeout, for ListOffsets requests. */
   readonly #impatient: KafkaClient
   readonly #logger: Logger
   readonly #failure: LastingFailure
@@ -58,16 +58,16 @@ export class Follower {
   readonly #waiters = new Set<Waiter>()
   #topicId = ''
   #leaders: readonly number[] = []
-  /** Where it has begun to read, by partition. */
+  /** The log start offset of each partition when reading began. Empty unless `isState` is set. */
   #starts: readonly number[] = []
-  /** What is applied, by partition. */
+  /** The next offset to apply in each partition. */
   #offsets: number[] = []
-  /** How often records were applied. */
+  /** Counts the calls of `apply`, so that `reach` can tell whether there is progress. */
   #parts = 0
   #reader: Reader | undefined
   #timer: Timer | undefined
   #looking: Promise<unknown> = Promise.resolve()
-  /** A look that has not begun, and so sees all that is stored by now. */
+  /** A queued request for the end offsets. Callers can share it, since it is not sent yet. */
   #nextEnd: Promise<Cursor> | undefined
   #isClosed = false
 
@@ -99,8 +99,8 @@ export class Follower {
   }
 
   /**
-   * Resolves when all before the cursor is applied. Rejects if it gets no further within the timeout
-   * of the client.
+   * Resolves when all records before the cursor are applied. Rejects if there is no progress within
+   * the client's timeout.
    */
   async reach(cursor: Cursor): Promise<void> {
     const { world, settings } = this.#client
@@ -158,7 +158,7 @@ export class Follower {
       this.#topicId = topicId
       this.#wake()
     }
-    // A fetch from a former leader that is frozen or cut off would wait for long.
+    // Fetches restart after a change of leader, since the former one may be frozen or cut off.
     if (`${leaders}` !== `${this.#leaders}`) this.#reader?.assign(this.#reader.undelivered)
     this.#leaders = leaders
     if (this.#isClosed || (this.#reader && leaders.length <= this.#offsets.length)) return
@@ -195,7 +195,7 @@ export class Follower {
       partBytes: PART_BYTES,
       takesTurns: true,
       onReset: ({ partition, offset }, next) => {
-        // It begins at 0 wherever the log starts.
+        // A reset from offset 0 is no loss: reading begins at 0 wherever the log starts.
         if (offset > 0 && next > offset) this.#followed.onRemoved?.(partition, next - offset)
       },
       onUnreadable: (batch) => this.#logger.warn({ topic }, describeUnreadable(batch)),
@@ -217,7 +217,7 @@ export class Follower {
       }
     } catch (error) {
       if (this.#reader !== reader) return
-      // The next look begins again.
+      // The next periodic check starts a new reader.
       this.#stopReading()
       this.#failed(error)
     }

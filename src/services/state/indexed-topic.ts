@@ -19,11 +19,11 @@ export interface IndexedTopicOptions extends Pick<Followed, 'apply' | 'begin' | 
 
 export interface Replacement {
   readonly key: Buffer
-  /** Of the key's last record, or `NO_RECORD`. */
+  /** The offset that the key's last record must have, or `NO_RECORD` if there must be none. */
   readonly expectedOffset: number
   /** Null deletes the key. */
   readonly value: Buffer | null
-  /** Records of other keys in its partition, which are stored just before it, or not at all. */
+  /** Records of other keys in the same partition, stored atomically just before this one. */
   readonly companions?: readonly RecordToPublish[] | undefined
 }
 
@@ -76,7 +76,7 @@ export class IndexedTopic {
     return { ...page, records: page.records.map((record) => this.#cipher.decrypt(record)) }
   }
 
-  /** Stores a record whatever its key has. */
+  /** Stores a record unconditionally. */
   append(record: RecordToPublish): Promise<Place> {
     return this.#store(this.#cipher.encrypt(record))
   }
@@ -103,7 +103,7 @@ export class IndexedTopic {
     onFailure = (error: unknown): Promise<void> => Promise.reject(error),
   ): Promise<number | 'conflict'> {
     const doubt = { mayBeStored: false }
-    // Once, so that each attempt has the same bytes.
+    // The value is encrypted only once, so that `#find` can recognize any attempt by its bytes.
     const encrypted = this.#cipher.encrypt(change)
     for (let result: Place | 'conflict' | undefined; ; ) {
       try {
@@ -150,7 +150,7 @@ export class IndexedTopic {
     }
   }
 
-  /** Resolves to the record that the change has stored, also if another has followed it. */
+  /** Looks for the record of an attempt whose response was lost, by comparing values. */
   async #find({ key, value, expectedOffset }: Replacement): Promise<Place | undefined> {
     const next = { fromOffset: expectedOffset + 1, oldestFirst: expectedOffset !== NO_RECORD }
     const { records } = await this.#keys.read(this.#options.topic, key, { maxRecords: 1, ...next })

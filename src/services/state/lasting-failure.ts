@@ -1,6 +1,6 @@
 import type { Clock, Logger } from '../../env/env.ts'
 
-/** Longer than an election takes. */
+/** Failures become warnings after this time, which is longer than a leader election takes. */
 const PATIENCE_MS = 30_000
 
 /** Logs the failures of work that is tried again: quietly at first, as warnings if they last. */

@@ -17,13 +17,13 @@ export interface NodeGroupOptions {
   /** The shortest session that the cluster allows. */
   readonly minSessionMs: number
   /**
-   * With this, one that finds the group empty has all the work at once, and this is called. Its
-   * join takes `group.initial.rebalance.delay.ms`. Only for work that fences another who does it.
+   * If set, a node that finds the group empty owns all work at once and calls this, instead of
+   * waiting for `group.initial.rebalance.delay.ms`. Use it only for work that fences other nodes.
    */
   readonly beganAlone?: (() => void) | undefined
 }
 
-/** How long a node may finish its work when another takes over. That one waits as long. */
+/** How long a node may go on with work that has moved. The new owner waits this long to start. */
 export const HANDOVER_MS = 1_000
 
 const HEARTBEAT_MS = 500
@@ -31,7 +31,7 @@ const LOOK_MS = 25
 const LEAST_SESSION_MS = 3_000
 const REBALANCE_TIMEOUT_MS = 10_000
 const REQUEST_TIMEOUT_MS = 3_000
-/** Longer than a new coordinator takes, so that its election interrupts nobody. */
+/** A node drops its work after this long without a heartbeat. An election takes less time. */
 const MAX_SILENCE_MS = 30_000
 const NO_COORDINATOR =
   'the group has no coordinator; the cluster may have fewer brokers than offsets.topic.replication.factor'
@@ -51,10 +51,10 @@ export class NodeGroup {
   readonly #options: NodeGroupOptions
   readonly #client: KafkaClient
   #memberId = ''
-  /** Undefined while it has to join. */
+  /** Undefined while this node has to join the group. */
   #generationId: number | undefined
   #members: readonly string[] = []
-  /** The members whose brokers are alive, and those before the last change. */
+  /** The members whose brokers are alive. `#previous` is this list before its last change. */
   #current: readonly string[] = []
   #previous: readonly string[] = []
   #changedMs = 0
@@ -73,7 +73,7 @@ export class NodeGroup {
     return nowMs - this.#changedMs > HANDOVER_MS || this.#wins(this.#previous, id)
   }
 
-  /** The cluster may know of a dead node before the group does, whose coordinator that was. */
+  /** Updates the live members from metadata, which may show a dead node before the group does. */
   async refresh(): Promise<void> {
     const { client, areBrokers } = this.#options
     const alive = areBrokers ? (await client.nodes()).map(({ id }) => String(id)) : this.#members
@@ -122,7 +122,7 @@ export class NodeGroup {
         this.#generationId = undefined
         if (code === ErrorCode.REBALANCE_IN_PROGRESS) continue
       }
-      // The first group of a cluster waits for the topic of the offsets.
+      // Early retries are quick, since a cluster's first group waits for `__consumer_offsets`.
       await pause(clock, hasLooked ? HEARTBEAT_MS : Math.min(HEARTBEAT_MS, attempt * LOOK_MS))
     }
   }

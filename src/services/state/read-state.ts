@@ -109,7 +109,7 @@ export async function* readOwnKeys(
 ): AsyncGenerator<readonly ReceivedRecord[]> {
   const fetcher = new Fetcher(client, [topic], 'read_uncommitted', MAX_BYTES)
   const isOwn = ({ key }: ReceivedRecord) => key?.subarray(0, prefix.length).equals(prefix)
-  /** By producer id. */
+  /** The records of open transactions, by producer id. */
   const open = new Map<number, ReceivedRecord[][]>()
   const committed: ReceivedRecord[][] = []
   let offset = start

@@ -1,4 +1,4 @@
-/** Stores the values of a topic again, with the key that encrypts. */
+/** Rewrites the values of a topic with the current encryption key. */
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { Publisher } from '../../client/publisher.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
@@ -10,11 +10,11 @@ import { partitionRange, readState } from './read-state.ts'
 import { type KeyAndValue, StateTopic } from './state-topic.ts'
 import { correctSettings, findTopic } from './topics.ts'
 
-/** What of a topic has another encryption than new values get. */
+/** The records of a topic that are not encrypted in the way that new values are. */
 export interface Outdated {
-  /** The offsets of those records that are the last of their keys, by key. */
+  /** Maps each key whose last record is outdated to the offset of that record. */
   readonly current: ReadonlyMap<string, number>
-  /** The partitions with any such record, also one that only awaits compaction. */
+  /** The partitions with any outdated record, even one that only awaits compaction. */
   readonly partitions: ReadonlySet<number>
 }
 
@@ -38,7 +38,7 @@ export async function findOutdated(client: KafkaClient, topic: string): Promise<
   return { current, partitions }
 }
 
-/** Leaves out the keys that have been changed since they were found. */
+/** Rewrites the outdated records, except for keys that have changed since `findOutdated`. */
 export function reencrypt(
   client: KafkaClient,
   { topic, transactionalId }: EncryptedTopic,
@@ -52,7 +52,7 @@ export function reencrypt(
 
 type IsDue = (record: ReceivedRecord) => boolean
 
-/** As one more writer of the service, so that no change of another is undone. */
+/** Rewrites records with the service's transactional id, so that no concurrent change is undone. */
 async function inTransactions(
   client: KafkaClient,
   topic: string,

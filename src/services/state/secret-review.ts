@@ -10,17 +10,17 @@ import { findTopic } from './topics.ts'
 
 const FIRST_PAUSE_MS = 500
 const MAX_PAUSE_MS = 30_000
-/** With the longest pause, these are about ten minutes. */
+/** This many checks for compaction take about ten minutes, with the pauses between them. */
 const MAX_COMPACTION_LOOKS = 25
 const LAG = 'max.compaction.lag.ms'
-/** An odd value, by which the next start knows it from one that an operator has set. */
+/** An unusual value, so that the next start can tell it from one that an operator has set. */
 const SHORT_LAG = '499'
 
 type Findings = readonly (readonly [EncryptedTopic, Outdated])[]
 
 /**
- * After a start with keys, stores all secrets again that lack the first of them, and has the former
- * records compacted away. It does so once, or nodes with different first keys would never end.
+ * After a start with encryption keys, rewrites all secrets that do not use the first key, and has
+ * the old records compacted away. It runs once, or nodes with different first keys would never end.
  */
 export class SecretReview {
   readonly #client: KafkaClient
@@ -29,14 +29,14 @@ export class SecretReview {
   #timer: Timer | undefined
   #isClosed = false
 
-  /** Without `only`, it covers the topics of all services, also of those that do not run here. */
+  /** Covers the topic `only`, or else those of all services, even ones that do not run here. */
   constructor(client: KafkaClient, logger: Logger, only?: string) {
     this.#client = client
     this.#logger = logger
     this.#topics = ENCRYPTED_TOPICS.filter(({ topic }) => topic === (only ?? topic))
   }
 
-  /** It closes the client when it ends. */
+  /** Starts the review if encryption keys are configured. The client is closed when it ends. */
   start(): void {
     if (keyringOf(this.#client.world).isConfigured) void this.#run().finally(() => this.close())
   }
@@ -52,7 +52,7 @@ export class SecretReview {
       try {
         return await this.#review()
       } catch (error) {
-        // The log has the reason.
+        // A retry cannot help, and the keyring has already logged the reason.
         if (error instanceof SecretsUnreadable) return
         const level = attempt >= 3 && !this.#isClosed ? 'warn' : 'debug'
         this.#logger[level]({ reason: errorText(error) }, 'stored secrets cannot be rewritten yet')
@@ -93,7 +93,7 @@ export class SecretReview {
     return findings
   }
 
-  /** These topics grow so slowly that a segment would else stay for a week. */
+  /** Forces compaction of the replaced secrets. A segment of these topics would stay for a week. */
   async #compact(all: Findings): Promise<void> {
     let waiting = withReplaced(all)
     const hasWork = waiting.length > 0
@@ -106,7 +106,7 @@ export class SecretReview {
     }
     if (hasWork && waiting.length === 0) {
       this.#logger.info({}, 'compaction has removed the replaced secrets of services')
-      // For the cleaners of the followers.
+      // This pause gives the log cleaners of the followers time to compact too.
       await this.#pause(MAX_COMPACTION_LOOKS)
     }
     for (const [{ topic }] of all) await this.#setShortLag(topic, false)
@@ -126,7 +126,7 @@ export class SecretReview {
     }
   }
 
-  /** Only an append ends a segment. That of an aborted transaction changes no state. */
+  /** Rolls the active segments by appending an aborted transaction, which changes no state. */
   #roll({ topic, transactionalId }: EncryptedTopic, partitions: Iterable<number>): Promise<void> {
     return this.#client.withRetries(async () => {
       const writer = new TransactionalProducer(this.#client, {
@@ -144,7 +144,7 @@ export class SecretReview {
     })
   }
 
-  /** Never resolves once it is closed. */
+  /** Waits with exponential backoff. It never resolves once the review is closed. */
   #pause(attempt: number): Promise<void> {
     const delayMs = Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt)
     return new Promise((resolve) => {

@@ -19,7 +19,7 @@ import { ensureStateTopic, findTopic } from './topics.ts'
 export interface StateTopicOptions {
   readonly client: KafkaClient
   readonly topic: string
-  /** The same for all who write to the topic. */
+  /** All writers of the topic must use the same transactional id, so that they fence each other. */
   readonly transactionalId: string
   /** See `ensureStateTopic`. */
   readonly replicationFactor?: number | undefined
@@ -30,7 +30,7 @@ export interface StateTopicOptions {
   readonly onOpen?: () => void
 }
 
-/** What the records of the topic amount to. */
+/** The in-memory state that a service builds from the records of the topic. */
 export interface LogState {
   /** Called for each stored record, in order. */
   apply(record: KeyAndValue, stored: ReceivedRecord): void
@@ -56,7 +56,7 @@ export interface Decision<Result> {
   readonly result: Result
 }
 
-/** All other changes wait meanwhile, so it must be quick. */
+/** Computes the records of a change. It must be quick, since all other changes wait meanwhile. */
 type Decide<Result> = () => Decision<Result> | Promise<Decision<Result>>
 
 interface PartitionRange extends OffsetRange {
@@ -69,7 +69,7 @@ const TRANSACTION_TIMEOUT_MS = 10_000
  */
 const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
-/** A marker takes one sync, which is far less than the client pauses before a retry. */
+/** The pauses between checks for the commit marker, which comes sooner than a client's retry. */
 const MARKER_PAUSES_MS = [0, 2, 4, 8]
 
 /**
@@ -83,7 +83,7 @@ const MARKER_PAUSES_MS = [0, 2, 4, 8]
 export class StateTopic {
   readonly #options: StateTopicOptions
   readonly #cipher: TopicCipher
-  /** `cleared`: the first read has met secrets that it cannot decrypt. */
+  /** The state is `cleared` if the first read has met secrets that it cannot decrypt. */
   #state: 'loading' | 'loaded' | 'cleared' = 'loading'
   /** The next offset to read, by partition. */
   #nextOffsets: number[] = []
@@ -94,7 +94,7 @@ export class StateTopic {
   #starts = 0
   #writer: TransactionalProducer | undefined
   #catchingUp: Promise<void> | undefined
-  /** The next reader's turn: it must see all records that were stored before it asked. */
+  /** The read that follows the running one, which may miss records that later callers must see. */
   #next: Promise<void> | undefined
   #changing: Promise<unknown> = Promise.resolve()
 
@@ -137,7 +137,7 @@ export class StateTopic {
     return this.#cipher.encrypt(bytes)
   }
 
-  /** Reads everything again the next time. */
+  /** Clears the state, so that the next read starts from the beginning of the topic. */
   forget(): void {
     this.#topicId = undefined
     this.#startAgain()
@@ -174,7 +174,8 @@ export class StateTopic {
   }
 
   /**
-   * EndTxn is answered before readers can see the records, and the next decision depends on them.
+   * Reads until these records are applied. EndTxn is answered before readers can see them, and the
+   * next decision depends on them.
    */
   #readUntil(positions: readonly Position[]): Promise<void> {
     const { client } = this.#options
@@ -193,8 +194,8 @@ export class StateTopic {
   async #takeOver(): Promise<TransactionalProducer> {
     const { client, transactionalId } = this.#options
     const coordinator = await client.transactionCoordinator(transactionalId)
-    // An interrupted node would only begin again. One that has crashed leaves its transaction
-    // behind.
+    // Another node's transaction gets time to end, since a fenced node would only retry. The wait
+    // is limited, because a node that has crashed leaves its transaction open.
     for (let looks = 0; looks < MAX_LOOKS; looks++) {
       const { transactionStates } = await coordinator.request('DescribeTransactions', {
         transactionalIds: [transactionalId],
@@ -205,7 +206,7 @@ export class StateTopic {
     const writer = new TransactionalProducer(client, {
       transactionalId,
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
-      // The topic would not be compacted.
+      // An auto-created topic would not be compacted.
       createsTopics: false,
     })
     await writer.init()
@@ -250,7 +251,7 @@ export class StateTopic {
           // If the topic was deleted meanwhile, the next attempt finds that out.
           if (error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throw errorOfLeader(error.code)
           if (error.code !== ErrorCode.OFFSET_OUT_OF_RANGE) throw error
-          // What was read may have been deleted or truncated since, and other nodes would not have it.
+          // The records read so far may have been deleted or truncated, so other nodes lack them.
           this.#startAgain()
           return false
         }),
@@ -258,7 +259,7 @@ export class StateTopic {
     }
   }
 
-  /** Resolves to false if it has to start again, as after `forget`. */
+  /** Resolves to false if the state was cleared, so that reading has to start over. */
   async #tryToRead(): Promise<boolean> {
     const { state } = this.#options
     const leaders = await this.#leaders()
@@ -279,7 +280,7 @@ export class StateTopic {
     if (starts !== this.#starts) return false
     this.#nextOffsets = ranges.map(({ start, end }) => Math.max(start, end))
     if (!this.#cipher.isReadable && this.#state === 'loading') {
-      // It may have old values of the keys whose last ones are missing, and nobody may act on those.
+      // The state may hold old values of the keys that cannot be decrypted, which must not be used.
       this.#state = 'cleared'
       state.clear()
     }

@@ -6,14 +6,14 @@ import { describeQuorum } from '../../client/quorum.ts'
 import { createAndAwait, topicExists } from '../../client/topic-existence.ts'
 import { hasStateConfigs, stateConfigs } from '../../config/own-topics.ts'
 
-/** As far as there are brokers, state survives the loss of two. */
+/** State topics get three replicas if there are enough brokers, to survive the loss of two. */
 const REPLICAS = 3
-/** A service goes wrong with another value of these. An operator may tune the others. */
+/** A service depends on the values of these topic configs. An operator may tune the others. */
 const NEEDED_KEYS = ['cleanup.policy', 'ottla.key.index', 'message.timestamp.type']
 
 /**
- * Creates a topic for the state of a service, or corrects the settings of one that exists. With
- * `chosenReplicas`, a new one gets so many, as far as there are brokers.
+ * Creates a topic for the state of a service, or corrects the settings of one that exists. A new
+ * topic gets `chosenReplicas` replicas, if that is set and there are enough brokers.
  */
 export async function ensureStateTopic(
   client: KafkaClient,
@@ -22,7 +22,7 @@ export async function ensureStateTopic(
 ): Promise<void> {
   const isNew = !(await topicExists(client, name))
   if (isNew) await client.withRetries(() => create(client, name, chosenReplicas))
-  // Also if it is new, since somebody else may have been faster.
+  // A new topic is checked too, since another client may have created it first.
   await correctSettings(client, name).catch((error: unknown) => {
     if (!isNew || !isDenied(error)) throw error
   })
@@ -30,13 +30,13 @@ export async function ensureStateTopic(
 
 export interface WantedTopic {
   readonly name: string
-  /** For one that is not a state topic. */
+  /** The configs to create the topic with. State topics ignore them and use `stateConfigs`. */
   readonly configs?: ReadonlyMap<string, string>
 }
 
 export interface FoundTopic {
   readonly topicId: string
-  /** By partition; -1 for none. */
+  /** The leader's node id for each partition, or -1 if it has none. */
   readonly leaders: readonly number[]
 }
 
@@ -77,7 +77,7 @@ async function create(client: KafkaClient, name: string, chosen?: number): Promi
     const lacksBrokers =
       error instanceof BrokerError && error.code === ErrorCode.INVALID_REPLICATION_FACTOR
     if (!lacksBrokers) throw error
-    // The others may be starting, or a single node may have the settings of a cluster.
+    // Missing brokers are awaited if the quorum knows them, but a single node would wait forever.
     const { voters, observers } = await describeQuorum(client)
     if (voters.length + observers.length >= wanted) {
       throw new BrokerError(ErrorCode.NOT_ENOUGH_REPLICAS, `${name} waits for ${wanted} brokers`)
@@ -113,8 +113,8 @@ export async function usualReplicas(client: KafkaClient): Promise<number> {
 }
 
 /**
- * Any client that names a topic may create it, with the defaults of the cluster, and retention
- * would then delete the state. Resolves to the changes, as `key=value`.
+ * Gives a state topic its configs, and resolves to the changes as `key=value`. Any client may have
+ * auto-created the topic with the cluster's defaults, and retention would then delete the state.
  */
 export function correctSettings(client: KafkaClient, name: string): Promise<string[]> {
   const resource = { type: ResourceType.topic, name }
