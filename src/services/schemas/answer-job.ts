@@ -18,14 +18,14 @@ import type {
 } from './schema-jobs.ts'
 import type { SchemaSource } from './schema-source.ts'
 
-// Results are copied to the parent, whose memory has no such limit as that of this one.
+// These limits bound the results, which are copied to the parent process with its unlimited heap.
 const MAX_PROBLEMS = 100
 const MAX_MESSAGE_CHARACTERS = 2_000
 const MAX_TEXT_CHARACTERS = 16 * 1024 * 1024
-/** The JSON of a record may be this long, and longer for each of its bytes. */
+/** A record's JSON may have this many characters, plus the next constant for each of its bytes. */
 const JSON_CHARACTERS = 256 * 1024
 const JSON_CHARACTERS_PER_BYTE = 200
-/** The data of a value may be this large, and larger for each character of its JSON. */
+/** An encoded value may have this many bytes, plus the next constant per character of its JSON. */
 const DATA_BYTES = 256 * 1024
 const DATA_BYTES_PER_CHARACTER = 16
 /** With this much JSON or data, the rest of the records is left for another job. */
@@ -33,7 +33,7 @@ const ENOUGH_CHARACTERS = 4 * 1024 * 1024
 
 const parser = new SchemaParser()
 
-/** Does the work of a worker. A job can cost any amount, so a node never calls it. */
+/** Runs a job. Only worker processes call this, since a job can take any time and memory. */
 export function answerTo(job: Job): FromWorker {
   try {
     return { kind: 'done', result: resultOf(job) }
@@ -118,12 +118,12 @@ function decoded({ source, data, lengths, form }: JobInput<'decode'>): JobResult
 function jsonOf(schema: ParsedSchema, bytes: Buffer, form?: JsonForm): string | undefined {
   try {
     const json = schema.toJson(bytes, form)
-    // It is embedded in a response as it is, and a record of JSON Schema may be any text.
+    // The text is embedded in responses as it is, and a JSON Schema record may be invalid JSON.
     if (form === 'standard' && !isJson(json)) return undefined
     const allowed = JSON_CHARACTERS + JSON_CHARACTERS_PER_BYTE * bytes.length
     return json.length > Math.min(allowed, MAX_TEXT_CHARACTERS) ? undefined : json
   } catch {
-    // Any bytes may begin like the wire format.
+    // Failure is normal here, since other data can look like the wire format by chance.
     return undefined
   }
 }

@@ -1,4 +1,4 @@
-// Runs in a worker, since a schema and a record decide what it costs.
+// Checks records against schemas. This runs in a worker, since the input decides what it costs.
 import { RecordCursor } from '../../records/record-cursor.ts'
 import { type RecordPart, type SchemaId, SchemaPlace } from '../../records/schema-ids.ts'
 import type { InvalidRecord } from '../../records/schema-verdict.ts'
@@ -12,7 +12,7 @@ export interface SchemaToCheck {
   readonly part: RecordPart
   readonly id: SchemaId
   readonly source: SchemaSource
-  /** The record types under whose subjects it is registered; undefined if any will do. */
+  /** The record types under whose subjects the schema is registered; undefined if any will do. */
   readonly recordNames: readonly string[] | undefined
 }
 
@@ -29,13 +29,13 @@ export interface CheckedRecords {
   readonly count: number
   readonly sizeBytes: number
   readonly steps: number
-  /** Their indexes count from the first record of the job. */
+  /** The invalid records. Their indexes count from the first record of the job. */
   readonly invalid: readonly InvalidRecord[]
 }
 
 /** The check of a batch ends when it has found this many. */
 export const MAX_INVALID_RECORDS = 1_000
-/** Some tens of milliseconds, after which the other records wait for another turn. */
+/** A job stops after this many steps (tens of milliseconds), and leaves the rest to the next. */
 export const STEPS_PER_JOB = 500_000
 const MAX_MESSAGE_CHARACTERS = 600
 /** Message indexes that stand for the first message. */
@@ -73,7 +73,7 @@ export function checkRecords(job: RecordsToCheck, parser: SchemaParser): Checked
   return { count: records.index + 1, sizeBytes: records.end, steps: counter.steps, invalid }
 }
 
-/** Returns what would follow the id if that stood before the data. */
+/** Returns the data as it follows the id in the wire format, even if the id is in a header. */
 function dataOf(
   records: RecordCursor,
   place: SchemaPlace,

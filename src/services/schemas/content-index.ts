@@ -25,7 +25,7 @@ export class ContentIndex {
     return this.#byContent.get(keyOf(scope, schema, hashOf(schema.schema)))
   }
 
-  /** Those that are like `schema`, and whose normalized text has this fingerprint. */
+  /** Finds schemas by normalized fingerprint. Their references and contract must match too. */
   withFingerprint(scope: Scope, schema: Schema, normalized: string): ReadonlySet<StoredSchema> {
     return this.#byContent.get(keyOf(scope, schema, `normalized ${normalized}`))
   }
@@ -34,12 +34,12 @@ export class ContentIndex {
     return this.#entries.get(stored)?.fingerprints
   }
 
-  /** Those that have not been given to `parsed`. The set changes with the index. */
+  /** Returns a live set of the schemas for which `parsed` has not been called yet. */
   unparsed(scope: Scope, type: SchemaType): ReadonlySet<StoredSchema> {
     return this.#unparsed.get(unparsedKey(scope, type))
   }
 
-  /** `fingerprints` is undefined for a schema that cannot be parsed, which only its text finds. */
+  /** Indexes a schema by its fingerprints. They are undefined if the schema cannot be parsed. */
   parsed(stored: StoredSchema, fingerprints: Fingerprints | undefined): void {
     const entry = this.#entries.get(stored)
     if (entry === undefined || entry.fingerprints !== undefined) return

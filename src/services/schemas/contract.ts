@@ -20,7 +20,7 @@ const PHASES = {
 } as const
 const PHASE_NAMES = Object.keys(PHASES) as readonly (keyof typeof PHASES)[]
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,255}$/u
-/** Maps whose keys were chosen by users. */
+/** The fields of a contract whose values are maps with user-chosen keys. */
 const OWN_KEYS = ['tags', 'properties', 'params']
 /** The property with the version number. Once a schema has it, each later version gets its own. */
 const VERSION = 'confluent:version'
@@ -40,7 +40,7 @@ export function metadataIn(value: Json | undefined): JsonObject | undefined {
   })
 }
 
-/** Returns rules in the same way. Throws `RegistryError` for those that no client could apply. */
+/** Returns a rule set in canonical form. Throws `RegistryError` if no client could apply a rule. */
 export function ruleSetIn(value: Json | undefined): JsonObject | undefined {
   if (value === undefined || value === null) return undefined
   const given = objectIn(value)
@@ -120,8 +120,8 @@ export function numbered(contract: Contract, version: number): Contract {
 }
 
 /**
- * Clients look for schemas without the number that the registry has added, so it only counts if
- * both have one.
+ * Compares two contracts. `confluent:version` counts only if both have it, because clients look up
+ * schemas without the version number that the registry has added.
  */
 export function isSameContract(left: Contract, right: Contract): boolean {
   const [one, other] = [propertyOf(left, VERSION), propertyOf(right, VERSION)]
@@ -129,7 +129,7 @@ export function isSameContract(left: Contract, right: Contract): boolean {
   return isSameNumber && unnumberedText(left) === unnumberedText(right)
 }
 
-/** Equal for contracts that differ in nothing but the number of the version. */
+/** Returns a text that is equal for contracts that differ only in `confluent:version`. */
 export function unnumberedText({ metadata = {}, ruleSet = {} }: Contract): string {
   const { [VERSION]: _, ...properties } = objectIn(metadata['properties'])
   return JSON.stringify([filled({ ...metadata, properties }), ruleSet])

@@ -21,8 +21,8 @@ export const COMPATIBILITY_LEVELS = [
 export type CompatibilityLevel = (typeof COMPATIBILITY_LEVELS)[number]
 
 /**
- * The versions that a new schema is compared with, the latest first, of all earlier ones in
- * ascending order.
+ * Returns the versions that a new schema is compared with at this level, the latest first.
+ * `earlier` is in ascending order, and only versions that pass `counts` are considered.
  */
 export function comparedAt<Version>(
   level: CompatibilityLevel,

@@ -16,14 +16,14 @@ export function parseSchema(stored: StoredSchemas, schema: StoredSchema): Parsed
   return parsed(sourceOf(stored, schema.subject, schema), true)
 }
 
-/** Keeps the last schemas that it has parsed: most jobs are about the same ones as the last. */
+/** Parses schemas and caches the recent ones, since successive jobs mostly use the same schemas. */
 export class SchemaParser {
   readonly #kept = new RecentValues<ParsedSchema>(MAX_KEPT, MAX_KEPT_CHARACTERS)
 
   /** Throws `InvalidSchema`. */
   parse(source: SchemaSource, isLenient: boolean): ParsedSchema {
     const { key, schema, references } = source
-    // What is valid is read the same way by the lenient rules.
+    // A strict result also serves a lenient request, since both rules read a valid schema alike.
     const known = this.#kept.get(key) ?? (isLenient ? this.#kept.get(`lenient ${key}`) : undefined)
     if (known !== undefined) return known
     const result = parsed(source, isLenient)

@@ -7,7 +7,7 @@ import type { StoredSchema } from './schema.ts'
 export const MAX_RECORDS = 200
 const MAX_SIZE = 256 * 1024
 
-/** Resolves to the results of one or more of the first items. */
+/** Converts at least one item from the start of the list, and resolves to their results. */
 type Convert<Item, Result> = (
   schema: StoredSchema,
   items: readonly Item[],
@@ -21,11 +21,10 @@ interface Waiting<Item, Result> {
   readonly reject: (error: unknown) => void
 }
 
-/** Joins the records of one client and one schema to jobs: a job costs more than a record. */
+/** Batches the records of one client and schema into worker jobs, which have a high fixed cost. */
 export class RecordBatches<Item, Result> {
   readonly #clock: Clock
   readonly #convert: Convert<Item, Result>
-  /** By client and schema. */
   readonly #waiting = new Map<string, Map<StoredSchema, Waiting<Item, Result>[]>>()
 
   constructor(clock: Clock, convert: Convert<Item, Result>) {

@@ -11,8 +11,8 @@ import { DATA_START, schemaIdOf } from './wire-format.ts'
 export interface DecoderOptions {
   readonly form?: JsonForm
   /**
-   * Rejects while the schemas cannot be read, the workers are busy or the record is skipped, so
-   * that a good record is not taken for a bad one.
+   * If true, `toJson` rejects while the schemas cannot be read, the workers are busy or the record
+   * is skipped, so that a good record is not taken for a bad one.
    */
   readonly isStrict?: boolean
 }
@@ -28,8 +28,8 @@ export interface Decoding {
 type Result = string | undefined | Error
 
 /**
- * Converts keys and values in Confluent's wire format to JSON, in another process. Reads the schemas
- * from the topic in which a registry keeps them, so that nobody has to name the registry.
+ * Converts keys and values in Confluent's wire format to JSON, in another process. Reads the
+ * schemas from the topic in which a registry keeps them, so that nobody has to name the registry.
  */
 export class RecordDecoder {
   readonly #cache: SchemaCache
@@ -50,7 +50,7 @@ export class RecordDecoder {
 
   /**
    * Resolves to undefined for bytes in another format, without a known schema, not fitting it, or
-   * past a limit. Records that are asked for in the same turn are decoded together, which is faster.
+   * past a limit. Calls in the same turn of the event loop share a job, which is faster.
    */
   async toJson(bytes: Buffer, { topic, client = '' }: Decoding = {}): Promise<string | undefined> {
     const id = schemaIdOf(bytes)
@@ -66,7 +66,7 @@ export class RecordDecoder {
     return undefined
   }
 
-  /** Resolves to the results of one or more of the first records. */
+  /** Decodes at least one record from the start of the list, and resolves to their results. */
   async #decode(
     stored: StoredSchema,
     all: readonly Buffer[],

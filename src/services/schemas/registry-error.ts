@@ -66,15 +66,15 @@ export function notPermitted(reason: string): RegistryError {
   return new RegistryError(RegistryErrorCode.OPERATION_NOT_PERMITTED, reason)
 }
 
-/** For a part of Confluent's API that this registry would otherwise have to ignore. */
+/** Returns the error for a part of Confluent's API that this registry does not implement. */
 export function notSupported(what: string): RegistryError {
   const reason = `${what.slice(0, 200)} is not supported by this registry`
   return new RegistryError(RegistryErrorCode.INVALID_REQUEST, reason)
 }
 
 /**
- * Returns undefined if `read` refuses, since a later version of Confluent's registry may store
- * more.
+ * Returns the result of `read`, or undefined if it throws a `RegistryError`. A later version of
+ * Confluent's registry may store fields that this one does not know.
  */
 export function understood<Value>(read: () => Value): Value | undefined {
   try {

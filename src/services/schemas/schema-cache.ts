@@ -9,8 +9,8 @@ import { StoredSchemas } from './stored-schemas.ts'
 import { contextOf, qualified } from './subjects.ts'
 
 /**
- * After this time, an id may stand for another schema: a cluster in memory begins again with the
- * first one.
+ * The cache is refreshed after this time, because an id may then stand for another schema: a
+ * restarted in-memory cluster begins again with the first id.
  */
 export const STALE_MS = 1_000
 /** How long records stay undecoded after the schemas could not be read. */
@@ -24,7 +24,7 @@ export type SchemaName =
 /** There is no such subject, version or id. The status is 404. */
 export class UnknownSchema extends RegistryError {}
 
-/** The schemas in the topic of a registry, which need not run. They are read when asked for. */
+/** Reads schemas on demand from the registry's topic, even if no registry is running. */
 export class SchemaCache {
   readonly topic: string
   readonly stored = new StoredSchemas()
@@ -37,7 +37,7 @@ export class SchemaCache {
   #staleAtMs = 0
   #retryAtMs = 0
 
-  /** `replicationFactor` is for the topic, if a change has to create it. */
+  /** `replicationFactor` applies if a write has to create the schemas topic. */
   constructor(client: KafkaClient, topic: string, replicationFactor?: number) {
     this.topic = topic
     this.log = new StateTopic({

@@ -50,7 +50,7 @@ export class SchemaEncoder {
     })
   }
 
-  /** Who may read this topic may read schemas. */
+  /** The topic that stores the schemas. A user who may read it may read schemas. */
   get schemasTopic(): string {
     return this.schemas.topic
   }
@@ -61,8 +61,8 @@ export class SchemaEncoder {
   }
 
   /**
-   * Resolves to the bytes of all texts. Rejects with `ValueMismatch` for the first that does not fit,
-   * or with another `RegistryError` for a limit or a schema that cannot be used.
+   * Resolves to the bytes of all texts. Rejects with `ValueMismatch` for the first that does not
+   * fit, or with another `RegistryError` for a limit or a schema that cannot be used.
    */
   async encode(
     schema: StoredSchema,

@@ -10,7 +10,7 @@ export interface Description {
   /** The canonical text, or the normalized one if that was asked for. */
   readonly text: string
   readonly fingerprints: Fingerprints
-  /** Why the strict rules for new schemas refuse it, though the lenient ones accept it. */
+  /** Why the strict rules for new schemas refuse this one, though the lenient rules accept it. */
   readonly flaw: string | undefined
 }
 
@@ -25,7 +25,7 @@ interface Jobs {
     given: { readonly source: SchemaSource; readonly isNormalizing: boolean }
     result: Description
   }
-  /** Why `source` may not follow `earlier`. */
+  /** Returns the reasons why `source` is incompatible with `earlier`. */
   compare: {
     given: {
       readonly source: SchemaSource
@@ -34,14 +34,14 @@ interface Jobs {
     }
     result: readonly string[]
   }
-  /** A Protobuf schema as a descriptor, or as text. */
+  /** Converts a Protobuf schema to a serialized descriptor, or to text. */
   convert: {
     given: { readonly source: SchemaSource; readonly isSerialized: boolean }
     result: string
   }
   /**
-   * Records, one after the other in `data`, as JSON; undefined for one that does not fit. If the
-   * texts are long, only those of the first records.
+   * Converts the records that are concatenated in `data` to JSON; undefined for one that does not
+   * fit. If the output gets long, the last records are left out.
    */
   decode: {
     given: {
@@ -52,9 +52,7 @@ interface Jobs {
     }
     result: readonly (string | undefined)[]
   }
-  /**
-   * The data of each value, or why it does not fit. If they are large, the last ones are left out.
-   */
+  /** Returns each value's bytes, or why it does not fit. A large output omits the last values. */
   encode: {
     given: {
       readonly source: SchemaSource
@@ -64,8 +62,8 @@ interface Jobs {
     result: readonly (Uint8Array | string)[]
   }
   /**
-   * Why each value, one after the other in `data`, does not fit; undefined if it does. They have
-   * neither the id of a schema nor message indexes, and are binary or in the standard form of JSON.
+   * Returns why each value concatenated in `data` does not fit, or undefined if it does. The values
+   * have no schema id or message indexes, and are binary or in the standard JSON encoding.
    */
   mismatches: {
     given: {
@@ -77,7 +75,7 @@ interface Jobs {
     result: readonly (string | undefined)[]
   }
   recordTypes: { given: { readonly source: SchemaSource }; result: readonly RecordType[] }
-  /** Which records of a producer do not fit. If that is much work, the last ones are left out. */
+  /** Finds the produced records that do not fit. A costly job leaves the last ones unchecked. */
   check: { given: RecordsToCheck; result: CheckedRecords }
 }
 
@@ -89,6 +87,6 @@ export type Job = { [Kind in JobKind]: { readonly kind: Kind } & JobInput<Kind> 
 export type FromWorker =
   | { readonly kind: 'ready' }
   | { readonly kind: 'done'; readonly result: JobResult<JobKind> }
-  /** A schema is to blame. */
+  /** The job has failed because a schema is invalid. */
   | { readonly kind: 'invalid'; readonly message: string }
   | { readonly kind: 'failed'; readonly message: string }

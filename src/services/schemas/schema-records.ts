@@ -1,5 +1,5 @@
-// The records of the topic, in the format of Confluent's registry. It compares keys as bytes, so
-// the order of their fields matters.
+// The records of the schemas topic, in the format of Confluent's registry. Compaction compares keys
+// as bytes, so the order of their fields matters.
 
 import { isObject, type Json, type JsonObject } from '../../base/json/json.ts'
 import type { KeyAndValue } from '../state/state-topic.ts'
@@ -31,7 +31,7 @@ export function schemaTombstone(stored: StoredSchema): KeyAndValue {
   return { key: schemaKey(stored), value: null }
 }
 
-/** Deletes softly all versions up to this one. */
+/** Returns the record that soft-deletes all versions of a subject up to this one. */
 export function deleteSubjectRecord(subject: string, version: number): KeyAndValue {
   return { key: subjectKey('DELETE_SUBJECT', subject), value: JSON.stringify({ subject, version }) }
 }
@@ -64,7 +64,7 @@ export function highestIdRecord(id: number): KeyAndValue {
   return { key, value: JSON.stringify({ id }) }
 }
 
-/** Orders records of the same time: a context comes before its schemas, and a deletion after them. */
+/** Orders records of equal time: a context comes before its schemas, and a deletion after them. */
 export function rankOfKey(key: string): number {
   if (key.includes('"keytype":"CONTEXT"')) return -1
   return key.includes('"keytype":"DELETE_SUBJECT"') ? 1 : 0

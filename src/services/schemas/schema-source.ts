@@ -10,7 +10,7 @@ import type { StoredSchemas } from './stored-schemas.ts'
 
 /** All that a parser needs, as plain data. */
 export interface SchemaSource {
-  /** Equal for equal sources. */
+  /** A hash of the type, the text and all referenced schemas, for use as a cache key. */
   readonly key: string
   readonly schemaType: SchemaType
   readonly schema: string
@@ -18,7 +18,7 @@ export interface SchemaSource {
 }
 
 const MAX_REFERENCES = 1_000
-/** They are copied to a worker, which takes the event loop some milliseconds. */
+/** Referenced schemas are copied to a worker. This much blocks the event loop for milliseconds. */
 const MAX_REFERENCED_CHARACTERS = 16 * 1024 * 1024
 
 const textHashes = new WeakMap<Schema, string>()

@@ -18,17 +18,17 @@ export interface WorkerLimits {
 export const WORKER_LIMITS: WorkerLimits = {
   timeMs: 5_000,
   heapMegabytes: 256,
-  // The port has this many connections, so only a client that reconnects can reach the limit.
+  // The HTTP port allows this many connections, so only a client that reconnects reaches the limit.
   waitingPerClient: 192,
   waiting: 256,
 }
-/** With two, a single client never delays another. One more is kept for reads. */
+/** With two workers, one client never delays another. A third is kept for `convert` jobs. */
 const MAX_WORKERS = 2
 /** After this time without a job, a worker gives its memory back. */
 const IDLE_MS = 60_000
 /**
- * These jobs keep their place in the queue. They come without end, so a job that they could
- * overtake might wait forever.
+ * These kinds of job keep their place in the queue, while others are sorted by size. They arrive in
+ * an endless stream, so a job that they could overtake might wait forever.
  */
 const IN_ORDER: ReadonlySet<JobKind> = new Set(['encode', 'decode', 'mismatches'])
 
@@ -39,9 +39,9 @@ export class LimitExceeded extends Error {
 
 interface Task {
   readonly job: { readonly kind: JobKind }
-  /** The queue that it is in. */
+  /** The key of the queue that the task is in: the client's name and the class of job. */
   readonly client: string
-  /** Undefined for a job that keeps its place. */
+  /** The size by which the queue is sorted, or undefined for a job that keeps its place. */
   readonly size: number | undefined
   readonly resolve: (result: JobResult<JobKind>) => void
   readonly reject: (error: Error) => void
@@ -68,7 +68,7 @@ export class SchemaWorkers {
   readonly #start: StartWorker
   readonly #limits: WorkerLimits
   readonly #workers = new Set<Slot>()
-  /** In the order of their turns. */
+  /** Each client's waiting tasks. The order of the map is the order in which clients take turns. */
   readonly #queues = new Map<string, Task[]>()
   #waiting = 0
   #isClosed = false
@@ -178,7 +178,7 @@ export class SchemaWorkers {
     const { timeMs } = this.#limits
     worker.timer?.cancel()
     worker.timer = this.#clock.after(timeMs, async () => {
-      // If it was this process that was held up, the answer is waiting to be read.
+      // If this process was the one that stalled, the worker's answer is waiting to be read.
       await othersTurn(this.#clock)
       if (worker.task !== task) return
       this.#abandon(worker, new LimitExceeded(`the limit of ${timeMs} ms`))
@@ -210,7 +210,7 @@ export class SchemaWorkers {
     const { task, isUsed } = worker
     if (!isOutOfMemory) this.#abandon(worker, error)
     else if (task !== undefined && isUsed) {
-      // A job is not refused for the memory that others have taken.
+      // The job is retried in a new worker, since earlier jobs may have used up the memory.
       this.#end(worker)
       this.#assign(task)
     } else {

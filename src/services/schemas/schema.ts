@@ -14,8 +14,7 @@ export interface StoredSchema extends Schema {
   readonly version: number
   readonly id: number
   /**
-   * The same in every registry, for clients that write it into headers of records instead of the
-   * id.
+   * A hash of the schema, the same in every registry. Clients may put it in headers, not the id.
    */
   readonly guid: string
   /** Soft-deleted: hidden, but its id can still be looked up. */

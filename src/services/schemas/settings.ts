@@ -18,7 +18,7 @@ export interface Settings {
   readonly normalize?: boolean | undefined
   /** With false, new schemas are parsed as leniently as stored ones. */
   readonly validateNewSchemas?: boolean | undefined
-  /** A property of schemas. Only those with the same value of it are compared. */
+  /** The name of a metadata property. Only schemas with the same value of it are compared. */
   readonly compatibilityGroup?: string | undefined
   readonly defaultMetadata?: Contract['metadata']
   readonly overrideMetadata?: Contract['metadata']

@@ -14,7 +14,7 @@ import { SchemaWorkers } from './schema-workers.ts'
 export class SharedSchemas extends SchemaWorkers {
   readonly cache: SchemaCache
 
-  /** `replicationFactor` is for the topic, if a change has to create it. */
+  /** `replicationFactor` applies if a write has to create the schemas topic. */
   constructor(
     client: KafkaClient,
     start: StartWorker,

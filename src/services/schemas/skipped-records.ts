@@ -4,8 +4,8 @@ import { hashOf, type StoredSchema } from './schema.ts'
 
 const SKIPPED_MS = 60_000
 /**
- * Each such record uses up a worker's limit. After this many, the client's other records of the
- * schema are skipped too.
+ * After this many of a client's records have exceeded a worker's limit, its other records of the
+ * same schema are skipped too.
  */
 const MAX_RECORDS_PER_CLIENT = 3
 
@@ -16,7 +16,7 @@ interface Skip {
   readonly record?: { readonly sizeBytes: number; readonly hash: string; readonly client: string }
 }
 
-/** What has exceeded a limit of the workers, and is not decoded again for a while. */
+/** The records and schemas that have exceeded a worker's limit, and are skipped for a while. */
 export class SkippedRecords {
   readonly #clock: Clock
   readonly #skips = new WeakMap<StoredSchema, Skip[]>()
@@ -25,7 +25,7 @@ export class SkippedRecords {
     this.#clock = clock
   }
 
-  /** Skips all its records, for all clients. */
+  /** Skips all records of the schema, for all clients. */
   addSchema(schema: StoredSchema, cause: Error): void {
     this.#add(schema, { cause })
   }
@@ -34,7 +34,7 @@ export class SkippedRecords {
     this.#add(schema, { cause, record: { sizeBytes: data.length, hash: hashOf(data), client } })
   }
 
-  /** Undefined if the record is to be decoded. */
+  /** Returns the error for which the record is skipped, or undefined if it is to be decoded. */
   causeFor(schema: StoredSchema, data: Buffer, client: string): Error | undefined {
     const skips = this.#skips.get(schema)
     if (skips === undefined) return undefined

@@ -87,7 +87,7 @@ export class StoredSchemas implements LogState {
     return this.#deletedIds.get(`${id}${context}`)
   }
 
-  /** In ascending order. The list changes with the subject. */
+  /** Returns the subject's versions in ascending order. The list is live, not a copy. */
   versionsOf(subject: string, withDeleted = true): readonly StoredSchema[] {
     return this.#subjects.get(subject)?.list(withDeleted) ?? []
   }
@@ -108,7 +108,7 @@ export class StoredSchemas implements LogState {
     return alias === undefined || alias === '' ? subject : qualified(alias, contextOf(subject))
   }
 
-  /** The subject, and if it names no context, those of its name in the other contexts. */
+  /** Returns the subject and, if it names no context, the same name in every other context. */
   inAnyContext(subject: string): readonly string[] {
     if (subject === '' || contextOf(subject) !== DEFAULT_CONTEXT) return [subject]
     return [subject, ...this.contexts.map((context) => context + subject)]
@@ -123,7 +123,7 @@ export class StoredSchemas implements LogState {
     return this.#byId.first(this.#idKey(id, context))
   }
 
-  /** The context in which this subject, or one of its name, has the id. */
+  /** Returns the first context in which a subject of this name has a version with the id. */
   contextWithId(id: number, subject: string): string | undefined {
     const found = this.inAnyContext(subject).find((each) => this.#subjects.get(each)?.hasId(id))
     return found === undefined ? undefined : contextOf(found)
@@ -171,8 +171,8 @@ export class StoredSchemas implements LogState {
 
   /**
    * Each new id takes a record, so ids are usually no higher than offsets, and the log start tells
-   * which ids were lost with the records before it. Imported ids can be higher. From then on, each change
-   * ends with a record of the highest id.
+   * which ids were lost with the records before it. Imported ids can be higher. From then on, each
+   * change ends with a record of the highest id.
    */
   trailerOf(change: readonly KeyAndValue[], offset: number): readonly KeyAndValue[] {
     const highest = change.reduce((id, record) => Math.max(id, idIn(record)), this.#highestOfAll)
@@ -293,7 +293,7 @@ function sharedIdKey(id: number): string {
   return `${id} shared`
 }
 
-/** Without the context, which a reference may leave out. */
+/** Returns a key for a referenced version. It omits the context, as a reference may do. */
 function referenceKey({ subject, version }: Omit<Reference, 'name'>): string {
   return `${version} ${nameOf(subject)}`
 }

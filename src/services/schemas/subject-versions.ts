@@ -11,7 +11,7 @@ export class SubjectVersions {
   /** Replaced with each change, so that whoever has kept it can tell that there was one. */
   revision: object = {}
 
-  /** The list changes with the subject. */
+  /** Returns a live list, not a copy. */
   list(withDeleted: boolean): readonly StoredSchema[] {
     return withDeleted ? this.#all : this.#visible
   }
@@ -39,7 +39,7 @@ export class SubjectVersions {
     this.revision = {}
   }
 
-  /** Deletes softly. */
+  /** Soft-deletes all versions up to and including `last`. */
   deleteUpTo(last: number): void {
     for (const each of this.#visible.splice(0, placeOf(this.#visible, last + 1))) {
       each.deleted = true

@@ -4,9 +4,9 @@
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 
 export const DEFAULT_CONTEXT = ''
-/** Has no schemas, only the settings of all contexts that have none. */
+/** This context has no schemas. It holds the default settings for all other contexts. */
 export const GLOBAL_CONTEXT = ':.__GLOBAL:'
-/** Before the prefix of a search: in all contexts. */
+/** A search prefix that begins with this matches subjects in all contexts. */
 export const ANY_CONTEXT = ':*:'
 
 const MAX_SUBJECT = 1_024
@@ -23,13 +23,13 @@ export function nameOf(subject: string): string {
   return subject.slice(contextOf(subject).length)
 }
 
-/** The subject in this context, unless it names one. `:.:` names the default context. */
+/** Prefixes the subject with the context, unless it names one. `:.:` names the default context. */
 export function qualified(subject: string, context = DEFAULT_CONTEXT): string {
   if (subject.startsWith(':.:')) return subject.slice(':.:'.length)
   return subject.startsWith(':.') || subject.startsWith(ANY_CONTEXT) ? subject : context + subject
 }
 
-/** Takes `team`, `.team` and `:.team:`. Throws `RegistryError`. */
+/** Parses a context written as `team`, `.team` or `:.team:`. Throws `RegistryError`. */
 export function contextNamed(given: string): string {
   const name = given.replace(/^:?\.?/, '').replace(/:$/, '')
   if (!name.includes(':')) return name === '' ? DEFAULT_CONTEXT : `:.${name}:`
@@ -37,7 +37,7 @@ export function contextNamed(given: string): string {
   throw new RegistryError(RegistryErrorCode.BAD_REQUEST, reason)
 }
 
-/** As in lists and records: `.team`, and `.` for the default context. */
+/** Returns the name used in responses and records: `.team`, or `.` for the default context. */
 export function contextName(context: string): string {
   return context === DEFAULT_CONTEXT ? '.' : context.slice(1, -1)
 }

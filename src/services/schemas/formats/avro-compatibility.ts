@@ -18,7 +18,7 @@ const PROMOTIONS: Readonly<Partial<Record<string, readonly Primitive[]>>> = {
   bytes: ['string'],
   string: ['bytes'],
 }
-/** Unions in unions multiply. A comparison that takes more steps is given up. */
+/** A comparison is given up after this many steps, since nested unions multiply the work. */
 const MAX_STEPS = 1_000_000
 /** Limits recursion. Types refer to each other by name, and so nest deeper than their text. */
 const MAX_DEPTH = 1_000

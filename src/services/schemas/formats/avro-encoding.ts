@@ -18,9 +18,7 @@ const MAX_BYTES = 64 * 1024 * 1024
 const END_OF_BLOCKS = encodeLong(0)
 const KEY: AvroType = { kind: 'string', properties: [] }
 
-/**
- * Why a value does not fit. Most are dropped for another branch of a union, so it is no `Error`.
- */
+/** Why a value does not fit. It is no `Error`, since most are dropped for another union branch. */
 interface Mismatch {
   /** The path to the value, innermost step first. */
   readonly path: (string | number)[]

@@ -9,7 +9,7 @@ export interface Decimal {
 const DECIMAL = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
 /** Exponents are clamped to this value, which keeps their sums exact. */
 const MAX_EXPONENT = 1e15
-/** A divisor has fewer factors 2 or 5 than this, so that further zeros change no remainder. */
+/** Divisibility is tested with at most this many zeros: no divisor has as many factors 2 or 5. */
 const ENOUGH_ZEROS = 4 * MAX_NUMBER_LENGTH
 export const ZERO: Decimal = { digits: 0n, exponent: 0 }
 

@@ -20,7 +20,7 @@ import { isClosed, isFalse, isWithin, ValueSets, type Values } from './json-sche
 const MAX_STEPS = 3_000_000
 /** How deeply checks may nest. Each takes a dozen calls on the stack. */
 const MAX_DEPTH = 250
-/** The limit for each part of a schema, whose problems are repeated wherever it is referred to. */
+/** The most problems kept for each subschema, since they are repeated wherever it is used. */
 const MAX_PROBLEMS = 20
 const MAX_PROBLEM_LENGTH = 1_000
 const STEPS_PER_CHECK = 5
@@ -163,7 +163,8 @@ class Comparison {
     const { steps, equality } = this.#sets
     const wanted = asAdditional(reader, 'stricter', steps)
     if (wanted === undefined) return []
-    // If the reader shares the writer's conditions, it evaluates what the writer does under them.
+    // The writer's `unevaluated…` keywords count only if the reader has all the conditional
+    // keywords, such as `if` and `anyOf`, that they depend on.
     const conditions = conditionsOf(reader, steps)
     const known = writer.all('unevaluated').flatMap((each) => {
       const isShared = conditionsOf(each, steps).every((one) =>
@@ -282,7 +283,7 @@ class Comparison {
     if (values.types === TYPE.object && [...values.required].some(lacks)) return true
     const denials = values.all('not')
     if (denials.length === 0) return false
-    // The `not` constraints are left out, or each would be tried in the proof of each other.
+    // The `not` constraints are left out here, or proving each would try all the others again.
     const rest = values.without('not')
     const isMet = (each: Constraint) => values.has(each) || this.#check(each, rest).length === 0
     return denials.some(({ schemas, except }) =>

@@ -99,7 +99,7 @@ export class Documents {
     const [address, fragment] = split(reference)
     const resource = address === '' ? from : this.#resource(address, from)
     if (resource === undefined) return /^[a-z][\w+.-]*:/i.test(address) ? reference : undefined
-    // Generators give each property an `$id`, and still mean the whole document by `#`.
+    // Fall back to the whole document: generators give each property an `$id`, yet mean it by `#`.
     return (
       this.#inResource(resource, fragment) ??
       (resource.top && this.#inResource(resource.top, fragment))

@@ -7,9 +7,12 @@ import { applying, isFalse, type ValueSets, type Values } from './json-schema-va
 /** A reader's schema for properties or items, and the writer's schemas that apply to them. */
 export interface MemberCheck {
   readonly reader: Schema
-  /** The proofs, of which one must hold. Each lists cases, each with the writer's schemas. */
+  /**
+   * Alternative proofs, of which one must hold. A proof is a list of cases, and holds if in each
+   * case the writer's schemas are compatible with `reader`.
+   */
   readonly proofs: readonly (readonly (readonly Schema[])[])[]
-  /** The change as Confluent's registry calls it, if the reader's schema alone does not tell. */
+  /** Confluent's name for this change, which messages use if the check fails. */
   readonly change?: string | undefined
 }
 

@@ -16,7 +16,7 @@ export interface ParsedDocuments {
 }
 
 interface Options {
-  /** Accepts a keyword with a value of the wrong kind. Later versions must then not change it. */
+  /** Accepts keywords with invalid values. Later versions are compatible only if they keep them. */
   readonly isLenient: boolean
   readonly hasUnknownDialect: boolean
 }

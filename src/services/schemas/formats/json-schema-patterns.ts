@@ -8,7 +8,7 @@ const STEPS_PER_CHARACTER = 20
 /** The cost of a Unicode class, or of a range beyond ASCII, whose case may have to be folded. */
 const STEPS_PER_WIDE_CLASS = 15_000
 const WIDE_CLASSES = /\\p|-(?:\\[xu]|[^\0-\x7f])/gi
-/** Matching costs at most the text's length times the instructions. This many make one step. */
+/** A match costs the text's length times the pattern's instructions, divided by this, in steps. */
 const MATCHING_PER_STEP = 10
 /** The limit on the instructions of all compiled patterns in the cache. */
 const MAX_KEPT = 200_000

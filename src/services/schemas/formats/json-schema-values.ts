@@ -20,13 +20,13 @@ import type { Steps } from './json-schema-steps.ts'
 import { asAdditional } from './json-schema-unevaluated.ts'
 import { Validator } from './json-schema-validation.ts'
 
-/** What making a set of values costs, in time and memory, beside its constraints. */
+/** The steps that are charged for creating a `Values`, besides one for each constraint. */
 const STEPS_PER_SET = 20
 /** Bounds with more digits are not rounded to integers. */
 const MAX_ROUNDED_DIGITS = 40
 const SIZED = [NUMBERS, TYPE.string, TYPE.array, TYPE.object]
 
-/** Makes each set of values of one comparison once, so that results about it can be kept. */
+/** Interns the `Values` of one comparison, so that results about them can be cached. */
 export class ValueSets {
   readonly steps: Steps
   readonly patterns = new Patterns()

@@ -296,8 +296,8 @@ class Printer {
 }
 
 /**
- * Returns the entry types to print as `map<…>`. Message indexes count an entry type that is spelled
- * out, but not a map, so one before another message stays unless `mayRenumber`.
+ * Returns the map entry types to print as `map<…>`. Message indexes count a spelled-out entry type
+ * but not a map, so an entry before another message stays spelled out unless `mayRenumber`.
  */
 function foldedEntries(file: ProtoFile, mayRenumber: boolean): ReadonlySet<Message> {
   const uses = groupBy(fieldsIn(file), ({ type }) => type)

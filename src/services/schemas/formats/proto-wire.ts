@@ -11,8 +11,8 @@ import {
 } from './proto-file.ts'
 import type { Symbols } from './proto-symbols.ts'
 
-// Messages in the binary format. The decoders of protobufjs and protobuf-es spend time on every
-// field of a type for each message, also on absent ones; this one only on its bytes.
+// Encodes and decodes Protobuf's binary format. The decoders of protobufjs and protobuf-es spend
+// time on every field of a type, even on absent ones. This one spends it only on the bytes.
 
 /** Integers and enums are `bigint`, and strings are bytes. */
 export type Scalar = bigint | number | boolean | Uint8Array

@@ -79,7 +79,7 @@ class Comparison {
   #types(reader: Container, writer: Container): void {
     const byName = new Map(reader.messages.map((each) => [each.name, each]))
     for (const old of writer.messages) {
-      // Entries of maps are compared with their fields.
+      // A map's entry type is skipped here, and compared along with the map field.
       if (old.isMapEntry) continue
       const next = byName.get(old.name)
       if (next !== undefined) this.#messages(next, old)

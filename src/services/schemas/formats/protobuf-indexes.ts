@@ -11,7 +11,7 @@ import { protobufMismatch } from './protobuf-validation.ts'
 // in the file, of the one inside that, and so on. An empty list is short for the first message.
 // @kafkajs/confluent-schema-registry writes no indexes, and by default the first message.
 
-/** A lower byte would be the tag of a field 0, so no message begins with one. */
+/** The lowest first byte of a message. Data that begins with a lower one has message indexes. */
 const LOWEST_TAG = 8
 const NO_MESSAGE = 'its message indexes name no message of the schema'
 

@@ -13,8 +13,8 @@ import { enumValueOf, fits, hasType, membersOf, wireTypeOf } from './proto-wire.
 type UnknownFields = 'pass' | 'refuse'
 
 /**
- * Checks a message in the binary format. By default, fields that the schema does not have pass,
- * since programs hand on those of newer versions. A known field that a reader would skip does not.
+ * Checks a message in the binary format. Unknown fields pass by default, since programs pass on the
+ * fields of newer versions. A known field fails if a reader would skip it.
  */
 export function protobufMismatch(
   type: Message,

@@ -25,7 +25,7 @@ export const protobuf: SchemaFormat = {
 
 class ProtobufSchema implements ParsedSchema {
   readonly text: string
-  /** The normalized text. It is made at once, so that a schema with too long a one is refused. */
+  /** The normalized text is built eagerly, so that a schema is refused if that is too long. */
   readonly normalized: string
   readonly #compiled: CompiledFile
 
@@ -43,7 +43,7 @@ class ProtobufSchema implements ParsedSchema {
   /** A `FileDescriptorProto` in base64. */
   get serialized(): string {
     if (this.#compiled.file.text === undefined) return this.text
-    // A client for Java that normalizes does not count the entries of maps in message indexes.
+    // Map entries go last in a normalized schema, as Java's normalizing clients do not index them.
     return descriptorOf(this.#compiled, this.text === this.normalized)
   }
 

@@ -121,7 +121,7 @@ export class BatchValidator {
         : await this.#workers.invalidAmong(records, toCheck, checksContent, sender)
     if (refused.length + mismatched.length === 0) return { kind: 'valid' }
     const all = [...refused, ...mismatched].sort((one, other) => one.batchIndex - other.batchIndex)
-    // Each record is named once, since the Java client looks errors up by index. The key's wins.
+    // Only a record's first error is kept, since the Java client looks errors up by index.
     const distinct = all.filter((each, at) => each.batchIndex !== all[at - 1]?.batchIndex)
     return { kind: 'invalid', records: distinct.slice(0, MAX_INVALID_RECORDS) }
   }
