@@ -5,12 +5,12 @@
 const CONTROLS = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
 const CONTROLS_BUT_LAYOUT = /[^\P{Cc}\n\t]|[\p{Bidi_Control}\u2028\u2029]/gu
 
-/** Escapes all control characters, as `\u001b`. For a name or a cell, which stays on one line. */
+/** Escapes all control characters as `\u001b`, so that a name or table cell stays on one line. */
 export function escapeControls(text: string): string {
   return text.replace(CONTROLS, escaped)
 }
 
-/** Like `escapeControls`, but keeps line feeds and tabs. JSON keeps its meaning. */
+/** Like `escapeControls`, but keeps line feeds and tabs. Escaped JSON has the same value. */
 export function escapeControlsInLines(text: string): string {
   return text.replace(CONTROLS_BUT_LAYOUT, escaped)
 }

@@ -1,4 +1,4 @@
-/** DNS allows 253 characters. The time to convert an international name is quadratic. */
+/** Hosts are limited, since converting an international name is quadratic. DNS allows only 253. */
 const MAX_HOST_LENGTH = 1_000
 
 /** Parses an HTTP or HTTPS URL in linear time. Returns undefined for any other text. */

@@ -22,7 +22,7 @@ const CLASS_ITEM = String.raw`(?:\[:\^?\w+:\]|\\[pP](?:\{\^?\w+\}|.)|\\[dswDSW]|
 
 const TOKENS = new RegExp(
   [
-    // Flags and empty quoted text. A repetition after them repeats what is before them.
+    // Flags and empty quoted text match nothing, so a repetition after them repeats what precedes.
     String.raw`(?<nothing>\(\?[imsU-]*\)|\\Q\\E)`,
     String.raw`\\Q.*?(?:\\E|$)`,
     String.raw`\\x\{\w+\}|\\.`,

@@ -1,4 +1,4 @@
-/** V8 searches for longer texts in time that grows with the product of both lengths. */
+/** For a longer search text, V8's `indexOf` can take time in the product of both lengths. */
 const MAX_NATIVE_LENGTH = 250
 
 export type Search = (text: string, from?: number) => number

@@ -1,6 +1,6 @@
 import { MAX_HASHED_LENGTH } from '../long-names.ts'
 
-/** `close` ends an object or an array. `pause` says that `allow` or `feed` must come first. */
+/** `close` ends an object or array. After `pause`, the caller must call `allow` or `feed`. */
 export type Token =
   | 'object'
   | 'array'
@@ -177,7 +177,7 @@ export class JsonTokenizer {
     }
   }
 
-  /** Skips tokens until at most `depth` objects and arrays are open. No pause may lie between. */
+  /** Skips tokens until at most `depth` containers are open. The tokenizer must not pause. */
   skipTo(depth: number): void {
     while (this.depth > depth) this.next()
   }

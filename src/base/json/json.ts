@@ -10,7 +10,7 @@ export const MAX_NESTED = 300
 /** The most values in one JSON text. Each takes up to 4 µs and 100 bytes, however short. */
 export const MAX_VALUES = 100_000
 
-/** Its message completes a sentence that begins with, say, "the body", and quotes no data. */
+/** JSON exceeds a limit. The message lacks its subject, such as "the body", and quotes no data. */
 export class JsonLimitError extends SyntaxError {}
 
 /**
