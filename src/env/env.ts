@@ -74,8 +74,8 @@ export interface Disk {
   /** Reports whether a device is so slow at present that synchronous calls might wait for it. */
   isSlow?(): boolean
   /**
-   * Resolves when the file system has just taken a change of this directory, so that a synchronous
-   * one is unlikely to wait. Never rejects. Missing where synchronous calls cannot wait.
+   * Makes a test change in the directory on another thread, and resolves when it is done, so that a
+   * synchronous change is unlikely to block. Never rejects. Absent if calls cannot block.
    */
   whenWritable?(directory: string): Promise<void>
   /**
@@ -276,7 +276,7 @@ export interface IncomingResponse {
   readonly body: Buffer | undefined
 }
 
-/** What a port serves besides HTTP/1.1. It tells them apart by the first bytes of a client. */
+/** The protocols that a port serves besides HTTP/1.1, told apart by a client's first bytes. */
 export interface HttpPortSharing {
   /** Serves HTTP/2 too: without TLS to clients that begin with it, with TLS by ALPN. */
   readonly http2?: boolean | undefined
@@ -297,7 +297,7 @@ export interface HttpPortSharing {
   readonly relayed?: ((serve: (socket: Socket, remoteAddress: string) => void) => void) | undefined
 }
 
-/** A client of a broker's listener whose bytes go to a service. */
+/** A client that has connected to a Kafka listener, and that the broker relays to a service. */
 export interface RelayedClient {
   readonly protocol: 'amqp' | 'http'
   readonly remoteAddress: string

@@ -16,9 +16,9 @@ export async function freePorts(network: Network, host: string, count: number): 
 }
 
 /**
- * Like `freePorts`, but for about a minute the system gives these ports only to who asks for them
- * by number: each has a closed connection in the state TIME_WAIT. A listener could not keep them,
- * since the port of a node that does not serve has to refuse connections.
+ * Like `freePorts`, but leaves a connection in TIME_WAIT on each port, so that for about a minute
+ * the system does not choose it as a free port. Keeping a listener open would not do, since the
+ * port of a node that does not serve has to refuse connections.
  */
 export function reservedPorts(network: Network, host: string, count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, () => reservedPort(network, host)))

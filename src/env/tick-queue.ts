@@ -1,6 +1,6 @@
 import type { Clock } from './env.ts'
 
-/** The time limit of a step. Up to three run before sockets are polled (env/node/clock.ts). */
+/** How long the queue runs at a time. It may run thrice between two polls (env/node/clock.ts). */
 export const STEP_MS = 10
 
 /**

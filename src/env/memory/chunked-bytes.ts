@@ -66,7 +66,7 @@ export class ChunkedBytes {
     this.#length = length
   }
 
-  /** Stops charging the array's memory. Remaining users, such as a read, will soon end. */
+  /** Gives the array's bytes back to the shared limit, even if a read is still using them. */
   release(): void {
     this.#memory?.take(-this.#takenBytes)
     this.#memory = undefined

@@ -5,7 +5,7 @@ const MAX_BYTES = 2 * 1024 * 1024
 
 /**
  * Stores whole pages of a file with one system call, past the page cache (O_DIRECT and O_DSYNC).
- * That saves about as much time as the way to another thread and back takes.
+ * That saves about as much time as a round trip to Node's thread pool takes.
  */
 export class DirectWriter {
   readonly #descriptor: number

@@ -24,9 +24,8 @@ import { diskError, isSystemError } from './disk-file.ts'
 const ENTRY = /^\.lock\.[0-9a-z]{9}(\.[0-9a-z]+){4}\.[0-9a-f]{8}$/
 
 /**
- * Number of checks after which a later entry counts as the holder, and not as another process that
- * is starting. This is not a duration, because time also passes while a busy machine keeps all of
- * them from running.
+ * After this many checks, a newer lock entry counts as the lock's holder, and not as another
+ * starting process. It is no duration, since a busy machine may keep all of them from running.
  */
 const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20

@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import timers from 'node:timers'
 import { TcpPort } from './tcp-port.ts'
 
-/** How long a port is open early. A broker that repairs its logs for longer must not look ready. */
+/** An early port listens for this long, so that a broker that repairs logs does not look ready. */
 const MAX_MS = 1_000
 
 /**
@@ -13,8 +13,8 @@ export class EarlyPorts {
   readonly #ports = new Map<string, { readonly opened: TcpPort; readonly limit: NodeJS.Timeout }>()
 
   /**
-   * Opens a port for one second. If it was opened before, that second begins again. Connections
-   * wait longer: librdkafka before 1.0 takes a broker that closes one for Kafka 0.9, and for 20
+   * Listens on a port for one second, which a repeated call renews. Accepted connections stay open
+   * after that: librdkafka before 1.0 takes a broker that closes one for Kafka 0.9, and for 20
    * minutes writes records without headers and timestamps. Ignores errors, because the start will
    * report them.
    */

@@ -73,7 +73,7 @@ const BASE = 'http://localhost'
 
 export type Target = Pick<URL, 'pathname' | 'search'>
 
-/** Matches request targets that `URL.parse` would not change. It takes many times as long. */
+/** Matches request targets that `URL.parse`, which is many times slower, would not change. */
 const PLAIN_TARGET = /^(\/|(?:\/[\w-][\w.-]*)+)(\?[!$-~]*)?$/
 
 export function targetOf(url: string): Target | null {

@@ -125,7 +125,7 @@ class Connection {
     this.#announcedStreams = streamsFor(options.limits, 0)
     session.setLocalWindowSize(CONNECTION_WINDOW_BYTES)
     session.on('stream', this.#begin)
-    // The client has begun once it acknowledges our settings, which it does at once.
+    // A client counts as started once it acknowledges our SETTINGS frame, which it does at once.
     session.on('localSettings', () => {
       this.#hasBegun = true
       this.#announceStreams()

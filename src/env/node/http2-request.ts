@@ -118,7 +118,7 @@ export class Http2Request implements HttpRequest, AsyncIterableIterator<Buffer> 
     return this.#waitedMs > (this.#isStreamed ? receiveIdleMs : receiveTimeoutMs)
   }
 
-  /** Called at each periodic check. True for a small request that was complete at the last one. */
+  /** True if the request is small, and was already complete at the previous periodic check. */
   isLongPoll(): boolean {
     return this.isComplete && this.#receivedBytes <= MAX_POLL_BYTES && this.#completeChecks++ > 0
   }

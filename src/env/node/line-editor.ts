@@ -45,7 +45,7 @@ export class LineEditor {
       this.#lines.length = 0
       onInterrupt()
       if (this.#waiting === undefined) return
-      // These keys leave the typed line on the screen, and end it.
+      // Simulate Ctrl-E and a line break, so that the typed line stays on the screen.
       const answer = this.#waiting
       this.#waiting = () => answer('')
       this.#readline.write(null, { ctrl: true, name: 'e' })

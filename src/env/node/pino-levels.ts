@@ -2,9 +2,8 @@ import type { Logger } from 'pino'
 import { type LogLevels, ROOT_LOGGER } from '../log-levels.ts'
 
 /**
- * The levels of a pino logger and its children, which are known by their field `room`. The others,
- * such as the audit log, keep their level: the clients that it records must not be able to turn it
- * off.
+ * The levels of a pino logger and of its children that are named by a field `room`. Other children,
+ * such as the audit log, keep their level, so that audited clients cannot turn it off.
  */
 export class PinoLevels implements LogLevels {
   readonly #root: Logger

@@ -38,10 +38,9 @@ export interface SendTarget {
 }
 
 /**
- * Sends buffers and parts of files over one socket, in order. Parts of files go from the page cache
- * to the socket within the kernel. The stream does not know about them, so they are sent only while
- * it has nothing to send. When the kernel accepts no more, the stream gets the next few bytes: it
- * reports when there is space again.
+ * Sends buffers and parts of files over one socket, in order. Parts of files go out with sendfile,
+ * which bypasses Node's stream, so they are sent only while that stream is empty. When the kernel
+ * accepts no more, the next few bytes go through the stream, which reports when there is space.
  */
 export class SendQueue {
   readonly #target: SendTarget

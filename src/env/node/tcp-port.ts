@@ -2,8 +2,8 @@ import net from 'node:net'
 import timers from 'node:timers'
 import { NetworkError } from '../env.ts'
 
-// 4,000 simultaneous connection attempts were accepted eleven times faster than with Node's default
-// of 511. The kernel limits the value to net.core.somaxconn.
+// With this backlog, 4,000 simultaneous connections were accepted eleven times faster than with
+// Node's default of 511. The kernel limits the value to net.core.somaxconn.
 export const LISTEN_BACKLOG = 4096
 // Keep-alive probes detect peers that vanished. By the system's default they begin after two hours.
 export const KEEP_ALIVE_DELAY_MS = 60_000

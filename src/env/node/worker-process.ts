@@ -13,8 +13,8 @@ const ORPHAN_MS = 30_000
 export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed }) => {
   // The module is loaded on first use, since most brokers never start a worker.
   const { spawn } = process.getBuiltinModule('node:child_process')
-  // The loaders, debuggers and limits of a process that embeds the broker are not for this script.
-  // Nor are its certificates, which Node 20 would read at the start.
+  // The worker must not inherit the loaders, debuggers and limits of a process that embeds the
+  // broker, nor its extra certificates, which Node 20 would read at the start.
   const { NODE_OPTIONS: _options, NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env
   const args = [`--max-old-space-size=${heapMegabytes}`, bundledScript(script)]
   const child = spawn(process.execPath, args, {

@@ -96,8 +96,8 @@ export class S3Store implements ObjectStore {
     try {
       return await put(false)
     } catch (error) {
-      // The retry without quotes needs proof that the ETag matches: other stores may ignore such a
-      // condition.
+      // Before a retry with an unquoted ETag, a read checks that the ETag matches, since some
+      // stores may ignore an unquoted `If-Match`.
       if (!isConflict(error) || (await this.read(key))?.etag !== ifMatch) throw error
       return put(true)
     }
