@@ -17,7 +17,7 @@ export async function readBody(
   const tooLarge = () => new HttpError(413, `a body has at most ${maxBytes} bytes`)
   const announced = Number(request.header('content-length'))
   if (announced > maxBytes) throw tooLarge()
-  // The body goes into one growing buffer, since in a list even a 1-byte chunk takes hundreds.
+  // One growing buffer is used, since a list would take hundreds of bytes for a 1-byte chunk.
   let body = Buffer.alloc(0)
   let bytes = 0
   try {

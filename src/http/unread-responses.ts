@@ -3,7 +3,7 @@ import { HttpError } from './http-error.ts'
 import { Shares } from './shares.ts'
 
 const MAX_BYTES = 1024 * 1024 * 1024
-/** Responses up to this size always pass. A refused response to a write would make it repeat. */
+/** Responses up to this size are never refused, or clients would repeat writes that succeeded. */
 const SMALL_BYTES = 512 * 1024
 
 /** Limits the memory of large responses that clients have not read. One address may have half. */
