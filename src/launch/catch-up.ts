@@ -4,9 +4,9 @@ import { hasRole } from '../config/node-roles.ts'
 const MAX_EXAMPLES = 3
 
 /**
- * Tells whether a node that has started is a full member again, so that the next one may stop.
- * Once it has been, it stays so: if every node lagged on some partition, as under too much load,
- * clients would otherwise find none of them.
+ * Tells whether a restarted node has caught up, so that a rolling restart may stop the next one.
+ * Once it has, it stays ready: otherwise, under a load that makes every node lag on some partition,
+ * clients would find no ready node.
  */
 export class CatchUp {
   readonly #broker: BrokerContext

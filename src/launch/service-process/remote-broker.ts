@@ -107,7 +107,7 @@ export class RemoteBroker implements LocalBroker {
   readonly signerOf: LocalBroker['signerOf'] = (...args) =>
     this.#options.calls.call('signerOf', ...args)
 
-  /** Caches the keys that exist. A stale one only changes an error text: `signerOf` decides. */
+  /** Caches keys that exist. A stale entry only changes an error text, as `signerOf` decides. */
   async hasAccessKey(listener: string, keyId: string): Promise<boolean> {
     const [known, name] = [this.#accessKeys, `${listener} ${keyId}`]
     if (known.has(name)) return true

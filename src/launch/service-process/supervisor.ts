@@ -69,7 +69,7 @@ export class ServiceSupervisor {
       urls: this.#urls,
       whyNotReady: () => this.#whyNotReady(),
       metrics: () => this.#metrics(),
-      // A process that is still to start reads the new data anyway.
+      // Only a running process is told of a restore, since a new one reads the new data anyway.
       restored: async (how) => {
         serving.link.update()
         await this.#running?.call('restored', how)

@@ -32,7 +32,7 @@ export class WatchedProcess {
   use: ResourceUse = { residentBytes: 0, cpuSeconds: 0 }
   readonly #options: WatchedProcessOptions
   readonly #child: GuardedProcess
-  /** How long the child has not answered. Counting pings leaves our own pauses out. */
+  /** How long the child has been silent, counted in pings so that our own stalls do not count. */
   #silentMs = 0
   #maxSilentMs = HUNG_MS
   #whyKilled: string | undefined
@@ -60,7 +60,7 @@ export class WatchedProcess {
     return this.#silentMs >= SLOW_MS
   }
 
-  /** Makes the process be killed as soon as it is slow, since the broker waits for it to stop. */
+  /** Lowers the time after which a silent process is killed, since the broker wants to stop. */
   hurry(): void {
     this.#maxSilentMs = SLOW_MS
   }
