@@ -8,9 +8,9 @@ import { problemOf } from './problems.ts'
 const PARTITIONS_PER_CHANGE = 2_000
 
 /**
- * Does for the partitions that this broker leads what the controller waits for: checks that they
- * are empty before they become copies, and seals them before clients may write. What fails is done
- * again with the next call.
+ * Prepares the mirrored partitions that this broker leads, and confirms that to the controller. It
+ * checks that they are empty before they become copies, and seals them before clients may write. A
+ * step that fails is repeated with the next call.
  */
 export class Confirmations {
   readonly #cluster: Cluster

@@ -16,7 +16,7 @@ import { planTopics } from './topic-plan.ts'
 /** The value of `topicAuthorizedOperations` from a source that does not report permissions. */
 const UNKNOWN_OPERATIONS = -2_147_483_648
 
-/** Stores a mirror, once this broker has found that it will work. Rejects with the first reason. */
+/** Checks that a mirror will work, and stores it. Rejects with the first problem found. */
 export async function createMirror(
   cluster: Cluster,
   name: string,
@@ -57,7 +57,7 @@ export async function createMirror(
   }
 }
 
-/** Checks the name and the number of mirrors before anything is dialled. So does the controller. */
+/** Checks the name and the number of mirrors before connecting. The controller checks again. */
 function requireRoom(cluster: Cluster, name: string, wanted: NewMirror): MirrorImage | undefined {
   if (!/^[A-Za-z0-9][\w.-]{0,99}$/.test(name)) {
     throw refusal('the name of a mirror has up to 100 letters, digits, ".", "_" and "-"')

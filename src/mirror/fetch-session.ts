@@ -10,7 +10,7 @@ export interface SessionPartition {
   readonly sourceEpoch: number
   /** The number of the last fetch request that still wanted this partition. */
   wantedIn: number
-  /** True if its last response was unusable. The source resends that only if it is added anew. */
+  /** True if the partition's last data was unusable. Only a new session entry gets it again. */
   needsReset: boolean
 }
 
@@ -33,7 +33,7 @@ const SESSION_ERRORS: ReadonlySet<number> = new Set([
  */
 export class FetchSession {
   readonly version: number
-  /** True if the next request leaves out a partition, to add it anew with the one after. */
+  /** True if the next request drops a partition from the session, so that it can be added again. */
   hasResets = false
   readonly #byCopy = new Map<TrackedCopy, SessionPartition>()
   readonly #byKey = new Map<string, SessionPartition>()
@@ -85,7 +85,7 @@ export class FetchSession {
       if (!isSame) news.push(tracked)
     }
     const forgotten = this.#forgetUnwanted()
-    // A new copy of a partition that this request forgets is added with the next request.
+    // A partition that this request removes from the session is added again only by the next one.
     const gone = new Set(forgotten.map((tracked) => this.#keyOf(tracked)))
     const added = news.filter((tracked) => !gone.has(this.#keyOf(tracked)))
     return {

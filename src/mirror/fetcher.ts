@@ -21,7 +21,7 @@ import { lacksPermission, problemOf } from './problems.ts'
 import { emptyBatchesFor } from './tails.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
-/** Handles what a fetcher cannot. The copy stays paused until the owner sets its `resumeMs`. */
+/** Handles fetch errors. The partition stays paused until the owner sets its `resumeMs`. */
 export interface FetcherOwner {
   /** Returns the size limit for one fetch response. */
   maxBytes(): number
@@ -61,7 +61,7 @@ const START_MOVES: Obstacle = { passing: 'the start of its log is being moved' }
  */
 export class Fetcher {
   readonly node: Node
-  /** The copies, those that just got records last: without a session, responses fill in order. */
+  /** The partitions to fetch. One that gets records moves to the end, so that none is starved. */
   readonly copies = new Set<TrackedCopy>()
   readonly #client: KafkaClient
   readonly #owner: FetcherOwner
@@ -185,7 +185,7 @@ export class Fetcher {
       return false
     }
     tracked.addSample(logStartOffset, fetched.highWatermark)
-    // A divergence here means that the source starts beyond the copy, whose records will soon go.
+    // A divergence here means that the source's log starts at or after the end of the copy.
     const obstacle = diverges ? START_MOVES : await copy.append(fetchOffset, fetched)
     copy.followStart(logStartOffset)
     if (obstacle !== undefined) {

@@ -27,8 +27,8 @@ interface Write {
 
 /**
  * Returns the longest recent pause of a producer that may write again, by the timestamps in the
- * copies. A topic counts as a producer too, since a job that runs at intervals has a new id each
- * time.
+ * copies. All writes to a topic also count as one producer, since a job that runs at intervals has
+ * a new producer id each time.
  */
 export async function slowestPace(
   client: KafkaClient,

@@ -52,7 +52,7 @@ export class RunningMirrors implements Mirroring {
     if (this.#cluster.keyring.isConfigured) void this.#reencrypt()
   }
 
-  /** Runs only at the start, or brokers with different first keys would undo each other forever. */
+  /** Re-encrypts secrets only at the start, or brokers with different keys would never finish. */
   async #reencrypt(): Promise<void> {
     while (!this.#isStopped) {
       try {

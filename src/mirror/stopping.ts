@@ -110,7 +110,7 @@ function sourceTrouble(message: string): BrokerError {
   return new BrokerError(ErrorCode.BROKER_NOT_AVAILABLE, `not stopped: ${message}; ${FORCE_ADVICE}`)
 }
 
-/** Throws if a problem blocks the stop. A topic's problem is no reason to force all topics. */
+/** Throws if a problem of the whole mirror, or of one of the chosen topics, blocks the stop. */
 function requireNoProblem(
   name: string,
   problems: readonly MirrorProblem[],
