@@ -218,7 +218,7 @@ export function stampDeleteHorizon(bytes: Buffer, horizonMs: number): void {
   putInt64(bytes, BASE_TIMESTAMP, horizonMs)
 }
 
-/** Clears the flag. The base timestamp stays for the records' deltas. `stampCrc` must follow. */
+/** Clears the delete horizon flag, but keeps the base timestamp. `stampCrc` must follow. */
 export function stampNoDeleteHorizon(bytes: Buffer): void {
   bytes.writeInt16BE(attributesOf(bytes, 0) & ~DELETE_HORIZON_BIT, ATTRIBUTES)
 }

@@ -8,7 +8,7 @@ export const NO_RECORD = -1
 export interface Conflict {
   /** The offset that the record expected. Undefined if an open transaction has written the key. */
   readonly expectedOffset: number | undefined
-  /** The offset to expect instead. Undefined in a transaction, or if it is in the refused batch. */
+  /** The key's actual offset. Undefined if an open transaction or the refused batch wrote it. */
   readonly currentOffset: number | undefined
 }
 
@@ -30,7 +30,7 @@ export function conflictIn(message: string): Conflict | undefined {
   const match = CONFLICT.exec(message)
   if (match === null) return undefined
   const [, expectedOffset, currentOffset] = match.map((text) => (text ? Number(text) : undefined))
-  // A clause after the offset says that it counts an earlier record of the batch.
+  // If a clause follows the offset, it belongs to an earlier record of the refused batch.
   return { expectedOffset, currentOffset: match[3] === undefined ? currentOffset : undefined }
 }
 

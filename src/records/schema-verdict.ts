@@ -3,7 +3,7 @@ import type { SchemaUse } from './schema-ids.ts'
 // What the broker asks about the schemas of a batch, and what it is told. The code that answers is
 // the registry's, which the broker may not import.
 
-/** Valid, uncompressed records, which end with `bytes`. */
+/** Well-formed, uncompressed records, from `start` to the end of `bytes`. */
 export interface RecordsToValidate {
   readonly bytes: Buffer
   readonly start: number

@@ -89,7 +89,7 @@ function decompressFrame(
 ): Buffer {
   const boundOf = (sizeBytes: number, isStored: boolean) =>
     isStored ? sizeBytes : Math.min(frame.maxBlockBytes, sizeBytes * BEST_RATIO)
-  // This is the size if every block is full, which is usually exact to within one block.
+  // This bound on the output assumes full blocks, and is usually exact to within one block.
   let bound = 0
   forEachBlock(bytes, frame, (start, end, isStored) => {
     bound += boundOf(end - start, isStored)

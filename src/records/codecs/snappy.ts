@@ -98,7 +98,7 @@ function isFramed(bytes: Buffer): boolean {
   )
 }
 
-/** Gets the range of the elements, and the decompressed size that the block declares. */
+/** Called with the range of a block's compressed data, and the size that the block declares. */
 type VisitBlock = (start: number, end: number, sizeBytes: number) => void
 
 function forEachBlock(bytes: Buffer, visit: VisitBlock): void {
