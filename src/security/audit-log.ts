@@ -37,7 +37,7 @@ export class AuditLog {
     this.#logger.info(fieldsOf(entry), outcome)
   }
 
-  /** Logs a refusal, unless it repeats one of the same `kind`, which no client may choose. */
+  /** Logs a refusal, unless it repeats one of the same `kind`. `kind` must not be client input. */
   refused(entry: AuditEntry, kind: string): void {
     const { principal, remoteAddress, errors } = entry
     const suppressed = this.#suppressed([kind, principal, remoteAddress, ...errors].join(' '))

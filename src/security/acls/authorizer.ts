@@ -173,8 +173,8 @@ export class Access {
 
   /**
    * Decides by the ACLs that match the resource. DENY takes precedence over ALLOW. If no ACL
-   * matches the resource, `allow.everyone.if.no.acl.found` decides. Guarded topics and groups are
-   * only for nodes, and for those whose ACL names Ottla's own.
+   * matches the resource, `allow.everyone.if.no.acl.found` decides. Ottla's own topics and groups
+   * are only for nodes, and for ACLs whose name has the prefix that `guardOf` returns.
    */
   #decide(operation: Operation, resourceType: ResourceType, name: string): boolean {
     const { allowWithoutAcls, confinement } = this.#rules

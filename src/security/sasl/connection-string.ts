@@ -72,7 +72,7 @@ export class ConnectionStringSasl implements SaslMechanisms {
     if (keyName.includes(':')) return undefined
     const authorization = `Basic ${Buffer.from(`${keyName}:${key}`).toString('base64')}`
     try {
-      // An exchange does not know its client's address, so all such logins share one in the queue.
+      // The client's address is unknown here, so all such logins queue under one placeholder.
       return await this.#login.userOf({ authorization, remoteAddress: USER }, this.#users)
     } catch (error) {
       if (!(error instanceof TooManyLogins)) throw error

@@ -53,7 +53,7 @@ export class HttpLogin {
     for (const credentials of attempts) {
       const user = await this.#attempt(credentials, salting.salt, mechanisms)
       if (user === undefined) continue
-      // This also caches the salted passwords of failed mechanisms, which are tried first again.
+      // The salted passwords of failed mechanisms are cached too, as each login tries them first.
       salting.keep()
       return user
     }

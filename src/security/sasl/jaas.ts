@@ -102,7 +102,7 @@ function tokensOf(text: string): Token[] {
   const tokens: Token[] = []
   const lastEnd = text.lastIndexOf('*/')
   while (pattern.lastIndex < text.length) {
-    // A `/*` without an end counts as a word. `lastEnd` saves searching the rest again for each.
+    // An unclosed `/*` counts as a word. `lastEnd` detects that without searching the text again.
     if (text.startsWith('/*', pattern.lastIndex) && lastEnd >= pattern.lastIndex + 2) {
       pattern.lastIndex = text.indexOf('*/', pattern.lastIndex + 2) + 2
       continue
