@@ -10,7 +10,7 @@ const MAX_FIELDS = 2_000
 /** An object with more names is taken for a map. */
 const MAX_MEMBERS = 300
 const MAX_NAME_LENGTH = 100
-/** Limits the digests of fields that are kept for all keys. Further keys are not compared. */
+/** The most hashes of field values that are kept, for all keys. Further keys are not compared. */
 const MAX_DIGESTS = 4_000_000
 /** A field counts as constant or repeating only after this many values. */
 const MIN_COMPARISONS = 10
@@ -20,7 +20,7 @@ const [ITEMS, OTHERS] = ['[]', '*']
 class Field {
   readonly path: string
   readonly depth: number
-  /** The field's position among the digests of a key. Undefined if it can repeat in a record. */
+  /** The field's index in `KeyState.digests`. Undefined if it can occur twice in a record. */
   readonly index: number | undefined
   readonly children = new Map<string, Field>()
   bytes = 0
@@ -38,7 +38,7 @@ class Field {
   }
 }
 
-/** Which fields the bytes of values go to, and which of them carry nothing new. */
+/** Measures each field's share of the value bytes, and finds constant and repeating fields. */
 export class FieldShares {
   readonly #root = new Field('', 0, 0)
   readonly #counts = { json: 0, decoded: 0, other: 0, tombstones: 0 }

@@ -70,8 +70,9 @@ export class KeyCounts {
 
   /**
    * Estimates what compaction would save. `sampled` is the share of the sampled partitions' records
-   * that is in the sample. The missed keys are estimated from those seen in one stratum and in two
-   * (Chao and Lin, 2012). Counting records would underestimate them where a key's are adjacent.
+   * that is in the sample. Missed keys are estimated from those seen in one and in two sampled
+   * slices (Chao and Lin, 2012). Counting records instead would fail where a key's records are
+   * adjacent.
    */
   compaction(sampled: number): CompactionData | null {
     if (this.#withKey === 0) return null

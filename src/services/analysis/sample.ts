@@ -15,7 +15,7 @@ export interface SampleOptions {
 }
 
 const STRATA = 64
-/** Shorter runs of records tell nothing about their batches and keys. */
+/** The fewest records in a sampled slice. Fewer would tell nothing about batches and keys. */
 const MIN_STRATUM_RECORDS = 100
 const FETCH_BYTES = 256 * 1024
 
