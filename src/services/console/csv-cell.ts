@@ -2,7 +2,7 @@
 const ACTIVE_START = /^[\s=+\-@#'＝＋－＠]/
 /** Numbers that a spreadsheet shows as they are written. */
 const PLAIN_NUMBER = /^(0|[1-9]\d{0,10})$/
-/** The letters that numbers, dates and times may have. */
+/** Matches the letters in numbers, dates and times: months, AM and PM, and E, T and Z. */
 const NUMBER_WORDS = /(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6}|[ap]m?|[etz]/gi
 const NUMBER_SIGNS = /^[\p{Nd}\p{Sc}\s.,:/()%+-]*$/u
 const LONGEST_NUMBER = 400

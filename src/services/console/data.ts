@@ -54,7 +54,7 @@ export interface TrafficData {
 export interface TopicClientsData {
   readonly writers: readonly ClientData[]
   readonly readers: readonly ClientData[]
-  /** Whether the brokers note who produces and fetches. */
+  /** True if the lists include the clients that brokers have seen producing and fetching. */
   readonly isWatched: boolean
   /** Sentences that say which clients may be missing from the lists, and why. */
   readonly gaps: readonly string[]

@@ -26,7 +26,7 @@ const FORMATS: ReadonlyMap<string, Format> = new Map<string, Format>([
   ['csv', { type: 'text/csv; charset=utf-8', head: CSV_HEAD, line: csvRow }],
 ])
 
-/** The limit counts offsets, so that an export is refused at once and never cut short. */
+/** An export is limited by offsets, which are known in advance, so that it is never cut short. */
 const MAX_OFFSETS = 10_000_000
 const PART_CHARACTERS = 256 * 1024
 const MIN_PAUSE_MS = 100
@@ -101,7 +101,7 @@ async function* partsOf(
   let begun: number | undefined
   try {
     for await (const { records, rest, isGap } of scan(client, name, ranges)) {
-      // Retention may move the start of a partition whose turn has not come, which leaves no hole.
+      // Deleted records are an error only within a partition whose export has begun.
       if (isGap && rest.partition === begun) {
         throw new HttpError(409, `records of ${name} were deleted during its export`)
       }

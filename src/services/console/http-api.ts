@@ -37,7 +37,7 @@ export interface ConsoleOptions {
   readonly logger: Pick<Logger, 'info'>
 }
 
-/** A record of 1 MiB may take more as JSON. */
+/** The limit on a request body leaves room for a record of 1 MiB, which is larger as JSON. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
 const ONLY_READS = 'the console only reads'
 /** These headers forbid frames, in which another site could trick a visitor into clicks. */

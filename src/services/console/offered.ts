@@ -57,7 +57,7 @@ function running<Offer>(offer: Offer | undefined, service: string): NonNullable<
   )
 }
 
-/** Refuses remote changes to a service on loopback, which trusts its users more, as with files. */
+/** Refuses remote changes to a service on loopback, where users may do more, such as use files. */
 function requireReach(
   { host, http }: ConsoleRequest,
   offer: { readonly host: string },

@@ -3,10 +3,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import { type JobNames, JobStore } from '../jobs/store.ts'
 
-/**
- * Each client reads the queries and connectors for itself, since the cluster may allow that to only
- * some of them.
- */
+/** Keeps the stored queries and connectors separately for each client, since their ACLs differ. */
 export class QueryStores {
   #stores = new WeakMap<KafkaClient, Map<JobNames, JobStore>>()
 

@@ -25,7 +25,7 @@ export interface RecordPage {
 
 /** After this time, a search returns what it has found. */
 const SEARCH_MS = 3_000
-/** Limits the offsets of one read over all partitions, as the time is checked only in between. */
+/** The most offsets in one read of all partitions. `SEARCH_MS` is checked only between reads. */
 const MAX_WINDOWS = 50_000
 /** The window, the offsets read at once from a partition, stops growing at this many bytes. */
 const WINDOW_BYTES = 256 * 1024
@@ -159,7 +159,7 @@ async function readRanges(
     partitionMaxBytes,
     onUnreadable,
   })
-  // Each range has an end, or the others would be read on while one waits for tiered storage.
+  // End offsets keep the reader from running ahead while a partition waits for tiered storage.
   reader.assign(
     ranges.map(({ partition, start, end }) => ({
       topic,

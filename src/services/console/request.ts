@@ -21,7 +21,7 @@ import type { Sampler } from './sampler.ts'
 /** What the routes of all pages get. */
 export interface ConsoleRequest extends Caller {
   readonly decoder: RecordDecoder
-  /** Rejects where `decoder` would leave a record undecoded for the moment. */
+  /** Like `decoder`, but rejects if a record cannot be decoded for a temporary reason. */
   readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
   readonly exportSlots: Slots

@@ -97,6 +97,6 @@ function add(samples: Sample[], latest: Sample): void {
     entries += written.size + groups.length
     return entries > MAX_ENTRIES || latest.timeMs - timeMs > KEPT_MS
   })
-  // Keep a minimum of samples: with fewer, the short intervals of the start would be used again.
+  // Some samples always stay, or the short pauses of `FIRST_STEPS_MS` would apply again.
   samples.splice(0, Math.min(lastToDrop + 1, samples.length - FIRST_STEPS_MS.length - 1))
 }

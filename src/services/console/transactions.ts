@@ -8,7 +8,7 @@ import type { RecordData } from './data.ts'
 
 type Transaction = NonNullable<RecordData['transaction']>
 
-/** This covers a page of most records. The others are read in further fetches. */
+/** The fetch size per partition, which covers most pages. Larger ones take further fetches. */
 const FETCHED_BYTES = 64 * 1024
 const WAIT_MS = 20
 

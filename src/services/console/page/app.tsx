@@ -16,7 +16,7 @@ const SESSION_MS = 30_000
 export function App() {
   const { parts, query } = usePlace()
   const [name = FIRST_PAGE, ...rest] = parts
-  // Links to the list of topics may have a search and no name of a page.
+  // An address with a query but no page name is redirected to the list of topics.
   if (parts.length === 0 && query.size > 0) location.replace(`${placeOf('topics')}?${query}`)
   const { data: session } = useView<SessionData>('session', SESSION_MS)
   const Page = usePage(name)

@@ -34,7 +34,7 @@ export function Confirm(props: ConfirmProps) {
 }
 
 function Question(props: ConfirmProps & Closing) {
-  // The question stays the same when the view behind it is loaded again.
+  // The first props are kept, so that the dialog does not change when the page's data reloads.
   const [{ verb, what, request, done, next, close, children }] = useState(props)
   const isDestructive = request[2] === 'DELETE'
   const submit = async () => {

@@ -22,7 +22,7 @@ export function extended(history: History, group: GroupDetails): History {
   ]
   if (last === undefined) return { lag, rate: history.rate, last: group }
   const passedMs = timeMs - last.timeMs
-  // The first two points come at once, so that there is a line.
+  // The first two points do not wait for `RATE_MS`, so that the chart soon has a line.
   if (passedMs < (history.rate.length < 2 ? 1 : RATE_MS)) return { ...history, lag }
   const value = (committedBetween(last, group) * 1_000) / passedMs
   return { lag, rate: [...recent(history.rate), { timeMs, value }], last: group }

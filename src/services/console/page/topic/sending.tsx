@@ -38,7 +38,7 @@ export function Produce({ topic: { name, partitions }, close }: TopicDialogProps
     <Dialog
       title={`Produce to ${name}`}
       action="Send"
-      // Until the subjects are loaded, the record would lack the schema that its readers expect.
+      // Sending waits until the subjects are loaded, or the record could lack its schema.
       isDisabled={loaded.data === undefined && loaded.problem === undefined}
       {...{ submit, close }}
     >
