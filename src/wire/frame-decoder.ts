@@ -10,8 +10,8 @@ const SCRATCH_BYTES = 64 * 1024
  */
 const CARRY_BYTES = 32 * 1024
 /**
- * Size of the first read after a frame larger than the scratch: the next one is likely as large,
- * and less of it is copied.
+ * The size of the first read after a frame that exceeded the shared buffer. The next frame is
+ * likely as large, and a short read means that less of it has to be copied.
  */
 const HEAD_BYTES = 4 * 1024
 const LENGTH_BYTES = 4
@@ -131,8 +131,7 @@ export class FrameDecoder {
   received(length: number): void {
     if (this.#readingFrame) {
       this.#filled += length
-      // While memory is exhausted, the frame grows only when more bytes have arrived, in the
-      // scratch.
+      // While memory is exhausted, the frame's buffer does not grow before more bytes arrive.
       if (!this.#memory.isExhausted) this.#growFrame()
       return
     }
