@@ -18,6 +18,6 @@ export function jsonResponse(status: number, value: unknown): HttpResponse {
 
 /** Adds headers. Those that the response has already are kept. */
 export function withHeaders(response: HttpResponse, more: HttpResponse['headers']): HttpResponse {
-  // `Object.assign` is used because a second spread takes several times as long.
+  // A second spread takes several times as long as `Object.assign` (bench/http-publish.ts).
   return { ...response, headers: Object.assign({}, more, response.headers) }
 }

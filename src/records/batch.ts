@@ -49,7 +49,7 @@ export const KNOWN_CLIENT_BITS = 0b111111
 const TWO_TO_32 = 4294967296
 
 // Indexed reads are several times faster than Buffer's own methods. The caller must ensure that the
-// header is complete.
+// header is complete. The `produce-…` loads of bench/scenarios.ts measure this path.
 
 function int16At(bytes: Buffer, position: number): number {
   return ((bytes[position]! << 24) | (bytes[position + 1]! << 16)) >> 16

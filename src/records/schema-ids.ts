@@ -182,8 +182,8 @@ export function packedIndexes(bytes: Uint8Array, start: number, end: number): nu
 }
 
 /**
- * A fast path that takes a third of the time of a cursor. Returns the id with which the key, or the
- * value, of every record begins, or -1 if there is no such single id.
+ * Returns the id with which the key, or the value, of every record begins, or -1 if there is no
+ * such single id. It takes a third of a cursor's time; bench/schema-validation.ts uses this path.
  */
 function onlyIdOf(bytes: Buffer, start: number, count: number, part: RecordPart): number {
   const isValue = part === 'value'

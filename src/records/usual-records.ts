@@ -14,7 +14,8 @@ const lastWalk: { -readonly [K in keyof Walk]: Walk[K] } = {
 /**
  * A fast path for `walkRecords` that takes half the time, because it tracks only numbers. Returns
  * undefined for records that are invalid or unusual, which the cursor must check. `bytes` must end
- * with the last record. The result is reused by the next call.
+ * with the last record. The result is reused by the next call. The `produce-…` loads of
+ * bench/scenarios.ts measure this path.
  */
 export function walkUsualRecords(
   bytes: Buffer,

@@ -19,7 +19,8 @@ export interface Child {
   signal(name: NodeJS.Signals): boolean
 }
 
-// Import this module dynamically: node:child_process adds a twentieth to a broker's startup.
+// Import this module dynamically: node:child_process adds a twentieth to a broker's startup, which
+// bench/first-message.ts measures.
 
 /**
  * Starts any program, sharing the terminal with this process. May throw, besides emitting errors.

@@ -16,7 +16,8 @@ let isLooking = false
  * Lets a small heap grow further between two full collections. V8 counts dead buffers as heap, and
  * lets 32 MiB of them gather before it collects young objects. With less room than that, the bodies
  * of HTTP responses and the parts of uploads cause one full collection after the other, which
- * doubles the processor time of a replay. It affects the whole process, so no library may call it.
+ * doubles the processor time of a replay from a bucket (the load of bench/tiered.ts). It affects
+ * the whole process, so no library may call it.
  */
 export function keepHeapRoom(): void {
   if (isLooking) return

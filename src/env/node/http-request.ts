@@ -73,7 +73,7 @@ const BASE = 'http://localhost'
 
 export type Target = Pick<URL, 'pathname' | 'search'>
 
-/** Matches request targets that `URL.parse`, which is many times slower, would not change. */
+/** Matches targets that the far slower `URL.parse` would not change (bench/http-publish.ts). */
 const PLAIN_TARGET = /^(\/|(?:\/[\w-][\w.-]*)+)(\?[!$-~]*)?$/
 
 export function targetOf(url: string): Target | null {

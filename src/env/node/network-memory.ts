@@ -9,8 +9,9 @@ let done = false
  * to 32 MiB). Therefore one such block is allocated and left to the garbage collector. It is never
  * written, so it takes no memory itself.
  *
- * With 1 MiB requests this gives 1.4 times the throughput, slightly less than a pool of our own, to
- * which everyone would have to return the memory of requests. Without glibc it has no effect.
+ * With 1 MiB requests (`produce-1m` in bench/scenarios.ts) this gives 1.4 times the throughput,
+ * slightly less than a pool of our own, to which everyone would have to return the memory of
+ * requests. Without glibc it has no effect.
  */
 export function keepFreedMemory(): void {
   if (done) return

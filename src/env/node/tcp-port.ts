@@ -3,7 +3,8 @@ import timers from 'node:timers'
 import { NetworkError } from '../env.ts'
 
 // With this backlog, 4,000 simultaneous connections were accepted eleven times faster than with
-// Node's default of 511. The kernel limits the value to net.core.somaxconn.
+// Node's default of 511. The kernel limits the value to net.core.somaxconn. `conns-10k` in
+// bench/scenarios.ts measures accepting, in smaller bursts.
 export const LISTEN_BACKLOG = 4096
 // Keep-alive probes detect peers that vanished. By the system's default they begin after two hours.
 export const KEEP_ALIVE_DELAY_MS = 60_000

@@ -26,7 +26,8 @@ const OUTPUT_START = MAX_WASM_BLOCK_BYTES + 1024
 
 /**
  * The decoders of blocks.wat. They take half the time of the native packages, which need fresh
- * memory for each block. A block is copied in and out, while it is in the processor's cache.
+ * memory for each block. A block is copied in and out, while it is in the processor's cache. The
+ * rows `lz4` and `snappy` of bench/kafka-rows.ts measure this path.
  */
 export class WasmBlocks {
   readonly #exports: Exports

@@ -10,7 +10,8 @@ const OLDEST_VERSION = 10_400
 /**
  * Returns the compressor of the system's libzstd, which is twice as fast as WebAssembly and which
  * most Linux distributions need for their package manager. Undefined without it or without koffi.
- * Not for a Node with a zstd of its own, whose symbols would mix with those of the library.
+ * Not for a Node with a zstd of its own, whose symbols would mix with those of the library. The row
+ * `recompressed` of bench/kafka-rows.ts measures this path.
  */
 export function loadSystemZstd(): ZstdCompress | undefined {
   try {

@@ -12,7 +12,7 @@ export interface ToThread {
 
 /**
  * Copies into or out of shared memory. `copy` and `set` do that byte by byte unless both sides are
- * aligned, which takes fifteen times as long.
+ * aligned, which takes fifteen times as long. The codec rows of bench/kafka-rows.ts use this path.
  */
 export function copyShared(source: Buffer, target: Buffer): void {
   target.fill(source, 0, source.length)

@@ -4,7 +4,7 @@ import type { Random } from '../../../env/env.ts'
  * Hashes keys to 128 bits: HalfSipHash-2-4 with 64 bits of output, twice with different secret
  * keys. A collision would delete a valid record. It never happens by chance, and the secret keys
  * prevent producers from constructing one. Written in JavaScript because record keys are short: a
- * call into native code costs five times as much.
+ * call into native code costs five times as much. bench/log-life.ts measures compaction.
  */
 export class KeyHash {
   /** The last hash, as four int32. */
