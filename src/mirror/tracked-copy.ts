@@ -8,7 +8,6 @@ const REPORT_AFTER_MS = 2_000
 /** How long the source's end offset counts as current. An idle source answers 4 times as often. */
 const FRESH_MS = 2_000
 
-/** The end of the source's log at one time. */
 interface EndOffsetSample {
   readonly endOffset: number
   readonly atMs: number

@@ -31,7 +31,6 @@ export function buildMarker(marker: MarkerToBuild, timestampMs: number): Buffer 
   })
 }
 
-/** The content of a control record that ends a transaction in one partition. */
 export interface EndTransactionMarker {
   readonly committed: boolean
   readonly coordinatorEpoch: number

@@ -10,7 +10,6 @@ export interface AuditEntry {
   /** The names of what is changed or refused. Values are left out, because they may be secret. */
   readonly what: readonly string[] | undefined
   readonly errors: readonly string[]
-  /** Further fields of the line. */
   readonly more: object
 }
 

@@ -15,7 +15,6 @@ import {
   updated,
 } from './state-records.ts'
 
-/** An operation on the state of a share group in a partition. */
 export type StateAction =
   /** Sets the start offset, and resets the state if the epoch is higher. */
   | { readonly do: 'initialize'; readonly stateEpoch: number; readonly startOffset: number }

@@ -30,7 +30,6 @@ export interface PartitionId {
   readonly partition: number
 }
 
-/** A member's acknowledgements for one partition. */
 export interface PartitionAcknowledgement extends PartitionId {
   readonly batches: readonly AcknowledgedBatch[]
 }

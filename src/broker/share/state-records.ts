@@ -17,7 +17,6 @@ export interface ShareKey {
   readonly partition: number
 }
 
-/** The state of a share group in a partition. */
 export interface ShareState {
   /** Incremented when the first member of the group or an administrator sets the start offset. */
   readonly stateEpoch: number

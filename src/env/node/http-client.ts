@@ -28,7 +28,6 @@ const contexts = new Map<string, tls.SecureContext>()
 export class NodeHttpClient implements OutgoingHttp {
   readonly #options: OutgoingHttpOptions
   readonly #names: HostNames
-  /** One agent for each URL scheme. */
   readonly #agents = new Map<string, http.Agent>()
   #checkedHost: string | undefined
   #isClosed = false

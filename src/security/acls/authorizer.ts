@@ -24,7 +24,6 @@ export interface AuthorizerRules {
   readonly confinement?: Confinement | undefined
 }
 
-/** The principal to authorize, and the address it connects from. */
 export interface Requester {
   readonly principal: Principal
   readonly remoteAddress: string

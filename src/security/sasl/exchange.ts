@@ -18,7 +18,6 @@ export interface Authenticated {
   readonly name: string
   /** Wall-clock time at which the credentials expire; undefined if they do not. */
   readonly expiresAtMs?: number
-  /** True for a delegation token. */
   readonly byToken?: boolean
 }
 

@@ -268,7 +268,6 @@ export interface GroupDetails {
   readonly state: string
   readonly assignor: string
   readonly coordinator: number
-  /** The time at which the group was looked at. */
   readonly timeMs: number
   /** The largest lag in seconds among the group's partitions. */
   readonly lagSeconds: number | undefined

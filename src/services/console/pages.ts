@@ -24,7 +24,6 @@ import { trafficData } from './traffic.ts'
 export interface PageRow {
   /** The page is at `#/NAME`, and `page/pages/NAME.tsx` exports it as `Page`. */
   readonly name: string
-  /** The page's title in the navigation. */
   readonly title: string
   /** The routes that only read. Their paths, like those of `actions`, are below `/api/`. */
   readonly views: readonly View[]

@@ -18,7 +18,6 @@ import type { ToJson } from './fields.ts'
 import type { QueryStores } from './query-stores.ts'
 import type { Sampler } from './sampler.ts'
 
-/** What the routes of all pages get. */
 export interface ConsoleRequest extends Caller {
   readonly decoder: RecordDecoder
   /** Like `decoder`, but rejects if a record cannot be decoded for a temporary reason. */

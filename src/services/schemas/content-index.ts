@@ -4,7 +4,6 @@ import { type Fingerprints, hashOf, type Schema, type StoredSchema } from './sch
 import { SetIndex } from './set-index.ts'
 import { contextOf } from './subjects.ts'
 
-/** Where to search: in one subject, or in all subjects of a context. */
 export type Scope = { readonly subject: string } | { readonly context: string }
 
 interface Entry {

@@ -8,7 +8,6 @@ import type { FromWorker, JobInput, JobKind, JobResult } from './schema-jobs.ts'
 export interface WorkerLimits {
   /** The time for one job, from when a worker takes it. */
   readonly timeMs: number
-  /** The size of the heap of one worker. */
   readonly heapMegabytes: number
   /** Jobs that wait for a worker, of one client and of all. */
   readonly waitingPerClient: number
@@ -47,7 +46,6 @@ interface Task {
   readonly reject: (error: Error) => void
 }
 
-/** A worker, and what it is doing. */
 interface Slot {
   readonly child: Worker
   isReady: boolean

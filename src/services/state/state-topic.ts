@@ -50,7 +50,6 @@ export interface KeyAndValue {
   readonly value: string | null
 }
 
-/** What a change stores, and its result. */
 export interface Decision<Result> {
   readonly records: readonly KeyAndValue[]
   readonly result: Result

@@ -3,7 +3,6 @@ import { useEffect, useId, useState } from 'preact/hooks'
 import { Problem } from './loading.ts'
 import { ask, changed } from './place.ts'
 
-/** A value and its setter, as `useState` returns them. */
 export type State<Value = string> = readonly [Value, (value: Value) => void]
 
 /** The texts of a form. `changes` has those that differ from the first ones, trimmed. */
