@@ -143,7 +143,8 @@ export function text(bytes: Buffer, position: number, length: number): string {
     return recent
   }
   const decoded = bytes.toString('utf8', position, position + length)
-  recentTexts[slot] = decoded
+  // Other characters take several bytes, and `isAscii` could take them for the bytes of another text.
+  if (decoded.length === length) recentTexts[slot] = decoded
   return decoded
 }
 
