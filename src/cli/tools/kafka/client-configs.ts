@@ -2,9 +2,9 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { alterQuota, describeQuotas, type QuotaEntityType } from '../../../client/quotas.ts'
 import { alterScramUser, type ScramPassword, scramUsers } from '../../../client/users.ts'
 import type { ScramMechanism } from '../../../security/sasl/scram.ts'
+import { javaDouble } from '../../../services/connect/data/java-numbers.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { javaDouble } from './columns.ts'
 
 export interface Changes {
   readonly added: ReadonlyMap<string, string>

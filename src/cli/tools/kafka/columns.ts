@@ -29,16 +29,6 @@ export function capitalized(word: string): string {
   return word.slice(0, 1).toUpperCase() + word.slice(1)
 }
 
-/** Formats a number like Java's Double: 5.0, 1.048576E7. */
-export function javaDouble(value: number): string {
-  const size = Math.abs(value)
-  if (size !== 0 && (size >= 1e7 || size < 1e-3)) {
-    const [digits = '', exponent = ''] = value.toExponential().split('e')
-    return `${digits.includes('.') ? digits : `${digits}.0`}E${exponent.replace('+', '')}`
-  }
-  return Number.isInteger(value) ? value.toFixed(1) : String(value)
-}
-
 /**
  * Formats a table like Java's prettyPrintTable: each column is as wide as its longest cell, and a
  * tab follows it.

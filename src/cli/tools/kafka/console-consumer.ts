@@ -6,6 +6,7 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { printable } from '../printable.ts'
+import { ToolFailure } from '../tool-failure.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { messageFormatter } from './message-formatter.ts'
 import { topicsOf } from './topic-filter.ts'
@@ -78,12 +79,12 @@ export const command: KafkaTool = {
       groupId: groupOf(options, properties),
       onUnreadable: (batch) => context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`),
     })
-    let count = 0
+    const processed = { count: 0 }
     try {
-      count = await print(consumer, format, options, context)
+      await print(consumer, format, processed, options, context)
     } finally {
       await consumer.close()
-      context.terminal.complain(`Processed a total of ${count} messages\n`)
+      context.terminal.complain(`Processed a total of ${processed.count} messages\n`)
       if (options.has('enable-systest-events')) context.print('shutdown_complete')
     }
   },
@@ -95,32 +96,35 @@ const TURN_MS = 250
 async function print(
   consumer: Consumer,
   format: (record: ReceivedRecord) => Buffer,
+  processed: { count: number },
   options: ParsedOptions,
   { terminal, world: { clock } }: ToolContext,
-): Promise<number> {
+): Promise<void> {
   const maxCount = options.number('max-messages', -1) ?? -1
   const timeoutMs = options.number('timeout-ms', -1) ?? -1
   let isStopped = false
   terminal.onStop(() => {
     isStopped = true
   })
-  let count = 0
   let lastMs = clock.monotonicMs()
-  while (!isStopped && (maxCount < 0 || count < maxCount)) {
+  while (!isStopped && (maxCount < 0 || processed.count < maxCount)) {
     const records = await consumer.next(TURN_MS)
-    const taken = maxCount < 0 ? records : records.slice(0, maxCount - count)
+    const taken = maxCount < 0 ? records : records.slice(0, maxCount - processed.count)
     const lines: Buffer[] = []
-    for (const record of taken) {
-      try {
-        lines.push(format(record))
-      } catch (error) {
-        const isOdd = error instanceof RangeError && options.has('skip-message-on-error')
-        if (!isOdd) throw error
+    try {
+      for (const record of taken) {
+        try {
+          lines.push(format(record))
+        } catch (error) {
+          if (!(error instanceof ToolFailure && options.has('skip-message-on-error'))) throw error
+        }
+        consumer.passed(record)
+        processed.count++
       }
-      consumer.passed(record)
+    } finally {
+      // The records before a failure are printed too, since their offsets will be committed.
+      if (lines.length > 0) terminal.write(printable(terminal, Buffer.concat(lines)))
     }
-    count += taken.length
-    if (lines.length > 0) terminal.write(printable(terminal, Buffer.concat(lines)))
     const nowMs = clock.monotonicMs()
     if (taken.length > 0) lastMs = nowMs
     if (timeoutMs >= 0 && nowMs - lastMs > timeoutMs) {
@@ -128,7 +132,6 @@ async function print(
       break
     }
   }
-  return count
 }
 
 function startOf(options: ParsedOptions, properties: ReadonlyMap<string, string>): Start {

@@ -201,10 +201,9 @@ function offsetTable(
   return ['', ...grid(columns, partitions)]
 }
 
-function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean): string[] {
+function memberTable({ groupId, members, epochs }: GroupDescription, isVerbose: boolean): string[] {
   const hasInstances = members.some(({ instanceId }) => instanceId !== null)
   const details = { isShown: isVerbose }
-  const epochOf = ({ epoch }: MemberDescription) => epoch ?? MISSING
   const columns: Column<MemberDescription>[] = [
     groupColumn(groupId),
     { title: 'CONSUMER-ID', fits: 15, cell: ({ memberId }) => memberId },
@@ -217,14 +216,14 @@ function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean)
     { title: 'HOST', fits: 15, cell: ({ host }) => host },
     { title: 'CLIENT-ID', fits: 15, cell: ({ clientId }) => clientId },
     { title: '#PARTITIONS', width: 15, cell: ({ assignment }) => assignment.length },
-    { title: 'CURRENT-EPOCH', width: 15, ...details, cell: epochOf },
+    { title: 'CURRENT-EPOCH', width: 15, ...details, cell: ({ epoch }) => epoch ?? MISSING },
     {
       title: 'CURRENT-ASSIGNMENT',
       fits: 20,
       ...details,
       cell: ({ assignment }) => assigned(assignment) || MISSING,
     },
-    { title: 'TARGET-EPOCH', width: 15, ...details, cell: epochOf },
+    { title: 'TARGET-EPOCH', width: 15, ...details, cell: () => epochs?.assignment ?? MISSING },
     {
       title: 'TARGET-ASSIGNMENT',
       fits: 20,

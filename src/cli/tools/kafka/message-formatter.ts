@@ -1,6 +1,7 @@
 import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { javaDouble, javaFloat } from '../../../services/connect/data/java-numbers.ts'
 import { UsageError } from '../../usage-error.ts'
-import { javaDouble } from './columns.ts'
+import { ToolFailure } from '../tool-failure.ts'
 
 type Deserializer = (bytes: Buffer) => Buffer
 
@@ -11,21 +12,34 @@ const DESERIALIZERS: ReadonlyMap<string, Deserializer> = new Map<string, Deseria
   ['StringDeserializer', (bytes) => bytes],
   ['ByteArrayDeserializer', (bytes) => bytes],
   ['BytesDeserializer', (bytes) => bytes],
-  ['LongDeserializer', (bytes) => text(bytes.readBigInt64BE())],
-  ['IntegerDeserializer', (bytes) => text(bytes.readInt32BE())],
-  ['ShortDeserializer', (bytes) => text(bytes.readInt16BE())],
-  ['DoubleDeserializer', (bytes) => text(javaDouble(bytes.readDoubleBE()))],
-  ['FloatDeserializer', (bytes) => text(javaDouble(bytes.readFloatBE()))],
-  ['BooleanDeserializer', (bytes) => text(bytes[0] === 1)],
+  ['LongDeserializer', ofSize(8, (bytes) => bytes.readBigInt64BE())],
+  ['IntegerDeserializer', ofSize(4, (bytes) => bytes.readInt32BE())],
+  ['ShortDeserializer', ofSize(2, (bytes) => bytes.readInt16BE())],
+  ['DoubleDeserializer', ofSize(8, (bytes) => javaDouble(bytes.readDoubleBE()))],
+  ['FloatDeserializer', ofSize(4, (bytes) => javaFloat(bytes.readFloatBE()))],
+  ['BooleanDeserializer', ofSize(1, (bytes) => booleanOf(bytes.readInt8()))],
   ['UUIDDeserializer', (bytes) => bytes],
 ])
+
+function ofSize(size: number, read: (bytes: Buffer) => Parameters<typeof text>[0]): Deserializer {
+  return (bytes) => {
+    if (bytes.length === size) return text(read(bytes))
+    throw new ToolFailure(`Size of data received by the deserializer is not ${size}`)
+  }
+}
+
+function booleanOf(byte: number): boolean {
+  if (byte === 0 || byte === 1) return byte === 1
+  throw new ToolFailure(`Unexpected byte received by BooleanDeserializer: ${byte}`)
+}
 
 const WITHOUT_VALUES = /NoOpMessageFormatter$/
 const DEFAULT = /DefaultMessageFormatter$/
 
 /**
  * Returns the formatter of the console consumer for properties such as `print.key=true`. Throws
- * `UsageError` for classes that exist only in Java.
+ * `UsageError` for classes that exist only in Java. The formatter throws `ToolFailure` for bytes
+ * that do not fit their deserializer.
  */
 export function messageFormatter(
   properties: ReadonlyMap<string, string>,

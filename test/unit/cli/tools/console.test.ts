@@ -1,4 +1,7 @@
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { Producer } from '../../../../src/client/producer.ts'
+import { clusterClient } from '../../../cluster-client.ts'
+import { HostileClient } from '../../../hostile/hostile-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
 import { tool } from './tool-run.ts'
 
@@ -77,6 +80,41 @@ describe('console producer and consumer', () => {
     expect(silent.stderr).toContain('TimeoutException')
   })
 
+  it('prints the records before one that cannot be printed, and commits only those', async () => {
+    await produce('mixed', 'aaaa\nbbbb\nc\ndddd\n')
+    const group = ['--group', 'picky', '--from-beginning']
+    const failed = await consume(
+      'mixed',
+      4,
+      ...group,
+      '--value-deserializer',
+      'IntegerDeserializer',
+    )
+    expect([failed.code, failed.stdout]).toEqual([1, '1633771873\n1650614882\n'])
+    expect(failed.stderr).toMatch(/^Processed a total of 2 messages\n.+ is not 4\n/)
+    expect((await consume('mixed', 2, ...group)).stdout).toBe('c\ndddd\n')
+    await groups('--delete', '--group', 'picky')
+  })
+
+  it.each([
+    ['Short', '0001 000100 00', '1'],
+    ['Integer', '00000001 0000000100', '1'],
+    ['Long', '0000000000000001 000000000000000100', '1'],
+    ['Float', '3dcccccd 3dcccccd00 7f800000', '0.1 Infinity'],
+    ['Double', '8000000000000000 800000000000000000', '-0.0'],
+    ['Boolean', '01 0100 02 00', 'true false'],
+  ])('%sDeserializer prints as Java does, and refuses what Java does', async (type, hex, shown) => {
+    const values = hex.split(' ').map((each) => Buffer.from(each, 'hex'))
+    const client = await clusterClient(`127.0.0.1:${broker.port}`)
+    onTestFinished(() => client.close())
+    const producer = new Producer(client)
+    for (const value of values) await producer.send({ topic: type, key: null, value })
+    await producer.flush()
+    const how = ['--value-deserializer', `${type}Deserializer`, '--skip-message-on-error']
+    const { stdout } = await consume(type, values.length, '--from-beginning', ...how)
+    expect(stdout.trim().split('\n')).toEqual(shown.split(' '))
+  })
+
   it('stops on a signal', async () => {
     await produce('endless', 'one\n')
     const { code, stderr } = await tool(
@@ -143,6 +181,27 @@ describe('kafka-consumer-groups', () => {
     const [members, reset] = (await seen) ?? []
     expect(members).toMatch(/^crew +kafka-console-consumer-\S+ +\/127\.0\.0\.1 .* busy:0 /m)
     expect(reset).toContain('but the current state is Stable')
+  })
+
+  it("the target epoch of a member is that of the group's assignment", async () => {
+    await produce('epochs', '0\n')
+    const connection = await HostileClient.connect(broker.port)
+    const join = (memberId: string) =>
+      connection.send('ConsumerGroupHeartbeat', 1, {
+        ...{ groupId: 'pair', memberId, memberEpoch: 0, rebalanceTimeoutMs: 60_000 },
+        ...{ subscribedTopicNames: ['epochs'], topicPartitions: [] },
+      })
+    const { memberEpoch: own } = await vi.waitUntil(async () => {
+      const response = await join('first')
+      return response.errorCode === 0 && response
+    })
+    // The first member sends no further heartbeat, and so stays in its epoch.
+    const target = await vi.waitUntil(async () => {
+      const { memberEpoch } = await join('second')
+      return memberEpoch > own && memberEpoch
+    }, 10_000)
+    const { stdout } = await groups('--describe', '--group', 'pair', '--members', '--verbose')
+    expect(stdout).toMatch(new RegExp(`^pair +first .* ${own} +epochs:0 +${target} `, 'm'))
   })
 
   it('offsets and groups are deleted', async () => {
