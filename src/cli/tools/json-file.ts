@@ -23,11 +23,15 @@ export function partitionsInFile({ terminal }: ToolContext, path: string): Parti
     const name = partitionKey({ topic, partition })
     if (names.has(name)) throw new ToolFailure(`${path} contains ${name} more than once`)
     names.add(name)
+    const brokerIdOf = (id: unknown) => {
+      if (/^"?\d+"?$/.test(JSON.stringify(id))) return Number(id)
+      throw new ToolFailure(`${path}: ${JSON.stringify(id)} in ${name} is not the id of a broker`)
+    }
     return {
       topic,
       partition,
       offset: typeof offset === 'number' ? offset : undefined,
-      replicas: Array.isArray(replicas) ? replicas.map(Number) : undefined,
+      replicas: Array.isArray(replicas) ? replicas.map(brokerIdOf) : undefined,
       logDirs: Array.isArray(logDirs) ? logDirs.map(String) : undefined,
     }
   })

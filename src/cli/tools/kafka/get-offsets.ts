@@ -4,6 +4,7 @@ import { listTopics } from '../../../client/topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
+import { wordsOf } from './group-actions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { topicFilter } from './topic-filter.ts'
 
@@ -78,8 +79,9 @@ function filterOf(options: ParsedOptions): Filter {
   if (rules === undefined) {
     const topic = options.one('topic')
     const isTopic = topic === undefined ? () => true : topicFilter(topic)
-    const numbers = options.one('partitions')?.split(',').map(Number)
-    return ({ topic: name, partition }) => isTopic(name) && (numbers?.includes(partition) ?? true)
+    const numbers = wordsOf(options.one('partitions')).map(Number)
+    return ({ topic: name, partition }) =>
+      isTopic(name) && (numbers.length === 0 || numbers.includes(partition))
   }
   if (options.has('topic') || options.has('partitions')) {
     throw new ToolFailure('--topic-partitions cannot be used with --topic or --partitions')

@@ -14,6 +14,7 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import type { ToolContext } from '../context.ts'
 import { partitionsInFile, topicsInFile } from '../json-file.ts'
 import { PlainFailure, ToolFailure } from '../tool-failure.ts'
+import { wordsOf } from './group-actions.ts'
 import {
   type Action,
   chosenAction,
@@ -124,7 +125,7 @@ async function generate(
   context: ToolContext,
 ): Promise<void> {
   const topics = topicsInFile(context, options.required('topics-to-move-json-file'))
-  const listed = new Set(options.required('broker-list').split(',').map(Number))
+  const listed = new Set(wordsOf(options.required('broker-list')).map(Number))
   const available = (await describeCluster(client)).brokers.map(({ id }) => id)
   const brokers = available.filter((id) => listed.has(id))
   const described = await describeTopics(client, topics)

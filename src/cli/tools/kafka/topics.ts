@@ -217,11 +217,11 @@ async function withoutServices(
 function assignmentOf(options: ParsedOptions): { assignment?: number[][] } {
   const text = options.one('replica-assignment')
   if (text === undefined || text === '') return {}
-  const assignment = text.split(',').map((brokers) => brokers.split(':').map(Number))
-  if (assignment.flat().some((id) => !Number.isInteger(id))) {
+  const assignment = text.split(',').map((brokers) => brokers.split(':'))
+  if (assignment.flat().some((id) => id.trim() === '' || !Number.isInteger(Number(id)))) {
     throw new UsageError(`--replica-assignment must be like 1:2,2:3, not "${text}"`)
   }
-  return { assignment }
+  return { assignment: assignment.map((ids) => ids.map(Number)) }
 }
 
 function configOf(text: string): [string, string] {

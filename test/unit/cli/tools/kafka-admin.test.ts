@@ -255,6 +255,23 @@ describe("Kafka's administration", () => {
     expect(await run('kafka-get-offsets --topic kept --time earliest')).toBe('kept:0:0\n')
   })
 
+  it('what is not a number never stands for broker 0 or partition 0', async () => {
+    const call = (...words: string[]) =>
+      tool([...words, '--bootstrap-server', `127.0.0.1:${broker.port}`])
+    const execute = ['--execute', '--reassignment-json-file', join(directory, 'odd.json')]
+    for (const replica of [null, '', false, [], 0.5]) {
+      file('odd.json', { partitions: [{ topic: 't', partition: 0, replicas: [replica] }] })
+      const { code, stdout, stderr } = await call('kafka-reassign-partitions', ...execute)
+      expect([code, stdout + stderr]).toEqual([
+        1,
+        expect.stringContaining('not the id of a broker'),
+      ])
+    }
+    const create = ['--create', '--topic', 'odd', '--replica-assignment', '1:']
+    expect((await call('kafka-topics', ...create)).stderr).toContain('must be like 1:2,2:3')
+    expect(await run('kafka-get-offsets --topic t --partitions 1,')).toMatch(/^t:1:\d+\n$/)
+  })
+
   it('kafka-acls', async () => {
     const entry = '\t(principal=User:bob, host=*, operation=READ, permissionType=ALLOW)\n'
     const pattern = 'ResourcePattern(resourceType=TOPIC, name=t, patternType=LITERAL)'
