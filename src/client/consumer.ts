@@ -37,7 +37,8 @@ export class Consumer {
   /** Next offsets to commit, by partition. */
   readonly #passed = new Map<string, Position>()
   #assigned: ReadonlySet<string> = new Set()
-  #lookAtMs = 0
+  /** The time of the next search for new partitions. It is undefined before the first. */
+  #lookAtMs: number | undefined
   #commitAtMs = 0
   #isClosed = false
 
@@ -100,7 +101,7 @@ export class Consumer {
   async #keepAssignment(): Promise<void> {
     const nowMs = this.#client.world.clock.monotonicMs()
     if (this.#member === undefined) {
-      if (nowMs < this.#lookAtMs) return
+      if (nowMs < (this.#lookAtMs ?? nowMs)) return
       await this.#readAll()
     } else if (this.#member.mustJoin) {
       await this.#joinGroup(this.#member)
@@ -111,7 +112,7 @@ export class Consumer {
   }
 
   async #readAll(): Promise<void> {
-    const isFirst = this.#assigned.size === 0
+    const isFirst = this.#lookAtMs === undefined
     const partitions = await this.#allPartitions()
     const fresh = partitions.filter((each) => !this.#assigned.has(partitionKey(each)))
     if (fresh.length === 0) return

@@ -6,6 +6,7 @@ import { startBroker } from '../../../src/embed/index.ts'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { clusterClient } from '../../cluster-client.ts'
+import { clientOf, produce, valuesOf } from './with-client.ts'
 
 it('received records are returned although a new partition is found in the meantime', async () => {
   const broker = await startBroker({ topics: [{ name: 'orders', partitions: 2 }] })
@@ -27,4 +28,16 @@ it('received records are returned although a new partition is found in the meant
   const [second] = await consumer.next(5_000)
 
   expect([first?.partition, second?.partition]).toEqual([0, 1])
+})
+
+it('the first topic that matches a pattern is read from its start if it appears later', async () => {
+  const broker = await startBroker()
+  const clock = new ControllableClock(new NodeClock())
+  const client = await clientOf(broker, { clock })
+  const consumer = new Consumer(client, { topics: (name) => name === 'late', start: 'latest' })
+  onTestFinished(() => consumer.close())
+  expect(await consumer.next(0)).toEqual([])
+  await produce(client, 'late', ['first'])
+  await clock.advance(10_000)
+  expect(valuesOf(await consumer.next(5_000))).toEqual(['first'])
 })
