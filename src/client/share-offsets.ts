@@ -16,32 +16,39 @@ export interface ShareProgress extends TopicPartition {
   readonly problem?: string
 }
 
+const DELETED: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.UNKNOWN_TOPIC_ID,
+])
+
 /**
  * Returns the partitions of all topics that a share group has subscribed to. A group that does not
- * exist has none.
+ * exist has none. Rejects if the state of a partition cannot be read, unless its topic is deleted.
  */
 export async function shareProgress(
   client: KafkaClient,
   groupId: string,
 ): Promise<ShareProgress[]> {
-  return client.withRetries(async () => {
+  const topics = await client.withRetries(async () => {
     const request = { groups: [{ groupId, topics: null }] }
     const { groups } = await client.sendToCoordinator(groupId, 'DescribeShareGroupOffsets', request)
-    return groups.flatMap((group) => {
-      accepted(group)
-      return group.topics.flatMap(({ topicName: topic, partitions }) =>
-        partitions
-          .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
-          .map(({ partitionIndex: partition, startOffset, leaderEpoch, lag, errorMessage }) => ({
-            topic,
-            partition,
-            offset: startOffset < 0 ? undefined : startOffset,
-            leaderEpoch,
-            lag: lag < 0 ? undefined : lag,
-            ...(errorMessage && { problem: errorMessage }),
-          })),
-      )
-    })
+    for (const group of groups) accepted(group)
+    return groups.flatMap((group) => group.topics)
+  })
+  return topics.flatMap(({ topicName: topic, partitions }) => {
+    const existing = partitions.filter(({ errorCode }) => !DELETED.has(errorCode))
+    // The errors of partitions are not retried, since the coordinator has done that already.
+    for (const partition of existing) accepted(partition)
+    return existing.map(
+      ({ partitionIndex: partition, startOffset, leaderEpoch, lag, errorMessage }) => ({
+        topic,
+        partition,
+        offset: startOffset < 0 ? undefined : startOffset,
+        leaderEpoch,
+        lag: lag < 0 ? undefined : lag,
+        ...(errorMessage && { problem: errorMessage }),
+      }),
+    )
   })
 }
 

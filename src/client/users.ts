@@ -27,8 +27,11 @@ export async function scramUsers(
   return client.withRetries(async () => {
     const response = await client.send('DescribeUserScramCredentials', request)
     accepted(response)
-    return response.results
-      .filter(({ errorCode }) => errorCode === ErrorCode.NONE)
+    const found = response.results.filter(
+      ({ errorCode }) => errorCode !== ErrorCode.RESOURCE_NOT_FOUND,
+    )
+    for (const result of found) accepted(result)
+    return found
       .map(({ user, credentialInfos }) => ({
         name: user,
         credentials: credentialInfos.flatMap(({ mechanism, iterations }) => {
