@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../client/broker-error.ts'
+import { BrokerError, hasCode } from '../client/broker-error.ts'
 import { UnknownOutcome } from '../client/publisher.ts'
 import { ConflictError } from '../client/refused-records.ts'
 import { NetworkError } from '../env/env.ts'
@@ -56,8 +56,23 @@ export function refusalFor(error: unknown): HttpError | undefined {
   return new HttpError(status, error.message)
 }
 
-/** Resolves to undefined if the cluster refuses, as it does to users without the permission. */
+/**
+ * Resolves to undefined if the user lacks the permission, the thing does not exist, or the cluster
+ * does not support the request. Any other error is passed on, since it says nothing of the thing.
+ */
 export async function ifAllowed<Value>(requested: Promise<Value>): Promise<Value | undefined> {
+  try {
+    return await requested
+  } catch (error) {
+    const status = error instanceof BrokerError ? refusalFor(error)?.status : undefined
+    if (status === 403 || status === 404) return undefined
+    if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return undefined
+    throw error
+  }
+}
+
+/** Resolves to undefined after any error of a broker. It suits figures that may be unknown. */
+export async function ifAnswered<Value>(requested: Promise<Value>): Promise<Value | undefined> {
   try {
     return await requested
   } catch (error) {

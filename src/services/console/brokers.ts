@@ -1,7 +1,7 @@
 import { hostPort } from '../../base/host-port.ts'
 import { describeCluster } from '../../client/cluster-info.ts'
 import { describeLogDirs } from '../../client/log-dirs.ts'
-import { ifAllowed } from '../refusals.ts'
+import { ifAnswered } from '../refusals.ts'
 import type { ClusterData } from './data.ts'
 import type { ConsoleRequest } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
@@ -13,7 +13,7 @@ export async function clusterData({ client, user, query }: ConsoleRequest): Prom
   const [{ clusterId, controllerId, brokers }, { topics }, directories = []] = await Promise.all([
     describeCluster(client),
     client.metadata(undefined),
-    hasSizes ? ifAllowed(describeLogDirs(client)) : undefined,
+    hasSizes ? ifAnswered(describeLogDirs(client)) : undefined,
   ])
   const partitions = visibleTo(user, topics).flatMap((topic) => topic.partitions)
   return {

@@ -9,14 +9,14 @@ import {
 import { type GroupListing, listGroups } from '../../client/groups.ts'
 import { shareProgress } from '../../client/share-offsets.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
+import { describeTopics } from '../../client/topics.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
-import { ifAllowed } from '../refusals.ts'
+import { ifAllowed, ifAnswered } from '../refusals.ts'
 import type { GroupData, GroupDetails } from './data.ts'
 import { recordsAt } from './record-scan.ts'
 import { authorize, type ConsoleRequest } from './request.ts'
-import { chosenPartitions } from './topics.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
 const MAX_MEASURED_GROUPS = 200
@@ -30,7 +30,7 @@ export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> 
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await ifAllowed(progressOf(request, groupId)) : undefined
+      const progress = isMeasured ? await ifAnswered(progressOf(request, groupId)) : undefined
       return { groupId, type, state, ...(progress === undefined ? {} : summaryOf(progress)) }
     }),
   )
@@ -40,18 +40,22 @@ export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> 
 export async function groupsOfTopic(request: ConsoleRequest): Promise<GroupData[]> {
   const { client, user, name } = request
   authorize(user, 'DESCRIBE', 'TOPIC', name)
-  const [{ led }, all] = await Promise.all([chosenPartitions(client, name), visibleGroups(request)])
+  const [[described], all] = await Promise.all([
+    describeTopics(client, [name]),
+    visibleGroups(request),
+  ])
+  const ofTopic = (described?.partitions ?? []).map(({ partition }) => ({ topic: name, partition }))
   if (all.length > MAX_ASKED_GROUPS) {
     throw new HttpError(400, `the groups of a topic are found among at most ${MAX_ASKED_GROUPS}`)
   }
   const reads = await eachInChunks(client.world.clock, all, (group) =>
-    ifAllowed(isReader(request, group, led)),
+    ifAllowed(isReader(request, group, ofTopic)),
   )
   const groups = all.filter((_, index) => reads[index] === true)
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await ifAllowed(progressOf(request, groupId)) : undefined
+      const progress = isMeasured ? await ifAnswered(progressOf(request, groupId)) : undefined
       if (progress === undefined) return { groupId, type, state }
       const partitions = progress.partitions.filter(({ topic }) => topic === name)
       const ages = await lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS / groups.length)
@@ -153,7 +157,7 @@ async function lagsInSeconds(
       partition,
       offset: committed?.offset ?? 0,
     }))
-  const records = await ifAllowed(recordsAt(client, behind))
+  const records = await ifAnswered(recordsAt(client, behind))
   const nowMs = client.world.clock.now()
   for (const [index, position] of records === undefined ? [] : behind.entries()) {
     // If no record was found, only a transaction marker is left, and the age is 0.

@@ -37,6 +37,8 @@ import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.t
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { startTestBroker } from '../../../start-broker.ts'
+import { clientOf } from '../../client/with-client.ts'
+import { visitorOf } from './visitor.ts'
 
 let broker: EmbeddedBroker
 let cluster: KafkaClient
@@ -98,6 +100,20 @@ async function view<Data>(path: string): Promise<Data> {
   const response = await fetch(`${server.url}/api/${path}`)
   return (await response.json()) as Data
 }
+
+it("a topic's groups omit a forbidden group, but none that cannot be asked", async () => {
+  const own = await startBroker({ console: true, topics: ['orders'] })
+  const client = await clientOf(own)
+  await commitOffsets(client, { groupId: 'billing' }, [
+    { topic: 'orders', partition: 0, offset: 0 },
+  ])
+  const { get } = visitorOf(`${own.consoleUrl}`)
+  own.faults.add({ api: 'OffsetFetch', action: { error: 'GROUP_AUTHORIZATION_FAILED' } })
+  expect(await get('topics/orders/groups')).toEqual([])
+  own.faults.clear()
+  own.faults.add({ api: 'OffsetFetch', action: { error: 'UNKNOWN_SERVER_ERROR' } })
+  expect(await get('topics/orders/groups')).toMatch(/^503 /)
+})
 
 function records(topic: string, query: Readonly<Record<string, string>>): Promise<RecordsData> {
   return view(`topics/${topic}/records?${new URLSearchParams(query)}`)
