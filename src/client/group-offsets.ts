@@ -1,3 +1,4 @@
+import { totalOf } from '../base/total.ts'
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts'
 import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -29,6 +30,11 @@ export function firstProblem(partitions: readonly GroupPartition[]): string | un
   const [first, ...others] = partitions.filter(({ committed }) => committed?.problem !== undefined)
   const more = others.length === 0 ? '' : ` and ${others.length} more`
   return first && `in ${first.topic}-${first.partition}${more}, ${first.committed?.problem}`
+}
+
+/** Sums the lag of the partitions with a committed offset. Undefined if one lag is unknown. */
+export function totalLag(partitions: readonly GroupPartition[]): number | undefined {
+  return totalOf(partitions.map(({ committed, lag }) => (committed === undefined ? 0 : lag)))
 }
 
 export function groupProgress(

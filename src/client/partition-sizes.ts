@@ -9,7 +9,7 @@ export interface LedPartition extends TopicPartition {
   readonly leader: number
 }
 
-export function ledIn(topics: MetadataResponse['topics']): readonly LedPartition[] {
+export function ledIn(topics: Readonly<MetadataResponse['topics']>): readonly LedPartition[] {
   return topics.flatMap(({ name, partitions }) =>
     partitions.flatMap(({ partitionIndex: partition, leaderId: leader }) =>
       leader < 0 ? [] : [{ topic: name ?? '', partition, leader }],

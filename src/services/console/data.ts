@@ -258,7 +258,7 @@ export interface GroupData {
   readonly state: string
   /** Undefined if the user may not describe the group, and when there are very many groups. */
   readonly members?: number
-  readonly lag?: number
+  readonly lag?: number | undefined
   /** The lag in seconds. It is set only in the list of a topic's groups. */
   readonly lagSeconds?: number | undefined
 }

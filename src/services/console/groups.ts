@@ -5,6 +5,7 @@ import {
   type GroupPartition,
   type GroupProgress,
   groupProgress,
+  totalLag,
 } from '../../client/group-offsets.ts'
 import { type GroupListing, listGroups } from '../../client/groups.ts'
 import { shareProgress } from '../../client/share-offsets.ts'
@@ -175,8 +176,5 @@ function largestOf(ages: ReadonlyMap<string, number | undefined>): number | unde
 }
 
 function summaryOf({ group, partitions }: GroupProgress) {
-  return {
-    members: group.members.length,
-    lag: partitions.reduce((sum, { lag = 0 }) => sum + lag, 0),
-  }
+  return { members: group.members.length, lag: totalLag(partitions) }
 }

@@ -2,7 +2,7 @@ import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { Point, RateData } from './data.ts'
 import { authorize, type ConsoleRequest, numberIn } from './request.ts'
-import { chosenPartitions } from './topics.ts'
+import { allChosen } from './topics.ts'
 
 const MAX_STEPS = 60
 const MIN_STEPS = 5
@@ -15,7 +15,7 @@ const MAX_LOOKUPS = 5_000
  */
 export async function rateData({ client, user, name, query }: ConsoleRequest): Promise<RateData> {
   authorize(user, 'DESCRIBE', 'TOPIC', name)
-  const { led } = await chosenPartitions(client, name)
+  const led = await allChosen(client, name)
   const steps = Math.min(MAX_STEPS, Math.floor(MAX_LOOKUPS / led.length))
   if (steps < MIN_STEPS) {
     throw new HttpError(400, `the rate is shown for at most ${MAX_LOOKUPS / MIN_STEPS} partitions`)

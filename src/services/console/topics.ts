@@ -1,4 +1,5 @@
 import type { MetadataResponse } from '#protocol'
+import { totalOf } from '../../base/total.ts'
 import { ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { bordersOf, ledIn } from '../../client/partition-sizes.ts'
@@ -27,7 +28,7 @@ export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> 
   const { client, user, query } = request
   const metadata = await client.withRetries(() => client.metadata(undefined))
   const topics = visibleTo(user, metadata.topics)
-  const counts = await recordCounts(client, query.get('records') === 'false' ? [] : ledIn(topics))
+  const counts = await recordCounts(client, query.get('records') === 'false' ? [] : topics)
   return topics
     .map((topic) => {
       const name = topic.name ?? ''
@@ -51,12 +52,12 @@ export async function topicSizes({ client, user, query }: ConsoleRequest): Promi
     throw new HttpError(400, `at most ${MAX_MEASURED_TOPICS} topics are measured at a time`)
   }
   const metadata = await client.withRetries(() => client.metadata(names))
-  const led = ledIn(visibleTo(user, metadata.topics))
+  const topics = visibleTo(user, metadata.topics)
   const [counts, ofPartitions] = await Promise.all([
-    recordCounts(client, led),
-    bytesOf(client, user, led),
+    recordCounts(client, topics),
+    bytesOf(client, user, ledIn(topics)),
   ])
-  const sizes = sumsByTopic(led, (key) => ofPartitions.get(key))
+  const sizes = totalsByTopic(topics, (key) => ofPartitions.get(key))
   return names.map((name) => ({ name, records: counts.get(name), bytes: sizes.get(name) }))
 }
 
@@ -146,29 +147,26 @@ export function healthOf(partitions: readonly PartitionMetadata[]) {
   }
 }
 
-/** Counts the records of each topic. The result is empty if there are too many partitions. */
-async function recordCounts(
-  client: KafkaClient,
-  partitions: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, number>> {
-  const borders = await bordersOf(
-    client,
-    partitions.length > MAX_COUNTED_PARTITIONS ? [] : partitions,
-  )
-  return sumsByTopic(partitions, (key) => {
+/** Counts the records of each topic. No count is known if there are too many partitions. */
+async function recordCounts(client: KafkaClient, topics: readonly TopicMetadata[]) {
+  const led = ledIn(topics)
+  const borders = await bordersOf(client, led.length > MAX_COUNTED_PARTITIONS ? [] : led)
+  return totalsByTopic(topics, (key) => {
     const known = borders.get(key)
     return known && known.endOffset - known.startOffset
   })
 }
 
-function sumsByTopic(
-  partitions: readonly TopicPartition[],
+/** Sums an amount over each topic. A topic has no total if a partition's amount is unknown. */
+function totalsByTopic(
+  topics: readonly TopicMetadata[],
   amountOf: (partitionKey: string) => number | undefined,
-): ReadonlyMap<string, number> {
-  const sums = new Map<string, number>()
-  for (const each of partitions) {
-    const amount = amountOf(partitionKey(each))
-    if (amount !== undefined) sums.set(each.topic, (sums.get(each.topic) ?? 0) + amount)
-  }
-  return sums
+): ReadonlyMap<string, number | undefined> {
+  return new Map(
+    topics.map(({ name, partitions }) => {
+      const topic = name ?? ''
+      const keys = partitions.map((each) => partitionKey({ topic, partition: each.partitionIndex }))
+      return [topic, keys.length === 0 ? undefined : totalOf(keys.map(amountOf))]
+    }),
+  )
 }

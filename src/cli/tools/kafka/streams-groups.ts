@@ -6,6 +6,7 @@ import { groupProgress } from '../../../client/group-offsets.ts'
 import { listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { startingPoints } from '../../../client/starting-points.ts'
+import { partitionKey } from '../../../client/topic-partition.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -158,9 +159,12 @@ async function offsetTable(
   const { groupId } = group
   const [progress] = await groupProgress(client, [group])
   const partitions = (progress?.partitions ?? []).filter(({ members }) => members.length > 0)
-  const starts = await startingPoints(client, partitions, 'earliest')
-  const rows = partitions.map(({ topic, partition, committed, endOffset = 0 }, index) => {
-    const lag = endOffset - (committed?.offset ?? starts[index]?.offset ?? 0)
+  const led = partitions.filter(({ endOffset }) => endOffset !== undefined)
+  const earliest = await startingPoints(client, led, 'earliest')
+  const starts = new Map(earliest.map((each) => [partitionKey(each), each.offset]))
+  const rows = partitions.map(({ topic, partition, committed, endOffset }) => {
+    const from = committed?.offset ?? starts.get(partitionKey({ topic, partition })) ?? 0
+    const lag = endOffset === undefined ? MISSING : endOffset - from
     const { offset = MISSING, leaderEpoch = -1 } = committed ?? {}
     return { topic, partition, offset, leaderEpoch, endOffset, lag }
   })
@@ -175,7 +179,7 @@ async function offsetTable(
       ...detail,
       cell: ({ leaderEpoch }) => (leaderEpoch < 0 ? MISSING : leaderEpoch),
     },
-    { title: 'LOG-END-OFFSET', ...detail, cell: ({ endOffset }) => endOffset },
+    { title: 'LOG-END-OFFSET', ...detail, cell: ({ endOffset }) => endOffset ?? MISSING },
     { title: 'OFFSET-LAG', width: isVerbose ? 15 : 0, cell: ({ lag }) => lag },
   ]
   return grid(columns, rows)

@@ -7,6 +7,7 @@ import {
   type GroupProgress,
   groupProgress,
   plannedOffsets,
+  totalLag,
 } from '../../../client/group-offsets.ts'
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -112,14 +113,13 @@ export const command: Noun = {
 }
 
 function description({ group: described, partitions }: GroupProgress): Output {
-  const lags = partitions.flatMap(({ lag }) => lag ?? [])
   const problem = firstProblem(partitions)
   return sections({
     group: facts(described.groupId, [
       ['state', described.state],
       ['assignor', described.assignor],
       ['members', described.members.length],
-      ['lag', lags.reduce((sum, lag) => sum + lag, 0)],
+      ['lag', totalLag(partitions) ?? null],
       ...(problem === undefined ? [] : [['problem', problem] as const]),
     ]),
     partitions: table(

@@ -1,11 +1,12 @@
 import { useEffect, useState } from 'preact/hooks'
+import { totalOf } from '../../../../base/total.ts'
 import type { GroupDetails, MemberData, ProgressData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { Opener } from '../dialog.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { pathOf, placeOf } from '../place.ts'
-import { amount, count, duration, sumOf } from '../words.ts'
+import { amount, count, duration } from '../words.ts'
 import { State } from './group-table.tsx'
 import { extended, type History } from './history.ts'
 import { ResetOffsets } from './reset.tsx'
@@ -29,7 +30,13 @@ export function Group({ id }: { readonly id: string }) {
             <Facts
               of={{
                 State: <State state={group.state} />,
-                Lag: count(sumOf(group.partitions, ({ lag }) => lag)),
+                Lag: count(
+                  totalOf(
+                    group.partitions.map((each) =>
+                      each.committedOffset === undefined ? 0 : each.lag,
+                    ),
+                  ),
+                ),
                 'Behind by': duration(group.lagSeconds),
                 Assignor: group.assignor || '–',
                 Coordinator: group.coordinator,

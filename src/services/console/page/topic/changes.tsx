@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { totalOf } from '../../../../base/total.ts'
 import type { OffsetChange, TopicDetails } from '../../data.ts'
 import { useDestination } from '../destination.tsx'
 import { type Closing, Dialog } from '../dialog.tsx'
@@ -20,8 +21,10 @@ const TRIM_ENDS: Options = [
   ['latest', 'the end (all records)'],
 ]
 
-export function recordsIn({ partitions }: TopicDetails): number {
-  return sumOf(partitions, ({ startOffset = 0, endOffset = 0 }) => endOffset - startOffset)
+export function recordsIn({ partitions }: TopicDetails): number | undefined {
+  return totalOf(
+    partitions.map(({ startOffset = 0, endOffset }) => endOffset && endOffset - startOffset),
+  )
 }
 
 export function CreateTopic({ close }: Closing) {
@@ -74,6 +77,7 @@ export function DeleteTopic({ topic, close }: TopicDialogProps) {
     notify(`The topic ${name} is deleted.`)
     location.hash = placeOf('topics')
   }
+  const records = recordsIn(topic)
   return (
     <Dialog
       title={`Delete ${name}`}
@@ -83,7 +87,8 @@ export function DeleteTopic({ topic, close }: TopicDialogProps) {
       {...{ submit, close }}
     >
       <p class="warning">
-        This deletes the topic with its {counted(recordsIn(topic), 'record')}, and the offsets that
+        This deletes the topic with its{' '}
+        {records === undefined ? 'records' : counted(records, 'record')}, and the offsets that
         groups have in it. It cannot be undone.
       </p>
       <Text label="Type the name of the topic to confirm" state={typed} isRequired />

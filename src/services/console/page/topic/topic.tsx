@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { totalOf } from '../../../../base/total.ts'
 import type { GroupData, PartitionData, RateData, TopicDetails } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { Opener } from '../dialog.tsx'
@@ -8,7 +9,7 @@ import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { ask, changed, pathOf, placeOf } from '../place.ts'
 import { sqlPlaceOf } from '../sql/preview-query.ts'
-import { amount, count, size, sumOf } from '../words.ts'
+import { amount, count, size } from '../words.ts'
 import { Analysis } from './analysis.tsx'
 import { AddPartitions, DeleteTopic, recordsIn, Trim } from './changes.tsx'
 import { Clients } from './clients.tsx'
@@ -37,7 +38,6 @@ export function Topic({ name, tab, query }: TopicProps) {
   const { data: topic, problem } = useView<TopicDetails>(pathOf('topics', name))
   const [trims, setTrims] = useState(0)
   const { partitions = [], settings = [] } = topic ?? {}
-  const hasSize = partitions.some(({ bytes }) => bytes !== undefined)
   if (topic === undefined && problem !== undefined) {
     return (
       <>
@@ -63,7 +63,7 @@ export function Topic({ name, tab, query }: TopicProps) {
       <Facts
         of={{
           Records: count(topic && recordsIn(topic)),
-          Size: size(hasSize ? sumOf(partitions, ({ bytes }) => bytes) : undefined),
+          Size: size(topic && totalOf(partitions.map(({ bytes }) => bytes))),
           Partitions: count(topic && partitions.length),
           Replicas: count(partitions[0]?.replicas.length),
           Cleanup: settings.find((setting) => setting.name === 'cleanup.policy')?.value ?? '–',
