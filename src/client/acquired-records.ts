@@ -1,6 +1,14 @@
 import type { ShareFetchResponse } from '#protocol'
 import { type ReceivedRecord, recordsFrom, type UnreadableBatch } from './received-records.ts'
-import { Acknowledge, type Acknowledgement } from './share-session.ts'
+
+/** Acknowledgement types. A gap is an acquired offset that has no record. */
+export const Acknowledge = { gap: 0, accept: 1, release: 2, reject: 3 } as const
+
+export interface Acknowledgement {
+  readonly firstOffset: number
+  readonly lastOffset: number
+  readonly type: number
+}
 
 export interface AcquiredRecord extends ReceivedRecord {
   /** How often the record has been delivered to its share group, counted from 1. */

@@ -1,12 +1,11 @@
 import { asBuffer, toNumber } from '#protocol'
 import type { Timer } from '../env/env.ts'
 import { within } from '../env/pause.ts'
-import { type AcquiredRecord, acquiredRecordsFrom } from './acquired-records.ts'
+import { Acknowledge, type AcquiredRecord, acquiredRecordsFrom } from './acquired-records.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { type LeasedPartition, LeaseFetcher, type LocalKnowledge } from './lease-fetcher.ts'
 import { type Lease, Leases, leaseIdOf, type Settlement } from './leases.ts'
 import { describeUnreadable } from './received-records.ts'
-import { Acknowledge } from './share-session.ts'
 
 export interface LeaseConsumerOptions {
   /** The id of a share group. Kafka's own share consumers may be members too. */

@@ -44,12 +44,7 @@ export class ShareMember {
     this.memberId = randomUuid(client.world.random)
   }
 
-  /** Starts the heartbeats. Idempotent. */
-  join(): void {
-    this.#heartbeat ??= this.#beat()
-  }
-
-  /** Resolves after a further heartbeat, with which the coordinator learns of new partitions. */
+  /** Sends a heartbeat at once, which joins the group or lets the coordinator find partitions. */
   refresh(): Promise<void> {
     const before = this.#heartbeat
     this.#timer?.cancel()

@@ -1,5 +1,6 @@
+import { posix } from 'node:path'
 import { expect, it } from 'vitest'
-import { sourcesBelow, withoutComments } from './sources.ts'
+import { importsOf, sourcesBelow, withoutComments } from './sources.ts'
 
 it('only the client and the mirror build Fetch requests outside the broker', () => {
   const builders = sourcesBelow('src')
@@ -18,4 +19,14 @@ it('only the client and the mirror build Fetch requests outside the broker', () 
 it('nothing syncs a file on the calling thread, which may be the event loop', () => {
   const syncing = sourcesBelow('src').filter(({ text }) => /f(data)?syncSync/.test(text))
   expect(syncing.map(({ path }) => path)).toEqual([])
+})
+
+it('every file of the client is imported by the product, and not only by tests', () => {
+  const imported = new Set(
+    sourcesBelow('src').flatMap((source) =>
+      importsOf(source).map((specifier) => posix.join(posix.dirname(source.path), specifier)),
+    ),
+  )
+  const paths = sourcesBelow('src/client').map(({ path }) => path)
+  expect(paths.filter((path) => !imported.has(path))).toEqual([])
 })

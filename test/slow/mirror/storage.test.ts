@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { listOffsets, OffsetTime } from '../../../src/client/offsets.ts'
-import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { startBroker } from '../../../src/embed/index.ts'
+import { ShareConsumer } from '../../share-consumer.ts'
 import { eventually, oneBroker, Side, untilSame } from '../../unit/mirror/side.ts'
 
 /** Each batch with a later time than this starts a segment. */

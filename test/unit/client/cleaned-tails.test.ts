@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { cleanedTails } from '../../../src/client/cleaned-tails.ts'
 import { alterConfigs, ResourceType } from '../../../src/client/configs.ts'
-import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { shareOffsets } from '../../../src/client/share-offsets.ts'
 import { layoutOf } from '../../../src/gateways/http/events/layout.ts'
 import { fetchPages } from '../../../src/gateways/http/events/pages.ts'
@@ -9,6 +8,7 @@ import { scan } from '../../../src/services/console/record-scan.ts'
 import { Feed } from '../../../src/services/sql/continuous/input/feed.ts'
 import { untilEnd } from '../../../src/services/sql/continuous/input/fetcher.ts'
 import { StateTopic } from '../../../src/services/state/state-topic.ts'
+import { ShareConsumer } from '../../share-consumer.ts'
 import { cleanTail, eventually, oneBroker } from '../mirror/side.ts'
 
 const PRICES = { topic: 'prices', partition: 0 }

@@ -4,9 +4,9 @@ import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { LeaseConsumer } from '../../../src/client/lease-consumer.ts'
 import { Leases } from '../../../src/client/leases.ts'
 import { Producer } from '../../../src/client/producer.ts'
-import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { clusterClient } from '../../cluster-client.ts'
+import { ShareConsumer } from '../../share-consumer.ts'
 import { numbers, take, valuesOf } from './with-client.ts'
 
 let broker: Awaited<ReturnType<typeof startBroker>>

@@ -3,8 +3,8 @@ import { Consumer } from '../../../src/client/consumer.ts'
 import { GroupMember } from '../../../src/client/group-member.ts'
 import { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { Reader } from '../../../src/client/reader.ts'
-import { ShareConsumer } from '../../../src/client/share-consumer.ts'
 import { type EmbeddedBroker, startBroker } from '../../../src/embed/index.ts'
+import { ShareConsumer } from '../../share-consumer.ts'
 import { clientOf, produce, take, valuesOf } from './with-client.ts'
 
 /** Longer than a test may take. */

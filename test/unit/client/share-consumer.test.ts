@@ -1,6 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { type AcquiredRecord, acquiredRecordsFrom } from '../../../src/client/acquired-records.ts'
+import {
+  Acknowledge,
+  type AcquiredRecord,
+  acquiredRecordsFrom,
+} from '../../../src/client/acquired-records.ts'
 import { alterConfigs, ResourceType } from '../../../src/client/configs.ts'
 import { electLeaders } from '../../../src/client/elections.ts'
 import { describeShareGroups } from '../../../src/client/group-descriptions.ts'
@@ -8,14 +12,13 @@ import { GroupMember } from '../../../src/client/group-member.ts'
 import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { Leaders } from '../../../src/client/leaders.ts'
 import { reassignPartitions } from '../../../src/client/reassignments.ts'
-import { ShareConsumer, type ShareConsumerOptions } from '../../../src/client/share-consumer.ts'
-import { Acknowledge } from '../../../src/client/share-session.ts'
 import { createTopic, deleteTopics } from '../../../src/client/topics.ts'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 import { HOST } from '../../host.ts'
+import { ShareConsumer, type ShareConsumerOptions } from '../../share-consumer.ts'
 import { clientOf, numbers, produce, take, valuesOf } from './with-client.ts'
 
 const properties = {

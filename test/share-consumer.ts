@@ -1,17 +1,16 @@
 import { ErrorCode, type ShareFetchResponse } from '#protocol'
-import { getOrMake } from '../base/get-or-make.ts'
-import { pause, within } from '../env/pause.ts'
-import { type AcquiredRecord, acquiredRecordsFrom } from './acquired-records.ts'
-import { type BrokerError, errorIn, errorOfLeader } from './broker-error.ts'
-import { isRetriable, type KafkaClient } from './kafka-client.ts'
-import { refuseUnreadable, type UnreadableBatch } from './received-records.ts'
-import { type ShareAssignment, ShareMember } from './share-member.ts'
+import { getOrMake } from '../src/base/get-or-make.ts'
 import {
   Acknowledge,
-  type PartitionId,
-  ShareSession,
-  type ShareSessionOptions,
-} from './share-session.ts'
+  type AcquiredRecord,
+  acquiredRecordsFrom,
+} from '../src/client/acquired-records.ts'
+import { type BrokerError, errorIn, errorOfLeader } from '../src/client/broker-error.ts'
+import { isRetriable, type KafkaClient } from '../src/client/kafka-client.ts'
+import { refuseUnreadable, type UnreadableBatch } from '../src/client/received-records.ts'
+import { type ShareAssignment, ShareMember } from '../src/client/share-member.ts'
+import { pause, within } from '../src/env/pause.ts'
+import { type PartitionId, ShareSession, type ShareSessionOptions } from './share-session.ts'
 
 export interface ShareConsumerOptions {
   readonly groupId: string
@@ -67,6 +66,7 @@ export class ShareConsumer {
   readonly #options: ShareConsumerOptions
   readonly #sessionOptions: ShareSessionOptions
   readonly #member: ShareMember
+  #joining: Promise<void> | undefined
   /** The share sessions by leader id. */
   readonly #sessions = new Map<number, ShareSession>()
   /** Leaders with a fetch in flight, or in the pause after one that has failed. */
@@ -115,7 +115,7 @@ export class ShareConsumer {
     const { clock } = this.#client.world
     const endMs = clock.monotonicMs() + timeoutMs
     while (this.#closed === undefined) {
-      this.#member.join()
+      this.#joining ??= this.#member.refresh()
       if (this.#failure !== undefined) throw this.#failure
       const records = this.#nextReceived()
       if (records !== undefined) return records

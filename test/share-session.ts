@@ -1,23 +1,15 @@
 import { ErrorCode, type ShareFetchResponse } from '#protocol'
-import { groupBy } from '../base/group-by.ts'
-import { endOfTurn } from '../env/pause.ts'
-import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, BrokerError, errorIn } from './broker-error.ts'
-import type { KafkaClient } from './kafka-client.ts'
-import { connectToLeader } from './leaders.ts'
+import { groupBy } from '../src/base/group-by.ts'
+import type { Acknowledgement } from '../src/client/acquired-records.ts'
+import type { BrokerConnection } from '../src/client/broker-connection.ts'
+import { accepted, BrokerError, errorIn } from '../src/client/broker-error.ts'
+import type { KafkaClient } from '../src/client/kafka-client.ts'
+import { connectToLeader } from '../src/client/leaders.ts'
+import { endOfTurn } from '../src/env/pause.ts'
 
 export interface PartitionId {
   readonly topicId: string
   readonly partition: number
-}
-
-/** Acknowledgement types. A gap is an acquired offset that has no record. */
-export const Acknowledge = { gap: 0, accept: 1, release: 2, reject: 3 } as const
-
-export interface Acknowledgement {
-  readonly firstOffset: number
-  readonly lastOffset: number
-  readonly type: number
 }
 
 export interface ShareSessionOptions {
