@@ -30,3 +30,8 @@ it('every file of the client is imported by the product, and not only by tests',
   const paths = sourcesBelow('src/client').map(({ path }) => path)
   expect(paths.filter((path) => !imported.has(path))).toEqual([])
 })
+
+it("Kafka's three group tools share the table of a group's state", () => {
+  const tables = sourcesBelow('src/cli').filter(({ text }) => text.includes("'COORDINATOR (ID)'"))
+  expect(tables.map(({ path }) => path)).toEqual(['src/cli/tools/kafka/group-columns.ts'])
+})

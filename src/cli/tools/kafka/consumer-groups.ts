@@ -22,7 +22,14 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { type Column, capitalized, grid, widthOf } from './columns.ts'
 import { javaText } from './exceptions.ts'
-import { groupColumn, isOfGroup, printDeletion, statesOf, wordsOf } from './group-actions.ts'
+import { isOfGroup, printDeletion, statesOf, wordsOf } from './group-actions.ts'
+import {
+  CLIENT_COLUMNS,
+  groupColumn,
+  MISSING,
+  PARTITION_COLUMNS,
+  stateTable,
+} from './group-columns.ts'
 import {
   type Action,
   chosenAction,
@@ -35,7 +42,6 @@ import { newPositions, printResets, resetOptions, stateForReset } from './offset
 import { assigned, partitionsOf } from './partition-words.ts'
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
-const MISSING = '-'
 
 export const command: KafkaTool = {
   options: {
@@ -149,18 +155,14 @@ async function describe(
 ): Promise<void> {
   const groupIds = [...(await groupsOf(client, options))].sort()
   const isVerbose = options.has('verbose')
-  if (options.has('state')) {
-    for (const group of await describeConsumerGroups(client, groupIds)) {
+  const groups = await describeConsumerGroups(client, groupIds)
+  if (options.has('state') || options.has('members')) {
+    const tableOf = options.has('state') ? stateTable : memberTable
+    for (const group of groups) {
       tell(group, context)
-      for (const line of stateTable(group, isVerbose)) context.print(context.shown(line))
-    }
-  } else if (options.has('members')) {
-    for (const group of await describeConsumerGroups(client, groupIds)) {
-      tell(group, context)
-      for (const line of memberTable(group, isVerbose)) context.print(context.shown(line))
+      for (const line of tableOf(group, isVerbose)) context.print(context.shown(line))
     }
   } else {
-    const groups = await describeConsumerGroups(client, groupIds)
     for (const { group, partitions } of await groupProgress(client, groups)) {
       tell(group, context)
       if (partitions.length === 0) continue
@@ -188,8 +190,7 @@ function offsetTable(
     committed === undefined || committed.leaderEpoch < 0 ? MISSING : committed.leaderEpoch
   const columns: Column<GroupPartition>[] = [
     groupColumn(groupId),
-    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
-    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    ...PARTITION_COLUMNS,
     { title: 'LEADER-EPOCH', width: 15, isShown: isVerbose, cell: epochOf },
     { title: 'CURRENT-OFFSET', width: 15, cell: ({ committed }) => committed?.offset ?? MISSING },
     { title: 'LOG-END-OFFSET', width: 15, cell: ({ endOffset }) => endOffset ?? MISSING },
@@ -213,8 +214,7 @@ function memberTable({ groupId, members, epochs }: GroupDescription, isVerbose: 
       isShown: hasInstances,
       cell: ({ instanceId }) => instanceId ?? '',
     },
-    { title: 'HOST', fits: 15, cell: ({ host }) => host },
-    { title: 'CLIENT-ID', fits: 15, cell: ({ clientId }) => clientId },
+    ...CLIENT_COLUMNS,
     { title: '#PARTITIONS', width: 15, cell: ({ assignment }) => assignment.length },
     { title: 'CURRENT-EPOCH', width: 15, ...details, cell: ({ epoch }) => epoch ?? MISSING },
     {
@@ -233,30 +233,6 @@ function memberTable({ groupId, members, epochs }: GroupDescription, isVerbose: 
   ]
   const end = isVerbose ? '' : ' '
   return ['', ...grid(columns, members).map((line) => line + end)]
-}
-
-function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
-  const { host, port, id } = described.coordinator
-  const columns: Column<GroupDescription>[] = [
-    groupColumn(described.groupId),
-    { title: 'COORDINATOR (ID)', fits: 25, cell: () => `${host}:${port}  (${id})` },
-    { title: 'ASSIGNMENT-STRATEGY', width: 20, cell: ({ assignor }) => assignor || MISSING },
-    { title: 'STATE', width: 20, cell: ({ state }) => state },
-    {
-      title: 'GROUP-EPOCH',
-      width: 15,
-      isShown: isVerbose,
-      cell: ({ epochs }) => epochs?.group ?? MISSING,
-    },
-    {
-      title: 'TARGET-ASSIGNMENT-EPOCH',
-      width: 25,
-      isShown: isVerbose,
-      cell: ({ epochs }) => epochs?.assignment ?? MISSING,
-    },
-    { title: '#MEMBERS', cell: ({ members }) => members.length },
-  ]
-  return ['', ...grid(columns, [described])]
 }
 
 async function resetOffsets(

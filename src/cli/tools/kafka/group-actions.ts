@@ -45,10 +45,6 @@ export async function printGroups(
   for (const line of grid(columns, groups)) print(shown(line))
 }
 
-export function groupColumn(groupId: string): Column<unknown> {
-  return { title: 'GROUP', width: Math.max(15, groupId.length), cell: () => groupId }
-}
-
 export function printDeletion(
   kind: 'consumer' | 'share',
   results: ReadonlyMap<string, BrokerError | undefined>,

@@ -21,6 +21,7 @@ import type { ToolContext } from '../context.ts'
 import { durationOf, momentOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
+import { PARTITION_COLUMNS } from './group-columns.ts'
 import { partitionsOf } from './partition-words.ts'
 
 /** Options of --reset-offsets for groups of every kind. */
@@ -130,8 +131,7 @@ function resetTable(planned: ReadonlyMap<string, readonly Position[]>): string[]
   )
   const columns: Column<(typeof rows)[number]>[] = [
     { title: 'GROUP', fits: 15, cell: ({ groupId }) => groupId },
-    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
-    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    ...PARTITION_COLUMNS,
     { title: 'NEW-OFFSET', cell: ({ offset }) => offset },
   ]
   return ['', ...grid(columns, rows)]

@@ -21,7 +21,14 @@ import type { ToolContext } from '../context.ts'
 import { PlainFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
 import { javaText } from './exceptions.ts'
-import { groupColumn, isOfGroup, printDeletion, printGroups } from './group-actions.ts'
+import { isOfGroup, printDeletion, printGroups } from './group-actions.ts'
+import {
+  CLIENT_COLUMNS,
+  groupColumn,
+  MISSING,
+  PARTITION_COLUMNS,
+  stateTable,
+} from './group-columns.ts'
 import {
   type Action,
   chosenAction,
@@ -35,7 +42,6 @@ import { assigned } from './partition-words.ts'
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 const STATES = ['Empty', 'Stable', 'Dead']
-const MISSING = '-'
 
 export const command: KafkaTool = {
   options: {
@@ -175,8 +181,7 @@ function offsetTable(
   const epoch = ifRead(({ leaderEpoch }) => leaderEpoch)
   const columns: Column<ShareProgress>[] = [
     groupColumn(groupId),
-    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
-    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    ...PARTITION_COLUMNS,
     { title: 'LEADER-EPOCH', width: 13, isShown: isVerbose, cell: epoch },
     { title: 'START-OFFSET', width: 13, cell: ifRead(({ offset }) => offset) },
     { title: 'LAG', cell: ifRead(({ lag }) => lag) },
@@ -188,8 +193,7 @@ function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean)
   const columns: Column<MemberDescription>[] = [
     groupColumn(groupId),
     { title: 'CONSUMER-ID', fits: 15, cell: ({ memberId }) => memberId },
-    { title: 'HOST', fits: 15, cell: ({ host }) => host },
-    { title: 'CLIENT-ID', fits: 15, cell: ({ clientId }) => clientId },
+    ...CLIENT_COLUMNS,
     { title: '#PARTITIONS', width: 12, cell: ({ assignment }) => assignment.length },
     {
       title: 'MEMBER-EPOCH',
@@ -201,29 +205,6 @@ function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean)
   ]
   const sorted = [...members].sort((left, right) => (left.memberId < right.memberId ? -1 : 1))
   return ['', ...grid(columns, sorted)]
-}
-
-function stateTable(described: GroupDescription, isVerbose: boolean): string[] {
-  const { host, port, id } = described.coordinator
-  const columns: Column<GroupDescription>[] = [
-    groupColumn(described.groupId),
-    { title: 'COORDINATOR (ID)', fits: 25, cell: () => `${host}:${port}  (${id})` },
-    { title: 'STATE', width: 15, cell: ({ state }) => state },
-    {
-      title: 'GROUP-EPOCH',
-      width: 12,
-      isShown: isVerbose,
-      cell: ({ epochs }) => epochs?.group ?? MISSING,
-    },
-    {
-      title: 'ASSIGNMENT-EPOCH',
-      width: 17,
-      isShown: isVerbose,
-      cell: ({ epochs }) => epochs?.assignment ?? MISSING,
-    },
-    { title: '#MEMBERS', cell: ({ members }) => members.length },
-  ]
-  return ['', ...grid(columns, [described])]
 }
 
 async function resetOffsets(

@@ -11,11 +11,11 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { type Column, grid } from './columns.ts'
-import { groupColumn, printGroups } from './group-actions.ts'
+import { printGroups } from './group-actions.ts'
+import { groupColumn, MISSING, PARTITION_COLUMNS, stateTable } from './group-columns.ts'
 import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const STATES = ['Empty', 'NotReady', 'Stable', 'Assigning', 'Reconciling', 'Dead']
-const MISSING = '-'
 
 export const command: KafkaTool = {
   options: {
@@ -74,30 +74,6 @@ async function describe(
       for (const line of lines) print(shown(line))
     }
   }
-}
-
-function stateTable(described: StreamsGroupDescription, isVerbose: boolean): string[] {
-  const { host, port, id } = described.coordinator
-  const columns: Column<StreamsGroupDescription>[] = [
-    groupColumn(described.groupId),
-    { title: 'COORDINATOR (ID)', fits: 25, cell: () => `${host}:${port} (${id})` },
-    { title: 'ASSIGNOR', fits: 15, cell: ({ assignor }) => assignor },
-    { title: 'STATE', width: 25, cell: ({ state }) => state },
-    {
-      title: 'GROUP-EPOCH',
-      width: 15,
-      isShown: isVerbose,
-      cell: ({ epochs }) => epochs?.group ?? MISSING,
-    },
-    {
-      title: 'TARGET-ASSIGNMENT-EPOCH',
-      width: 25,
-      isShown: isVerbose,
-      cell: ({ epochs }) => epochs?.assignment ?? MISSING,
-    },
-    { title: '#MEMBERS', cell: ({ members }) => members.length },
-  ]
-  return grid(columns, [described])
 }
 
 type Member = StreamsGroupDescription['details']['members'][number]
@@ -171,8 +147,7 @@ async function offsetTable(
   const detail = { width: 15, isShown: isVerbose }
   const columns: Column<(typeof rows)[number]>[] = [
     groupColumn(groupId),
-    { title: 'TOPIC', fits: 15, cell: ({ topic }) => topic },
-    { title: 'PARTITION', width: 10, cell: ({ partition }) => partition },
+    ...PARTITION_COLUMNS,
     { title: 'CURRENT-OFFSET', ...detail, cell: ({ offset }) => offset },
     {
       title: 'LEADER-EPOCH',
