@@ -35,3 +35,10 @@ it("Kafka's three group tools share the table of a group's state", () => {
   const tables = sourcesBelow('src/cli').filter(({ text }) => text.includes("'COORDINATOR (ID)'"))
   expect(tables.map(({ path }) => path)).toEqual(['src/cli/tools/kafka/group-columns.ts'])
 })
+
+it('commands and converters send their requests to a Schema Registry through one function', () => {
+  const senders = ['src/cli', 'src/services/connect', 'src/services/schemas']
+    .flatMap(sourcesBelow)
+    .filter(({ text }) => text.includes('vnd.schemaregistry'))
+  expect(senders.map(({ path }) => path)).toEqual(['src/services/schemas/registry-request.ts'])
+})

@@ -3,12 +3,16 @@ import { isObject, parsedJson } from '../../../base/json/json.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { nodeHttp } from '../../../env/node/http.ts'
 import { RegistryError } from '../../../services/schemas/registry-error.ts'
+import {
+  askRegistry,
+  baseOf,
+  basicLogin,
+  MEDIA_TYPE,
+} from '../../../services/schemas/registry-request.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { RegistryCall, RegistryConnection } from './registry-call.ts'
 
-const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
-const TIMEOUT_MS = 30_000
 const MAX_BYTES = 256 * 1024 * 1024
 const REASONS: ReadonlyMap<string, string> = new Map([
   ['ECONNREFUSED', 'connection refused (ottla serve --with registry starts one)'],
@@ -27,25 +31,14 @@ export async function overHttp(
   const marked = addresses.replace(/[^/@]+@?/g, (part) =>
     part.replace(part.endsWith('@') ? /,(?=\s*https?:)/g : /,/g, '\0'),
   )
-  const bases = marked.split('\0').map(baseOf)
+  const bases = marked.split('\0').map(urlOf)
   const http = await nodeHttp.client({})
   const send = async (base: URL, call: RegistryCall) => {
     const login =
       base.username === '' ? userInfo : `${decoded(base.username)}:${decoded(base.password)}`
-    const { status, body } = await http.request({
-      method: call.method,
-      url: urlOf(base, call),
-      headers: {
-        accept: `${MEDIA_TYPE}, application/json`,
-        'content-type': MEDIA_TYPE,
-        ...(login === undefined
-          ? {}
-          : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
-      },
-      body: Buffer.from(call.body === undefined ? '' : JSON.stringify(call.body)),
-      timeoutMs: TIMEOUT_MS,
-      maxBytes: MAX_BYTES,
-    })
+    const headers = { accept: `${MEDIA_TYPE}, application/json`, ...basicLogin(login) }
+    const server = { http, base: baseOf(base), headers, maxBytes: MAX_BYTES }
+    const { status, body } = await askRegistry(server, call.method, pathOf(call), call.body)
     return answerOf(base.origin, status, body)
   }
   return {
@@ -65,23 +58,22 @@ export async function overHttp(
   }
 }
 
-function baseOf(address: string): URL {
+function urlOf(address: string): URL {
   const text = address.includes('://') ? address.trim() : `http://${address.trim()}`
   if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
   // The error does not repeat the address, since it may have a password.
   throw new UsageError('the address of the registry must be a URL such as http://localhost:8081')
 }
 
-function urlOf(base: URL, { route, path = {}, query }: RegistryCall): URL {
+function pathOf({ route, path = {}, query }: RegistryCall): string {
   const filled = route.replace(/:(\w+)/g, (_, name: string) => {
     const value = path[name] ?? ''
     // In a URL, '', '.' and '..' lead to another route, however they are encoded.
     if (/^\.{0,2}$/.test(value)) throw new UsageError(`"${value}" is not the name of a ${name}`)
     return encodeURIComponent(value)
   })
-  const url = new URL(base.origin + base.pathname.replace(/(?<!\/)\/+$/, '') + filled)
-  url.search = new URLSearchParams(query).toString()
-  return url
+  const search = new URLSearchParams(query).toString()
+  return search === '' ? filled : `${filled}?${search}`
 }
 
 function answerOf(origin: string, status: number, body: Buffer | undefined): unknown {

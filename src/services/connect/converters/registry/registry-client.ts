@@ -2,8 +2,14 @@ import { unescape as percentDecoded } from 'node:querystring'
 import { escapeControls } from '../../../../base/escape-controls.ts'
 import { withoutBrackets } from '../../../../base/host-port.ts'
 import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
-import { NetworkError, type OutgoingHttp } from '../../../../env/env.ts'
+import { NetworkError } from '../../../../env/env.ts'
 import type { ReferencedSchema } from '../../../schemas/formats/format.ts'
+import {
+  askRegistry,
+  baseOf,
+  basicLogin,
+  type RegistryServer,
+} from '../../../schemas/registry-request.ts'
 import { ConnectError, DataError, RetriableError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { ConverterContext } from '../../plugins/task.ts'
@@ -16,25 +22,16 @@ export interface RegisteredSchema {
   readonly references: readonly ReferencedSchema[]
 }
 
-interface Server {
-  /** Without user and password. */
-  readonly base: string
-  readonly http: OutgoingHttp
-  readonly headers: Readonly<Record<string, string>>
-}
-
-const TIMEOUT_MS = 30_000
 const MAX_ANSWER_BYTES = 32 * 1024 * 1024
 const MAX_REFERENCES = 1_000
-const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
 
 /** Confluent's API, as far as converters need it. An outage is always a `RetriableError`. */
 export class RegistryClient {
   /** `key.converter` or `value.converter`, for messages. */
   readonly setting: string
-  #servers: readonly Server[]
+  #servers: readonly RegistryServer[]
 
-  private constructor(setting: string, servers: readonly Server[]) {
+  private constructor(setting: string, servers: readonly RegistryServer[]) {
     this.setting = setting
     this.#servers = servers
   }
@@ -53,8 +50,7 @@ export class RegistryClient {
         refuseAddress: (address) => context.refuseAddress(host, address),
       })
       context.signal.addEventListener('abort', () => http.close(), { once: true })
-      const headers = { accept: MEDIA_TYPE, 'content-type': MEDIA_TYPE, ...login(url, config) }
-      return { base: url.origin + url.pathname.replace(/(?<!\/)\/+$/, ''), http, headers }
+      return { http, base: baseOf(url), headers: login(url, config), maxBytes: MAX_ANSWER_BYTES }
     })
     return new RegistryClient(setting, await Promise.all(servers))
   }
@@ -136,17 +132,10 @@ export class RegistryClient {
     throw failure
   }
 
-  async #askOne({ base, http, headers }: Server, path: string, body: JsonObject | undefined) {
-    const request = async () =>
-      http.request({
-        method: body === undefined ? 'GET' : 'POST',
-        url: new URL(base + path),
-        headers,
-        body: Buffer.from(body === undefined ? '' : JSON.stringify(body)),
-        timeoutMs: TIMEOUT_MS,
-        maxBytes: MAX_ANSWER_BYTES,
-      })
-    const { status, body: bytes } = await request().catch((error: unknown) => {
+  async #askOne(server: RegistryServer, path: string, body: JsonObject | undefined) {
+    const { base } = server
+    const request = askRegistry(server, body === undefined ? 'GET' : 'POST', path, body)
+    const { status, body: bytes } = await request.catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error
       const message = `cannot reach the schema registry at ${base}: ${error.message}`
       if (/certificate/i.test(error.message)) {
@@ -198,5 +187,5 @@ function login(url: URL, config: Config): { authorization?: string } {
   const inUrl = url.username && percentDecoded(`${url.username}:${url.password}`)
   const user =
     config['basic.auth.user.info'] || config['schema.registry.basic.auth.user.info'] || inUrl
-  return user ? { authorization: `Basic ${Buffer.from(user).toString('base64')}` } : {}
+  return basicLogin(user || undefined)
 }
