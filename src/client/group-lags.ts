@@ -6,7 +6,8 @@ import type { BrokerConnection } from './broker-connection.ts'
 import { BrokerError } from './broker-error.ts'
 import type { GroupListing } from './groups.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import { listOffsets, OffsetTime } from './offsets.ts'
+import { OffsetTime, offsetsAt } from './offsets.ts'
+import { ledIn } from './partition-sizes.ts'
 import { type Position, partitionKey } from './topic-partition.ts'
 
 /** This limit keeps a response small enough not to block the broker's event loop. */
@@ -137,22 +138,11 @@ async function endOffsets(
 ): Promise<(readonly [string, number | undefined])[]> {
   if (names.length === 0) return []
   const { topics } = await client.metadata(names)
-  const all = topics.flatMap(({ name, partitions }) =>
-    partitions.map(({ partitionIndex: partition, leaderId }) => ({
-      topic: name ?? '',
-      partition,
-      time: OffsetTime.latest,
-      isLed: leaderId >= 0,
-    })),
+  const ends = await offsetsAt(client, ledIn(topics), OffsetTime.latest)
+  const keys = topics.flatMap(({ name, partitions }) =>
+    partitions.map((each) => partitionKey({ topic: name ?? '', partition: each.partitionIndex })),
   )
-  const ends = await listOffsets(
-    client,
-    all.filter(({ isLed }) => isLed),
-  )
-  return [
-    ...all.filter(({ isLed }) => !isLed).map((each) => [partitionKey(each), undefined] as const),
-    ...ends.map((each) => [partitionKey(each), each.offset] as const),
-  ]
+  return keys.map((key) => [key, ends.get(key)])
 }
 
 function isGood({ errorCode }: { readonly errorCode: number }): boolean {

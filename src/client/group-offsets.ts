@@ -2,7 +2,8 @@ import { totalOf } from '../base/total.ts'
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts'
 import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import { listOffsets, OffsetTime } from './offsets.ts'
+import { OffsetTime, offsetsAt } from './offsets.ts'
+import { ledIn } from './partition-sizes.ts'
 import { type ShareProgress, shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
 import { inOrder, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
@@ -90,14 +91,7 @@ async function endsOf(
   names: readonly string[],
 ): Promise<ReadonlyMap<string, number>> {
   const { topics } = await client.withRetries(() => client.metadata([...new Set(names)]))
-  const led = topics.flatMap(({ name, partitions }) =>
-    partitions
-      .filter(({ leaderId }) => leaderId >= 0)
-      .map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition })),
-  )
-  const questions = led.map((each) => ({ ...each, time: OffsetTime.latest }))
-  const ends = await listOffsets(client, questions)
-  return new Map(ends.map((each) => [partitionKey(each), each.offset]))
+  return offsetsAt(client, ledIn(topics), OffsetTime.latest)
 }
 
 export type Destination =

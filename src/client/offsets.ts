@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { inChunks } from '../base/in-chunks.ts'
 import type { BrokerConnection } from './broker-connection.ts'
 import { errorOfLeader } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -46,6 +47,25 @@ export async function listOffsets(
       return responses.get(partitionKey(unanswered)) ?? unanswered
     })
   })
+}
+
+const PARTITIONS_PER_REQUEST = 10_000
+
+/** Returns the offsets of any number of partitions at one time, by `partitionKey`. */
+export async function offsetsAt(
+  client: KafkaClient,
+  partitions: readonly TopicPartition[],
+  time: number,
+  isolation?: IsolationLevel,
+): Promise<Map<string, number>> {
+  const offsets = new Map<string, number>()
+  for (const some of inChunks(partitions, PARTITIONS_PER_REQUEST)) {
+    const questions = some.map(({ topic, partition }) => ({ topic, partition, time }))
+    for (const found of await listOffsets(client, questions, isolation)) {
+      offsets.set(partitionKey(found), found.offset)
+    }
+  }
+  return offsets
 }
 
 /**

@@ -2,7 +2,7 @@ import type { MetadataResponse } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import { BrokerError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import { listOffsets, OffsetTime } from './offsets.ts'
+import { type IsolationLevel, OffsetTime, offsetsAt } from './offsets.ts'
 import { byTopic, numbersOf, partitionKey, type TopicPartition } from './topic-partition.ts'
 
 export interface LedPartition extends TopicPartition {
@@ -21,18 +21,12 @@ export function ledIn(topics: Readonly<MetadataResponse['topics']>): readonly Le
 export async function bordersOf(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
+  isolation?: IsolationLevel,
 ): Promise<ReadonlyMap<string, { readonly startOffset: number; readonly endOffset: number }>> {
-  const at = (time: number) =>
-    listOffsets(
-      client,
-      partitions.map(({ topic, partition }) => ({ topic, partition, time })),
-    )
+  const at = (time: number) => offsetsAt(client, partitions, time, isolation)
   const [starts, ends] = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])
   return new Map(
-    partitions.map((each, index) => [
-      partitionKey(each),
-      { startOffset: starts[index]?.offset ?? 0, endOffset: ends[index]?.offset ?? 0 },
-    ]),
+    [...ends].map(([key, endOffset]) => [key, { startOffset: starts.get(key) ?? 0, endOffset }]),
   )
 }
 

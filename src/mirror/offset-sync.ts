@@ -9,11 +9,10 @@ import {
 } from '../client/committed-offsets.ts'
 import { type GroupListing, listGroups } from '../client/groups.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
-import { OffsetTime } from '../client/offsets.ts'
+import { OffsetTime, offsetsAt } from '../client/offsets.ts'
 import { partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import { TimeBudget } from '../env/time-budget.ts'
 import type { Cluster } from './cluster.ts'
-import { offsetsAt } from './offsets.ts'
 import { lacksPermission, problemOf, someOf } from './problems.ts'
 
 export interface SyncedGroup {

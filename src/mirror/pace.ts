@@ -3,9 +3,9 @@ import { getOrMake } from '../base/get-or-make.ts'
 import { fetchedBatches } from '../client/fetched-batches.ts'
 import { Fetcher, type Take } from '../client/fetcher.ts'
 import type { KafkaClient } from '../client/kafka-client.ts'
+import { offsetsAt } from '../client/offsets.ts'
 import { type Position, partitionKey, type TopicPartition } from '../client/topic-partition.ts'
 import { isControl, lastOffsetOf, maxTimestampOf, producerIdOf } from '../records/batch.ts'
-import { offsetsAt } from './offsets.ts'
 
 const LOOK_BACK_MS = 600_000
 const MAX_READ_BYTES = 128 * 1024 * 1024

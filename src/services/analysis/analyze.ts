@@ -1,7 +1,6 @@
 import { describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../client/offsets.ts'
-import { type LedPartition, leaderBytesOf } from '../../client/partition-sizes.ts'
+import { bordersOf, type LedPartition, leaderBytesOf } from '../../client/partition-sizes.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { ifAllowed } from '../refusals.ts'
@@ -52,16 +51,11 @@ export async function analyzeTopic(
 }
 
 async function committedRanges(client: KafkaClient, partitions: readonly LedPartition[]) {
-  const at = (time: number) =>
-    listOffsets(
-      client,
-      partitions.map(({ topic, partition }) => ({ topic, partition, time })),
-      'read_committed',
-    )
-  const [starts, ends] = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])
-  return partitions.map(({ partition }, index): OffsetRange => {
-    const start = starts[index]?.offset ?? 0
-    return { partition, start, end: Math.max(start, ends[index]?.offset ?? 0) }
+  const borders = await bordersOf(client, partitions, 'read_committed')
+  return partitions.map(({ topic, partition }): OffsetRange => {
+    const { startOffset: start = 0, endOffset = 0 } =
+      borders.get(partitionKey({ topic, partition })) ?? {}
+    return { partition, start, end: Math.max(start, endOffset) }
   })
 }
 

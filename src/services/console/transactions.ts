@@ -1,6 +1,6 @@
 import { groupBy } from '../../base/group-by.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../client/offsets.ts'
+import { OffsetTime, offsetsAt } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
@@ -24,11 +24,12 @@ export async function unfinished(
   const ofTransactions = records.filter(({ isTransactional }) => isTransactional)
   if (ofTransactions.length === 0) return found
   const partitions = new Map(ofTransactions.map((record) => [partitionKey(record), record]))
-  const questions = [...partitions.values()].map(({ topic, partition }) => {
-    return { topic, partition, time: OffsetTime.latest }
-  })
-  const ends = await listOffsets(client, questions, 'read_committed')
-  const stable = new Map(ends.map((end) => [partitionKey(end), end.offset]))
+  const stable = await offsetsAt(
+    client,
+    [...partitions.values()],
+    OffsetTime.latest,
+    'read_committed',
+  )
   const isStable = (record: ReceivedRecord) =>
     record.offset < (stable.get(partitionKey(record)) ?? 0)
   for (const record of ofTransactions) if (!isStable(record)) found.set(record, 'open')
