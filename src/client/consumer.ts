@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from './broker-error.ts'
+import { hasCode } from './broker-error.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import { GroupMember } from './group-member.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -175,9 +175,7 @@ export class Consumer {
     try {
       await commitOffsets(this.#client, this.#member.committer, positions)
     } catch (error) {
-      const isOver =
-        error instanceof BrokerError &&
-        (error.code === ErrorCode.ILLEGAL_GENERATION || error.code === ErrorCode.UNKNOWN_MEMBER_ID)
+      const isOver = hasCode(error, ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID)
       if (!isOver) throw error
     }
   }

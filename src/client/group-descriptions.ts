@@ -2,7 +2,7 @@ import {
   ErrorCode,
   type StreamsGroupDescribeResponseDescribedGroup as StreamsGroup,
 } from '#protocol'
-import { accepted, BrokerError } from './broker-error.ts'
+import { accepted, BrokerError, hasCode } from './broker-error.ts'
 import { assignedPartitions } from './group-member.ts'
 import { consumes } from './groups.ts'
 import type { KafkaClient, Node } from './kafka-client.ts'
@@ -154,8 +154,7 @@ export async function describeAnyGroups(
   const groups = await Promise.all(
     groupIds.map((groupId) =>
       describeConsumerGroups(client, [groupId]).catch(async (error: unknown) => {
-        if (!(error instanceof BrokerError) || error.code !== ErrorCode.GROUP_ID_NOT_FOUND)
-          throw error
+        if (!hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) throw error
         const other = await client.withRetries(() => describeOther(client, groupId))
         if (other === undefined) throw error
         return [other]

@@ -1,7 +1,7 @@
 import { type controlWire, ErrorCode } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import type { Timer } from '../env/env.ts'
-import { BrokerError, errorOfLeader } from './broker-error.ts'
+import { BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { type LeaseRoutes, leaseRoutes, sendToLeader } from './lease-requests.ts'
 import { ShareMember } from './share-member.ts'
@@ -145,7 +145,7 @@ export class LeaseFetcher {
       this.#failed.clear()
       this.#interrupt(routes)
     } catch (error) {
-      if (error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+      if (hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)) {
         this.#first ??= { topicId: '', count: 0 }
         this.#options.onReady()
       }

@@ -2,7 +2,7 @@ import { ErrorCode, LEASE_SETTLEMENTS } from '#protocol'
 import { getOrMake } from '../base/get-or-make.ts'
 import { groupBy } from '../base/group-by.ts'
 import { endOfTurn, pause } from '../env/pause.ts'
-import { BrokerError, errorOfLeader } from './broker-error.ts'
+import { type BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { type LeaseRoutes, leaseRoutes, sendToLeader } from './lease-requests.ts'
 
@@ -135,8 +135,7 @@ export class Leases {
     }
     this.#requestCount++
     await this.#client.withRetries(attempt).catch((error: unknown) => {
-      const isGone =
-        error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      const isGone = hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       for (const { settled, failed } of [...left.values()].flat()) {
         if (isGone) settled(false)
         else failed(error)

@@ -7,7 +7,7 @@ import { buildBatch, type RecordToBuild, recordBytes } from '../records/build.ts
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
 import { codecByName } from '../records/codecs/codecs.ts'
 import { recompressed } from '../records/decompress.ts'
-import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { accepted, BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { Partitioner } from './partitioner.ts'
@@ -475,7 +475,7 @@ export class Producer {
       const { batch } = queue
       if (batch === undefined) continue
       batch.mayBeStored ||= !(error instanceof BrokerError) || error.isRetriable
-      const isTooLarge = error instanceof BrokerError && error.code === ErrorCode.MESSAGE_TOO_LARGE
+      const isTooLarge = hasCode(error, ErrorCode.MESSAGE_TOO_LARGE)
       const isClosed = error instanceof NetworkError && error.code === 'ECANCELED'
       if (this.#cancelled !== undefined || isClosed) {
         this.#giveUp(queue, error)

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { NetworkError } from '../env/env.ts'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { accepted, errorOfLeader, hasCode } from './broker-error.ts'
 import { type Committer, topicsToCommit } from './committed-offsets.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import type { ProducerIdentity, TransactionContext } from './producer.ts'
@@ -143,8 +143,7 @@ export class TransactionSession implements TransactionContext {
       await this.#watched(send(coordinator))
       this.#coordinator = coordinator
     } catch (error) {
-      const isBusy =
-        error instanceof BrokerError && error.code === ErrorCode.CONCURRENT_TRANSACTIONS
+      const isBusy = hasCode(error, ErrorCode.CONCURRENT_TRANSACTIONS)
       if (!isBusy) this.#coordinator = undefined
       throw error
     }

@@ -1,7 +1,7 @@
 import { ErrorCode, type MirrorProblem } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
-import { BrokerError } from '../client/broker-error.ts'
+import { BrokerError, hasCode } from '../client/broker-error.ts'
 import {
   type CommittedOffset,
   commitOffsets,
@@ -152,7 +152,7 @@ export class OffsetSync {
     try {
       await commitOffsets(client, { groupId }, due)
     } catch (error) {
-      if (error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_MEMBER_ID) return false
+      if (hasCode(error, ErrorCode.UNKNOWN_MEMBER_ID)) return false
       throw error
     }
     this.#synced.set(groupId, new Map(targets.map((one) => [partitionKey(one), one.offset])))

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { inChunks } from '../../base/in-chunks.ts'
 import { pause } from '../../env/pause.ts'
-import { BrokerError } from '../broker-error.ts'
+import { BrokerError, hasCode } from '../broker-error.ts'
 import { activeController } from '../cluster-info.ts'
 import { electLeaders } from '../elections.ts'
 import { isRetriable, type KafkaClient } from '../kafka-client.ts'
@@ -261,6 +261,6 @@ function isDeleted({ code }: BrokerError): boolean {
 }
 
 function isRetriableOrAway(error: unknown): error is Error {
-  const isAway = error instanceof BrokerError && error.code === ErrorCode.BROKER_NOT_AVAILABLE
+  const isAway = hasCode(error, ErrorCode.BROKER_NOT_AVAILABLE)
   return isAway || (error instanceof Error && isRetriable(error))
 }

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { pause } from '../../env/pause.ts'
-import { BrokerError } from '../broker-error.ts'
+import { BrokerError, hasCode } from '../broker-error.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 
 const MAX_NAME_LENGTH = 249
@@ -44,7 +44,7 @@ export class TopicLookup {
 }
 
 export function isUnknownTopic(error: unknown): error is BrokerError {
-  return error instanceof BrokerError && error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+  return hasCode(error, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
 }
 
 /** Returns an error for a name that is too long to be sent or kept. */

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { ANY_ACL, createAcls, deleteAcls, listAcls } from '../../client/acls.ts'
-import { BrokerError } from '../../client/broker-error.ts'
+import { hasCode } from '../../client/broker-error.ts'
 import { HttpError } from '../../http/http-error.ts'
 import {
   type Acl,
@@ -34,7 +34,7 @@ export async function aclsData({ client, user }: ConsoleRequest): Promise<AclsDa
       acls: acls.sort((one, other) => (keyOf(one) < keyOf(other) ? -1 : 1)),
     }
   } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== ErrorCode.SECURITY_DISABLED) throw error
+    if (!hasCode(error, ErrorCode.SECURITY_DISABLED)) throw error
     return { isEnabled: false, acls: [] }
   }
 }

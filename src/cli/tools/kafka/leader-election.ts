@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { hasCode } from '../../../client/broker-error.ts'
 import { type Election, electLeaders } from '../../../client/elections.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
@@ -40,8 +40,7 @@ export const command: KafkaTool = {
     const partitions = partitionsOf(options, context)
     const client = await connect(options, context)
     const elections = await electLeaders(client, type, partitions).catch((error: unknown) => {
-      const isRefused =
-        error instanceof BrokerError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+      const isRefused = hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
       if (!isRefused) throw error
       const reason = 'Not authorized to perform leader election'
       // Java's tool prints the reason on both outputs, too.

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { BrokerError, hasCode } from '../../../client/broker-error.ts'
 import type { GroupDescription } from '../../../client/group-descriptions.ts'
 import {
   type Destination,
@@ -46,7 +46,7 @@ export async function stateForReset(described: Promise<GroupDescription[]>): Pro
     const [group] = await described
     return group?.state ?? 'Empty'
   } catch (error) {
-    if (error instanceof BrokerError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return 'Empty'
+    if (hasCode(error, ErrorCode.GROUP_ID_NOT_FOUND)) return 'Empty'
     throw error
   }
 }

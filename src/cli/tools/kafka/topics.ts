@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { hasCode } from '../../../client/broker-error.ts'
 import {
   type ConfigEntry,
   ConfigSource,
@@ -105,7 +105,7 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
       })
       context.print(`Created topic ${name}.`)
     } catch (error) {
-      const exists = error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+      const exists = hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)
       if (!exists || !options.has('if-not-exists')) throw error
     }
   },
@@ -156,10 +156,11 @@ async function visibleReassignments(client: KafkaClient): Promise<readonly Reass
   try {
     return await listReassignments(client)
   } catch (error) {
-    const mayNotAsk =
-      error instanceof BrokerError &&
-      (error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ||
-        error.code === ErrorCode.UNSUPPORTED_VERSION)
+    const mayNotAsk = hasCode(
+      error,
+      ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+      ErrorCode.UNSUPPORTED_VERSION,
+    )
     if (mayNotAsk) return []
     throw error
   }

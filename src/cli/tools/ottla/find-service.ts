@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { hostPort } from '../../../base/host-port.ts'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { hasCode } from '../../../client/broker-error.ts'
 import type { ClientSettings } from '../../../client/client-settings.ts'
 import { describeConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient, Node } from '../../../client/kafka-client.ts'
@@ -81,8 +81,7 @@ async function portOf(client: KafkaClient, { id }: Node, { portKey, usualPort }:
   } catch (error) {
     // Without the right to see configs, try the usual port, where the service names what is
     // missing.
-    const isDenied =
-      error instanceof BrokerError && error.code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+    const isDenied = hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     if (isDenied) return usualPort
     throw error
   }

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { BrokerError, hasCode } from '../../../client/broker-error.ts'
 import {
   alterConfigs,
   type ConfigChange,
@@ -90,8 +90,7 @@ export const command: Noun = {
             await createTopic(client, { name, partitionCount, replicationFactor, configs })
             created.push(name)
           } catch (error) {
-            const exists =
-              error instanceof BrokerError && error.code === ErrorCode.TOPIC_ALREADY_EXISTS
+            const exists = hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)
             if (!exists || !options.has('if-not-exists')) throw about(name, error)
           }
         }
