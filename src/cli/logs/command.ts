@@ -1,28 +1,33 @@
+import { basename, dirname, resolve } from 'node:path'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { Checkpoints } from '../../broker/log/checkpoints.ts'
-import type { Finding } from '../../broker/log/inspection/finding.ts'
+import { fileName } from '../../broker/log/file-names.ts'
+import { type Finding, offsetsText } from '../../broker/log/inspection/finding.ts'
+import { partitionFoldersAt } from '../../broker/log/inspection/partition-folders.ts'
 import {
   type PartitionReport,
   reportPartition,
 } from '../../broker/log/inspection/partition-report.ts'
 import { type Repair, repairPartition } from '../../broker/log/inspection/repair.ts'
-import { hasWalName, WalReport } from '../../broker/log/inspection/wal-report.ts'
+import { hasWalName, isWalPath, WalReport } from '../../broker/log/inspection/wal-report.ts'
 import { restoreFromWal } from '../../broker/log/inspection/wal-restore.ts'
+import { walFileAt } from '../../broker/log/inspection/wal-walk.ts'
 import { foreignEntryIn } from '../../broker/log/meta-properties.ts'
 import { isPartition } from '../../broker/log/own-files.ts'
 import { REMOTE_PART } from '../../broker/log/remote-part.ts'
+import type { FoundWalFile } from '../../broker/log/wal/reader.ts'
+import { checkSnapshots } from '../../broker/quorum/snapshot-files.ts'
+import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
 import type { Style } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import type { Detail } from './batch-lines.ts'
 import { KafkaDump } from './kafka-dump.ts'
-import { withSnapshots } from './metadata-report.ts'
 import type { LogsCommand } from './options.ts'
 import { Output, type Write } from './output.ts'
 import { PartitionPage } from './partition-page.ts'
-import { type Target, targetsOf } from './targets.ts'
 import { WalPage } from './wal-page.ts'
 import { counted, sizeText } from './words.ts'
 
@@ -235,4 +240,44 @@ async function repair(
   const summary = `${counted(repairs.length - left, 'repair')} done, ${left} left`
   await out.line(`${counted(partitions, 'partition')} checked: ${summary}`)
   return left === 0 ? 0 : 1
+}
+
+/** What one path on the command line names: partitions, or a file of a write-ahead log. */
+interface Target {
+  /** The log directory that contains the partitions or the file. */
+  readonly directory: string
+  readonly folders: readonly string[]
+  readonly walFile?: FoundWalFile
+}
+
+function targetsOf(disk: Disk, paths: readonly string[]): Target[] {
+  return paths.map((given) => {
+    const path = resolve(given)
+    const walFile = isWalPath(disk, path) ? walFileAt(disk, path) : undefined
+    if (walFile !== undefined) return { directory: dirname(path), folders: [], walFile }
+    const folders = partitionFoldersAt(disk, path)
+    const [first] = folders
+    if (first !== undefined) return { directory: dirname(first), folders }
+    if (!path.endsWith('.wal')) throw new UsageError(`there are no partitions in ${given}`)
+    throw new UsageError(`there is no file ${given}; a clean stop removes the write-ahead log`)
+  })
+}
+
+/** For the metadata log, also checks that an intact snapshot covers all before the log start. */
+function withSnapshots(disk: Disk, report: PartitionReport): PartitionReport {
+  const { path, logStartOffset } = report
+  if (basename(path) !== CLUSTER_METADATA_FOLDER) return report
+  const snapshots = checkSnapshots(disk, path)
+  const findings = snapshots.flatMap(({ file, damage }): Finding[] =>
+    damage === undefined ? [] : [{ kind: 'note', file, text: damage }],
+  )
+  const endOffset = snapshots.find(({ damage }) => damage === undefined)?.endOffset ?? 0
+  const missing = Math.max(0, logStartOffset - endOffset)
+  if (missing > 0) {
+    const why = 'no whole snapshot has them, so the node starts only if others have the metadata'
+    const text = `${offsetsText(endOffset, logStartOffset)} cannot be read: ${why}`
+    findings.push({ kind: 'lost', file: snapshots[0]?.file ?? fileName(endOffset, '.log'), text })
+  }
+  const lostOffsets = report.lostOffsets + missing
+  return { ...report, lostOffsets, findings: [...report.findings, ...findings] }
 }

@@ -1,5 +1,6 @@
 import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
+import { epochAt } from '../../broker/tiered/divergence.ts'
 import {
   decodeManifest,
   type Entry,
@@ -18,13 +19,17 @@ import {
 } from '../../broker/tiered/object-keys.ts'
 import { UnreadableObject } from '../../broker/tiered/owner.ts'
 import { Pages } from '../../broker/tiered/pages.ts'
+import { inOrderOnce } from '../../broker/tiered/reading/whole-slice.ts'
 import { readProducerSnapshot } from '../../broker/tiered/segment-index.ts'
-import { SegmentListing } from '../../broker/tiered/segment-listing.ts'
+import {
+  type FoundSegment,
+  restoreAbortsIn,
+  SegmentListing,
+} from '../../broker/tiered/segment-listing.ts'
 import { type ListedObject, type ObjectStore, pagesOf } from '../../env/object-store.ts'
 import { Damage, unlessDamaged } from './damage.ts'
 import { partitionKey } from './read-backup.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
-import { manifestFrom, withUnlisted } from './unlisted-segments.ts'
 
 /** A range of offsets: `from` is included, and `to` is not. */
 export interface Gap {
@@ -209,4 +214,42 @@ class ObjectCheck {
     const { topic, partition } = this.#manifest
     return `offsets ${baseOffset} to ${endOffset - 1} of ${topic.name}-${partition} are lacking`
   }
+}
+
+/** Returns a stand-in for a missing or damaged manifest. Its topic is described by the backup. */
+function manifestFrom(place: PartitionPlace, offset: number): Manifest {
+  return {
+    ...{ sequence: 0, leaderEpoch: 0, metadataOffset: 0, isDeleted: false, completeMs: -1 },
+    topic: { name: place.topicId, partitionCount: 0, replicationFactor: 0, configs: [] },
+    ...{ logStartOffset: offset, endOffset: offset, epochs: [], aborts: [], entries: [] },
+    ...place,
+  }
+}
+
+/**
+ * Adds the segments that continue a manifest, if their leader epoch is at least `firstEpoch`. The
+ * manifest may be an older version, or its leader may have died before it listed them.
+ */
+async function withUnlisted(
+  manifest: Manifest,
+  listing: SegmentListing,
+  firstEpoch: number,
+): Promise<Manifest> {
+  const { endOffset: from, logStartOffset } = manifest
+  const accepts = ({ leaderEpoch, lastBatch }: FoundSegment, previous?: FoundSegment) =>
+    leaderEpoch >= firstEpoch &&
+    (lastBatch?.epoch ?? Infinity) >= (previous?.lastBatch?.epoch ?? -1)
+  const found = await listing.find({ from, to: Infinity, logStartOffset, accepts })
+  const endOffset = found.at(-1)?.segment.endOffset
+  if (endOffset === undefined) return manifest
+  let { epochs } = manifest
+  for (const { lastBatch: last } of found) {
+    if (last === undefined || epochAt({ epochs }, last.offset) === last.epoch) continue
+    // The epoch is taken to begin at this batch. If it began earlier, consumers see no truncation.
+    const before = epochs.filter((it) => it.startOffset < last.offset && it.epoch < last.epoch)
+    epochs = [...before, { epoch: last.epoch, startOffset: last.offset }]
+  }
+  const entries = [...manifest.entries, ...found.map(({ segment }) => segment)]
+  const aborts = inOrderOnce([...manifest.aborts, ...restoreAbortsIn(found)])
+  return { ...manifest, endOffset, epochs, entries, aborts }
 }

@@ -5,13 +5,16 @@ import {
   describeConfigs,
   ResourceType,
 } from '../../../client/configs.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
 import { withMilliseconds } from '../moments.ts'
 import { type Noun, pairsOf } from './command.ts'
-import { hintAtDeadLetters } from './dead-letter-hint.ts'
 import { done, table } from './output.ts'
 import { hintAtPartitioner } from './partitioner-hint.ts'
+
+const ENABLE = 'errors.deadletterqueue.group.enable'
 
 const resourceOptions = {
   topic: { short: 't', argument: 'TOPIC', doc: 'a topic' },
@@ -107,4 +110,20 @@ function resourceOf(options: ParsedOptions): ConfigResource {
   const [only = { type: ResourceType.broker, name: '' }] = named
   if (named.length <= 1) return only
   throw new UsageError('only one of --topic, --broker and --group is allowed')
+}
+
+/** A broker accepts any name, and records then wait until that topic takes dead letters. */
+async function hintAtDeadLetters(
+  client: KafkaClient,
+  { complain }: ToolContext,
+  configs: ReadonlyMap<string, string>,
+): Promise<void> {
+  const name = configs.get('errors.deadletterqueue.topic.name')
+  if (!name) return
+  // The config has been changed already, so a failed check only causes the warning.
+  const [entries = []] = await describeConfigs(client, [{ type: ResourceType.topic, name }]).catch(
+    () => [],
+  )
+  if (entries.find((each) => each.name === ENABLE)?.value?.toLowerCase() === 'true') return
+  complain(`warning: rejected records wait until the topic ${name} exists with ${ENABLE}=true`)
 }

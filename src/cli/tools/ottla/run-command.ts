@@ -5,13 +5,14 @@ import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { ExplainedNetworkError } from '../../../client/dial.ts'
 import { NetworkError, TlsError } from '../../../env/env.ts'
 import { type CommandRow, verbsInTable } from '../../command-table.ts'
+import { helpPage, optionRows, type Row } from '../../help.ts'
 import { type ParsedOptions, parseOptions } from '../../parse-options.ts'
+import type { Style } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type Command, connect, type Noun, optionsOf } from './command.ts'
+import { type Command, connect, listedCommands, type Noun, optionsOf } from './command.ts'
 import { FailureWithCode } from './exit-codes.ts'
-import { commandPage, nounPage } from './pages.ts'
 
 /** The retry timeout is short, because a user waits. `-X default.api.timeout.ms=…` overrides it. */
 const TIMEOUT_MS = 5_000
@@ -128,4 +129,25 @@ export function reasonOf(error: unknown): string | undefined {
     error instanceof ClientSettingsError ||
     error instanceof TlsError
   return isForPeople ? error.message : undefined
+}
+
+function nounPage({ name, summary }: CommandRow, noun: Noun, style: Style): string {
+  const rows = listedCommands(noun).map(
+    ([verb, command]): Row => [`ottla ${name} ${verb} ${command.words}`.trimEnd(), command.summary],
+  )
+  const page = helpPage(style, `ottla ${name}`, summary, [
+    { heading: 'Commands', rows },
+    { heading: 'Examples', rows: noun.examples },
+  ])
+  return `${page}\n${style.dim(`ottla ${name} COMMAND --help lists its options.`)}\n`
+}
+
+function commandPage(full: string, command: Command, { examples }: Noun, style: Style): string {
+  const { summary, words } = command
+  const own = examples.filter(([example]) => example.includes(full))
+  return helpPage(style, full, summary, [
+    { heading: 'Usage', usage: [`${`${full} ${words}`.trimEnd()} [OPTIONS]`] },
+    { heading: 'Options', rows: optionRows(optionsOf(command)) },
+    ...(own.length === 0 ? [] : [{ heading: 'Examples', rows: own }]),
+  ])
 }
