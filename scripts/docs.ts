@@ -1,9 +1,9 @@
 // Writes the pages of docs/reference that come from the tables of keys, commands and APIs, and
 // the version wherever a page or the chart names it.
 import { writeFileSync } from 'node:fs'
-import { keysPage } from '../src/config/keys-page.ts'
 import { apisPage } from './apis-page.ts'
 import { cliPage } from './cli-page.ts'
+import { keysPage } from './keys-page.ts'
 import { outdatedMentions } from './version-mentions.ts'
 
 const pages = { 'configuration.md': keysPage(), 'cli.md': await cliPage(), 'apis.md': apisPage() }

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { keysPage } from '../../../scripts/keys-page.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { describeTopic } from '../../../src/config/describe.ts'
 import type { KeyRow } from '../../../src/config/keys/row.ts'
 import { brokerKeyRows, isBrokerKey, topicKeyRows } from '../../../src/config/keys.ts'
-import { keysPage } from '../../../src/config/keys-page.ts'
 import { formatValue, parseValue } from '../../../src/config/value.ts'
 
 const rows = [...brokerKeyRows, ...topicKeyRows]

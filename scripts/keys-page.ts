@@ -4,8 +4,13 @@ import {
   groupKeyFacts,
   type KeyFacts,
   topicKeyFacts,
-} from './key-facts.ts'
-import { clientMetricsKeyRows, groupKeyRows, type OverridingRow, topicKeyRows } from './keys.ts'
+} from '../src/config/key-facts.ts'
+import {
+  clientMetricsKeyRows,
+  groupKeyRows,
+  type OverridingRow,
+  topicKeyRows,
+} from '../src/config/keys.ts'
 
 /** Returns the content of docs/reference/configuration.md. */
 export function keysPage(): string {
