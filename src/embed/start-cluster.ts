@@ -129,7 +129,14 @@ function defaultsOf(options: StartClusterOptions, count: number): Setting[] {
 /** Returns the cluster id in an existing directory, since a broker refuses another's data. */
 function keptClusterId({ storage = 'memory' }: StartClusterOptions): string | undefined {
   if (storage === 'memory') return undefined
-  return readMetaProperties(new NodeDisk(), directoryOf(storage.dir, 0))?.clusterId
+  const idIn = (folder: string) => readMetaProperties(new NodeDisk(), folder)?.clusterId
+  const first = directoryOf(storage.dir, 0)
+  const clusterId = idIn(first)
+  if (clusterId !== undefined || idIn(join(first, 'data')) === undefined) return clusterId
+  const reason = `${storage.dir} has nodes of ottla cluster, whose records this cluster would not have`
+  throw new RangeError(
+    `${SOURCE}: ${reason}; start them with that command, or use another storage.dir`,
+  )
 }
 
 /** Throws if too few nodes of the cluster in an existing directory would start. */

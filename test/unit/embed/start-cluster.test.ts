@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel, type Producer } from 'kafkajs'
-import { describe, expect, it, onTestFinished } from 'vitest'
-import { type EmbeddedCluster, startCluster } from '../../../src/embed/index.ts'
+import { describe, expect, inject, it, onTestFinished } from 'vitest'
+import { type EmbeddedCluster, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 
@@ -140,3 +140,11 @@ it('a killed node is replaced without waiting for its session to end', async () 
     await expect.poll(() => inSync(kafka, 'orders'), { timeout: TIMEOUT_MS }).toEqual(ALL_IN_SYNC)
   }
 }, 120_000)
+
+it('refuses a folder of ottla cluster, in which it would start without the records', async () => {
+  const dir = mkdtempSync(join(inject('sharedFolder'), 'cluster-'))
+  await (await startBroker({ host: HOST, storage: { dir: join(dir, 'node-0', 'data') } })).close()
+  await expect(startCluster({ host: HOST, storage: { dir } })).rejects.toThrow(
+    'nodes of ottla cluster',
+  )
+})
