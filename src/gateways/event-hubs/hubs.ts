@@ -5,6 +5,7 @@ import { describeConfigs, ResourceType } from '../../client/configs.ts'
 import { type Fetched, fetchFrom } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { TopicWatch } from '../../client/topic-watch.ts'
+import { listTopics } from '../../client/topics.ts'
 import { isListedAsInternal } from '../../config/internal-topics.ts'
 import type { ServiceContext } from '../../services/service.ts'
 import { type FoundTopic, findTopic } from '../../services/state/topics.ts'
@@ -52,6 +53,19 @@ export class Hubs {
     const hub = { name, ...found }
     if (version !== undefined && !found.leaders.includes(-1)) this.#known.set(version, hub)
     return hub
+  }
+
+  /** Returns whether this node knows of a topic with exactly this name. */
+  has(name: string): boolean {
+    return this.#context.topicVersion?.(name) !== undefined
+  }
+
+  /** Resolves to the name itself if a topic has it, and else to those that differ only in case. */
+  async namesLike(name: string): Promise<string[]> {
+    if (this.has(name)) return [name]
+    const all = (await listTopics(this.#client)).map((topic) => topic.name)
+    if (all.includes(name)) return [name]
+    return all.filter((other) => other.toLowerCase() === name.toLowerCase())
   }
 
   /** Rejects with `AmqpError` if there is none. */

@@ -40,8 +40,9 @@ export class Namespace implements Container, Caller {
   )
 
   constructor(gateway: Gateway, memory: Shares, remoteAddress: string) {
+    const { context, hubs, client } = gateway
     this.gateway = gateway
-    this.tokens = new Tokens(gateway.context.security, gateway.client.world.clock, remoteAddress)
+    this.tokens = new Tokens(context.security, hubs, client.world.clock, remoteAddress)
     this.#memory = memory
     this.#remoteAddress = remoteAddress
   }

@@ -7,6 +7,7 @@ import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import { type Entity, pathOf } from './addresses.ts'
 import { AmqpError } from './amqp/amqp-error.ts'
+import type { Hubs } from './hubs.ts'
 
 const SIGNATURE_PREFIX = 'SharedAccessSignature '
 /** The SDKs put a token for each link. */
@@ -16,6 +17,8 @@ const MAX_AUDIENCE_LENGTH = 1_024
 interface Token {
   readonly user: EndUser
   readonly expiresAtMs: number
+  /** For the signature of one hub: the name that was signed, and the topic that it opens. */
+  readonly hub?: { readonly signed: string; readonly opened: string }
 }
 
 /** The tokens of one connection. Each makes the client a user for a path and all below it. */
@@ -23,13 +26,15 @@ export class Tokens {
   /** The principal of the first token. */
   firstUser: string | undefined
   readonly #security: ListenerSecurity
+  readonly #hubs: Hubs
   readonly #clock: Clock
   readonly #remoteAddress: string
-  /** By path in lower case, since the SDKs do not keep the case of what they sign. */
+  /** The key is the path in lower case, except for the name of the hub that a signature opens. */
   readonly #tokens = new Map<string, Token>()
 
   /** `clock` is the machine's, like that with which clients sign. */
-  constructor(security: ListenerSecurity, clock: Clock, remoteAddress: string) {
+  constructor(security: ListenerSecurity, hubs: Hubs, clock: Clock, remoteAddress: string) {
+    this.#hubs = hubs
     this.#security = security
     this.#clock = clock
     this.#remoteAddress = remoteAddress
@@ -57,12 +62,12 @@ export class Tokens {
       ? await this.#ofSignature(path, text.slice(SIGNATURE_PREFIX.length))
       : await this.#ofLogin({ authorization: `Bearer ${text}` })
     if (token === undefined) throw unauthorized('The listener does not accept the token.')
-    this.#keep(path, token)
+    this.#keep(keyOf(path, token.hub?.opened), token)
   }
 
   /** Returns who the client is for the entity, if that user has the right. Throws `AmqpError`. */
   authorize(operation: 'READ' | 'WRITE' | 'DESCRIBE', { path, hub, group }: Entity): EndUser {
-    const user = this.#userFor(path)
+    const user = this.#userFor(path, hub)
     const refusal = (resource: string) =>
       unauthorized(`${printPrincipal(user.principal)} has no ACL to ${operation} the ${resource}.`)
     if (!user.may(Operation[operation], ResourceType.TOPIC, hub)) throw refusal(`topic ${hub}`)
@@ -80,13 +85,21 @@ export class Tokens {
     }
   }
 
-  #userFor(path: string): EndUser {
-    for (let scope = path.toLowerCase(); ; ) {
-      const token = this.#tokens.get(scope)
-      if (token !== undefined && token.expiresAtMs > this.#clock.now()) return token.user
+  #userFor(path: string, hub: string): EndUser {
+    for (let scope = path; ; ) {
+      for (const key of [keyOf(scope, scope && hub), keyOf(scope)]) {
+        const token = this.#tokens.get(key)
+        if (token !== undefined && this.#opens(token, hub)) return token.user
+      }
       if (scope === '') throw unauthorized(`The token for '${path}' is missing or has expired.`)
       scope = scope.slice(0, Math.max(0, scope.lastIndexOf('/')))
     }
+  }
+
+  #opens({ expiresAtMs, hub }: Token, name: string): boolean {
+    if (expiresAtMs <= this.#clock.now()) return false
+    if (hub === undefined) return true
+    return name === hub.opened && (name === hub.signed || !this.#hubs.has(hub.signed))
   }
 
   #keep(path: string, token: Token): void {
@@ -116,14 +129,19 @@ export class Tokens {
     const expiresAtMs = Number(expiry) * 1_000
     if (expiresAtMs <= this.#clock.now()) throw unauthorized('The signature has expired.')
     const scope = scopeOf(percentDecoded(resource))
-    if (scope !== '' && !`${path}/`.startsWith(`${scope}/`)) {
+    if (scope !== '' && !`${keyOf(path)}/`.startsWith(`${keyOf(scope)}/`)) {
       throw unauthorized(`The signature is for '${scope}', and not for '${path}'.`)
     }
     const user = await this.#signerOf(percentDecoded(keyName), {
       stringToSign: `${resource}\n${expiry}`,
       signature: Buffer.from(percentDecoded(signature), 'base64'),
     })
-    return { user, expiresAtMs }
+    if (scope === '') return { user, expiresAtMs }
+    // Some SDKs sign in lower case, while the names of two topics may differ only in case.
+    const [signed = '', asked = ''] = [scope, path].map((each) => each.split('/')[0])
+    const [opened = asked, other] = await this.#hubs.namesLike(signed)
+    if (other === undefined) return { user, expiresAtMs, hub: { signed, opened } }
+    throw unauthorized(`The signature is for '${signed}', which may mean several topics.`)
   }
 
   async #signerOf(
@@ -148,7 +166,13 @@ export class Tokens {
 
 /** A resource always begins with a host, which is not compared: a node has many names. */
 function scopeOf(resource: string): string {
-  return pathOf(resource.includes('://') ? resource : `sb://${resource}`).toLowerCase()
+  return pathOf(resource.includes('://') ? resource : `sb://${resource}`)
+}
+
+/** Returns the path in lower case, with `hub` in place of its first segment if that is given. */
+function keyOf(path: string, hub?: string): string {
+  const [first, ...rest] = path.toLowerCase().split('/')
+  return [hub ?? first, ...rest].join('/')
 }
 
 function unauthorized(reason: string): AmqpError {

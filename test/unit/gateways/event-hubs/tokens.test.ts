@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { createToken } from '../../../../src/client/delegation-tokens.ts'
 import { EMULATOR_LOGIN } from '../../../../src/config/event-hubs.ts'
@@ -41,6 +42,43 @@ it('a signature needs the key, and holds only for its resource and its time', as
   await client.putToken(hub.toUpperCase(), good)
   await (await client.attach(false, `amqps://hubs/${hub}/Partitions/0`)).send(event('x'))
   await expect(client.attach(false, await gateway.topic())).rejects.toThrow('is missing')
+})
+
+it('a signature opens one hub, among topics whose names differ only in case', async () => {
+  const spellings = ['ab', 'Ab', 'aB', 'AB']
+  const story = fc.record({
+    existing: fc.subarray(spellings, { minLength: 1 }),
+    signed: fc.constantFrom(...spellings),
+    below: fc.constantFrom('', '/Partitions/0'),
+  })
+  let runs = 0
+  const property = fc.asyncProperty(story, async ({ existing, signed, below }) => {
+    const [client, run] = [await opened(), ++runs]
+    await gateway.broker.createTopics(existing.map((name) => `${name}-${run}`))
+    const token = signature(`${signed}-${run}${below.toLowerCase()}`, ADMIN)
+    const open: string[] = []
+    for (const name of existing) {
+      const path = `${name}-${run}${below}`
+      const attached = client.putToken(path, token).then(() => client.attach(false, path))
+      await attached.then(
+        () => open.push(name),
+        (error) => expect(error.message).toContain('amqp:unauthorized-access'),
+      )
+    }
+    expect(open).toEqual(existing.length === 1 ? existing : existing.filter((it) => it === signed))
+  })
+  await fc.assert(property, { numRuns: Number(process.env['OTTLA_TEST_RUNS'] ?? 25) })
+})
+
+it('a connection keeps the signatures of such topics apart, also of one made later', async () => {
+  const client = await opened()
+  await gateway.broker.createTopics(['Orders'])
+  await client.putToken('Orders', signature('orders', ADMIN))
+  const first = await client.attach(false, 'Orders')
+  await gateway.broker.createTopics(['orders'])
+  await expect(first.ended()).rejects.toThrow('amqp:unauthorized-access')
+  for (const hub of ['Orders', 'orders']) await client.putToken(hub, signature(hub, ADMIN))
+  for (const hub of ['Orders', 'orders']) await (await client.attach(false, hub)).send(event('x'))
 })
 
 it('a link ends with its token, unless that is renewed', async () => {
