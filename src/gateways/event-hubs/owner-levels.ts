@@ -24,6 +24,7 @@ export interface Receiver {
   /** Names a partition and a consumer group. */
   readonly key: string
   readonly ownerLevel: bigint | undefined
+  readonly isDetached: boolean
   detach(error: AmqpError): void
 }
 
@@ -131,7 +132,8 @@ export class OwnerLevels {
   }
 
   /** Stores the receiver's claim. For one without a level, it only deletes a claim that is void. */
-  async #claim({ key, ownerLevel }: Receiver, id: string): Promise<void> {
+  async #claim(receiver: Receiver, id: string): Promise<void> {
+    const { key, ownerLevel } = receiver
     const hasLevel = ownerLevel !== undefined
     const value = hasLevel ? Buffer.from(`1 ${this.#nodeId} ${ownerLevel} ${id}`) : null
     for (let hasWaited = false; ; ) {
@@ -145,6 +147,8 @@ export class OwnerLevels {
         hasWaited = true
         continue
       }
+      // A client that has given up the attach may have attached again, and must keep that link.
+      if (receiver.isDetached) throw stolen(claim)
       const change = { key: Buffer.from(key), expectedOffset: claim?.offset ?? NO_RECORD, value }
       if ((await topic.replace(change)) !== 'conflict') return
       await pause(this.#client.world.clock, AFTER_CONFLICT_MS)

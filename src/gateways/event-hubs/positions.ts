@@ -16,8 +16,10 @@ const FETCH_BYTES = 256 * 1024
 
 export interface Start {
   readonly offset: number
-  /** Events are skipped up to the first that has at least this time, which may be in the future. */
-  readonly timeMs?: number
+  /** The starting time, if it is still to come and no event has reached it. */
+  readonly awaitedMs?: number
+  /** The events at `offset` are skipped as long as they have exactly this timestamp. */
+  readonly skippedMs?: number
 }
 
 export interface LastEvent {
@@ -47,12 +49,39 @@ export async function startOf(
   if (value === '@latest') return { offset: end }
   const first = Math.min(Number(value) + (operator === '>' ? 1 : 0), Number.MAX_SAFE_INTEGER)
   if (first <= 0) return { offset: await offsetAt(caller, place, OffsetTime.earliest) }
-  if (field === 'enqueued-time') {
-    const offset = await offsetAt(caller, place, first)
-    return { offset: offset < 0 ? end : offset, timeMs: first }
-  }
+  if (field === 'enqueued-time') return startAtTime(caller, place, first)
   if (first <= end) return { offset: first }
   throw beyondEnd(Number(value), end)
+}
+
+/**
+ * Finds the first event that may have been stored at `timeMs` or later. A log keeps only the
+ * producers' timestamps, which may be older than that. So the start lies right behind the event
+ * with the highest timestamp before the time, and delayed events that follow it are delivered.
+ */
+export async function startAtTime(
+  caller: Caller,
+  place: HubPartition,
+  timeMs: number,
+): Promise<Start> {
+  const end = await offsetAt(caller, place, OffsetTime.latest)
+  const found = await offsetAt(caller, place, timeMs)
+  if (timeMs > caller.gateway.context.env.clock.now()) {
+    return found < 0 ? { offset: end, awaitedMs: timeMs } : { offset: found }
+  }
+  const limit = found < 0 ? end : found
+  const earliest = await offsetAt(caller, place, OffsetTime.earliest)
+  const last = await lastEventIn(caller, place, earliest, limit)
+  let start: Start = { offset: limit }
+  if (last === undefined) return start
+  // This is a binary search for the highest timestamp. The first step ends it if that is the last.
+  let [low, high] = [Math.max(-1, last.timestampMs), timeMs]
+  for (let middle = low + 1; middle > low && middle < high; middle = Math.floor((low + high) / 2)) {
+    const offset = await offsetAt(caller, place, middle)
+    if (offset < 0 || offset >= limit) high = middle
+    else [low, start] = [middle, { offset, skippedMs: middle }]
+  }
+  return start
 }
 
 export function beyondEnd(offset: number, endOffset: number): AmqpError {
@@ -101,7 +130,8 @@ export async function lastEventIn(
       const records = recordsOfBatch(place.topic, batch, offset, () => undefined)
       let step = records.next()
       for (; !step.done; step = records.next()) {
-        last = { offset: step.value.offset, timestampMs: step.value.timestampMs }
+        const { offset, timestampMs } = step.value
+        if (offset < endOffset) last = { offset, timestampMs }
         if (budget.isOver()) await budget.pause()
       }
       offset = step.value

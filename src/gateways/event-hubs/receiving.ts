@@ -23,6 +23,7 @@ import {
   lastEnqueuedFields,
   lastEventIn,
   offsetAt,
+  startAtTime,
   startOf,
 } from './positions.ts'
 
@@ -61,7 +62,7 @@ class Receiving implements Source, Receiver {
   readonly #tracksLastEvent: boolean
   #last: LastEvent = { offset: -1, timestampMs: 0 }
   #offset = 0
-  #fromTimeMs = Number.NEGATIVE_INFINITY
+  #skippedMs: number | undefined
   /** False once a fetch has reached the end, until the partition grows. */
   #mayHaveMore = true
   #isDetached = false
@@ -88,17 +89,21 @@ class Receiving implements Source, Receiver {
 
   async start({ filters }: Attachment): Promise<void> {
     const [caller, place] = [this.#caller, this.#place]
-    const { offset, timeMs = this.#fromTimeMs } = await startOf(caller, place, filters)
+    const { offset, awaitedMs, skippedMs } = await startOf(caller, place, filters)
     const stableOffset = await offsetAt(caller, place, OffsetTime.latest, 'read_committed')
     // This comes last, so that a link which is refused takes nothing from another.
     await caller.gateway.owners.admit(this)
     this.#offset = offset
-    this.#fromTimeMs = timeMs
+    this.#skippedMs = skippedMs
     this.#unwatch = caller.gateway.hubs.watch(place, stableOffset, () => {
       this.#mayHaveMore = true
       this.wake()
     })
-    this.#run().catch((error: unknown) => this.detach(error))
+    this.#run(awaitedMs).catch((error: unknown) => this.detach(error))
+  }
+
+  get isDetached(): boolean {
+    return this.#link.isDetached
   }
 
   check(): EndUser {
@@ -127,8 +132,26 @@ class Receiving implements Source, Receiver {
     })
   }
 
-  async #run(): Promise<void> {
+  /** Moves the position past the events that are stored before a time that is still to come. */
+  async #waitFor(timeMs: number): Promise<void> {
     const link = this.#link
+    const isEarly = () => this.#caller.gateway.context.env.clock.now() < timeMs
+    while (!this.#isDetached && isEarly()) {
+      const isDraining = link.isDraining && link.maySend
+      if (this.#mayHaveMore || isDraining) {
+        this.#mayHaveMore = false
+        const { offset, awaitedMs } = await startAtTime(this.#caller, this.#place, timeMs)
+        if (isEarly()) this.#offset = offset
+        if (awaitedMs === undefined) break
+        if (isDraining) link.drained()
+      } else await this.#untilWoken()
+    }
+    this.#mayHaveMore = true
+  }
+
+  async #run(awaitedMs: number | undefined): Promise<void> {
+    const link = this.#link
+    if (awaitedMs !== undefined) await this.#waitFor(awaitedMs)
     while (!this.#isDetached) {
       const { isDraining } = link
       if ((this.#mayHaveMore || isDraining) && link.maySend) {
@@ -168,8 +191,8 @@ class Receiving implements Source, Receiver {
     const budget = new TimeBudget(client.world.clock)
     for (const record of this.#recordsOf(page)) {
       if (budget.isOver(record.headers.length > 100)) await budget.pause()
-      if (record.timestampMs < this.#fromTimeMs) continue
-      this.#fromTimeMs = Number.NEGATIVE_INFINITY
+      if (record.timestampMs === this.#skippedMs) continue
+      this.#skippedMs = undefined
       while (!this.#link.maySend) if (!(await this.#waitWith(pageBytes, record))) return
       this.#link.send(messageOf(record, annotations))
       counts.received++

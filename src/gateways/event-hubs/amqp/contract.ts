@@ -41,6 +41,8 @@ export interface Sender {
   readonly maySend: boolean
   /** True if the client wants to hear when there is no further message. */
   readonly isDraining: boolean
+  /** True once either side has ended the link, which a client may do before it is attached. */
+  readonly isDetached: boolean
   send(message: Buffer): void
   /** Gives up the credit of a link that is draining. */
   drained(): void

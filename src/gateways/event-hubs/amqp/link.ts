@@ -44,6 +44,10 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
     this.#asked = fields
   }
 
+  get isDetached(): boolean {
+    return this.#asked === undefined && this.terminus === undefined
+  }
+
   abstract flow(flow: Flow): void
   abstract transfer(fields: readonly Value[], payload: Buffer): void
   /** Called when the link is attached, and when its session has room again. */

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { EmbeddedCluster } from '../../../../src/embed/contract.ts'
 import { startBroker, startCluster } from '../../../../src/embed/index.ts'
+import { uint } from '../../../../src/gateways/event-hubs/amqp/values.ts'
 import { HOST } from '../../../host.ts'
 import { loggedIn } from './clients.ts'
-import { event, partitionOf } from './wire-client.ts'
+import { attachFields, event, frame, partitionOf } from './wire-client.ts'
 
 const STOLEN = 'amqp:link:stolen'
 
@@ -39,6 +40,20 @@ describe('in a cluster', () => {
     await expect.poll(() => lost).toEqual(Array(5).fill(expect.stringContaining(STOLEN)))
     const reads = await Promise.allSettled(links.map(async (link) => (await link).flow(1).text()))
     expect(reads.filter(({ status }) => status === 'fulfilled')).toHaveLength(1)
+  })
+
+  it('an attach that its client has given up takes nothing from the owner', async () => {
+    const [owner, client] = [await attach(0, 'given-up', 5), await loggedIn(cluster.nodes[0])]
+    const fields = attachFields(true, partitionOf('hub', 'given-up'), { ownerLevel: 5 })
+    const frames = [
+      frame(9, 'begin', [null, uint(0), uint(10), uint(10)]),
+      frame(9, 'attach', fields),
+      frame(9, 'detach', [uint(0), true]),
+    ]
+    client.socket.write(Buffer.concat(frames))
+    // This attach takes the same steps, and so it ends after the one that was given up.
+    await client.attach(true, partitionOf('hub', 'behind'), { ownerLevel: 5 })
+    expect(await owner.flow(1).text()).toBe('first')
   })
 
   it('the owners of a node that was killed keep out nobody, also when it is back', async () => {
