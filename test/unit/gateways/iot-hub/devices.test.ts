@@ -114,6 +114,15 @@ describe('the login', () => {
     }
   })
 
+  it('takes a token in lower case, unless it is that of another device with the key', async () => {
+    const device = await hub.create('Pump')
+    const password = tokenFor('pump', device.key)
+    await hub.connect(device, { password })
+    const authentication = { symmetricKey: { primaryKey: device.key } }
+    await hub.call('PUT', '/devices/pump', { authentication })
+    await expect(hub.connect(device, { password })).rejects.toMatchObject({ code: 5 })
+  })
+
   it('ends when the device is deleted or disabled, or its key is replaced', async () => {
     const symmetricKey = { primaryKey: Buffer.alloc(16).toString('base64') }
     for (const [method, body] of [

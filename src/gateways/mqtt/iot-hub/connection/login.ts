@@ -4,7 +4,7 @@ import type { Admission, LoginRequest } from '../../access/login.ts'
 import { UserAccess } from '../../access/user-access.ts'
 import { Reason } from '../../model/reasons.ts'
 import { Refusal } from '../../model/sessions.ts'
-import { admits, type Identity, isForDevice, parseToken } from '../devices/tokens.ts'
+import { admits, type Identity, isForDevice, parseToken, signedIdOf } from '../devices/tokens.ts'
 import { maySubscribe } from '../devices/topics.ts'
 import type { Hub } from '../hub.ts'
 import { DeviceConnection } from './connection.ts'
@@ -57,6 +57,12 @@ async function identify(
   await hub.store.catchUp()
   const device = hub.store.device(clientId)
   if (!admits(device, token)) throw notAuthorized('no enabled device has this id and this key')
+  const signedId = signedIdOf(token) ?? clientId
+  const namesake = signedId === clientId ? undefined : hub.store.device(signedId)
+  // Two devices may share a key. The token of one must not open the other, even if it is disabled.
+  if (namesake !== undefined && admits({ ...namesake, status: 'enabled' }, token)) {
+    throw notAuthorized('the token is that of another device')
+  }
   const modelId = new URLSearchParams(query).get('model-id')?.slice(0, MAX_MODEL_ID_LENGTH) ?? ''
   return { deviceId: clientId, device, token, validMs, modelId }
 }

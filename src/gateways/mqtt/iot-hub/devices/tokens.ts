@@ -40,12 +40,15 @@ export function parseToken(password: string): Token | undefined {
   return resource && isValid && !fields.get('skn') ? { resource, signature, expiry } : undefined
 }
 
-/** Any host is accepted, since a node has many names. Some SDKs sign in lower case. */
-export function isForDevice({ resource }: Token, deviceId: string): boolean {
-  const path = unescaped(resource).replace(/^[^/]*/, '')
-  return [deviceId, encodeURIComponent(deviceId), deviceId.toLowerCase()].some(
-    (id) => path === `/devices/${id}`,
-  )
+/** Returns the id of the device that a token names. The host is ignored: a node has many names. */
+export function signedIdOf({ resource }: Token): string | undefined {
+  return /^[^/]*\/devices\/(.*)$/s.exec(unescaped(resource))?.[1]
+}
+
+/** Some SDKs sign the id in lower case, or encode it twice. */
+export function isForDevice(token: Token, deviceId: string): boolean {
+  const spellings = [deviceId, encodeURIComponent(deviceId), deviceId.toLowerCase()]
+  return spellings.some((id) => id === signedIdOf(token))
 }
 
 /** Whether a device with this state may be connected with this token. */
