@@ -172,10 +172,11 @@ describe('conditional append', () => {
       post('missing', 'key=a&expected-offset=-1', [1]),
       post(topic, 'key=a&expected-offset=one', [1]),
       post(topic, 'key=a&expected-offset=1', [1], { 'if-match': '"2"' }),
+      post(topic, 'key=a', [1], { 'if-none-match': '"2"' }),
       post(topic, 'expected-offset=-1', [1]),
       post(topic, 'key=a&header=ottla-expected-offset=one', [1]),
     ])
-    expect(answers.map(({ status }) => status)).toEqual([400, 404, 400, 400, 422, 422])
+    expect(answers.map(({ status }) => status)).toEqual([400, 404, 400, 400, 400, 422, 422])
     expect([await gateway.broker.records(topic), await gateway.broker.records(plain)]).toEqual([
       [],
       [],

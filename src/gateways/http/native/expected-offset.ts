@@ -14,6 +14,9 @@ import type { BodyRecord } from './json-body.ts'
 /** Returns the offset that a request expects, in any of the ways to say it. Throws `HttpError`. */
 export function expectedOffsetIn(request: HttpRequest): number | undefined {
   const [matching, notMatching] = [request.header('if-match'), request.header('if-none-match')]
+  if (notMatching !== undefined && notMatching !== '*') {
+    throw new HttpError(400, `If-None-Match must be *, not ${shown(notMatching)}`)
+  }
   const offsets = [
     parsed('expected-offset', request.query.get('expected-offset') ?? undefined),
     parsed(EXPECTED_OFFSET_HEADER, request.header(EXPECTED_OFFSET_HEADER)),
