@@ -7,7 +7,8 @@ import { startGateway } from '../gateway.ts'
 import { instanceAt, kafkaOf, produce, refusal, typeOf } from './proxy.ts'
 
 // Without a running registry.
-const gateway = await startGateway({ properties: { 'auto.create.topics.enable': false } })
+const properties = { 'auto.create.topics.enable': false, 'ottla.group.leave.on.disconnect': false }
+const gateway = await startGateway({ properties })
 afterAll(() => gateway.close())
 const { url, call, client } = gateway
 const { kafka, send, read } = kafkaOf(gateway.broker.brokers)
@@ -333,6 +334,34 @@ describe('an instance', () => {
       await expect.poll(assigned, PATIENCE).toHaveLength(1)
     seen.push(...(await first.values()), ...(await second.values()))
     expect(seen.sort()).toEqual(numbers(4))
+  })
+
+  it('gets a topic that is created later, while the leader of its group does not poll', async () => {
+    const leader = await subscribed(0)
+    const other = await instanceAt(url, {}, { group: leader.group })
+    await other.subscribe('later')
+    expect(await other.assigned()).toEqual([])
+    await gateway.broker.createTopics(['later'])
+    await sendNumbers('later', [7])
+    expect(await other.values()).toEqual([7])
+  })
+
+  it('does not hold up its group if it is deleted while it begins to join', async () => {
+    const first = await subscribed(1)
+    const { group, topic } = first
+    const [gone, next] = [
+      await instanceAt(url, {}, { group }),
+      await instanceAt(url, {}, { group }),
+    ]
+    const slow = gateway.broker.faults.add({ api: 'JoinGroup', times: 1, action: { delayMs: 300 } })
+    const joining = gone.call('POST', '/subscription', { body: { topics: [topic] } })
+    await expect.poll(() => slow.fired, PATIENCE).toBe(1)
+    await Promise.all([gone.call('DELETE'), joining])
+    // This join takes as long, and so it comes after the other.
+    gateway.broker.faults.add({ api: 'JoinGroup', times: 1, action: { delayMs: 300 } })
+    await next.subscribe(topic)
+    await first.call('DELETE')
+    expect(await next.values()).toEqual([0])
   })
 
   it('refuses bad settings, a name that is taken, and another format', async () => {

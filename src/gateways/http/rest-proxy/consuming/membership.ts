@@ -3,7 +3,12 @@ import type { Committer } from '../../../../client/committed-offsets.ts'
 import { GroupMember } from '../../../../client/group-member.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
-import { within } from '../../../../env/pause.ts'
+import type { Timer } from '../../../../env/env.ts'
+import { pause, within } from '../../../../env/pause.ts'
+
+const LOOK_AGAIN_MS = 3_000
+/** How long a member that leaves waits for the id that it has asked for, and in which steps. */
+const ID_WAIT = { limitMs: 2_000, stepMs: 10 }
 
 export interface RebalanceListener {
   /** The last chance to commit. It does not reject. */
@@ -23,12 +28,14 @@ export class Membership {
   /** Why the last attempt to join failed, until somebody has been told. */
   #failure: Error | undefined
   #hasLeft = false
+  #timer: Timer | undefined
 
   constructor(client: KafkaClient, groupId: string, listener: RebalanceListener) {
     this.#client = client
     this.#listener = listener
     const onRebalance = () => this.#join()
     this.#member = new GroupMember(client, groupId, { isProxy: true, onRebalance })
+    this.#lookAgainLater()
   }
 
   get topics(): readonly string[] {
@@ -64,11 +71,26 @@ export class Membership {
     this.#member.hurry()
   }
 
-  leave(): Promise<void> {
+  async leave(): Promise<void> {
     this.#hasLeft = true
+    this.#timer?.cancel()
+    // The group waits for each member that was given an id, and only with that id can it leave.
+    for (let waitedMs = 0; waitedMs < ID_WAIT.limitMs; waitedMs += ID_WAIT.stepMs) {
+      if (this.#joining === undefined || this.committer.memberId !== '') break
+      await pause(this.#client.world.clock, ID_WAIT.stepMs)
+    }
     // First, or a join that is waiting would begin again as a new member.
     this.#member.close()
     return this.#member.leave()
+  }
+
+  /** Only the leader can assign new partitions, so it looks for them also while nobody polls it. */
+  #lookAgainLater(): void {
+    this.#timer = this.#client.world.clock.after(LOOK_AGAIN_MS, async () => {
+      // A failure is repeated by the next poll, which reports it.
+      await this.update(this.#topics).catch(() => undefined)
+      if (!this.#hasLeft && !this.#client.isClosed) this.#lookAgainLater()
+    })
   }
 
   #join(): void {
