@@ -1,7 +1,9 @@
+import { pause } from '../../../env/pause.ts'
 import { ACCOUNT, parseArn, streamArn } from '../api/arns.ts'
 import { invalidArgument, notFound } from '../api/errors.ts'
 import { streamNameOf } from '../api/members.ts'
 import { text } from '../api/shapes.ts'
+import type { Gateway } from '../gateway.ts'
 import type { Consumer, Stream } from '../streams/stream.ts'
 
 export const CONSUMER_ARN = text({
@@ -56,6 +58,20 @@ export function consumerArn(region: string, stream: string, consumer: Consumer):
   return `${streamArn(region, stream)}/consumer/${consumer.name}:${secondsOf(consumer)}`
 }
 
-function secondsOf({ createdMs }: Consumer): number {
+/**
+ * Waits until the second has ended in which the consumers were registered. An ARN has that second,
+ * so a consumer that is registered under the same name after their deletion gets another ARN.
+ */
+export async function outlastSecondOf(
+  { context, client }: Gateway,
+  consumers: readonly Consumer[],
+): Promise<void> {
+  const endMs = (Math.max(0, ...consumers.map(secondsOf)) + 1) * 1_000
+  // The extra millisecond allows for a timer that fires early.
+  const leftMs = endMs - context.env.clock.now() + 1
+  if (leftMs > 1) await pause(client.world.clock, Math.min(leftMs, 1_001))
+}
+
+export function secondsOf({ createdMs }: Consumer): number {
   return Math.floor(createdMs / 1_000)
 }

@@ -4,7 +4,14 @@ import { inAccount, inUse, invalidArgument, limitExceeded, streamNotFound } from
 import { LIMIT, NAME, NEXT_TOKEN, STREAM_ARN, TAGS } from '../api/members.ts'
 import { required, timestamp } from '../api/shapes.ts'
 import { readNextToken, writeToken } from '../api/tokens.ts'
-import { CONSUMER_ARN, consumerArn, consumerIdOf, consumerIn } from '../consumers/consumer.ts'
+import {
+  CONSUMER_ARN,
+  consumerArn,
+  consumerIdOf,
+  consumerIn,
+  outlastSecondOf,
+  secondsOf,
+} from '../consumers/consumer.ts'
 import { type Call, type Operations, operation } from '../operation.ts'
 import type { Consumer } from '../streams/stream.ts'
 import { withTags } from './tags.ts'
@@ -47,8 +54,10 @@ export const consumerOperations: Operations = {
   DeregisterStreamConsumer: operation(CONSUMER, async (input, call) => {
     const id = consumerIdOf(input)
     const stream = await streamFor(call, 'READ', { StreamName: id.stream })
+    const seen = consumerIn(stream, id)
+    await outlastSecondOf(call.gateway, [seen])
     await call.gateway.streams.update(stream, (stored) => {
-      const leaving = consumerIn(stored, id)
+      const leaving = consumerIn(stored, { ...id, createdSeconds: secondsOf(seen) })
       return { consumers: stored.consumers.filter((each) => each !== leaving) }
     })
     return {}

@@ -9,6 +9,7 @@ import { inAccount, inUse, invalidArgument, limitExceeded } from '../api/errors.
 import { LIMIT, NAME, NEXT_TOKEN, STREAM, TAGS } from '../api/members.ts'
 import { flag, integer, required } from '../api/shapes.ts'
 import { readNextToken, writeToken } from '../api/tokens.ts'
+import { outlastSecondOf } from '../consumers/consumer.ts'
 import { type Call, type Operations, operation } from '../operation.ts'
 import { isOpen, MAX_OPEN_SHARDS, type Stream } from '../streams/stream.ts'
 import { retentionHoursOf } from '../streams/topics.ts'
@@ -72,6 +73,7 @@ export const streamOperations: Operations = {
         `Stream ${inAccount(stream.name)} has registered consumers. Deregister them, or set EnforceConsumerDeletion.`,
       )
     }
+    await outlastSecondOf(call.gateway, stream.consumers)
     await call.gateway.streams.delete(stream)
     return {}
   }),

@@ -173,8 +173,8 @@ export class Streams {
     return this.#resharder.reshard(topic, planner)
   }
 
-  async delete({ name, topicId, topic }: Stream): Promise<void> {
-    await this.topics.delete(name)
+  async delete({ topicId, topic }: Stream): Promise<void> {
+    await this.topics.delete(topic)
     await this.#awaitPropagation(topic)
     await this.#log.change(() => ({ records: [streamRecord(topicId, null)], result: undefined }))
   }

@@ -1,12 +1,18 @@
 import { ErrorCode } from '#protocol'
-import { accepted } from '../../../client/broker-error.ts'
+import { accepted, hasCode } from '../../../client/broker-error.ts'
 import { alterConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { createTopic, deleteTopics, listTopics, type TopicListing } from '../../../client/topics.ts'
+import {
+  createTopic,
+  deleteTopicById,
+  listTopics,
+  type TopicListing,
+} from '../../../client/topics.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../../config/internal-topics.ts'
 import { HOUR_MS } from '../../../config/keys/row.ts'
 import { ownTopic } from '../../../config/own-topics.ts'
+import { streamNotFound } from '../api/errors.ts'
 
 /** What a stream takes from its topic. */
 export interface Topic {
@@ -108,8 +114,10 @@ export class Topics {
     return alterConfigs(this.#admin, resource, [{ name: key, operation: 'set', value }])
   }
 
-  delete(name: string): Promise<void> {
-    return deleteTopics(this.#admin, [name])
+  async delete({ name, topicId }: Topic): Promise<void> {
+    await deleteTopicById(this.#admin, topicId).catch((error: unknown) => {
+      throw hasCode(error, ErrorCode.UNKNOWN_TOPIC_ID) ? streamNotFound(name) : error
+    })
   }
 }
 

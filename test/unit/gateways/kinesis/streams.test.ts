@@ -316,3 +316,31 @@ it('a change whose commit was stored, though its response was lost, does not fai
   }
   expect(await api.refusal('DescribeStreamConsumer', consumer)).toMatch(/^ResourceNotFound/)
 })
+
+it('a slow DeleteStream spares a stream that was made anew under the name', async () => {
+  const StreamName = await api.stream()
+  const held = broker.faults.add({ api: 'DeleteTopics', times: 1, action: { hang: true } })
+  const slow = api.refusal('DeleteStream', { StreamName })
+  await expect.poll(() => held.fired).toBe(1)
+  await deleteTopics(client, [StreamName])
+  await broker.createTopics([StreamName])
+  broker.faults.clear()
+  expect(await slow).toMatch(/^ResourceNotFound/)
+  expect(await api.summary(StreamName)).toMatchObject({ StreamStatus: 'ACTIVE' })
+})
+
+it.each(['DeregisterStreamConsumer', 'DeleteStream'])(
+  'after %s, the ARN of a consumer does not name its successor',
+  async (operation) => {
+    const StreamName = await api.stream()
+    const named = { StreamARN: arnOf(StreamName), ConsumerName: 'again' }
+    const register = () => api.call<{ Consumer: object }>('RegisterStreamConsumer', named)
+    // An ARN has the second of the creation, and all that follows should fit into one second.
+    await broker.clock.advance(1_000 - (broker.clock.now() % 1_000))
+    const { Consumer: first } = await register()
+    await api.call(operation, { EnforceConsumerDeletion: true, ...named })
+    if (operation === 'DeleteStream') await api.stream(1, { StreamName })
+    await register()
+    expect(await api.refusal('DeregisterStreamConsumer', first)).toMatch(/^ResourceNotFound/)
+  },
+)
