@@ -1,7 +1,7 @@
 import { loggable } from '../../../base/loggable.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
+import { logLimit } from '../../../env/log-limit.ts'
 import type { Metric } from '../../../services/service.ts'
-import { logLimit } from '../model/log-limit.ts'
 import { Reason, reasonName } from '../model/reasons.ts'
 
 export interface Disconnection {

@@ -95,6 +95,10 @@ export class LiveSession implements Session, ConnectedSession {
     const window = Math.min(request.receiveMaximum, context.limits.maxInFlight)
     this.#outbound = new Outbound(this, window, outbound)
     if (outbound === undefined || claim.ends === undefined) return
+    for (const { topic, id } of outbound.positions ?? []) {
+      if (claim.ends.some((end) => end.id === id)) continue
+      context.losses.topicIsGone({ clientId: loggable(request.clientId), topic })
+    }
     this.#outbound.resume(outbound, claim.ends)
     this.touch()
   }

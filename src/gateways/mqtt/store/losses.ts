@@ -1,7 +1,7 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
+import { logLimit } from '../../../env/log-limit.ts'
 import type { Metric } from '../../../services/service.ts'
-import { logLimit } from '../model/log-limit.ts'
 
 const WARNINGS = {
   removed: 'records were removed before their delivery to an MQTT subscriber',
@@ -15,7 +15,7 @@ export class Losses {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #counts = { removed: 0, too_large: 0, not_retained: 0 }
-  /** By reason, so that one hides no other. */
+  /** Each message has a limit of its own, so that one hides no other. */
   readonly #limits = new Map<string, () => boolean>()
 
   constructor(clock: Clock, logger: Logger) {
@@ -26,8 +26,12 @@ export class Losses {
   add(reason: LossReason, count: number, fields: object): void {
     if (count === 0) return
     this.#counts[reason] += count
-    const mayLog = getOrMake(this.#limits, reason, () => logLimit(this.#clock))
-    this.#logger[mayLog() ? 'warn' : 'debug']({ count, ...fields }, WARNINGS[reason])
+    this.#log({ count, ...fields }, WARNINGS[reason])
+  }
+
+  /** Nobody knows how many unread records such a topic had, so none are counted. */
+  topicIsGone(fields: object): void {
+    this.#log(fields, 'a topic was deleted or lost its route while an MQTT subscriber was away')
   }
 
   metric(): Metric {
@@ -40,5 +44,10 @@ export class Losses {
         labels: { reason },
       })),
     }
+  }
+
+  #log(fields: object, message: string): void {
+    const mayLog = getOrMake(this.#limits, message, () => logLimit(this.#clock))
+    this.#logger[mayLog() ? 'warn' : 'debug'](fields, message)
   }
 }

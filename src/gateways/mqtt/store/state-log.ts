@@ -1,11 +1,11 @@
 import { ErrorCode } from '#protocol'
 import { errorText } from '../../../base/error-text.ts'
-import { BrokerError } from '../../../client/broker-error.ts'
+import { BrokerError, hasCode } from '../../../client/broker-error.ts'
 import { isRetriable, type KafkaClient } from '../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
 import { Publisher, type RecordToPublish, UnknownOutcome } from '../../../client/publisher.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import { deleteTopics } from '../../../client/topics.ts'
+import { deleteTopicById } from '../../../client/topics.ts'
 import type { Env } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { NO_RECORD } from '../../../records/expected-offset.ts'
@@ -141,7 +141,10 @@ export class StateLog {
     if ((await listOffsets(client, questions)).some(({ offset }) => offset !== 0)) {
       throw new Error(`${topic} must have one partition, and has records in more`)
     }
-    await deleteTopics(client, [topic])
+    // Another node may have deleted the topic, and stored sessions in a new one.
+    await deleteTopicById(client, topicId).catch((error: unknown) => {
+      if (!hasCode(error, ErrorCode.UNKNOWN_TOPIC_ID)) throw error
+    })
     await client.withRetries(async () => {
       const isThere = (await findTopic(client, topic))?.topicId === topicId
       if (isThere) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE)

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { KafkaClient } from '../../../../src/client/kafka-client.ts'
 import { deleteRecords } from '../../../../src/client/records-deletion.ts'
+import { deleteTopics } from '../../../../src/client/topics.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { type RunningServices, startStandalone } from '../../../../src/launch/service-host.ts'
@@ -157,4 +158,18 @@ it('refuses a method that is too large for a device, and disconnects it for such
   expect((await hub.call('POST', `/twins/${device.id}/methods`, call)).status).toBe(413)
   await hub.call('PATCH', `/twins/${device.id}`, { properties: { desired: { text: LARGE } } })
   expect(await device.closed).toBe(0x95)
+})
+
+it('reports a topic that was deleted while a subscriber was away', async () => {
+  const options = { clientId: 'absent', keep: 60 }
+  const first = await join(options)
+  await first.subscribe('absent')
+  await first.end()
+  await gateway.close()
+  await broker.produce('mqtt', [{ key: 'absent', value: 'unread' }])
+  await deleteTopics(kafka, ['mqtt'])
+  await broker.createTopics(['mqtt'])
+  await startGateway()
+  await join(options)
+  await expect.poll(() => warnings).toContainEqual({ clientId: 'absent', topic: 'mqtt' })
 })

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../env/env.ts'
+import type { Clock } from './env.ts'
 
 const LINES_PER_PERIOD = 20
 const PERIOD_MS = 10_000
