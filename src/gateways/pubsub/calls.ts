@@ -1,4 +1,5 @@
 import type { Env, HttpRequest, Timer } from '../../env/env.ts'
+import { logLimit } from '../../env/log-limit.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { clientName, type EndUser, type ListenerSecurity } from '../../http/listener-security.ts'
 import { Shares } from '../../http/shares.ts'
@@ -25,6 +26,7 @@ const OF_HTTP_STATUS: ReadonlyMap<number, Code> = new Map([
 export class Calls {
   readonly #env: Pick<Env, 'clock' | 'logger'>
   readonly #security: ListenerSecurity
+  readonly #mayLog: () => boolean
   /** Apart, so that a client with too many streams can still publish and acknowledge. */
   readonly #shares = { calls: new Shares(MAX_CALLS), streams: new Shares(MAX_CALLS) }
 
@@ -32,6 +34,7 @@ export class Calls {
   constructor(env: Pick<Env, 'clock' | 'logger'>, security: ListenerSecurity) {
     this.#env = env
     this.#security = security
+    this.#mayLog = logLimit(env.clock)
   }
 
   /** Logs the caller in. The call must be ended. Rejects with `StatusError`. */
@@ -40,7 +43,7 @@ export class Calls {
     timeoutMs = Number.POSITIVE_INFINITY,
     kind: 'calls' | 'streams' = 'calls',
   ): Promise<OpenCall> {
-    const { clock } = this.#env
+    const { clock, logger } = this.#env
     const deadlineMs = clock.monotonicMs() + timeoutMs
     const { certificate, remoteAddress } = request
     const authorization = request.header('authorization')
@@ -53,6 +56,8 @@ export class Calls {
     const client = clientName(user, request)
     if (!this.#shares[kind].take(client, 1)) {
       const limit = `At most ${MAX_CALLS} ${kind} are in progress, ${MAX_CALLS / 2} of one client.`
+      // Google's libraries try again without telling their program.
+      if (this.#mayLog()) logger.warn({ client, kind, limit }, 'a call of Pub/Sub is refused')
       throw new StatusError('RESOURCE_EXHAUSTED', limit)
     }
     const release = () => this.#shares[kind].release(client, 1)

@@ -29,11 +29,15 @@ export function pageOf<Item>(
   const last = page.length < rest.length ? page.at(-1) : undefined
   return {
     items: page.map(({ item }) => item),
-    nextPageToken: last ? Buffer.from(TOKEN_PREFIX + last.key).toString('base64url') : '',
+    nextPageToken: last ? tokenOf(last.key) : '',
   }
 }
 
-function keyIn(token: string): string {
+export function tokenOf(key: string): string {
+  return Buffer.from(TOKEN_PREFIX + key).toString('base64url')
+}
+
+export function keyIn(token: string): string {
   const text = Buffer.from(token, 'base64url').toString()
   if (!text.startsWith(TOKEN_PREFIX)) throw invalid('The page_token is not one of this service.')
   return text.slice(TOKEN_PREFIX.length)

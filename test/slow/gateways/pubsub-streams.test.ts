@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { frameOf } from '../../../src/gateways/pubsub/grpc/frames.ts'
 import { scriptedPort } from '../../unit/gateways/pubsub/scripted-port.ts'
 
-const { url, streaming } = await scriptedPort()
+const { url, streaming, warned } = await scriptedPort()
 
 it('refuses a stream beyond the limit, and serves other calls on its connection', async () => {
   streaming.mockImplementation((_, __, call) => new Promise((end) => call.onAbort(end)))
@@ -18,6 +18,10 @@ it('refuses a stream beyond the limit, and serves other calls on its connection'
   const [refusal] = await once(open('Subscriber/StreamingPull'), 'response')
   expect(refusal['grpc-status']).toBe('8')
   expect(refusal['grpc-message']).toContain('10000 of one client')
+  expect(warned).toHaveBeenCalledWith(
+    expect.objectContaining({ kind: 'streams' }),
+    expect.anything(),
+  )
   const call = open('Publisher/GetTopic').end(frameOf('GetTopicRequest', {})).resume()
   expect((await once(call, 'trailers'))[0]['grpc-status']).toBe('0')
 })

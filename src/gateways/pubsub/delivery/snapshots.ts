@@ -7,7 +7,7 @@ import type { Handlers } from '../methods.ts'
 import { DELETED_TOPIC, nameOf, parseName, parseProject } from '../names.ts'
 import { pageOf } from '../paging.ts'
 import { authorize, may } from '../rights.ts'
-import { alreadyExists, invalid, notFound, StatusError } from '../status.ts'
+import { alreadyExists, invalid, notFound, notServed, StatusError } from '../status.ts'
 import type { StoredSnapshot } from '../stored.ts'
 import { refuseDetached } from './checks.ts'
 import type { DeliveryContext } from './context.ts'
@@ -55,6 +55,7 @@ export function snapshotHandlers(
       const random = `snapshot-${client.world.random.bytes(8).toString('hex')}`
       const name = request.name || nameOf(project, 'snapshots', random)
       authorize(user, 'READ', 'GROUP', names.inAcls('snapshots', name))
+      if (request.tags.size > 0) throw notServed('the tags of Resource Manager (tags)')
       const labels = labelsOf(request.labels)
       await store.catchUp()
       const subscription = await dispatchers.find(request.subscription, user, refuseDetached)

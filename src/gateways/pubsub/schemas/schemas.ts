@@ -6,7 +6,7 @@ import { timeOf } from '../messages/time.ts'
 import type { Draft, Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'
 import { nameOf, parseName, parseProject } from '../names.ts'
-import { MAX_PAGE_SIZE, type Paging, pageOf } from '../paging.ts'
+import { keyIn, MAX_PAGE_SIZE, type Paging, pageOf, tokenOf } from '../paging.ts'
 import { authorize, authorizeCreation, may, type Right } from '../rights.ts'
 import { alreadyExists, invalid, notFound, StatusError, tooMany } from '../status.ts'
 import type { StoredSchema } from '../stored.ts'
@@ -53,14 +53,18 @@ export class Schemas {
         )
       return pageOfSchemas(seen, request)
     },
-    ListSchemaRevisions: async (request, { user }) => {
-      const schema = this.#stored((await this.#allowed(request.name, user, 'DESCRIBE')).name)
-      const newestFirst = schema.revisionIds.map((id, index) => {
-        const revision = this.#describe(schema, id, request.view === 'FULL')
-        const key = String(2 * MAX_REVISIONS - index)
-        return [key, revision] as const
-      })
-      return pageOfSchemas(newestFirst, request)
+    ListSchemaRevisions: async ({ name, view, pageSize, pageToken }, { user }) => {
+      const schema = this.#stored((await this.#allowed(name, user, 'DESCRIBE')).name)
+      // The ids of revisions have no order, so a token lists those that are still to come.
+      const due = pageToken === '' ? schema.revisionIds : keyIn(pageToken).split(',')
+      const ids = schema.revisionIds.filter((id) => due.includes(id)).reverse()
+      const revisions = ids.map(
+        (id, at) =>
+          [String(MAX_REVISIONS + at), this.#describe(schema, id, view === 'FULL')] as const,
+      )
+      const { schemas } = pageOfSchemas(revisions, { pageSize, pageToken: '' })
+      const rest = ids.slice(schemas.length).join()
+      return { schemas, nextPageToken: rest && tokenOf(rest) }
     },
     RollbackSchema: async (request, { user }) => {
       const { name, revisionId } = await this.#allowed(request.name, user, 'ALTER_CONFIGS')

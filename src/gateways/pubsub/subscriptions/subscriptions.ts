@@ -98,6 +98,7 @@ export class Subscriptions {
     const { project } = parseName('topics', given.topic)
     const name = given.name || nameOf(project, 'subscriptions', `subscription-${id}`)
     authorize(user, 'READ', 'GROUP', this.#groupOf(name))
+    if (given.detached) throw invalid('A new subscription cannot be detached.')
     const settings = this.check(given)
     const topic = await this.#topics.find(given.topic, user, 'READ')
     const checkRoom = () => {

@@ -19,7 +19,7 @@ import {
 
 const DAY = 86_400
 
-const { gateway, pubsub, publisher, subscriber, newTopic, subscribe, publish, close } =
+const { gateway, pubsub, publisher, subscriber, schemas, newTopic, subscribe, publish, close } =
   await startWithClients()
 
 afterAll(close)
@@ -301,10 +301,35 @@ describe('a subscription', () => {
       [{ pushConfig: { pushEndpoint: 'no url' } }, 'INVALID_ARGUMENT', 'endpoint'],
       [{ bigqueryConfig: { table: 't' } }, 'UNIMPLEMENTED', 'BigQuery'],
       [{ cloudStorageConfig: { bucket: 'b' } }, 'UNIMPLEMENTED', 'Cloud Storage'],
+      [{ detached: true }, 'INVALID_ARGUMENT', 'detached'],
     ]
     for (const [fields, code, text] of cases) await refused(subscribe(topic, fields), code, text)
     expect((await publisher.listTopicSubscriptions({ topic }))[0]).toEqual([])
   })
+})
+
+it('a snapshot is refused with tags', async () => {
+  const { name: subscription } = await subscribe(await newTopic())
+  const request = { name: fresh('snapshots'), subscription, tags: { a: 'b' } }
+  await refused(subscriber.createSnapshot(request), 'UNIMPLEMENTED', 'tags')
+})
+
+it('the pages of revisions neither repeat nor skip one when others come and go', async () => {
+  const name = fresh('schemas')
+  const schema = { type: 'AVRO', definition: '"int"' } as const
+  const [oldest] = await schemas.createSchema({ parent: PROJECT, schemaId: idOf(name), schema })
+  const commit = async () => (await schemas.commitSchema({ name, schema }))[0].revisionId
+  const ids = [await commit(), await commit(), await commit()]
+  const page = async (pageToken?: string | null) => {
+    const request = { name, pageSize: 2, pageToken }
+    const [items, next] = await schemas.listSchemaRevisions(request, { autoPaginate: false })
+    return { ids: items.map(({ revisionId }) => revisionId), token: next?.pageToken }
+  }
+  const first = await page()
+  expect(first.ids).toEqual([ids[2], ids[1]])
+  await schemas.deleteSchemaRevision({ name: `${name}@${oldest.revisionId}` })
+  await commit()
+  expect(await page(first.token)).toEqual({ ids: [ids[0]], token: undefined })
 })
 
 describe('the Node client', () => {

@@ -21,14 +21,14 @@ export const WRONG_LOGIN = { authorization: 'Basic wrong' }
 export async function scriptedPort() {
   const unary = vi.fn(async (_name: string, _request: Fields, _call: Call): Promise<Fields> => ({}))
   const streaming = vi.fn<Streaming<Fields, Fields>>()
-  const logged = vi.fn()
+  const [logged, warned] = [vi.fn(), vi.fn()]
   const handlers = Object.keys(SIGNATURES).map((name) => [
     name,
     name === 'StreamingPull'
       ? streaming
       : (request: Fields, call: Call) => unary(name, request, call),
   ])
-  const logger = Object.assign(Object.create(quietLogger), { error: logged })
+  const logger = Object.assign(Object.create(quietLogger), { error: logged, warn: warned })
   const { url, close } = await openPubSubPort(
     // The port uses no more of it.
     { env: { http: nodeHttp, logger } as Env, config: BrokerConfig.of({}) },
@@ -46,5 +46,5 @@ export async function scriptedPort() {
     for (const mock of [unary, streaming, logged]) mock.mockReset()
   })
   afterAll(close)
-  return { url, unary, streaming, logged }
+  return { url, unary, streaming, logged, warned }
 }
