@@ -4,7 +4,7 @@ const DEFAULT_GROUP = '$Default'
 
 /** What a link sends to or receives from. */
 export interface Entity {
-  /** Without scheme and host. */
+  /** The link's address without its scheme and host. */
   readonly path: string
   readonly hub: string
   readonly group: string | undefined

@@ -14,20 +14,20 @@ export interface Gateway {
   readonly client: KafkaClient
   readonly publisher: Publisher
   readonly splitBatches: SplitBatches
-  /** For pages whose receivers wait for credit. They are a cache, and take nothing from senders. */
+  /** Limits the fetched pages that are kept while their receivers wait for credit. */
   readonly pages: Shares
   readonly hubs: Hubs
   readonly owners: OwnerLevels
-  /** Events that were stored, delivered, and removed before their receiver got them. */
+  /** The numbers of events that were stored, delivered, and removed before their delivery. */
   readonly counts: { sent: number; received: number; lost: number }
 }
 
 /** What the links of one connection share. */
 export interface Caller {
-  /** The address and the user, for a fair share of memory. */
+  /** The client's address and user. Memory is shared out fairly by this name. */
   readonly name: string
   readonly gateway: Gateway
   readonly tokens: Tokens
-  /** A client with many links takes turns with the others. */
+  /** Limits the connection's concurrent fetches, so that its links cannot crowd out others. */
   readonly fetches: Slots
 }

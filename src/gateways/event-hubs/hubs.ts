@@ -12,7 +12,7 @@ import { type FoundTopic, findTopic } from '../../services/state/topics.ts'
 import { notFound } from './addresses.ts'
 import { AmqpError } from './amqp/amqp-error.ts'
 
-/** After this time without an answer, another node may be the leader. */
+/** A fetch times out after this long, since another node may have become the leader. */
 const SILENCE_MS = 10_000
 
 export interface Hub extends FoundTopic {
@@ -25,15 +25,15 @@ export interface HubPartition {
   readonly partition: number
 }
 
-/** The topics, as event hubs. Those of the broker and of its services are none. */
+/** Presents topics as event hubs. Internal topics are not hubs. */
 export class Hubs {
   readonly #context: ServiceContext
   readonly #client: KafkaClient
-  /** For fetches, so that senders do not wait behind them. */
+  /** A separate client for fetches, so that senders do not wait behind them. */
   readonly #reading: KafkaClient
-  /** By the version of the topic. */
+  /** A cache of hubs. Its key is the object that `topicVersion` returns for the topic. */
   readonly #known = new WeakMap<object, Hub>()
-  /** By topic id. */
+  /** The key is the topic id. */
   readonly #watches = new Map<string, TopicWatch>()
 
   constructor(context: ServiceContext, client: KafkaClient) {
@@ -42,7 +42,9 @@ export class Hubs {
     this.#reading = client.fork(undefined, SILENCE_MS)
   }
 
-  /** Rejects with `AmqpError` if there is none. As in Azure, no client creates one by using it. */
+  /**
+   * Rejects with `AmqpError` if the hub does not exist. As in Azure, using one never creates it.
+   */
   async find(name: string): Promise<Hub> {
     const version = this.#context.topicVersion?.(name)
     const known = version && this.#known.get(version)
@@ -68,7 +70,7 @@ export class Hubs {
     return all.filter((other) => other.toLowerCase() === name.toLowerCase())
   }
 
-  /** Rejects with `AmqpError` if there is none. */
+  /** Rejects with `AmqpError` if the hub or the partition does not exist. */
   async partitionOf(topic: string, id: string): Promise<HubPartition> {
     const { topicId, leaders } = await this.find(topic)
     const partition = /^\d{1,9}$/.test(id) ? Number(id) : leaders.length
@@ -77,7 +79,7 @@ export class Hubs {
     throw new AmqpError('com.microsoft:argument-out-of-range', reason)
   }
 
-  /** Resolves to `max.message.bytes`. */
+  /** Resolves to the topic's `max.message.bytes`. */
   async maxBatchBytes(name: string): Promise<number> {
     const resources = [{ type: ResourceType.topic, name }]
     const [configs] = await this.#client.withRetries(() => describeConfigs(this.#client, resources))
@@ -102,7 +104,7 @@ export class Hubs {
     return fetched
   }
 
-  /** Like `TopicWatch.add`. Returns a function that ends it. */
+  /** Calls `wake` when the partition grows beyond `offset`. Returns a function that stops that. */
   watch({ topic, topicId, partition }: HubPartition, offset: number, wake: () => void): () => void {
     const { env, topicVersion } = this.#context
     const version = async () => topicVersion?.(topic)

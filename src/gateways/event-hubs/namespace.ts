@@ -16,7 +16,7 @@ import { Tokens } from './tokens.ts'
 
 const FETCHES_AT_ONCE = 16
 
-/** By the status that the HTTP ports give an error of the cluster. */
+/** Maps the HTTP status that `refusalFor` gives an error of the cluster to an AMQP condition. */
 const CONDITIONS: Readonly<Record<number, Condition>> = {
   400: 'amqp:not-allowed',
   403: 'amqp:unauthorized-access',
@@ -26,7 +26,7 @@ const CONDITIONS: Readonly<Record<number, Condition>> = {
   429: 'com.microsoft:server-busy',
 }
 
-/** Event Hubs as one connection sees it: gives each link what its address names. */
+/** The Event Hubs namespace of one connection. It opens what the address of each link names. */
 export class Namespace implements Container, Caller {
   readonly gateway: Gateway
   readonly tokens: Tokens
@@ -73,7 +73,7 @@ export class Namespace implements Container, Caller {
     return openReceiving(this, entityOf(path), attachment, sender)
   }
 
-  /** It is fixed at its first use, so that memory is released under the name that has taken it. */
+  /** The name under which memory is reserved. It is fixed at its first use, so releases match. */
   get name(): string {
     const { firstUser } = this.tokens
     this.#name ??= firstUser === undefined ? '' : `${this.#remoteAddress} ${firstUser}`
@@ -102,7 +102,7 @@ export class Namespace implements Container, Caller {
   }
 }
 
-/** Returns the node for requests that a path names, if any. */
+/** Returns `$cbs` or `$management` if the path names one of these request nodes. */
 function nodeOf(path: string): string | undefined {
   if (path === '$cbs') return path
   return `/${path}`.endsWith('/$management') ? '$management' : undefined

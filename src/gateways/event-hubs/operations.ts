@@ -1,4 +1,4 @@
-// What the nodes `$cbs` and `$management` do.
+// These are the operations of the AMQP request nodes `$cbs` and `$management`.
 import { OffsetTime } from '../../client/offsets.ts'
 import { AmqpError, notServed } from './amqp/amqp-error.ts'
 import { arrayOf } from './amqp/encoder.ts'
@@ -9,7 +9,7 @@ import { lastEnqueuedFields, lastEventIn, offsetAt } from './positions.ts'
 
 type Operation = (caller: Caller, request: Message) => Promise<Value>
 
-/** By node, operation and, for `$management`, type. Each resolves to the body of its reply. */
+/** The key is the node, the operation and, for `$management`, the entity type. */
 export const OPERATIONS: ReadonlyMap<string, Operation> = new Map([
   ['$cbs put-token', putToken],
   ['$management READ com.microsoft:eventhub', readHub],

@@ -15,13 +15,13 @@ const TOPIC = OWN_TOPICS.eventHubs.name
 /** The value of a record: the version of its format, the node, the level, and a random id. */
 const CLAIM = /^1 (\d{1,10}) (-?\d{1,20}) ([\w-]{16})$/
 const SWEEP_INTERVAL_MS = 500
-/** The node of an owner that has just left gets this long to say so. */
+/** How long to wait for another node to delete the claim of an owner that may just have left. */
 const RELEASE_MS = 500
-/** The record with which a claim conflicts cannot be read until it is replicated. */
+/** The pause after a write conflict. The other record cannot be read until it is replicated. */
 const AFTER_CONFLICT_MS = 25
 
 export interface Receiver {
-  /** Names a partition and a consumer group. */
+  /** Identifies the partition and the consumer group that the receiver reads. */
   readonly key: string
   readonly ownerLevel: bigint | undefined
   readonly isDetached: boolean
@@ -36,9 +36,9 @@ interface Claim {
 }
 
 /**
- * Lets a receiver with an owner level read its partition alone in its group, on all nodes. Its
- * claim is a record, which its node deletes when it has left. The claims of a node that is not in
- * the cluster count for nothing, and it deletes them when it is back.
+ * Gives a receiver with an owner level sole use of its partition in its group, across all nodes.
+ * The receiver's claim is a record, which its node deletes when the receiver leaves. The claims of
+ * a node that is not in the cluster are void, and that node deletes them when it is back.
  */
 export class OwnerLevels {
   readonly #context: ServiceContext
@@ -46,9 +46,8 @@ export class OwnerLevels {
   readonly #publisher: Publisher
   readonly #nodeId: number
   readonly #failure: LastingFailure
-  /** By key. */
   readonly #claims = new Map<string, Claim>()
-  /** The admitted receivers of this node, by key. Each new record of the key ends them. */
+  /** This node's receivers, by `Receiver.key`. Any new claim record for a key detaches them. */
   readonly #receivers = new Map<string, Set<Receiver>>()
   /** The ids for the claims of this node's receivers, also of those that are being admitted. */
   readonly #ids = new Set<string>()
@@ -66,7 +65,7 @@ export class OwnerLevels {
     this.#sweepLater()
   }
 
-  /** Detaches those that the receiver replaces. Rejects with `AmqpError` if it must give way. */
+  /** Admits a receiver, and detaches those it replaces. Rejects if a higher owner level exists. */
   async admit(receiver: Receiver): Promise<void> {
     const id = this.#context.env.random.bytes(12).toString('base64url')
     this.#ids.add(id)
@@ -92,7 +91,7 @@ export class OwnerLevels {
     this.#release(key).catch((error: unknown) => this.#failure.failed(error))
   }
 
-  /** Begins again without claims, since the topic is gone or has other data. */
+  /** Drops all claims and detaches their receivers, after the topic was deleted or restored. */
   forget(): void {
     this.#topic?.close()
     this.#topic = undefined
@@ -131,7 +130,7 @@ export class OwnerLevels {
     return topic
   }
 
-  /** Stores the receiver's claim. For one without a level, it only deletes a claim that is void. */
+  /** Stores the receiver's claim. For a receiver without a level, it only deletes a void claim. */
   async #claim(receiver: Receiver, id: string): Promise<void> {
     const { key, ownerLevel } = receiver
     const hasLevel = ownerLevel !== undefined
@@ -163,7 +162,7 @@ export class OwnerLevels {
 
   #apply({ key: bytes, value, offset }: ReceivedRecord): void {
     const key = String(bytes)
-    // What no gateway has written is the claim of no node.
+    // A record that cannot be parsed counts as a void claim.
     const [, nodeId = -1, level = 0, id = ''] = CLAIM.exec(String(value)) ?? []
     if (value === null) this.#claims.delete(key)
     else this.#claims.set(key, { offset, nodeId: Number(nodeId), level: BigInt(level), id })
@@ -185,7 +184,7 @@ export class OwnerLevels {
     await this.#topic?.replace({ key: Buffer.from(key), expectedOffset: claim.offset, value: null })
   }
 
-  /** Notices when another node has created the topic, and releases what a failure has left. */
+  /** Periodically looks whether the claims topic exists, and deletes this node's stale claims. */
   #sweepLater(): void {
     this.#timer = this.#client.world.clock.after(SWEEP_INTERVAL_MS, async () => {
       try {

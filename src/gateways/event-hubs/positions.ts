@@ -1,5 +1,5 @@
-// Where a receiver starts, and where a partition ends. The offset of a record is both the offset
-// and the sequence number of its event.
+// These functions find where a receiver starts and where a partition ends. The offset of a record
+// is both the offset and the sequence number of its event.
 import { fetchedBatches, recordsOfBatch } from '../../client/fetched-batches.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
@@ -10,7 +10,7 @@ import type { HubPartition } from './hubs.ts'
 
 const SELECTOR =
   /^amqp\.annotation\.x-opt-(offset|sequence-number|enqueued-time) ?(>=?) ?'?(@latest|-?\d{1,19})'?$/
-/** The search for the last event gives up behind so many fetches of aborted records. */
+/** The search for the last event gives up after this many fetches of aborted records. */
 const MAX_FETCHES = 64
 const FETCH_BYTES = 256 * 1024
 
@@ -27,7 +27,9 @@ export interface LastEvent {
   readonly timestampMs: number
 }
 
-/** Resolves to the first offset with at least that time, or to one of `OffsetTime`. */
+/**
+ * Resolves to the first offset whose timestamp is at least `time`, which may be an `OffsetTime`.
+ */
 export async function offsetAt(
   { gateway }: Caller,
   { topic, partition }: HubPartition,
@@ -38,7 +40,7 @@ export async function offsetAt(
   return found?.offset ?? -1
 }
 
-/** Resolves the filter of a link. Without one, it starts at the first event. */
+/** Resolves to where a link's filter starts. Without a filter, that is the first event. */
 export async function startOf(
   caller: Caller,
   place: HubPartition,
@@ -74,7 +76,7 @@ export async function startAtTime(
   const last = await lastEventIn(caller, place, earliest, limit)
   let start: Start = { offset: limit }
   if (last === undefined) return start
-  // This is a binary search for the highest timestamp. The first step ends it if that is the last.
+  // A binary search finds the highest timestamp. One step suffices if the last event has it.
   let [low, high] = [Math.max(-1, last.timestampMs), timeMs]
   for (let middle = low + 1; middle > low && middle < high; middle = Math.floor((low + high) / 2)) {
     const offset = await offsetAt(caller, place, middle)
@@ -126,7 +128,7 @@ export async function lastEventIn(
     const fetched = await client.withRetries(() => caller.fetches.run(fetch))
     if (fetched.kind !== 'records') return last
     for (const batch of fetchedBatches(fetched.data)) {
-      // Receivers report a batch that cannot be read.
+      // An unreadable batch is ignored here, because the receivers report it.
       const records = recordsOfBatch(place.topic, batch, offset, () => undefined)
       let step = records.next()
       for (; !step.done; step = records.next()) {

@@ -28,9 +28,9 @@ import {
 } from './positions.ts'
 
 const PAGE_BYTES = 512 * 1024
-/** How long to wait if a fetch brought nothing, as while records come from the bucket. */
+/** How long to wait after an empty fetch, as happens while records load from tiered storage. */
 const RETRY_MS = 50
-/** A quota that holds a receiver back may be raised meanwhile. */
+/** A throttled receiver checks its quota at least this often, since the quota may be raised. */
 const MAX_PAUSE_MS = 1_000
 
 /** Opens a link on which a client receives the events of a partition. Rejects with `AmqpError`. */
@@ -91,7 +91,7 @@ class Receiving implements Source, Receiver {
     const [caller, place] = [this.#caller, this.#place]
     const { offset, awaitedMs, skippedMs } = await startOf(caller, place, filters)
     const stableOffset = await offsetAt(caller, place, OffsetTime.latest, 'read_committed')
-    // This comes last, so that a link which is refused takes nothing from another.
+    // Admission comes last, so that a link which is refused takes the partition from nobody.
     await caller.gateway.owners.admit(this)
     this.#offset = offset
     this.#skippedMs = skippedMs
@@ -162,7 +162,7 @@ class Receiving implements Source, Receiver {
     }
   }
 
-  /** Resolves to true if it has reached the end of the partition. */
+  /** Fetches and delivers one page. Resolves to true if that reached the end of the partition. */
   async #readPage(): Promise<boolean> {
     const { gateway, fetches } = this.#caller
     const { client, hubs } = gateway
@@ -199,7 +199,7 @@ class Receiving implements Source, Receiver {
     }
   }
 
-  /** Moves the position past each record when the next one is asked for. */
+  /** Yields a page's records. The position moves past a record when the next one is asked for. */
   *#recordsOf(page: FetchedPartition): Generator<ReceivedRecord> {
     const skip = (batch: UnreadableBatch) =>
       this.#skipTo(batch.lastOffset + 1, describeUnreadable(batch))
@@ -214,7 +214,9 @@ class Receiving implements Source, Receiver {
     }
   }
 
-  /** Waits for the client. Resolves to false if the page cannot be kept, and is fetched again. */
+  /**
+   * Waits for credit. Resolves to false if the page has no room in memory, and must be refetched.
+   */
   async #waitWith(pageBytes: number, { key, value }: ReceivedRecord): Promise<boolean> {
     // A record keeps its whole batch in memory, which may be much larger when decompressed.
     const bytes = pageBytes + ((value ?? key)?.buffer.byteLength ?? 0)

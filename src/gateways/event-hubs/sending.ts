@@ -12,9 +12,9 @@ import { type Batch, recordsOf } from './events/to-records.ts'
 import type { Caller } from './gateway.ts'
 import type { Hub } from './hubs.ts'
 
-/** As in Azure. The SDKs fill their batches up to the size that a link announces. */
+/** This is Azure's limit. The SDKs fill their batches up to the size that a link announces. */
 const MAX_MESSAGE_BYTES = 1024 * 1024
-/** Each record has the key of its batch, and headers are longer than the fields that they keep. */
+/** Records can be larger than their events, since each repeats the key and has longer headers. */
 const MAX_STORED_BYTES = 8 * MAX_MESSAGE_BYTES
 
 /** Opens a link on which a client sends events. Rejects with `AmqpError`. */
@@ -43,7 +43,7 @@ class Sending implements Target {
   readonly #entity: Entity
   readonly #partition: number | undefined
   readonly #maxBatchBytes: number
-  /** Settles when the publisher has the last message. */
+  /** Settles when the link's latest message has been passed to the publisher. */
   #handedOver: Promise<unknown> = Promise.resolve()
   #turn: number
 
@@ -92,14 +92,14 @@ class Sending implements Target {
     quota?.produced(bytes)
     const isOversize = bytes > this.#maxBatchBytes
     const stored = this.#store(this.#partition ?? this.#choose(hub, key), records, isOversize)
-    // The next message must not overtake a second attempt.
+    // An oversized batch may need a second attempt, which the next message must not overtake.
     if (isOversize) await stored
     return { stored }
   }
 
   /**
-   * A batch that an SDK has filled must be stored, though its records are larger than its events.
-   * Compression comes first, since the marker of a transaction leaves a gap in the offsets.
+   * Stores a message's records. If they exceed one batch, compression is tried first, and then a
+   * transaction, whose marker leaves a gap in the offsets.
    */
   async #store(partition: number, records: Batch['records'], isOversize: boolean): Promise<void> {
     const { context, publisher, splitBatches, counts } = this.#caller.gateway
@@ -114,7 +114,7 @@ class Sending implements Target {
     counts.sent += records.length
   }
 
-  /** Without a key, the partitions that have a leader take turns. */
+  /** Chooses the key's partition, or without a key the next partition that has a leader. */
   #choose({ leaders }: Hub, key: Buffer | null): number {
     const { length } = leaders
     if (key !== null) return partitionOfKey(key, length)

@@ -14,13 +14,13 @@ import { Namespace } from './namespace.ts'
 import { OwnerLevels } from './owner-levels.ts'
 import { SplitBatches } from './split-batches.ts'
 
-/** For the events that wait to be stored or to be read. */
+/** The memory limit for events that wait to be stored or to be read. */
 const MAX_MEMORY_BYTES = 256 * 1024 * 1024
 const MAX_PAGE_BYTES = 128 * 1024 * 1024
 
 type Accept = (socket: Socket, remoteAddress: string) => void
 
-/** Event Hubs over AMQP. The port is the broker's, which relays all that is not for Kafka. */
+/** Starts Event Hubs over AMQP. The broker owns the port, and relays non-Kafka connections here. */
 export const start: StartService = async (context) => {
   const client = context.client('ottla-eventhubs')
   const { clock } = client.world
@@ -88,7 +88,7 @@ async function serveWebSockets(
     host: security.host,
     port: config.get('ottla.eventhubs.port') ?? 0,
     allowed: allowedBy(config),
-    // The listener limits the connections.
+    // The broker's listener already limits the number of connections.
     limits: {
       maxHeaderBytes: 16 * 1024,
       maxConnections: Infinity,

@@ -11,11 +11,11 @@ import type { RecordToBuild } from '../../records/build.ts'
 /** If the node dies in a transaction, the receivers of the partition wait for this long. */
 const TRANSACTION_TIMEOUT_MS = 15_000
 
-/** Stores events that do not fit in one batch of Kafka in a transaction, and so all or none. */
+/** Stores events that exceed one Kafka batch in a transaction, so that all or none are stored. */
 export class SplitBatches {
   readonly #client: KafkaClient
   readonly #nodeId: number
-  /** The last transaction of each transactional id. Another would fence it. */
+  /** The latest transaction of each transactional id. The next one waits, or it would fence it. */
   readonly #running = new Map<string, Promise<void>>()
 
   constructor(client: KafkaClient, nodeId: number) {

@@ -10,7 +10,7 @@ import { AmqpError } from './amqp/amqp-error.ts'
 import type { Hubs } from './hubs.ts'
 
 const SIGNATURE_PREFIX = 'SharedAccessSignature '
-/** The SDKs put a token for each link. */
+/** The limit is high because the SDKs send a token for each link. */
 const MAX_TOKENS = 10_000
 const MAX_AUDIENCE_LENGTH = 1_024
 
@@ -21,7 +21,7 @@ interface Token {
   readonly hub?: { readonly signed: string; readonly opened: string }
 }
 
-/** The tokens of one connection. Each makes the client a user for a path and all below it. */
+/** The tokens of one connection. Each logs the client in for one path and all below it. */
 export class Tokens {
   /** The principal of the first token. */
   firstUser: string | undefined
@@ -32,7 +32,7 @@ export class Tokens {
   /** The key is the path in lower case, except for the name of the hub that a signature opens. */
   readonly #tokens = new Map<string, Token>()
 
-  /** `clock` is the machine's, like that with which clients sign. */
+  /** `clock` must follow the machine's time, since clients sign by that. */
   constructor(security: ListenerSecurity, hubs: Hubs, clock: Clock, remoteAddress: string) {
     this.#hubs = hubs
     this.#security = security
@@ -44,7 +44,7 @@ export class Tokens {
     return this.#tokens.size === 0
   }
 
-  /** A password counts like a token for all paths. */
+  /** Logs in with SASL PLAIN. The password counts as a token for all paths. */
   async logIn(username: string, password: string): Promise<boolean> {
     const isOfEmulator =
       username === EMULATOR_LOGIN.username && password === EMULATOR_LOGIN.password
@@ -54,7 +54,7 @@ export class Tokens {
     return token !== undefined
   }
 
-  /** Takes a signature or a JSON Web Token, in place of the audience's last. */
+  /** Checks a signature or a JSON Web Token, and keeps it in place of the audience's last token. */
   async put(audience: string, text: string): Promise<void> {
     if (audience.length > MAX_AUDIENCE_LENGTH) throw unauthorized('The audience is too long.')
     const path = scopeOf(audience)
@@ -65,7 +65,7 @@ export class Tokens {
     this.#keep(keyOf(path, token.hub?.opened), token)
   }
 
-  /** Returns who the client is for the entity, if that user has the right. Throws `AmqpError`. */
+  /** Returns the user whose token covers the entity. Throws `AmqpError` if it lacks the right. */
   authorize(operation: 'READ' | 'WRITE' | 'DESCRIBE', { path, hub, group }: Entity): EndUser {
     const user = this.#userFor(path, hub)
     const refusal = (resource: string) =>
@@ -164,7 +164,7 @@ export class Tokens {
   }
 }
 
-/** A resource always begins with a host, which is not compared: a node has many names. */
+/** Returns the path of a resource. Its host is ignored, because a node has many names. */
 function scopeOf(resource: string): string {
   return pathOf(resource.includes('://') ? resource : `sb://${resource}`)
 }

@@ -1,4 +1,4 @@
-/** The conditions of AMQP and of Azure, each with the status that a reply to a request has. */
+/** Maps each error condition of AMQP and Azure to the status code in a reply to a request. */
 const STATUSES = {
   'amqp:connection:forced': 503,
   'amqp:connection:framing-error': 400,
@@ -21,7 +21,7 @@ const STATUSES = {
 
 export type Condition = keyof typeof STATUSES
 
-/** What a client is told. By its condition, an SDK decides whether to try again. */
+/** An error that is sent to the client. Its condition tells an SDK whether to try again. */
 export class AmqpError extends Error {
   override readonly name = 'AmqpError'
   readonly condition: Condition
@@ -41,8 +41,8 @@ export function malformed(reason: string): AmqpError {
 }
 
 /**
- * Takes the subject of a sentence, such as "A transaction". The condition is not
- * `amqp:not-implemented`, after which the SDKs for Go and Java try again.
+ * Returns the error for a missing feature. `what` begins a sentence, as in "A transaction". The
+ * condition is not `amqp:not-implemented`, after which the SDKs for Go and Java try again.
  */
 export function notServed(what: string): AmqpError {
   return new AmqpError('amqp:not-allowed', `${what} is not served by Ottla.`)

@@ -10,19 +10,19 @@ import { compositeOf, countOf, textOf, ubyte, uint, ushort, type Value } from '.
 const AMQP_HEADER = Buffer.from('AMQP\x00\x01\x00\x00')
 const SASL_HEADER = Buffer.from('AMQP\x03\x01\x00\x00')
 const EMPTY_FRAME = Buffer.of(0, 0, 0, 8, 2, 0, 0, 0)
-/** With the last two, the login follows as a token. MSSBCBS is the name that .NET uses. */
+/** After ANONYMOUS or MSSBCBS (.NET's name for it), the client logs in with a token. */
 const MECHANISMS = ['PLAIN', 'ANONYMOUS', 'MSSBCBS']
 const SASL_CODES = { ok: 0, refused: 1, tryLater: 4 } as const
 const MIN_FRAME_BYTES = 512
 
-/** As in Azure. The specification has a connection closed after twice the announced time. */
+/** This is Azure's idle timeout. As AMQP advises, a connection is closed after twice as long. */
 const IDLE_TIMEOUT_MS = 120_000
 const LOGIN_TIMEOUT_MS = 30_000
 /** How long a client gets to read why its connection ends. */
 const LINGER_MS = 5_000
 const CHECK_INTERVAL_MS = 1_000
 const MIN_HEARTBEAT_MS = 50
-/** While complete messages of this size wait for their outcome, nothing more is read. */
+/** Reading pauses while messages with this many bytes in all wait for their outcome. */
 const MAX_UNSETTLED_BYTES = 8 * 1024 * 1024
 const MAX_UNSETTLED_BYTES_BEFORE_LOGIN = 64 * 1024
 
@@ -105,7 +105,7 @@ export class Connection implements TransportListener, SessionHost {
     if (this.transport.isFull) return
     const sessions = [...this.blocked]
     this.blocked.clear()
-    // The first may fill the output again, so another one is first each time.
+    // The first session may fill the output again, so the sessions take turns at being first.
     for (const session of [...sessions.slice(1), ...sessions.slice(0, 1)]) session.wake()
   }
 

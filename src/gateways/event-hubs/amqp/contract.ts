@@ -1,10 +1,10 @@
-// What the connections of AMQP ask of the service behind them, and what they offer it.
+// These are the interfaces between the AMQP protocol layer and the service behind it.
 import type { AmqpError } from './amqp-error.ts'
 import type { Value } from './values.ts'
 
 /** What a client asks for when it attaches a link. */
 export interface Attachment {
-  /** The same for the links of one session. */
+  /** The channel of the link's session. */
   readonly channel: number
   /** The address of our end of the link. */
   readonly address: string
@@ -25,17 +25,17 @@ interface Terminus {
 /** Takes the messages that a client sends on a link. */
 export interface Target extends Terminus {
   readonly maxMessageBytes: number
-  /** Called in the order of the messages. Each is accepted when this resolves, or else rejected. */
+  /** Called for each message in order. The message is accepted if this resolves, else rejected. */
   take(message: Buffer, format: number): Promise<void>
 }
 
-/** Has the messages that a client receives on a link. */
+/** Supplies the messages that a client receives on a link. */
 export interface Source extends Terminus {
   /** Called when `Sender.maySend` or `Sender.isDraining` may have become true. */
   wake(): void
 }
 
-/** A link, as its source uses it. */
+/** The operations with which a `Source` sends messages on its link. */
 export interface Sender {
   /** True while the client has given credit, and has read most of what it was sent. */
   readonly maySend: boolean
@@ -49,15 +49,15 @@ export interface Sender {
   detach(error: unknown): void
 }
 
-/** The service, for one connection. What its methods throw is passed through `refusalOf`. */
+/** The service behind one connection. Errors of its methods are converted by `refusalOf`. */
 export interface Container {
-  /** Until it is true, the connection has little memory, few links and little time. */
+  /** Until this is true, the connection gets little memory, few links and little time. */
   readonly isLoggedIn: boolean
   /** Checks the login of SASL's PLAIN. */
   logIn(username: string, password: string): Promise<boolean>
   openTarget(attachment: Attachment): Promise<Target>
   openSource(attachment: Attachment, sender: Sender): Promise<Source>
-  /** Counts memory against a limit that all connections share. Returns false if there is no room. */
+  /** Counts memory against the limit of all connections. Returns false if there is no room. */
   reserve(bytes: number): boolean
   release(bytes: number): void
   /** Called every second. If it throws, the connection is closed with that error. */

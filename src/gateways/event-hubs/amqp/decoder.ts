@@ -23,7 +23,7 @@ const NUMBERS = new Map(
 export class Decoder {
   at = 0
   readonly #bytes: Buffer
-  /** The elements of an array may take no bytes, so the size alone would not limit them. */
+  /** How many more elements may be read. Array elements can take no bytes, so size is no limit. */
   #elementsLeft: number
 
   constructor(bytes: Buffer) {
@@ -39,7 +39,7 @@ export class Decoder {
     return this.#valueOf(this.#byte(), depth)
   }
 
-  /** Reads the descriptor of a described value, which `value` reads next. */
+  /** Reads the descriptor of a described value. The next call of `value` reads the value itself. */
   descriptor(): DescriptorName | undefined {
     if (this.#byte() !== 0x00) return undefined
     const code = this.#byte()
@@ -159,7 +159,7 @@ export class Decoder {
     return this.#bytes[this.#skip(1)]!
   }
 
-  /** Returns where the skipped bytes begin. */
+  /** Skips `length` bytes, and returns the position at which they begin. */
   #skip(length: number): number {
     if (this.at + length > this.#bytes.length) throw malformed('A value is incomplete.')
     this.at += length

@@ -11,7 +11,7 @@ const SIGNED_CODES = { long: 0x81, timestamp: 0x83 } as const
 export class Encoder {
   length = 0
   #bytes: Buffer = EMPTY
-  /** The next output is likely to be as long as the last, and then need not grow. */
+  /** The length of the last output. The next buffer starts at this size, so it rarely grows. */
   #lastLength = 0
 
   /** Returns what was written, and begins again. */
@@ -31,12 +31,11 @@ export class Encoder {
     return Array.isArray(value) ? this.#compound(LIST, value) : this.#typed(value)
   }
 
-  /** Begins a described value. */
   descriptor(name: DescriptorName): this {
     return this.byte(0x00).byte(0x53).byte(DESCRIPTORS[name])
   }
 
-  /** Begins a list or a map. Returns the place for `end`. */
+  /** Begins a list or a map. Returns the position of its size field, which `end` fills in. */
   begin(code: number, count: number): number {
     return this.byte(code).uint32(0).uint32(count).length - 8
   }
@@ -128,7 +127,7 @@ export class Encoder {
     return size < 256 ? this.byte(shortCode).byte(size) : this.byte(shortCode + 0x10).uint32(size)
   }
 
-  /** Returns where the bytes go. It may replace `#bytes`. */
+  /** Makes room for `count` bytes, and returns their position. This may replace `#bytes`. */
   #reserve(count: number): number {
     const at = this.length
     this.length += count
@@ -149,7 +148,7 @@ export function encode(...values: readonly Value[]): Buffer {
   return encoder.take()
 }
 
-/** The SDKs for .NET and Go do not take a list where the service has an array. */
+/** Encodes an AMQP array. The SDKs for .NET and Go refuse a list where Azure sends an array. */
 export function arrayOf(type: 'string' | 'symbol', texts: readonly string[]): Typed {
   const encoder = new Encoder()
   const place = encoder.begin(ARRAY, texts.length)

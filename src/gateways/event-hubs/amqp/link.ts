@@ -4,21 +4,20 @@ import { errorField, type Performative } from './transport.ts'
 import { compositeOf, symbolsOf, textOf, ubyte, uint, ulong, type Value } from './values.ts'
 
 const MAX_ADDRESS_LENGTH = 1_024
-/** An attach that waits for its answer counts like a message of this size, which limits them. */
+/** An unanswered attach counts as a message of this size, which limits how many can wait. */
 const ATTACH_BYTES = 32 * 1024
 
-/** What a link needs of its session. */
 export interface LinkHost {
   readonly channel: number
   readonly container: Container
   send(name: Performative, fields: readonly Value[]): void
   sendFlow(...ofLink: readonly Value[]): void
-  /** Counts the bytes that wait for an answer, up or down. */
+  /** Adds to the count of bytes that wait for an answer. A negative number subtracts. */
   unsettled(bytes: number): void
-  /** Whether a message may be begun. If not, the links are woken when one may. */
+  /** Returns whether a new message may be sent. If not, the links are woken once there is room. */
   hasRoom(): boolean
   deliver(handle: number, message: Buffer, isSettled: boolean): void
-  /** Drops what is left of a message of this link. */
+  /** Drops the unsent rest of the link's current message. */
   abandon(handle: number): void
 }
 
@@ -33,7 +32,7 @@ export interface Flow {
 export abstract class Link<Terminus extends Source | Target = Source | Target> {
   readonly handle: number
   protected readonly host: LinkHost
-  /** Defined from our `attach` to our `detach`. */
+  /** The source or target of the link. It is set from our `attach` frame until our `detach`. */
   protected terminus: Terminus | undefined
   /** The fields of the client's `attach`, until it is answered. */
   #asked: readonly Value[] | undefined
@@ -77,7 +76,7 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
     }
   }
 
-  /** Does nothing if the link is detached. Its handle is in use until the client detaches too. */
+  /** Detaches the link if it is attached. Its handle stays in use until the client detaches too. */
   detach(error: unknown, closes = true): void {
     if (this.#asked !== undefined) this.#answer(this.#asked, undefined, error)
     else if (this.terminus === undefined) return
@@ -86,7 +85,7 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
     this.host.send('detach', [uint(this.handle), closes, errorField(refusal)])
   }
 
-  /** Ends the link without a word, as the end of its session does. */
+  /** Ends the link without sending a frame, as happens when its session ends. */
   end(): void {
     const { terminus } = this
     this.terminus = undefined
@@ -95,7 +94,7 @@ export abstract class Link<Terminus extends Source | Target = Source | Target> {
     terminus?.detached?.()
   }
 
-  /** A link is refused by an `attach` that lacks our end, and a `detach` after it. */
+  /** Answers the client's `attach`. To refuse a link, the answer leaves out our terminus. */
   #answer(asked: readonly Value[], terminus: Source | Target | undefined, error?: unknown): void {
     const [name = null, , role, sendMode, receiveMode, source = null, target = null] = asked
     const weSend = role === true

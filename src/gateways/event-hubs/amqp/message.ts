@@ -7,7 +7,6 @@ export interface BodySection {
   readonly value: Value
 }
 
-/** The sections of a message. */
 export interface Message {
   header: Value
   'delivery-annotations': Value
@@ -18,7 +17,6 @@ export interface Message {
   footer: Value
 }
 
-/** Throws `AmqpError`. */
 export function decodeMessage(bytes: Buffer): Message {
   const message: Message = {
     header: null,

@@ -5,9 +5,9 @@ import { type Flow, Link, type LinkHost } from './link.ts'
 import { errorField } from './transport.ts'
 import { countOf, described, uint, type Value } from './values.ts'
 
-/** It is renewed as messages arrive. What holds a fast client back is that it is not read. */
+/** Credit is renewed as messages arrive. A fast client is slowed by pausing its socket instead. */
 const CREDIT = 5_000
-/** About what the objects for a message take. */
+/** The approximate memory overhead of one message. */
 const MESSAGE_BYTES = 1_024
 const ACCEPTED = described('accepted', [])
 
@@ -18,7 +18,7 @@ interface Delivery {
   readonly parts: Encoder
   isSettled: boolean
   reservedBytes: number
-  /** With this, the rest of the message is skipped. */
+  /** Why the message is refused. Once this is set, its remaining frames are skipped. */
   refusal: AmqpError | undefined
 }
 
@@ -78,14 +78,14 @@ export class ReceivingLink extends Link<Target> {
     return this.host.container.openTarget(attachment)
   }
 
-  /** Returns why the payload cannot be added. */
+  /** Adds a frame's payload to the message, or returns the error that prevents it. */
   #add(delivery: Delivery, payload: Buffer, { maxMessageBytes }: Target): AmqpError | undefined {
     if (delivery.parts.length + payload.length > maxMessageBytes) {
       const reason = `The message is larger than the limit of ${maxMessageBytes} bytes.`
       return new AmqpError('amqp:link:message-size-exceeded', reason)
     }
     const { container } = this.host
-    // Those without a login have a limit of their own, and cannot use up the memory of others.
+    // Connections without a login have their own limit, and cannot use up the shared memory.
     if (container.isLoggedIn) {
       if (!container.reserve(payload.length)) {
         return new AmqpError('com.microsoft:server-busy', 'Too many events wait to be stored.')

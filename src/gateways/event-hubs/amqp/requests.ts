@@ -4,9 +4,9 @@ import { encode } from './encoder.ts'
 import { decodeMessage, fieldsOf, type Message } from './message.ts'
 import { described, int, mapOf, symbol, textOf, type Value } from './values.ts'
 
-/** Enough for a large JSON Web Token. */
+/** This size is enough for a request with a large JSON Web Token. */
 const MAX_REQUEST_BYTES = 32 * 1024
-/** For the replies of a connection that wait for credit. */
+/** The limit on a connection's replies that wait for credit. */
 const MAX_WAITING_BYTES = 4 * 1024 * 1024
 const PROPERTY_COUNT = 13
 
@@ -82,7 +82,7 @@ export class Requests {
     )
   }
 
-  /** The SDK for Python names no link, and those for Java and Go use one name in all sessions. */
+  /** Finds the link for a reply. Python's SDK names none, and Java's and Go's reuse one name. */
   #replyLink(node: string, channel: number, replyTo: string | undefined): ReplyLink {
     const all = [...this.#replyLinks].filter((link) => link.node === node)
     const named = all.filter(({ clientAddress }) => replyTo && clientAddress === replyTo)

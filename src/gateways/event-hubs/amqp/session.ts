@@ -15,7 +15,6 @@ const WINDOW = uint(2 ** 30)
 const TRANSFER_BYTES = 64
 const FORMAT = uint(0)
 
-/** What a session needs of its connection. */
 export interface SessionHost {
   readonly transport: Transport
   readonly container: Container
@@ -27,7 +26,7 @@ export interface SessionHost {
   unsettled(bytes: number): void
 }
 
-/** A message of which the client's window has not taken all frames yet. */
+/** An outgoing message whose remaining frames wait for room in the client's window. */
 interface Unfinished {
   readonly handle: number
   readonly fields: Value[]
@@ -35,7 +34,7 @@ interface Unfinished {
   reservedBytes: number
 }
 
-/** The links on one channel, and the window that they share. Our numbers repeat the client's. */
+/** An AMQP session: the links on one channel. We reuse the client's channel and handle numbers. */
 export class Session implements LinkHost {
   readonly channel: number
   readonly container: Container
@@ -112,7 +111,7 @@ export class Session implements LinkHost {
   wake(): void {
     const [first] = this.#links.values()
     for (const link of this.#links.values()) link.wake()
-    // The first may use up the window, so another one is first each time.
+    // The first link may use up the window, so the links take turns at being first.
     if (first && this.#links.delete(first.handle)) this.#links.set(first.handle, first)
   }
 
@@ -126,7 +125,7 @@ export class Session implements LinkHost {
     this.#host.blocked.delete(this)
   }
 
-  /** Sends as many frames as the window takes. Returns true after the last. */
+  /** Sends as many frames as the window allows. Returns true if the message is complete. */
   #transfer(delivery: Unfinished): boolean {
     const { transport, maxFrameBytes } = this.#host
     const room = maxFrameBytes - TRANSFER_BYTES
@@ -157,7 +156,7 @@ export class Session implements LinkHost {
     if (wasShut) this.wake()
   }
 
-  /** An event stays in the log whatever its receiver says. One that waits for us is answered. */
+  /** Settles deliveries if the client waits for that. Its outcome does not affect the log. */
   #disposition([isReceiver, first = null, last = null, settled, state = null]: readonly Value[]) {
     if (isReceiver !== true || settled === true || state === null) return
     this.send('disposition', [false, first, last, true, state])

@@ -4,13 +4,13 @@ import { AmqpError } from './amqp-error.ts'
 import { Encoder, LIST } from './encoder.ts'
 import { described, symbol, type Value } from './values.ts'
 
-/** As in Azure. */
+/** This is the frame size of Azure Event Hubs. */
 export const MAX_FRAME_BYTES = 65_536
 /** The size of a protocol header, and of the header of a frame. */
 const HEADER_BYTES = 8
-/** With so much output waiting, no further message is begun. */
+/** While this much output waits, no further message is begun. */
 const FULL_BYTES = 256 * 1024
-/** With so much, nothing is read either, since most frames ask for an answer. */
+/** While this much output waits, reading pauses too, since most frames ask for an answer. */
 const OVERFULL_BYTES = 4 * 1024 * 1024
 const TURN_MS = 5
 const MAX_DESCRIPTION_LENGTH = 400
@@ -33,7 +33,7 @@ const FIELD_COUNTS = {
 
 export type Performative = keyof typeof FIELD_COUNTS
 
-/** All connections read into it, and copy what has arrived. */
+/** All connections read into this one buffer, and copy out what has arrived. */
 const arriving = Buffer.allocUnsafeSlow(256 * 1024)
 
 export interface TransportListener {
@@ -41,16 +41,16 @@ export interface TransportListener {
   expects(): 'header' | 'frame' | undefined
   header(bytes: Buffer): void
   frame(channel: number, body: Buffer): void
-  /** Gets what the methods above throw, and faults of the framing. */
+  /** Called with errors of the framing, and with those that `header` and `frame` throw. */
   failed(error: unknown): void
   /** Called when `isFull` may have become false. */
   drained(): void
   closed(): void
 }
 
-/** Turns the bytes of a socket into frames, and back. The frames of one turn share a write. */
+/** Converts between a socket's bytes and frames. Frames sent in one tick share a write. */
 export class Transport {
-  /** On the monotonic clock. */
+  /** The time of the last read, on the monotonic clock. */
   lastReadMs: number
   lastWriteMs: number
   readonly #socket: Socket
@@ -61,7 +61,7 @@ export class Transport {
   #input: Buffer[] = []
   #inputBytes = 0
   #neededBytes = HEADER_BYTES
-  /** How long this connection has worked since the others had a turn. */
+  /** How long this connection has worked since it last yielded to the event loop. */
   #busyMs = 0
   #isYielding = false
   #isPaused = false
@@ -95,7 +95,7 @@ export class Transport {
     return this.#socket.queuedBytes + this.#output.length
   }
 
-  /** Reads on, if the listener expects something again. */
+  /** Resumes reading, if the listener expects input again. */
   goOn(): void {
     if (this.#isPaused) this.#read()
   }

@@ -10,7 +10,7 @@ export type Typed =
   | { readonly type: WideType; readonly value: bigint }
   | { readonly type: 'symbol'; readonly value: string }
   | { readonly type: 'uuid'; readonly value: Buffer }
-  /** Keys and values in turn. */
+  /** The array holds keys and values alternately. */
   | { readonly type: 'map'; readonly value: Value[] }
   /** A decimal or an array, which is only passed on: `value` has its bytes. */
   | { readonly type: 'encoded'; readonly value: Buffer; readonly elements?: Value[] }
@@ -126,7 +126,7 @@ export function compositeOf(value: Field): [name: DescriptorName | undefined, fi
   return [nameOfDescriptor(found.descriptor), found.value]
 }
 
-/** Takes strings, symbols and binaries alike, since the SDK for Python mixes them. */
+/** Returns the text of a string, symbol or binary. The SDK for Python mixes these types. */
 export function textOf(value: Field): string | undefined {
   if (typeof value === 'string') return value
   if (Buffer.isBuffer(value)) return value.toString()
@@ -141,7 +141,7 @@ export function countOf(value: Field, fallback?: number): number {
   throw malformed('A field that must be an unsigned integer is missing or has another type.')
 }
 
-/** Returns the keys and values of a map in turn. */
+/** Returns the keys and values of a map alternately, in one array. */
 export function itemsOf(map: Field): Value[] {
   if (map === undefined || map === null) return []
   const found = typed(map)

@@ -6,11 +6,11 @@ import { decode } from '../amqp/decoder.ts'
 import { encode } from '../amqp/encoder.ts'
 import { symbol, typed, type Value } from '../amqp/values.ts'
 
-/** A JSON object with the type of each header that is not a string. */
+/** This header holds a JSON object with the AMQP type of each header that is not a string. */
 export const TYPES = 'amqp.types'
-/** How the value stands for the body, unless that is one data section. */
+/** This header says how the record's value encodes a body that is not one data section. */
 export const BODY = 'amqp.body'
-/** These three are maps in AMQP's encoding. */
+/** These three headers hold maps in AMQP's encoding. */
 export const ANNOTATIONS = 'amqp.annotations'
 export const DELIVERY_ANNOTATIONS = 'amqp.delivery-annotations'
 export const FOOTER = 'amqp.footer'
@@ -28,7 +28,7 @@ export const OWN_ANNOTATIONS: ReadonlySet<string | undefined> = new Set([
   'runtime_info_retrieval_time_utc',
 ])
 
-/** The headers for the fields of two sections, in their order. An id has one of `ID_TYPES`. */
+/** The header and the type for each field of two AMQP sections, in the order of the fields. */
 export const FIELDS = {
   header: [
     ['amqp.durable', 'boolean'],
@@ -66,7 +66,7 @@ export const RESERVED: ReadonlySet<string> = new Set([
   ...[...FIELDS.header, ...FIELDS.properties].map(([name]) => name),
 ])
 
-/** The bits of each type of integer, which are negative if it has a sign. */
+/** The width of each integer type in bits. A negative width marks a signed type. */
 const BITS = {
   ubyte: 8,
   ushort: 16,
@@ -98,7 +98,7 @@ function encoded(value: Value): [Buffer, string] {
   return [encode(value), 'encoded']
 }
 
-/** Without a type, text is a string and all else a binary. Throws `AmqpError` for a wrong type. */
+/** Decodes a header. Without a type, UTF-8 is a string and all else a binary. May throw. */
 export function valueOfHeader(bytes: Buffer | null, type: unknown): Value {
   if (bytes === null || type === 'binary') return bytes
   if (type === 'encoded') return decode(bytes)

@@ -3,7 +3,7 @@ const MIX = [4, 6, 8, 16, 19, 4]
 const FINAL = [14, 11, 25, 16, 4, 14, 24]
 const BLOCK_BYTES = 12
 
-/** Chooses as the buffered producers of Azure's SDKs do, so that a key has one partition. */
+/** Hashes a key to the same partition as the buffered producers of Azure's SDKs do. */
 export function partitionOfKey(key: Buffer, partitionCount: number): number {
   const padded = Buffer.concat([key], Math.ceil(key.length / BLOCK_BYTES) * BLOCK_BYTES)
   const words = new Int32Array(3).fill(0xdeadbeef + key.length)

@@ -25,14 +25,14 @@ const SEQUENCE_NUMBER = encode(symbol('x-opt-sequence-number'))
 const OFFSET = encode(symbol('x-opt-offset'))
 const ENQUEUED_TIME = encode(symbol('x-opt-enqueued-time'))
 const TEXT_KEY = encode(symbol(PARTITION_KEY))
-/** The SDKs take only text as a partition key. */
+/** A key that is not UTF-8 goes into this annotation, since partition keys must be text. */
 const BINARY_KEY = encode(symbol('x-opt-kafka-key'))
 const NONE: Value[] = []
 
 type Event = Pick<ReceivedRecord, 'offset' | 'timestampMs' | 'key' | 'value' | 'headers'>
 type Headers = NameMap<Buffer | null>
 
-/** A map is given as its keys and values in turn. An empty section is not sent. */
+/** The sections of an event. Maps are flat lists of keys and values. Empty ones are not sent. */
 interface Sections {
   readonly header: Value[]
   readonly delivery: Value[]
@@ -43,7 +43,7 @@ interface Sections {
   readonly footer: Value[]
 }
 
-/** Encodes a record as an event. `added` has the keys and values of further delivery annotations. */
+/** Encodes a record as an event. `added` has keys and values of more delivery annotations. */
 export function messageOf(record: Event, added = NONE): Buffer {
   const { key, offset, timestampMs } = record
   const { header, delivery, annotations, properties, application, body, footer } =
@@ -101,7 +101,7 @@ function plainSections(value: Buffer | null, application: Value[]): Sections {
   }
 }
 
-/** Undoes `recordsOf`. Throws `AmqpError` for headers that it cannot have written. */
+/** Rebuilds the sections that `recordsOf` has stored. Throws `AmqpError` for foreign headers. */
 function restoredSections(value: Buffer | null, headers: Headers): Sections {
   const typeOf = typesIn(headers.get(TYPES))
   const fieldsOf = (section: keyof typeof FIELDS) => {

@@ -65,7 +65,7 @@ function recordOf(message: Message, key: Buffer | null): RecordToBuild {
   headers.addFields('header', fieldsOf(message.header))
   headers.addFields('properties', fieldsOf(message.properties))
   headers.addMap(ANNOTATIONS, withoutOwn(message['message-annotations']))
-  // AMQP means them for one hop, but Azure passes them on.
+  // AMQP means delivery annotations for one hop, but Azure passes them on.
   headers.addMap(DELIVERY_ANNOTATIONS, withoutOwn(message['delivery-annotations']))
   headers.addMap(FOOTER, itemsOf(message.footer))
   const [value, form] = bodyOf(message)
@@ -96,7 +96,7 @@ class Headers {
   readonly #headers: { readonly key: string; readonly value: Buffer | null }[] = []
   #types = ''
 
-  /** Returns the type of the value. */
+  /** Adds a header, and returns the AMQP type of its value. */
   add(key: string, given: Value): string {
     const [value, type] = given === null ? [null, 'string'] : headerOf(given)
     this.#headers.push({ key, value })
