@@ -12,7 +12,7 @@ export function may({ user }: Pick<Caller, 'user'>, right: Right, stream: string
   return user.may(Operation[right], ResourceType.TOPIC, stream)
 }
 
-/** Throws `KinesisError`, the same whether the stream exists or not. */
+/** Throws `KinesisError` if no ACL allows it. The error does not tell whether the stream exists. */
 export function authorize(caller: Caller, right: Right, stream: string): void {
   if (may(caller, right, stream)) return
   const resource = streamArn(caller.region, stream)

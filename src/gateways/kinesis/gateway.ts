@@ -6,15 +6,14 @@ import type { Counts } from './metrics.ts'
 import type { DeclaredStreams } from './streams/declared.ts'
 import type { Streams } from './streams/streams.ts'
 
-/** What the operations share. */
 export interface Gateway {
   readonly context: ServiceContext
-  /** For short requests. Long polls take a fork. */
+  /** The client for short requests. Long polls use a fork of it. */
   readonly client: KafkaClient
   readonly publisher: Publisher
   readonly streams: Streams
   readonly declared: DeclaredStreams
-  /** The answers of GetRecords that clients have not taken yet. */
+  /** Limits the memory of GetRecords responses that clients have not read yet. */
   readonly pages: BodyMemory
   readonly counts: Counts
 }

@@ -1,12 +1,12 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Metric } from '../../services/service.ts'
 
-/** What the gateway of this node has done. */
+/** The counters of this node's gateway. */
 export class Counts {
-  /** Records. */
+  /** The numbers of records that were put and read. */
   put = 0
   read = 0
-  /** By operation, and by the type of the error. */
+  /** Request counts by operation, and then by error type. */
   readonly #requests = new Map<string, Map<string, number>>()
 
   request(operation: string, error = 'none'): void {

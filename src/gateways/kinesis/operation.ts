@@ -16,14 +16,13 @@ export type Authenticate = (
   readBody: () => Promise<Buffer>,
 ) => Promise<Caller & { readonly body: Buffer }>
 
-/** One request. */
 export interface Call extends Caller {
   readonly gateway: Gateway
   readonly encoding: Encoding
   readonly request: HttpRequest
 }
 
-/** The output of an operation that makes its response itself. */
+/** The result of an operation that builds its HTTP response itself. */
 export class RawOutput {
   readonly response: HttpResponse
 
@@ -35,10 +34,10 @@ export class RawOutput {
 /** Resolves to the members of the response, or to a `RawOutput`. */
 export type Operation = (body: unknown, call: Call) => Promise<object>
 
-/** By the name in the API. */
+/** The key is the operation's name in the Kinesis API. */
 export type Operations = Readonly<Record<string, Operation>>
 
-/** `run` gets only input that fits `members`. Errors of the cluster are converted for it. */
+/** Defines an operation. `run` gets only input that has passed the shapes of `members`. */
 export function operation<Of extends Members>(
   members: Of,
   run: (input: Input<Of>, call: Call) => Promise<object>,

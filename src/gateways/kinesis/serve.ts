@@ -73,13 +73,13 @@ function encoded(encoding: Encoding, members: object): HttpResponse {
   }
 }
 
-/** It also takes the errors of the HTTP port, and keeps their status. */
+/** Encodes an error. An error of the HTTP port itself gets a Kinesis type, and keeps its status. */
 export function errorResponse(error: HttpError, encoding = JSON_ENCODING): HttpResponse {
   const { status, message } = error
   const ofPort = TYPES_OF_PORT.get(status) ?? 'UnknownOperationException'
   const type = error instanceof KinesisError ? error.type : ofPort
   const headers = { 'content-type': encoding.contentType, 'x-amzn-errortype': type }
-  // The service spells it so.
+  // AWS capitalizes the member for this one error.
   const member = type === 'SerializationException' ? 'Message' : 'message'
   return { status, headers, body: encoding.encode({ __type: type, [member]: message }) }
 }
@@ -97,7 +97,7 @@ function unknownContentType(): HttpError {
   return new KinesisError('UnknownOperationException', message, 404)
 }
 
-/** They look like UUIDs, and end with a counter. */
+/** Returns a generator of request ids, which look like UUIDs and end with a counter. */
 function requestIds(seed: Buffer): () => string {
   const prefix = seed.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
   let counter = 0
@@ -106,7 +106,7 @@ function requestIds(seed: Buffer): () => string {
 
 const loadCbor = once(async () => (await import('./api/cbor.ts')).CBOR_ENCODING)
 
-/** Returns undefined for a content type that the service does not have. */
+/** Returns the encoding of a content type, or undefined if Kinesis does not support it. */
 function encodingOf(contentType = ''): Encoding | Promise<Encoding> | undefined {
   if (contentType === JSON_ENCODING.contentType) return JSON_ENCODING
   const type = contentType.split(';')[0]?.trim().toLowerCase()

@@ -41,7 +41,7 @@ export const start: StartService = async (context) => {
   const authenticate = authenticator(security, client.world.clock)
   const api: HttpApi = {
     name: 'the Kinesis gateway',
-    // The service ignores the path, and an endpoint may have one.
+    // AWS ignores the path, and a client's endpoint URL may have one.
     routes: [['POST', '*path', serve(gateway, operations, authenticate)]],
     errorResponse: (error) => errorResponse(error),
   }

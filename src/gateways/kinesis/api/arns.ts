@@ -1,4 +1,4 @@
-/** The account in all answers. That of a request is ignored, as is its region. */
+/** The AWS account id in all responses. The account and region in a request's ARN are ignored. */
 export const ACCOUNT = '000000000000'
 /** The region of a request that is not signed. */
 export const DEFAULT_REGION = 'us-east-1'

@@ -1,10 +1,10 @@
 import { serializationError } from './errors.ts'
 import { shortened } from './violations.ts'
 
-/** The last character before one or two `=` has no bits left over. */
+/** The characters that may precede one or two `=`. Any other would have bits left over. */
 const LAST_CHARACTERS = ['', 'AEIMQUYcgkosw048', 'AQgw']
 
-/** Throws `KinesisError` where Node would skip characters, or take those for URLs. */
+/** Decodes strictly. Throws `KinesisError` for stray or URL-safe characters, which Node accepts. */
 export function bytesOfBase64(text: string): Buffer {
   const { length } = text
   const padding = text.endsWith('=') ? (text.endsWith('==') ? 2 : 1) : 0
@@ -25,6 +25,6 @@ function defectOf(text: string): string {
   }
   const stray = /[^A-Za-z0-9+/=]|=(?=[^=])/.exec(text)?.[0]
   if (stray !== undefined) return `Invalid Base64 character: '${stray}'`
-  // The spelling is the service's.
+  // AWS's message has this misspelling.
   return 'Invalid last non-pad Base64 character dectected'
 }

@@ -4,16 +4,16 @@ import { readBody } from '../../../http/request-body.ts'
 import { Shares } from '../../../http/shares.ts'
 import { KinesisError } from './errors.ts'
 
-/** 10 MiB in base64, with 500 keys whose characters are all escaped. */
+/** This size fits 10 MiB in base64, with 500 keys whose characters are all escaped. */
 const MAX_BODY_BYTES = 16 * 1024 * 1024
 /** A body up to this size takes no more than the buffers of its connection, and is not counted. */
 const SMALL_BODY_BYTES = 64 * 1024
 const MAX_TOTAL_BYTES = 256 * 1024 * 1024
 
-/** Is told the size of a growing body. Returns false if there is no room for that. */
+/** Reserves memory for a body that has grown to `bytes`. Returns false if there is no room. */
 export type MayGrow = (bytes: number) => boolean
 
-/** Limits the bodies of requests, or of responses, in memory. One address may have half. */
+/** Limits the memory of request or response bodies. One address may use half of it. */
 export class BodyMemory {
   readonly #shares = new Shares(MAX_TOTAL_BYTES)
 
@@ -38,7 +38,6 @@ export class BodyMemory {
     }
   }
 
-  /** Rejects with `HttpError`. */
   async read(request: HttpRequest): Promise<Buffer> {
     const mayGrow = this.add(request)
     try {

@@ -14,7 +14,7 @@ import { CBOR_TYPE, type Encoding, MAX_VALUES } from './encoding.ts'
 import { KinesisError, serializationError } from './errors.ts'
 
 const TIME_TAG = 1
-/** A tokenizer of our own does not get the defaults of the library. */
+/** The library's defaults are repeated here, because it does not apply them to our tokenizer. */
 const DECODING: DecodeOptions = {
   allowIndefinite: true,
   allowUndefined: true,
@@ -23,7 +23,7 @@ const DECODING: DecodeOptions = {
 }
 const ENCODING: EncodeOptions = { ignoreUndefinedProperties: true, mapSorter: () => 0 }
 
-/** The CBOR of the Java SDK, whose times are milliseconds although the standard has seconds. */
+/** CBOR as the Java SDK uses it: times are in milliseconds, although the standard has seconds. */
 export const CBOR_ENCODING: Encoding = {
   contentType: CBOR_TYPE,
   decode(body) {
@@ -42,7 +42,7 @@ export const CBOR_ENCODING: Encoding = {
   msOf: (time) => Math.round(time),
 }
 
-/** Keeps the limits of JSON while the library builds a body. Names and tags count as values. */
+/** Applies the same limits as for JSON while CBOR is decoded. Names and tags count as values. */
 class LimitedTokenizer extends Tokenizer {
   #values = 0
   #longNames = 0

@@ -1,15 +1,14 @@
 import { JsonLimitError, parseJson } from '../../../base/json/json.ts'
 import { serializationError } from './errors.ts'
 
-/** Ten times those of a put with 500 records. */
+/** The most values in a request body. A put with 500 records has a tenth as many. */
 export const MAX_VALUES = 20_000
 
 /** JSON or CBOR. A response has the encoding of its request. */
 export interface Encoding {
   readonly contentType: string
-  /** Throws `KinesisError`. */
   decode(body: Buffer): unknown
-  /** Leaves out members that are undefined. */
+  /** Encodes a response, and leaves out members that are undefined. */
   encode(value: object): string | Buffer
   /** Returns what stands for a time in a response. */
   time(ms: number): number | object

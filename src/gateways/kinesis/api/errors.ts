@@ -2,7 +2,7 @@ import { HttpError } from '../../../http/http-error.ts'
 import { refusalFor } from '../../../services/refusals.ts'
 import { ACCOUNT } from './arns.ts'
 
-/** An error of the service. SDKs choose their exception, and whether to retry, by `type`. */
+/** An error of the Kinesis API. SDKs choose their exception, and whether to retry, by `type`. */
 export class KinesisError extends HttpError {
   readonly type: string
 
@@ -24,7 +24,7 @@ export const throughputExceeded = ofType('ProvisionedThroughputExceededException
 export const unknownOperation = ofType('UnknownOperationException')
 export const validationError = ofType('ValidationException')
 
-/** How messages name a stream. */
+/** Returns a stream's name in the form that AWS's error messages use. */
 export function inAccount(stream: string): string {
   return `${stream} under account ${ACCOUNT}`
 }
@@ -33,7 +33,7 @@ export function streamNotFound(stream: string): KinesisError {
   return notFound(`Stream ${inAccount(stream)} not found.`)
 }
 
-/** Throws if the request only asks whether it would succeed. Called after all its checks. */
+/** Throws the success error of a dry run if `DryRun` is set. Call it after all other checks. */
 export function endDryRun({ DryRun }: { readonly DryRun?: boolean | undefined }): void {
   if (DryRun !== true) return
   const message = 'The request would have succeeded, but the DryRun parameter was specified.'

@@ -2,7 +2,7 @@ import { parseArn } from './arns.ts'
 import { invalidArgument } from './errors.ts'
 import { integer, oneOf, text, textMap } from './shapes.ts'
 
-// The shapes that several operations have.
+// These request members are shared by several operations.
 
 /** The name of a stream, a shard or a consumer. */
 export const NAME = text({

@@ -6,7 +6,7 @@ import { type Bounds, Violations } from './violations.ts'
 // The types and constraints of the API's model. A wrong type is a SerializationException at once.
 // Constraints that are not met are collected in one ValidationException.
 
-/** Reads a value that is not null. */
+/** Checks and converts a request value that is not null. */
 export type Shape<Value> = (value: unknown, violations: Violations, encoding: Encoding) => Value
 
 export interface RequiredMember<Value> {
@@ -29,7 +29,6 @@ export function required<Value>(shape: Shape<Value>): RequiredMember<Value> {
   return { required: shape }
 }
 
-/** Throws `KinesisError`. */
 export function readInput<Value>(shape: Shape<Value>, body: unknown, encoding: Encoding): Value {
   if (!isMap(body)) throw serializationError('The body is not a structure.')
   const violations = new Violations()
@@ -38,7 +37,7 @@ export function readInput<Value>(shape: Shape<Value>, body: unknown, encoding: E
   return input
 }
 
-/** `shownPattern` stands for `pattern` in messages, as AWS spells it. */
+/** The shape of a string. Error messages show `shownPattern`, AWS's spelling of `pattern`. */
 export function text(
   rules: Bounds & { readonly pattern?: RegExp; readonly shownPattern?: string } = {},
 ): Shape<string> {
@@ -83,7 +82,7 @@ export const flag: Shape<boolean> = (value) => {
   return value
 }
 
-/** In milliseconds. */
+/** The shape of a time, which is converted to milliseconds. */
 export const timestamp: Shape<number> = (value, _violations, encoding) => {
   if (!isNumber(value)) throw wrongType(value, 'milliseconds since epoch')
   return encoding.msOf(Number(value))
@@ -119,7 +118,7 @@ export function list<Value>(member: Shape<Value>, bounds: Bounds): Shape<readonl
 
 const anyText = text()
 
-/** A list of texts, whose lengths are one constraint of the list. */
+/** The shape of a list of strings. Wrong lengths are reported once, for the whole list. */
 export function texts(lengths: Required<Bounds>, bounds: Bounds): Shape<readonly string[]> {
   const shape = list(anyText, bounds)
   return (value, violations, encoding) => {
@@ -145,7 +144,7 @@ export function textMap(
   }
 }
 
-/** Members that it does not name are ignored. */
+/** The shape of a structure. Members of a request that are not in `members` are ignored. */
 export function structure<Of extends Members>(members: Of): Shape<Input<Of>> {
   const rows = Object.entries(members).map(([name, member]) =>
     'required' in member
@@ -184,7 +183,7 @@ function wrongCollection(value: unknown, otherwise: string): Error {
   return serializationError('Start of structure or map found where not expected.')
 }
 
-/** The service's messages name the classes of its parser. */
+/** Returns the error for a wrong type. Like AWS's message, it names a Java class. */
 function wrongType(value: unknown, wanted: string): Error {
   let name = 'com.amazon.coral.value.json.numbers.TruncatingBigNumber'
   if (typeof value === 'string') name = 'java.lang.String'

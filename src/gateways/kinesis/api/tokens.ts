@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { invalidArgument, KinesisError } from './errors.ts'
 
-// Shard iterators and the tokens of pages carry all that a node needs to go on. They give no
-// rights, so their checksum only has to tell them from other text.
+// Shard iterators and page tokens carry all that a node needs to continue. They give no rights, so
+// their checksum only has to tell them from other text.
 
 export const TOKEN_LIFE_MS = 300_000
 
@@ -14,7 +14,7 @@ export interface Token {
   readonly fields: readonly string[]
 }
 
-/** No field may have a space. */
+/** Encodes a token. No field may contain a space. */
 export function writeToken(kind: string, { issuedMs, fields }: Token): string {
   const content = Buffer.from([VERSION, issuedMs, ...fields].join(' '))
   return Buffer.concat([checksum(kind, content), content]).toString('base64')

@@ -9,13 +9,13 @@ const MAX_VIOLATIONS = 10
 const MAX_SHOWN_LENGTH = 4_096
 const MAX_SHOWN_ITEMS = 1_000
 
-/** The constraints that a request does not meet, in the words of the service. */
+/** Collects the constraints that a request violates, worded as AWS words them. */
 export class Violations {
-  /** The members, and the places in lists from 1 on, that lead to the value that is being read. */
+  /** The member names and list positions (from 1) that lead to the value being read. */
   readonly path: (string | number)[] = []
   readonly #messages: string[] = []
 
-  /** Replaces the path. */
+  /** Sets `path` for the next violation. */
   at(...path: readonly (string | number)[]): this {
     this.path.splice(0, Infinity, ...path)
     return this
@@ -36,7 +36,7 @@ export class Violations {
     if (max !== undefined && length > max) this.add(value, atMost(max))
   }
 
-  /** For the texts in a collection. */
+  /** Adds one violation for the whole collection if any of its texts has a wrong length. */
   checkLengths(
     collection: unknown,
     subject: string,
@@ -47,7 +47,6 @@ export class Violations {
     this.add(collection, `${subject} must satisfy constraint: [${atMost(max)}, ${atLeast(min)}]`)
   }
 
-  /** Throws `KinesisError`. */
   throwIfAny(): void {
     const { length } = this.#messages
     if (length === 0) return
@@ -69,7 +68,7 @@ function named(value: unknown): string {
   return hasStructures ? 'Value' : `Value '${shortened(shown(value))}'`
 }
 
-/** As Java prints it. */
+/** Formats a value as Java prints it, since AWS's messages do. */
 function shown(value: unknown): string {
   if (value instanceof Uint8Array) {
     return `java.nio.HeapByteBuffer[pos=0 lim=${value.length} cap=${value.length}]`

@@ -4,9 +4,9 @@ import type { Env, Timer } from '../../../env/env.ts'
 import { type KeyAndValue, StateTopic } from '../../../services/state/state-topic.ts'
 
 export const CLAIMS_TOPIC = OWN_TOPICS.kinesisClaims.name
-/** After this time, another call takes a subscription over. */
+/** For this long after a subscription begins, no other call may take it over. */
 export const EXCLUSIVE_MS = 5_000
-/** Longer than a subscription lasts. */
+/** Claims are deleted at this age, which is more than any subscription lasts. */
 const KEPT_MS = 600_000
 const CHECK_INTERVAL_MS = 1_000
 const VERSION = 1
@@ -17,20 +17,20 @@ interface Claim {
 }
 
 export interface Claimant {
-  /** Names a consumer and a shard. */
+  /** Identifies the consumer and the shard. */
   readonly key: string
   takenOver(): void
 }
 
 /**
- * Which call of SubscribeToShard was the last for a consumer and a shard. A single broker knows
- * that in memory. The nodes of a cluster agree through a topic.
+ * Tracks the latest call of SubscribeToShard (its claim) for each consumer and shard. A single
+ * broker keeps that in memory. The nodes of a cluster agree through a topic.
  */
 export class Claims {
   readonly #env: Omit<Env, 'disk'>
   readonly #client: KafkaClient
   readonly #log: StateTopic
-  /** Oldest first. */
+  /** The latest claim of each key, with the oldest claim first. */
   readonly #latest = new Map<string, Claim>()
   /** The subscriptions on this node, by key. */
   readonly #holders = new Map<string, { readonly id: string; readonly claimant: Claimant }>()
@@ -49,7 +49,7 @@ export class Claims {
     })
   }
 
-  /** Resolves to false if the last claim is too young. */
+  /** Claims the shard for the consumer. Resolves to false within `EXCLUSIVE_MS` of a claim. */
   async claim(claimant: Claimant): Promise<boolean> {
     const id = this.#env.random.bytes(12).toString('base64url')
     const { brokers } = await this.#client.withRetries(() => this.#client.metadata([]))
@@ -62,7 +62,7 @@ export class Claims {
     return true
   }
 
-  /** The claim still keeps other calls out for `EXCLUSIVE_MS`, as in AWS. */
+  /** Forgets an ended subscription. As in AWS, its claim still lasts for `EXCLUSIVE_MS`. */
   release(claimant: Claimant): void {
     if (this.#holders.get(claimant.key)?.claimant === claimant) this.#holders.delete(claimant.key)
   }
@@ -125,7 +125,7 @@ export class Claims {
   }
 }
 
-/** Returns undefined for what no gateway has written. */
+/** Returns undefined if the value is not a claim of this format version. */
 function parseClaim(value: string): Claim | undefined {
   try {
     const { version, id, atMs } = JSON.parse(value)

@@ -15,11 +15,10 @@ export const CONSUMER_ARN = text({
   max: 2_048,
 })
 
-/** Which consumer a request means. */
 export interface ConsumerId {
   readonly stream: string
   readonly name: string
-  /** Set if an ARN was given, which must not match a later consumer of the same name. */
+  /** The creation time from a given ARN. It keeps the ARN from matching a later namesake. */
   readonly createdSeconds?: number
 }
 

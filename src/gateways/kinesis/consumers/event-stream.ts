@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib'
 
 export const EVENT_STREAM = 'application/vnd.amazon.eventstream'
 
-/** Total length, length of the headers, and the checksum of both. */
+/** The prelude has the total length, the length of the headers, and the checksum of both. */
 const PRELUDE_BYTES = 12
 const CHECKSUM_BYTES = 4
 const STRING_HEADER = 7
@@ -12,7 +12,7 @@ export function eventMessage(type: string, contentType: string, payload: Buffer)
   return message(headers, payload)
 }
 
-/** SDKs throw it to whoever reads the stream. */
+/** Encodes an exception, which SDKs throw to the code that reads the event stream. */
 export function exceptionMessage(type: string, contentType: string, payload: Buffer): Buffer {
   return message(
     { ':message-type': 'exception', ':exception-type': type, ':content-type': contentType },
@@ -20,7 +20,7 @@ export function exceptionMessage(type: string, contentType: string, payload: Buf
   )
 }
 
-/** Names and values of headers are ASCII. */
+/** Frames one message. The names and values of its headers must be ASCII. */
 function message(headers: Readonly<Record<string, string>>, payload: Buffer): Buffer {
   const entries = Object.entries(headers)
   const headerBytes = entries.reduce(

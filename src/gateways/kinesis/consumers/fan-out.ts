@@ -33,7 +33,6 @@ const SUBSCRIBE_INPUT = {
 
 export interface FanOut {
   readonly SubscribeToShard: Operation
-  /** See `RunningService.restored`. */
   restored(): void
   metrics(): readonly Metric[]
   /** Ends all subscriptions. Call it before the port closes. */
@@ -45,7 +44,7 @@ export function startFanOut(gateway: Gateway): FanOut {
   const claims = new Claims(gateway.context.env, gateway.client)
   const slots = new Slots('subscriptions', MAX_SUBSCRIPTIONS, MAX_SUBSCRIPTIONS_OF_ONE)
   const subscriptions = new Set<Subscription>()
-  /** By topic id. */
+  /** The key is the topic id. */
   const watches = new Map<string, TopicWatch>()
   const context: SubscriptionContext = {
     unsentBytes: 0,
@@ -65,7 +64,7 @@ export function startFanOut(gateway: Gateway): FanOut {
     const { ShardId, StartingPosition: start } = input
     const consumer = consumerIdOf(input)
     authorize(call, 'READ', consumer.stream)
-    // Another node may have registered or deregistered it a moment ago.
+    // Another node may have registered or deregistered the consumer a moment ago.
     consumerIn(await gateway.streams.caughtUp(consumer.stream), consumer)
     const position = await positionOf(gateway, consumer.stream, ShardId, {
       type: start.Type,

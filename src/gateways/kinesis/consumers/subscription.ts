@@ -10,7 +10,7 @@ import { type ConsumerId, consumerIn } from './consumer.ts'
 import { eventMessage, exceptionMessage } from './event-stream.ts'
 
 const LIFE_MS = 300_000
-/** Without records, an empty event follows the last one after this time. */
+/** An empty event is sent after this long without records. */
 const HEARTBEAT_MS = 5_000
 const THROTTLED_MS = 250
 const MAX_EVENT_RECORDS = 10_000
@@ -25,13 +25,13 @@ export interface SubscriptionContext {
   watchOf(position: ShardPosition): TopicWatch
 }
 
-/** One call of SubscribeToShard. It has a position and at most one event, never a queue. */
+/** One call of SubscribeToShard. It holds a position and at most one event, never a queue. */
 export class Subscription implements Claimant {
   readonly key: string
   readonly #call: Call
   readonly #consumer: ConsumerId
   readonly #context: SubscriptionContext
-  /** The machine's clock, since the client's timeouts follow it. */
+  /** This is the machine's clock and not the broker's, since the client's timeouts follow it. */
   readonly #clock: Clock
   #position: ShardPosition
   #heartbeatAtMs = 0
@@ -66,12 +66,12 @@ export class Subscription implements Claimant {
     this.end(inUse('Another call of SubscribeToShard has taken over this subscription.'))
   }
 
-  /** The body of the response. */
+  /** Yields the event stream that is the body of the response. */
   async *messages(): AsyncGenerator<Buffer> {
     const { encoding, gateway } = this.#call
     const life: Timer = gateway.context.env.clock.after(LIFE_MS, () => this.end())
     try {
-      // boto3 fails without it.
+      // boto3 fails unless the stream begins with this event.
       yield eventMessage('initial-response', encoding.contentType, bytesOf(encoding.encode({})))
       while (this.#ending === undefined) yield* this.#step()
     } catch (error) {
@@ -87,7 +87,7 @@ export class Subscription implements Claimant {
     yield exceptionMessage(type, encoding.contentType, payload)
   }
 
-  /** Reads once, sends what there is, and sleeps if that was all. */
+  /** Reads one page and sends it. Sleeps afterwards if the shard has no more records. */
   async *#step(): AsyncGenerator<Buffer> {
     const context = this.#context
     const maxBytes = context.unsentBytes < MAX_UNSENT_BYTES ? MAX_EVENT_BYTES : SMALL_EVENT_BYTES
@@ -110,7 +110,7 @@ export class Subscription implements Claimant {
     if (!this.#wasWoken) await this.#sleep(this.#heartbeatAtMs - this.#clock.monotonicMs())
   }
 
-  /** Resolves to undefined if the user's quota is used up. */
+  /** Reads a page. Resolves to undefined if the user's quota is used up. */
   async #read(maxBytes: number): Promise<Page | undefined> {
     try {
       const page = await readShard(this.#call, this.#position, {
@@ -134,7 +134,7 @@ export class Subscription implements Claimant {
   #eventOf(page: Page): Buffer {
     const { encoding } = this.#call
     this.#heartbeatAtMs = this.#clock.monotonicMs() + HEARTBEAT_MS
-    // KCL takes an event without this number for the end of the shard.
+    // KCL takes an event without a continuation number for the end of the shard.
     const number = page.children === undefined ? continuationOf(page) : undefined
     const body = pageBody(encoding, page, { ContinuationSequenceNumber: number })
     return eventMessage('SubscribeToShardEvent', encoding.contentType, bytesOf(body))

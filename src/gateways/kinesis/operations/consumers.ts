@@ -46,7 +46,7 @@ export const consumerOperations: Operations = {
         }
         return { consumers: [...consumers, consumer] }
       })
-      // As in AWS, although it is active already.
+      // AWS answers with CREATING, so we do too, although the consumer is active already.
       return { Consumer: { ...summary(call, stream.name, consumer), ConsumerStatus: 'CREATING' } }
     },
   ),

@@ -74,7 +74,7 @@ export const getOperations: Operations = {
   ),
 }
 
-/** As in the service, no two are the same. */
+/** Returns a shard iterator. It has a random part, because in AWS no two are the same. */
 function iteratorAt(
   { streamName, topicId, shard, offset }: ShardPosition,
   { clock, random }: Pick<Env, 'clock' | 'random'>,
@@ -84,7 +84,7 @@ function iteratorAt(
 }
 
 function positionIn(iterator: string, nowMs: number): ShardPosition {
-  // The service also takes it with the quotes that the CLI prints.
+  // AWS also accepts an iterator with the quotes that its CLI prints.
   const token = readToken(ITERATOR, iterator.replace(/^"|"$/g, ''))
   const [streamName = '', topicId = '', ...numbers] = token?.fields ?? []
   const [shard = -1, offset = -1] = numbers.map(Number)
@@ -99,7 +99,7 @@ function positionIn(iterator: string, nowMs: number): ShardPosition {
   return { streamName, topicId, shard, offset }
 }
 
-/** Such as `Thu Jan 22 01:22:02 UTC 2015`. */
+/** Formats a time as Java does, such as `Thu Jan 22 01:22:02 UTC 2015`. */
 function javaDate(ms: number): string {
   const [weekday, day, month, year, time] = dateAt(ms).toUTCString().split(/,? /)
   return `${weekday} ${month} ${day} ${time} UTC ${year}`

@@ -33,11 +33,11 @@ const MEMBERS = {
   ...STREAM,
 }
 
-/** What a listing has still to give. */
+/** Describes the shards that a paged listing has yet to return. */
 interface Listing {
   readonly stream: Stream
   readonly after: string | undefined
-  /** The shards that were open at some time between the two. */
+  /** Shards are listed if they were open at some time between `fromMs` and `untilMs`. */
   readonly fromMs: number
   readonly untilMs: number
 }

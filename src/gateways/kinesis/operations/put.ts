@@ -20,7 +20,8 @@ export const putOperations: Operations = {
     async (input, call) => {
       const { SequenceNumberForOrdering: earlier, DryRun } = input
       const streamName = streamNameOf(input)
-      // A later put of a key always gets a higher number, so it only has to be well-formed.
+      // A later put of a key always gets a higher number, so the given one is only checked for
+      // form.
       if (earlier !== undefined && earlier !== '0' && shardIn(earlier) === undefined) {
         throw invalidArgument(
           `ExclusiveMinimumSequenceNumber ${earlier} used in PutRecord on stream ${inAccount(streamName)} is invalid.`,

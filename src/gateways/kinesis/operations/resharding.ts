@@ -18,7 +18,7 @@ import {
 } from '../streams/stream.ts'
 import { unexpiredShards } from './list-shards.ts'
 
-/** This includes closed shards that have not expired. */
+/** The limit on a stream's shards includes closed ones that have not expired. */
 const MAX_SHARDS = 50_000
 
 export const reshardingOperations: Operations = {
@@ -46,7 +46,7 @@ export const reshardingOperations: Operations = {
       await reshard(call, input, (plan, stream) => {
         const one = openShard(stream, input.ShardToMerge)
         const other = openShard(stream, input.AdjacentShardToMerge)
-        // Like the service, it wants the lower shard first.
+        // As in AWS, the shard with the lower hash keys must be named first.
         if (numberOf(one.lastHash) + 1n !== numberOf(other.firstHash)) {
           throw invalidArgument(
             `Shards ${shardIdOf(one.id)} and ${shardIdOf(other.id)} in stream ${inAccount(stream.name)} are not an adjacent pair of shards eligible for merging`,
@@ -91,7 +91,7 @@ export const reshardingOperations: Operations = {
   ),
 }
 
-/** Charges the caller's quota for partitions. Throws `KinesisError`. */
+/** Checks the limit on shards, and charges the user's partition quota. Throws `KinesisError`. */
 export function allowShards({ user, gateway }: Call, current: number, added: number): void {
   if (added <= 0) return
   if (current + added > MAX_OPEN_SHARDS) {
@@ -104,7 +104,7 @@ export function allowShards({ user, gateway }: Call, current: number, added: num
   }
 }
 
-/** Resolves to the stream as it was before. */
+/** Reshards a stream as `fill` plans it. Resolves to the stream as it was before. */
 async function reshard(
   call: Call,
   input: NamesStream,

@@ -108,7 +108,7 @@ function changeRetention(refused: 'shorter' | 'longer', opposite: string): Opera
   )
 }
 
-/** The setting is kept for tools that compare it with their plan. Nothing goes to CloudWatch. */
+/** Metrics are only stored, for tools that read the setting back. Nothing goes to CloudWatch. */
 function changeMonitoring(enables: boolean): Operation {
   const names = list(oneOf(...METRICS, 'ALL'), { min: 1, max: METRICS.length })
   return operation({ ShardLevelMetrics: required(names), ...STREAM }, async (input, call) => {

@@ -111,7 +111,7 @@ export const streamOperations: Operations = {
     { Limit: LIMIT, ExclusiveStartStreamName: NAME, NextToken: NEXT_TOKEN },
     async ({ Limit = MAX_PAGE, ExclusiveStartStreamName, NextToken }, call) => {
       const nowMs = call.gateway.context.env.clock.now()
-      // Paginators repeat the first request with the token.
+      // Paginators repeat the first request's members with the token, so the token has priority.
       const [after = ''] =
         NextToken === undefined
           ? [ExclusiveStartStreamName]
@@ -145,7 +145,7 @@ export const streamOperations: Operations = {
       0,
     )
     const onDemand = all.length - provisioned.length
-    // There are no limits for the account, so it names the room that one more stream has.
+    // An account has no limits here, so the limits shown leave room for one more full stream.
     return {
       ShardLimit: open + MAX_OPEN_SHARDS,
       OpenShardCount: open,
@@ -159,7 +159,7 @@ export const streamOperations: Operations = {
   })),
 }
 
-/** For the console. A stream that no client has used yet has a shard for each partition. */
+/** Lists the streams for the console. An unused stream has one shard for each partition. */
 export function allStreams(gateway: Call['gateway']): List<StreamRow> {
   return async (user, selection) => {
     const all = await visibleStreams({ gateway, user })
@@ -174,7 +174,7 @@ export function allStreams(gateway: Call['gateway']): List<StreamRow> {
   }
 }
 
-/** In the order of their names. */
+/** Resolves to the streams that the user may describe, in the order of their names. */
 async function visibleStreams(call: Pick<Call, 'gateway' | 'user'>) {
   const { streams } = call.gateway
   const [topics, stored] = await Promise.all([streams.topics.list(), streams.stored()])
@@ -188,7 +188,7 @@ async function visibleStreams(call: Pick<Call, 'gateway' | 'user'>) {
     }))
 }
 
-/** Changes are complete when they are answered, so a stream is always active. */
+/** Describes a stream. It is always ACTIVE, because changes are complete when they are answered. */
 function described(call: Call, stream: Stream): object {
   return {
     StreamName: stream.name,
@@ -202,7 +202,7 @@ function described(call: Call, stream: Stream): object {
   }
 }
 
-/** In whole seconds, as in the service. */
+/** Returns the creation time in whole seconds, as AWS does. */
 function creationTime({ encoding }: Call, { createdMs }: { readonly createdMs: number }) {
   return encoding.time(Math.floor(createdMs / 1_000) * 1_000)
 }

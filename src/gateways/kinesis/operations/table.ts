@@ -9,7 +9,7 @@ import { settingOperations } from './settings.ts'
 import { streamOperations } from './streams.ts'
 import { tagOperations } from './tags.ts'
 
-/** The operations of the API that the gateway lacks, by the reason. */
+/** The operations that the gateway does not serve, grouped by the reason. */
 const REFUSED: Readonly<Record<string, readonly string[]>> = {
   'it has no queues': [
     'AcknowledgeDeadLetterQueueRecords',
@@ -53,7 +53,7 @@ const refusedOperations: Operations = Object.fromEntries(
   ),
 )
 
-/** All but SubscribeToShard, which has state of its own. */
+/** All operations except SubscribeToShard, which has state and comes from `startFanOut`. */
 export const OPERATIONS: Operations = {
   ...refusedOperations,
   ...consumerOperations,

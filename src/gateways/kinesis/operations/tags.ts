@@ -91,7 +91,7 @@ function withoutTags(tags: Tags, keys: readonly string[], stream: string): Tags 
   return tags.filter(([key]) => !keys.includes(key))
 }
 
-/** The service names % among the valid characters, and then refuses it. */
+/** Refuses invalid characters. As in AWS, % is refused though a message lists it as valid. */
 function checkTexts(all: readonly string[], failed: string): void {
   if (!all.every((each) => TAG_TEXT.test(each))) {
     throw invalidArgument(
@@ -132,7 +132,7 @@ function streamIn(arn: string): { readonly StreamName: string } {
   return { StreamName: parts.stream }
 }
 
-/** Returns undefined for the ARN of a stream. */
+/** Returns the consumer that an ARN names, or undefined for the ARN of a stream. */
 function consumerWith(arn: string, stream: StoredStream): Consumer | undefined {
   const wanted = parseArn(arn)?.consumer
   return wanted && consumerIn(stream, { stream: stream.name, ...wanted })

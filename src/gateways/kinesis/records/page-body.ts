@@ -6,16 +6,16 @@ import { SequenceNumbers } from './sequence-numbers.ts'
 import type { Page } from './shard-reader.ts'
 
 export const MAX_KEY_LENGTH = 256
-/** For a record without a key. Most SDKs demand one. */
+/** The partition key of a record that has no key. Most SDKs demand one. */
 const PLACEHOLDER_KEY = 'none'
 const NO_DATA = Buffer.alloc(0)
-/** More than the JSON of a record has besides its key and its data. */
+/** An upper bound for the JSON of a record without its key and its data. */
 const RECORD_BYTES = 200
 const PIECE_LENGTH = 16 * 1024
 const TO_ESCAPE = /[^ !#-[\]-~]/
 const ALL_TO_ESCAPE = new RegExp(TO_ESCAPE, 'g')
 
-/** Encodes `Records`, `MillisBehindLatest` and `ChildShards`, and more members, in ASCII. */
+/** Encodes a page as `Records`, `MillisBehindLatest`, `ChildShards` and the members of `more`. */
 export function pageBody(encoding: Encoding, page: Page, more: object): string | Buffer {
   const { stream, shard, records } = page
   const numbers = SequenceNumbers.of(stream, shard.id)
@@ -30,8 +30,8 @@ export function pageBody(encoding: Encoding, page: Page, more: object): string |
     }))
     return encoding.encode({ Records, ...members })
   }
-  // JSON.stringify would search all the base64 for characters to escape. The text is ASCII, and is
-  // written in pieces, so that the collector never has to move its many parts.
+  // The JSON is built by hand, since JSON.stringify would search all the base64 for characters to
+  // escape. It is ASCII, and is written in pieces to spare the garbage collector.
   const end = `],${JSON.stringify(members).slice(1)}`
   const body = Buffer.allocUnsafe(records.reduce(addMostBytes, RECORD_BYTES + end.length))
   let bytes = 0
@@ -51,7 +51,7 @@ export function pageBody(encoding: Encoding, page: Page, more: object): string |
   return body.subarray(0, bytes + body.write(piece + end, bytes, 'latin1'))
 }
 
-/** A byte of a key becomes at most six characters. */
+/** Adds an upper bound for a record's JSON. A byte of a key becomes at most six characters. */
 function addMostBytes(sum: number, { key, value }: ReceivedRecord): number {
   const keyBytes = 6 * Math.min(key?.length ?? 0, MAX_KEY_LENGTH)
   return sum + RECORD_BYTES + keyBytes + 4 * Math.ceil((value?.length ?? 0) / 3)
@@ -63,7 +63,7 @@ function escaped(text: string): string {
   return text.replace(ALL_TO_ESCAPE, (character) => `\\u${code(character)}`)
 }
 
-/** Any key of Kafka becomes a valid partition key, and different ones stay different. */
+/** Turns any Kafka key into a valid partition key, so that different keys stay different. */
 function partitionKeyOf(key: Buffer | null): string | undefined {
   if (key === null || key.length === 0) return undefined
   let text = key.toString()

@@ -12,12 +12,12 @@ import {
 } from '../streams/stream.ts'
 import { SequenceNumbers, shardIn } from './sequence-numbers.ts'
 
-/** Where a reader is. It means the same on every node. */
+/** The position of a reader in a shard. It is valid on every node. */
 export interface ShardPosition {
   readonly streamName: string
   readonly topicId: string
   readonly shard: number
-  /** Of the next record. */
+  /** The offset of the next record to read. */
   readonly offset: number
 }
 
@@ -37,7 +37,7 @@ export interface ShardOfStream {
   readonly shard: Shard
 }
 
-/** Rejects with `KinesisError`. It does not ask the ACLs. */
+/** Resolves a starting position. Rejects with `KinesisError`. The caller must check the ACLs. */
 export async function positionOf(
   gateway: Gateway,
   streamName: string,
@@ -59,7 +59,7 @@ export function couldNotFind(shardId: string, streamName: string): KinesisError 
   return notFound(`Could not find shard ${shardId} in stream ${inAccount(streamName)}.`)
 }
 
-/** Rejects with `KinesisError` if the stream is gone or is another, or the shard has expired. */
+/** Finds a shard. Rejects if its stream was deleted or replaced, or the shard has expired. */
 export async function shardOf(
   { streams, context }: Gateway,
   {
@@ -73,7 +73,7 @@ export async function shardOf(
     stream.topicId === (topicId ?? stream.topicId) ? stream.shardsById.get(id) : undefined
   try {
     let stream = await loading
-    // Another node may have made it a moment ago.
+    // Another node may have created the shard a moment ago.
     if (shardInStream(stream) === undefined) stream = await streams.current(streamName)
     const shard = shardInStream(stream)
     const horizonMs = trimHorizonMs(stream.topic, context.env.clock.now())
@@ -117,13 +117,13 @@ export async function firstOffsetFrom(
   found: ShardOfStream,
   timeMs: number,
 ): Promise<number> {
-  // First, so that a record that arrives meanwhile is not skipped.
+  // The end is looked up first, so that a record that arrives meanwhile is not skipped.
   const end = await offsetAt(gateway, found, OffsetTime.latest)
   const offset = await offsetAt(gateway, found, timeMs)
   return offset < 0 ? end : offset
 }
 
-/** `time` may be one of `OffsetTime`. */
+/** Looks up the offset for a timestamp, or for one of `OffsetTime`. */
 async function offsetAt(
   { client }: Gateway,
   { stream, shard }: ShardOfStream,

@@ -98,12 +98,12 @@ async function send({ gateway, user }: Call, stream: Stream, request: PutRequest
   }
 }
 
-/** The size that counts for all limits. */
+/** Returns a record's size as all limits count it: its data and its partition key. */
 export function sizeOf({ Data, PartitionKey = '' }: RecordToPut): number {
   return Data.length + Buffer.byteLength(PartitionKey)
 }
 
-/** Checks what depends on the stream, and returns the size of the records. */
+/** Checks the records against the stream's settings, and returns their total size. */
 function check({ topic, distribution }: Stream, { records, pathOf }: PutRequest): number {
   const max = topic.maxRecordKiB * 1_024
   const violations = new Violations()
@@ -147,7 +147,7 @@ function kafkaRecord(
   return { key, value, partition, headers }
 }
 
-/** If this node was cut off, a resharding may have gone on without it. */
+/** Reloads the stream after a slow put, as a resharding may have stopped waiting for it. */
 async function afterLatePut({ gateway }: Call, stream: Stream): Promise<Stream> {
   try {
     return await gateway.streams.confirmed(stream.name)

@@ -11,7 +11,7 @@ import { type StoredStream, shardIdOf } from '../streams/stream.ts'
 
 const SLOT_SHIFT = 36n
 const SLOT_STEP = 2 ** Number(SLOT_SHIFT)
-/** So many decimal digits fit into a number. */
+/** A JavaScript number holds this many decimal digits exactly. */
 const LOW_DIGITS = 15
 const LOW_LIMIT = 10 ** LOW_DIGITS
 const LAYOUT = /^2[0-2][\da-f]{9}[0-7][\da-f]{26}([\da-f]{8})[12]$/
@@ -22,7 +22,7 @@ const kept = new WeakMap<StoredStream, Map<number, SequenceNumbers>>()
 export class SequenceNumbers {
   readonly shardId: string
   readonly #base: bigint
-  /** Printing a bigint takes a microsecond. The next thousands have the same high digits. */
+  /** The last number printed. Printing a bigint is slow, and neighbours share high digits. */
   #printed = { slot: Infinity, high: '', low: 0 }
 
   constructor(stream: StoredStream, shard: number) {
@@ -44,12 +44,12 @@ export class SequenceNumbers {
     return this.#ofSlot(2 * offset + 1)
   }
 
-  /** Greater than the numbers of all records before the offset, and less than the others. */
+  /** Returns a sequence number that lies between the record at `offset` and the one before it. */
   before(offset: number): string {
     return this.#ofSlot(2 * offset)
   }
 
-  /** Returns where reading begins. Undefined if the number is not one of this shard. */
+  /** Returns the offsets for AT and AFTER this number, or undefined if it is not of this shard. */
   offsetsOf(number: string): { readonly at: number; readonly after: number } | undefined {
     const slot = Number((BigInt(number) - this.#base) >> SLOT_SHIFT)
     if (!Number.isSafeInteger(slot) || slot < 0 || this.#ofSlot(slot) !== number) return undefined

@@ -18,7 +18,7 @@ export interface ReadOptions {
   readonly limit: number
   /** The limit for keys and values together. A first record that is larger comes alone. */
   readonly maxBytes?: number
-  /** If it refuses even the first record, the read fails. */
+  /** Reserves memory for the page. If it refuses even the first record, the read fails. */
   readonly mayGrow?: MayGrow
 }
 
@@ -36,7 +36,7 @@ const MAX_PAGE_BYTES = 10 * 1024 * 1024
 const MIN_FETCH_BYTES = 16 * 1024
 /** The size of a record that is assumed until one is seen. */
 const GUESSED_RECORD_BYTES = 256
-/** Many records may be aborted or expired. The caller asks again. */
+/** A read makes at most this many fetches, since many records may be aborted or expired. */
 const MAX_FETCHES = 8
 
 /** Reads committed records, with the caller's ACLs and quota. Rejects with `KinesisError`. */
@@ -56,7 +56,7 @@ export async function readShard(
   await reader.run()
   let { records } = reader
   if (records.length > 0 && found.shard.endOffset === undefined) {
-    // The shard may have closed meanwhile, and some of the records be those of a child.
+    // The shard may have closed meanwhile, so some of the records may belong to its child.
     found = await shardOf(gateway, position, streams.confirmed(streamName))
   }
   const { stream, shard } = found
@@ -102,14 +102,14 @@ function childrenOf({ stream, shard }: ShardOfStream): readonly object[] {
     }))
 }
 
-/** The fetches for one page. */
+/** Fetches the records for one page. */
 class PageReader {
   readonly records: ReceivedRecord[] = []
   bytes = 0
   offset: number
-  /** Up to where the partition can be read. */
+  /** The partition's last stable offset. */
   stableOffset = 0
-  /** Of the last record that was seen; -1 for none. */
+  /** The timestamp of the last record that was seen, or -1. */
   lastTimeMs = -1
   readonly #gateway: Gateway
   readonly #position: ShardPosition
@@ -187,8 +187,9 @@ class PageReader {
       let step = records.next()
       for (; !step.done; step = records.next()) {
         const record = step.value
-        // Kafka deletes whole segments, and so later. An earlier time than that of the stream is a
-        // producer's own, and says nothing of when the record arrived.
+        // Kafka deletes only whole segments, so expired records are filtered here. A timestamp from
+        // before the stream's creation is a producer's own, and does not tell when the record
+        // arrived.
         hasExpired = record.timestampMs < horizonMs && record.timestampMs >= stream.createdMs
         if (record.offset >= endOffset || !(hasExpired || this.#add(record))) {
           this.offset = record.offset
@@ -207,7 +208,7 @@ class PageReader {
     this.#isFull = this.records.length >= this.#options.limit
   }
 
-  /** Returns false if the page has no room for it. */
+  /** Adds a record to the page. Returns false if the page has no room for it. */
   #add(record: ReceivedRecord): boolean {
     const { limit, maxBytes, mayGrow } = this.#options
     const bytes = this.bytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)

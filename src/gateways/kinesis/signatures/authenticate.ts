@@ -24,7 +24,7 @@ function byConnection(security: ListenerSecurity): Authenticate {
   }
 }
 
-/** A session token is one more signed header. */
+/** Authenticates by Signature Version 4. A session token is treated as any other signed header. */
 function bySignature(accessKeys: ListenerAccessKeys, clock: Clock): Authenticate {
   return async (request, readBody) => {
     const { keyId, scope, time, signedHeaders, signature } = authorizationOf(request, clock.now())

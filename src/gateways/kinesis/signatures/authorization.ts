@@ -4,14 +4,14 @@ import { KinesisError } from '../api/errors.ts'
 
 export const ALGORITHM = 'AWS4-HMAC-SHA256'
 const MAX_SKEW_MINUTES = 5
-/** Signing keys are kept by their scope. */
+/** A region's length is limited, because signing keys are cached by their scope. */
 const MAX_REGION_LENGTH = 64
 
 /** What the headers of a signed request claim. */
 export interface Authorization {
   readonly keyId: string
   readonly scope: string
-  /** Such as 20260102T030405Z. */
+  /** The time of signing, such as 20260102T030405Z. */
   readonly time: string
   readonly signedHeaders: readonly string[]
   readonly signature: Buffer
@@ -37,7 +37,7 @@ export function authorizationOf(request: HttpRequest, nowMs: number): Authorizat
   const signedHeaders = parameter('SignedHeaders').split(';')
   const signedAtMs = signingTimeMs(request)
   const time = basicFormat(signedAtMs)
-  // From the end, since the name of a user may have slashes.
+  // The scope is taken from the end, since the name of a user may have slashes.
   const scope = credential.splice(-4)
   checkScope(credential.length > 0 ? scope : [], time)
   checkSignedHeaders(signedHeaders)
@@ -90,15 +90,15 @@ function checkSignedHeaders(names: readonly string[]): void {
   if (!names.includes('host') && !names.includes(':authority')) {
     throw invalidSignature("'Host' or ':authority' must be a 'SignedHeader'.")
   }
-  // Else whoever has seen DescribeStream could send DeleteStream, which has the same body.
+  // Otherwise a captured DescribeStream could be replayed as DeleteStream, whose body is the same.
   if (!names.includes('x-amz-target')) {
     throw invalidSignature("'X-Amz-Target' must be a 'SignedHeader'.")
   }
-  // Else a small request could have a long header hashed thousands of times.
+  // Otherwise a small request could have a long header hashed thousands of times.
   if (new Set(names).size < names.length) throw incomplete("'SignedHeaders' repeats a header.")
 }
 
-/** SDKs correct their clock after these errors, some only if the message begins like this. */
+/** Refuses a skewed time. Some SDKs correct their clock only if the message starts as AWS's. */
 function checkTime(signedAtMs: number, nowMs: number): void {
   const skewMs = MAX_SKEW_MINUTES * 60_000
   if (Math.abs(signedAtMs - nowMs) <= skewMs) return

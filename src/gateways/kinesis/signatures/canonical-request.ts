@@ -16,7 +16,7 @@ export function canonicalHash(
     ...signedHeaders.map((name) => `${name}:${values.get(name) ?? ''}`),
     '',
     signedHeaders.join(';'),
-    // Never `x-amz-content-sha256`, which only claims a hash.
+    // The body itself is hashed, since the header `x-amz-content-sha256` could be wrong.
     createHash('sha256').update(body).digest('hex'),
   ]
   return createHash('sha256').update(lines.join('\n'), 'latin1').digest('hex')
@@ -48,7 +48,7 @@ function canonicalQuery(query: URLSearchParams): string {
     .join('&')
 }
 
-/** Leaves only the unreserved characters of RFC 3986. */
+/** Percent-encodes all but the unreserved characters of RFC 3986. */
 function encode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,

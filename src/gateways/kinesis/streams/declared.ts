@@ -18,7 +18,7 @@ export class DeclaredStreams {
   readonly #context: ServiceContext
   readonly #client: KafkaClient
   readonly #topics: Topics
-  /** The number of shards, by name. */
+  /** Maps the name of each declared stream to its number of shards. */
   readonly #streams = new Map<string, number>()
   #round = 0
 
@@ -52,7 +52,7 @@ export class DeclaredStreams {
     })
   }
 
-  /** Resolves to false if they do not exist within the time. Returns undefined if they do. */
+  /** Waits up to `limitMs` for the streams, and resolves to false if that is not enough. */
   created(limitMs: number): Promise<boolean> | undefined {
     const created = this.creating?.then(() => true)
     return created && within(this.#client.world.clock, limitMs, created, () => false)
@@ -70,7 +70,7 @@ export class DeclaredStreams {
     }
   }
 
-  /** Resolves to false if another attempt may help. */
+  /** Creates one stream. Resolves to false if that has failed and should be tried again. */
   async #create(name: string, shards: number, attempt: number): Promise<boolean> {
     const round = this.#round
     const { logger } = this.#context.env
@@ -88,7 +88,7 @@ export class DeclaredStreams {
     } catch (error) {
       const code = error instanceof BrokerError ? error.code : undefined
       if (round !== this.#round) return false
-      // All nodes may have the same configuration.
+      // Another node with the same configuration may have created the stream.
       if (code === ErrorCode.TOPIC_ALREADY_EXISTS) return true
       const fields = { stream: name, reason: errorText(error) }
       const lacksBrokers = code === ErrorCode.INVALID_REPLICATION_FACTOR

@@ -1,7 +1,7 @@
 /** A number below 2^128 as 32 hexadecimal digits, so that texts compare as the numbers do. */
 export type Hash = string
 
-/** Both ends belong to it. */
+/** A range of hash keys that includes both ends. */
 export interface HashRange {
   readonly firstHash: Hash
   readonly lastHash: Hash
@@ -21,7 +21,7 @@ export function widthOf({ firstHash, lastHash }: HashRange): bigint {
   return numberOf(lastHash) - numberOf(firstHash) + 1n
 }
 
-/** The last range also has the remainder, as in the service. */
+/** Divides all hash keys into equal ranges. As in AWS, the last one also has the remainder. */
 export function equalRanges(count: number): HashRange[] {
   const width = HASH_KEYS / BigInt(count)
   return Array.from({ length: count }, (_, index) => ({
@@ -30,7 +30,7 @@ export function equalRanges(count: number): HashRange[] {
   }))
 }
 
-/** `ranges` are in order, and cover all hashes. */
+/** Returns the range that contains the hash. `ranges` must be sorted, and cover all hashes. */
 export function rangeWith<Range extends HashRange>(ranges: readonly Range[], hash: Hash): Range {
   let [low, high] = [0, ranges.length - 1]
   while (low < high) {
@@ -41,7 +41,7 @@ export function rangeWith<Range extends HashRange>(ranges: readonly Range[], has
   return ranges[low]!
 }
 
-/** As the API has it. */
+/** Returns a range as the API's `HashKeyRange`, with decimal numbers. */
 export function hashKeyRange({ firstHash, lastHash }: HashRange) {
   return { StartingHashKey: String(numberOf(firstHash)), EndingHashKey: String(numberOf(lastHash)) }
 }

@@ -17,10 +17,10 @@ import {
   type StoredStream,
 } from './stream.ts'
 
-/** Splits and merges, of the open shards of a stream and of their results. */
+/** Plans a resharding as splits and merges of a stream's open shards and of their children. */
 export class Plan {
   readonly #stream: StoredStream
-  /** Each has its preferred partition, which others may prefer too. `children` settles that. */
+  /** The planned shards, each with its preferred partition. `children` resolves conflicts. */
   readonly #children: PlannedShard[] = []
   #nextId: number
 
@@ -29,7 +29,7 @@ export class Plan {
     this.#nextId = (stream.shards.at(-1)?.id ?? -1) + 1
   }
 
-  /** The second child begins at `hash`. */
+  /** Splits a shard in two. The second child begins at `hash`. */
   split(
     { id, firstHash, lastHash, partition }: PlannedShard,
     hash: Hash,
@@ -45,7 +45,7 @@ export class Plan {
     return this.#add([id, next.id], { firstHash, lastHash: next.lastHash }, partition)
   }
 
-  /** Splits at each new boundary, and merges the pieces between two. Shards that fit stay. */
+  /** Plans `count` equal shards: splits at each new boundary, and merges the pieces between. */
   scaleTo(count: number): void {
     const ahead: PlannedShard[] = openShardsOf(this.#stream).reverse()
     const pieces = equalRanges(count).map(({ lastHash }) => {
@@ -66,8 +66,8 @@ export class Plan {
   }
 
   /**
-   * Gives each partition an open shard, by halving another: a descendant of its last shard if it
-   * had one, so that its records stay in order, and else the widest.
+   * Gives each of the partitions an open shard by halving another shard. That is a descendant of
+   * the partition's last shard, so that its records stay in order, or else the widest shard.
    */
   serve(partitions: readonly number[]): void {
     const open: PlannedShard[] = openShardsOf(this.#stream)
@@ -91,8 +91,8 @@ export class Plan {
   }
 
   /**
-   * Returns the new shards. Each that stays open has a partition of its own: the one that it would
-   * like, else one that is free, else a new one.
+   * Returns the new shards. Each that stays open gets a partition of its own: its preferred one,
+   * else a free one, else a new one.
    */
   children(): readonly PlannedShard[] {
     const closing = closedBy(this.#children)
@@ -121,7 +121,7 @@ export class Plan {
   }
 }
 
-/** Boundaries that are this near are the same: each count of shards rounds them differently. */
+/** Boundaries this close count as equal, since each number of shards rounds them differently. */
 const ROUNDING = 100_000n
 const LAST_HASH = 'f'.repeat(32)
 

@@ -36,7 +36,7 @@ const HELP_AFTER_MS = 3_000
  */
 export class Resharder {
   readonly #options: ResharderOptions
-  /** By the id of the resharding. */
+  /** The reshardings that this node is completing, by their ids. */
   readonly #ending = new Map<string, Promise<void>>()
 
   constructor(options: ResharderOptions) {
@@ -61,7 +61,7 @@ export class Resharder {
       const begun = await log.change(() => {
         const stream = log.streams.get(topicId)
         if (stream === undefined) throw streamNotFound(name)
-        // An attempt whose outcome was unknown may have been stored, and even ended.
+        // An attempt whose outcome was unknown may have been stored, and even completed.
         if (stream.resharding !== undefined || isDone()) {
           return { records: [], result: stream.resharding }
         }
@@ -155,7 +155,7 @@ export class Resharder {
     try {
       await createPartitions(client, [{ name, partitionCount }])
     } catch (error) {
-      // Somebody else may have added them.
+      // Another node or a Kafka tool may have added the partitions.
       if (((await topics.find(name))?.leaders.length ?? 0) < partitionCount) throw error
     }
   }

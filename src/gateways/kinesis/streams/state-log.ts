@@ -8,15 +8,15 @@ const STATE_TOPIC = OWN_TOPICS.kinesis.name
 
 /** A node that puts records. A resharding waits for it. */
 export interface StoredWriter {
-  /** New each time that the node lists itself. */
+  /** A random id that is new each time the node registers as a writer. */
   readonly term: string
-  /** The ids of the reshardings for which it has stopped. */
+  /** The ids of the reshardings for which the node has stopped its puts. */
   readonly stoppedFor: readonly string[]
 }
 
 const VERSION = 1
 
-/** What the gateways of all nodes have stored. */
+/** This node's copy of the state topic, in which all gateways store streams and writers. */
 export class StateLog {
   readonly #client: KafkaClient
   readonly #publisher: Publisher
@@ -37,12 +37,11 @@ export class StateLog {
     })
   }
 
-  /** By topic id, so that a node whose metadata lags cannot mistake a topic for its namesake. */
+  /** The key is the topic id, so that a lagging node cannot mistake a topic for its namesake. */
   get streams(): ReadonlyMap<string, StoredStream> {
     return this.#streams
   }
 
-  /** By node id. */
   get writers(): ReadonlyMap<number, StoredWriter> {
     return this.#writers
   }
@@ -59,12 +58,11 @@ export class StateLog {
     this.#readMs = Math.max(this.#readMs, startMs)
   }
 
-  /** See `StateTopic.change`. */
   change<Result>(decide: () => Decision<Result>): Promise<Result> {
     return this.#log.change(decide)
   }
 
-  /** Stores a record that depends on no other, without shutting out other nodes. */
+  /** Stores a record without a transaction, so that the writers of other nodes are not fenced. */
   async append({ key, value }: KeyAndValue): Promise<void> {
     const bytes = { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) }
     const record = { partition: 0, ...bytes }
@@ -81,7 +79,7 @@ export class StateLog {
   #apply({ key, value }: KeyAndValue): void {
     const [kind, id = ''] = key.split('/')
     const content = contentOf(value)
-    // Only gateways write to the topic.
+    // The casts are safe because only gateways write to the topic.
     if (kind === 'stream') store(this.#streams, id, content as StoredStream | undefined)
     if (kind === 'writer') store(this.#writers, Number(id), content as StoredWriter | undefined)
   }
@@ -105,7 +103,7 @@ function textOf(content: object | null): string | null {
   return content === null ? null : JSON.stringify({ version: VERSION, ...content })
 }
 
-/** What is not of this version counts as deleted. */
+/** Parses a record's value. A value of another format version counts as deleted. */
 function contentOf(value: string | null): unknown {
   try {
     const content: { version?: unknown } | null = JSON.parse(value ?? 'null')

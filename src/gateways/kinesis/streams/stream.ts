@@ -13,7 +13,7 @@ export interface Consumer {
 
 export interface PlannedShard extends HashRange {
   readonly id: number
-  /** None, one after a split, or two after a merge. */
+  /** The ids of the parent shards: none, one after a split, or two after a merge. */
   readonly parents: readonly number[]
   readonly partition: number
 }
@@ -21,9 +21,9 @@ export interface PlannedShard extends HashRange {
 /** A range of offsets in a partition. */
 export interface Shard extends PlannedShard {
   readonly startOffset: number
-  /** Absent for those with which the stream began. */
+  /** When the shard was opened. It is absent for the shards with which the stream began. */
   readonly openedMs?: number
-  /** The first offset that it does not have. Absent while it is open. */
+  /** The offset after the shard's last record. It is absent while the shard is open. */
   readonly endOffset?: number
   readonly closedMs?: number
 }
@@ -31,16 +31,16 @@ export interface Shard extends PlannedShard {
 /** A partition that a merge has left without an open shard. */
 export interface SparePartition {
   readonly partition: number
-  /** The end of its last shard. */
+  /** The end offset of the partition's last shard. */
   readonly offset: number
-  /** The first hash of its last shard. */
+  /** The first hash key of the partition's last shard. */
   readonly hash: Hash
 }
 
 /** A change of the shards that has begun. It closes the parents of `children`. */
 export interface Resharding {
   readonly id: string
-  /** The node that has begun it. */
+  /** The node that has begun the resharding. */
   readonly nodeId: number
   readonly children: readonly PlannedShard[]
 }
@@ -57,23 +57,23 @@ export interface StoredStream extends StreamSettings {
   readonly name: string
   readonly topicId: string
   readonly createdMs: number
-  /** In the order of their ids. */
+  /** The shards are sorted by id. */
   readonly shards: readonly Shard[]
   readonly spare: readonly SparePartition[]
   readonly resharding?: Resharding | undefined
 }
 
-/** What is stored, with what its topic says. No resharding is in progress. */
+/** A stored stream together with its topic's metadata, while no resharding is in progress. */
 export interface Stream extends StoredStream {
   readonly topic: Topic
-  /** In the order of their hashes. */
+  /** The open shards are sorted by hash key. */
   readonly openShards: readonly Shard[]
   readonly shardsById: ReadonlyMap<number, Shard>
 }
 
 export const MAX_OPEN_SHARDS = 10_000
 
-/** Returns the stream that a topic is when it is first seen: a shard for each partition. */
+/** Returns the stream for a topic that is seen for the first time: a shard for each partition. */
 export function newStream({ name, topicId, leaders }: Topic, createdMs: number): StoredStream {
   return {
     name,
@@ -104,7 +104,7 @@ export function isOpen({ endOffset }: Shard): boolean {
   return endOffset === undefined
 }
 
-/** In the order of their hashes. */
+/** Returns the open shards, sorted by hash key. */
 export function openShardsOf({ shards }: StoredStream): Shard[] {
   return shards.filter(isOpen).sort((left, right) => (left.firstHash < right.firstHash ? -1 : 1))
 }
@@ -114,7 +114,7 @@ export function partitionCountOf({ shards, spare }: StoredStream): number {
   return shards.filter(isOpen).length + spare.length
 }
 
-/** Records and closed shards from before this time have expired. */
+/** Returns the time before which records and closed shards have expired. */
 export function trimHorizonMs({ retentionMs }: Topic, nowMs: number): number {
   return nowMs - retentionMs
 }
@@ -123,7 +123,7 @@ export function shardIdOf(id: number): string {
   return `shardId-${String(id).padStart(12, '0')}`
 }
 
-/** Returns undefined if no shard can have this id. Like the service, it takes the number alone. */
+/** Parses a shard id, or returns undefined. As in AWS, the number alone is accepted too. */
 export function parseShardId(text: string): number | undefined {
   const digits = /^(?:[^-]*-)?(\d+)$/.exec(text)?.[1]
   return digits === undefined || Number(digits) >= 2 ** 31 ? undefined : Number(digits)

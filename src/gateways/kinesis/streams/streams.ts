@@ -52,9 +52,9 @@ export class Streams {
   readonly #writers: Writers
   readonly #resharder: Resharder
   readonly #known = new Map<string, CachedStream>()
-  /** By the version of the topic, or by the name of one that has none. */
+  /** The loads in progress. The key is the result of `topicVersion`, or else the topic's name. */
   readonly #loading = new Map<object | string, Promise<Stream>>()
-  /** Counts this node's changes of topics. What was loaded before one is not kept. */
+  /** Counts this node's changes of topics. A load that overlaps a change is not cached. */
   #changes = 0
   #confirmedMs = -Infinity
   #sweptMs = -Infinity
@@ -82,7 +82,7 @@ export class Streams {
     return this.#load(name)
   }
 
-  /** Like `current`, but mostly without a request. The same object while nothing changes. */
+  /** Like `current`, but usually from the cache. An unchanged stream stays the same object. */
   async recent(name: string): Promise<Stream> {
     if (this.#log.ageMs > MAX_AGE_MS) await this.#log.catchUp()
     const known = this.#fresh(name)
@@ -93,13 +93,13 @@ export class Streams {
     return this.#isLatest(loaded) ? loaded : this.#load(name)
   }
 
-  /** Like `recent`, with all that any node has stored about the stream before this call. */
+  /** Like `recent`, but first reads all that any node has stored in the state topic. */
   async caughtUp(name: string): Promise<Stream> {
     await this.#log.catchUp()
     return this.recent(name)
   }
 
-  /** For calls that readers make for each shard. The cost of `current` grows with the shards. */
+  /** Loads a stream for a call about one shard. A large stream may come from the cache. */
   forOneShard(name: string): Promise<Stream> {
     const partitions = this.#known.get(name)?.stream.topic.leaders.length ?? 0
     return partitions > MANY_PARTITIONS ? this.confirmed(name) : this.current(name)
@@ -109,7 +109,7 @@ export class Streams {
   async confirmed(name: string): Promise<Stream> {
     if (this.#writers.hasLease) this.#writers.used()
     else {
-      // A busy reader saves requests by being listed as a writer. If that fails, it only is slower.
+      // A frequent reader registers as a writer, whose lease saves it these requests.
       if (this.#nowMs() - this.#confirmedMs < MAX_AGE_MS) this.#try(this.#writers.list())
       await this.#log.catchUp()
       this.#confirmedMs = this.#nowMs()
@@ -117,7 +117,7 @@ export class Streams {
     return this.recent(name)
   }
 
-  /** No shard of the stream closes until `put` has settled. */
+  /** Runs `put`, and keeps all shards of the stream from closing until it has settled. */
   whileOpen<Value>(name: string, put: (stream: Stream) => Promise<Value>): Promise<Value> {
     const isReady = this.#log.ageMs <= MAX_AGE_MS && this.#writers.hasLease
     const stream = isReady ? this.#fresh(name) : undefined
@@ -125,7 +125,7 @@ export class Streams {
     return this.#writers.during(stream.topicId, () => put(stream))
   }
 
-  /** Resolves to what is stored, by topic id. A topic that nobody has used has nothing. */
+  /** Resolves to the stored streams by topic id. Topics that nobody has used are left out. */
   async stored(): Promise<ReadonlyMap<string, StoredStream>> {
     await this.#log.catchUp()
     return this.#log.streams
@@ -144,7 +144,7 @@ export class Streams {
     await this.#storeStream(topic, settings)
   }
 
-  /** `change` sees the latest state. It may throw, and be called again. */
+  /** Changes a stream's settings. `change` gets the latest state, may throw, and may run again. */
   async update(
     { name, topicId, topic }: Stream,
     change: (stored: StoredStream) => Partial<StreamSettings>,
@@ -153,7 +153,7 @@ export class Streams {
     return this.#log.change(() => {
       const stored = this.#log.streams.get(topicId)
       if (stored === undefined) throw streamNotFound(name)
-      // The response to the commit was lost. Another `change` would find its work done, and fail.
+      // The change is stored but its response was lost. Running `change` again would fail.
       if (sent === streamRecord(topicId, stored).value) {
         return { records: [], result: withTopic(stored, topic) }
       }
@@ -179,7 +179,6 @@ export class Streams {
     await this.#log.change(() => ({ records: [streamRecord(topicId, null)], result: undefined }))
   }
 
-  /** See `RunningService.restored`. */
   restored(): void {
     this.#changes++
     this.#known.clear()
@@ -193,7 +192,7 @@ export class Streams {
   }
 
   #startAgain(): void {
-    // If it fails, the next resharding waits for this node in vain, and then goes on.
+    // If this fails, the next resharding waits for this node in vain, and then goes on.
     this.#try(this.#writers.startAgain())
   }
 
@@ -232,7 +231,7 @@ export class Streams {
     this.#known.delete(name)
   }
 
-  /** Resolves when no node goes by what the topic was before. */
+  /** Resolves when the caches of all nodes have dropped the topic's old metadata. */
   async #awaitPropagation(topic: Topic): Promise<void> {
     this.#changed(topic.name)
     if (!this.topics.isOnlyBroker) await pause(this.#client.world.clock, maxAgeOf(topic))
@@ -263,7 +262,7 @@ export class Streams {
     }
   }
 
-  /** The metadata of this node may lag behind the log, and behind the controller. */
+  /** Finds a topic, with retries: this node's metadata may lag behind the state topic. */
   async #find(name: string, isExpected: () => boolean): Promise<Topic> {
     for (let attempts = 1; ; attempts++) {
       const topic = await this.topics.find(name)
@@ -297,7 +296,7 @@ export class Streams {
     return stored
   }
 
-  /** Resolves to the ids of topics that Kafka's tools have deleted. Looks only now and then. */
+  /** Resolves to the ids of stored streams whose topics are deleted, at most once a minute. */
   async #sweep(): Promise<readonly string[]> {
     if (this.#nowMs() - this.#sweptMs < SWEEP_INTERVAL_MS) return []
     // This node may not have heard of a young topic yet.

@@ -14,11 +14,11 @@ import { HOUR_MS } from '../../../config/keys/row.ts'
 import { ownTopic } from '../../../config/own-topics.ts'
 import { streamNotFound } from '../api/errors.ts'
 
-/** What a stream takes from its topic. */
+/** The metadata and configuration of a stream's topic. */
 export interface Topic {
   readonly name: string
   readonly topicId: string
-  /** By partition; -1 for none. */
+  /** The leader of each partition, or -1 if it has none. */
   readonly leaders: readonly number[]
   /** Infinity if records do not expire. */
   readonly retentionMs: number
@@ -27,13 +27,13 @@ export interface Topic {
 
 export const RETENTION_HOURS = { min: 24, max: 8_760 }
 export const RECORD_KIB = { min: 1_024, max: 10_240 }
-/** For the key, a header and the fields of a batch. Less than a KiB, so that it rounds away. */
+/** Room for the key, a header and the batch header. Being under a KiB, it is lost in rounding. */
 const BATCH_OVERHEAD_BYTES = 1_000
 
-/** The topics that are streams. */
+/** Finds, creates, configures and deletes the topics behind streams. */
 export class Topics {
   readonly #client: KafkaClient
-  /** Its requests wait for the controller. */
+  /** A separate client for requests that wait for the controller. */
   readonly #admin: KafkaClient
   readonly #registryTopic: string
   readonly #nodeId: number
@@ -47,7 +47,7 @@ export class Topics {
     this.#registryTopic = config.get('ottla.schema.registry.topic')
   }
 
-  /** True if `find` has never seen another broker. One that has left may still run. */
+  /** True if `find` has never seen another broker. A broker that has left may still be running. */
   get isOnlyBroker(): boolean {
     return this.#isOnlyBroker === true
   }
@@ -61,7 +61,7 @@ export class Topics {
     )
   }
 
-  /** In the order of their names, with reserved ones. */
+  /** Lists all topics in the order of their names, including the reserved ones. */
   list(): Promise<readonly TopicListing[]> {
     return listTopics(this.#client)
   }
@@ -99,7 +99,7 @@ export class Topics {
     })
   }
 
-  /** Rejects with `BrokerError`, also if it exists. */
+  /** Creates a topic. Rejects with `BrokerError`, for example if the topic exists. */
   create(name: string, partitionCount: number, maxRecordKiB = RECORD_KIB.min): Promise<void> {
     const configs = new Map([
       ['cleanup.policy', 'delete'],
@@ -136,7 +136,7 @@ export function recordSize(kiB: number): Setting {
   return ['max.message.bytes', String(kiB * 1_024 + BATCH_OVERHEAD_BYTES)]
 }
 
-/** A topic that keeps records for longer has the most that the API can say. */
+/** Returns the retention in hours, capped at the maximum of the Kinesis API. */
 export function retentionHoursOf({ retentionMs }: Topic): number {
   return Math.min(RETENTION_HOURS.max, Math.ceil(retentionMs / HOUR_MS))
 }

@@ -6,7 +6,7 @@ import type { Planner } from './resharder.ts'
 import { partitionCountOf, type StoredStream } from './stream.ts'
 import type { Topic } from './topics.ts'
 
-/** A spare partition that does not answer must not hold up the stream. */
+/** How long to wait for the ends of partitions without a shard, lest they stall the stream. */
 const MAX_WAIT_MS = 500
 
 /**

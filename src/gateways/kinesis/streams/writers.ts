@@ -5,24 +5,24 @@ import { pause } from '../../../env/pause.ts'
 import { type StateLog, writerRecord } from './state-log.ts'
 import type { Topics } from './topics.ts'
 
-/** A node whose copy of the log is older starts no put. */
+/** A node starts no put while its copy of the state topic is older than this. */
 export const LEASE_MS = 2_000
-/** Longer than a put can take. */
+/** A resharding waits this long for a silent node, which is longer than a put can take. */
 const MAX_WAIT_MS = 15_000
 const POLL_MS = 100
 const IDLE_MS = 10_000
 
 /**
  * Keeps puts out of a stream while its shards change, without a request for each put. A node that
- * puts is listed in the log, and follows it. When it reads that a resharding has begun, it lets its
- * puts to that stream end, and says so. The ends of shards are taken when all listed nodes have.
+ * puts is listed as a writer in the state topic. When it reads there that a resharding has begun,
+ * it finishes its puts to that stream and reports so. Shards close when all writers have reported.
  */
 export class Writers {
   readonly #nodeId: number
   readonly #client: KafkaClient
   readonly #log: StateLog
   readonly #topics: Topics
-  /** The puts in progress, by topic id. */
+  /** The number of puts in progress, by topic id. */
   readonly #puts = new Map<string, number>()
   #term: string | undefined
   #listing: Promise<void> | undefined
@@ -35,13 +35,13 @@ export class Writers {
     this.#topics = topics
   }
 
-  /** True if no shard can close unless this node's copy of the log says that it is about to. */
+  /** True if no shard can close before this node has learned of the resharding. */
   get hasLease(): boolean {
     if (this.#log.ageMs > LEASE_MS) return false
     return this.#topics.isOnlyBroker || this.#isListed()
   }
 
-  /** Makes reshardings wait for this node, until it has been idle for a while. */
+  /** Lists this node as a writer, which reshardings wait for, until it has been idle a while. */
   list(): Promise<void> {
     this.used()
     this.#listing ??= this.#list().finally(() => {
@@ -68,8 +68,8 @@ export class Writers {
   }
 
   /**
-   * Resolves to the nodes that a resharding goes on without, or to undefined if it has to wait. One
-   * that has left the cluster may still run, but not for longer than its lease.
+   * Resolves to the silent nodes that a resharding may ignore, or to undefined if it has to wait. A
+   * node that has left the cluster may still put, but only until its lease ends.
    */
   async absentFrom(topicId: string, id: string, waitedMs: number): Promise<number[] | undefined> {
     if (this.#puts.has(topicId)) return undefined
@@ -82,7 +82,7 @@ export class Writers {
     return nodes.some((node) => silent.includes(node.id)) ? undefined : silent
   }
 
-  /** Removes the listing of an earlier process, or of other data, for which others would wait. */
+  /** Removes this node's listing from before a restart or restore, for which others would wait. */
   async startAgain(): Promise<void> {
     this.#term = undefined
     await this.#log.catchUp()
