@@ -24,14 +24,14 @@ export function may(user: EndUser, action: Action, type: Resource, name = CLUSTE
   return user.may(Operation[action], ResourceType[type], name)
 }
 
-/** Throws `HttpError`, the same whether the resource exists or not. */
+/** Throws `HttpError` if no ACL allows it. The error does not tell whether the resource exists. */
 export function authorize(user: EndUser, action: Action, type: Resource, name?: string): void {
   if (may(user, action, type, name)) return
   const resource = name === undefined ? type.toLowerCase() : `${type.toLowerCase()} ${name}`
   throw new CodedError(40301, `you may not ${VERBS[action]} the ${resource}`)
 }
 
-/** Throws `HttpError`, the same whether the topic and the group exist or not. */
+/** Throws `HttpError` unless the user may read the topic and the group, existing or not. */
 export function checkMayRead(user: EndUser, topic: string, groupId?: string): void {
   authorize(user, 'READ', 'TOPIC', topic)
   if (groupId !== undefined && !may(user, 'READ', 'GROUP', groupId)) {
@@ -56,7 +56,7 @@ export function charge(
   throw new HttpError(429, reason, { 'retry-after': seconds })
 }
 
-/** Returns a security under which no user may do anything with the topics that have secrets. */
+/** Wraps a listener's security so that no user has any right on topics that hold secrets. */
 export function hidingSecretTopics(security: ListenerSecurity): ListenerSecurity {
   return {
     host: security.host,

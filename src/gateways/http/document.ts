@@ -11,7 +11,7 @@ import * as subscriptions from './subscriptions/openapi.ts'
 
 /** What the `openapi.ts` of each part of the gateway exports. */
 interface Description {
-  /** By path, then by method. */
+  /** The OpenAPI operations, by path and then by method. */
   readonly paths: Readonly<Record<string, Readonly<Record<string, unknown>>>>
   readonly schemas: Readonly<Record<string, unknown>>
 }
@@ -32,10 +32,10 @@ const ERROR = {
   },
 }
 
-/** The guards and limits of the port, and the cluster, can refuse any request. */
+/** The default response of every operation, since the port or the cluster can refuse any. */
 const OTHER_RESPONSES = jsonAnswer('An error.')
 
-/** For a person who opens the address. It needs no login, and tells nothing of the cluster. */
+/** The answer to `GET /`. It needs no login, and tells nothing about the cluster. */
 const FRONT_PAGE = {
   name: 'Ottla HTTP gateway',
   version,
@@ -47,7 +47,6 @@ const FRONT_PAGE = {
   webhooks: 'GET /v1/subscriptions',
 }
 
-/** The front page and the OpenAPI file. */
 export function documentRoutes(): GatewayPart {
   const readable = (value: unknown) =>
     response(200, 'application/json', `${JSON.stringify(value, null, 2)}\n`)
@@ -76,7 +75,7 @@ export function openApiDocument(): object {
         'Kafka topics over HTTP. The gateway has the TLS, users, ACLs and quotas of a listener.',
     },
     servers: [{ url: '/' }],
-    // The empty one is for listeners without SASL.
+    // The empty alternative is for listeners without SASL.
     security: [{ basic: [] }, { bearer: [] }, {}],
     paths,
     components: {
@@ -89,7 +88,7 @@ export function openApiDocument(): object {
   }
 }
 
-/** Returns what is not an operation as it is. */
+/** Adds the default response to an operation. Other members of a path are returned unchanged. */
 function withOtherResponses(member: unknown): unknown {
   if (typeof member !== 'object' || member === null || !('responses' in member)) return member
   return { ...member, responses: Object.assign({ default: OTHER_RESPONSES }, member.responses) }

@@ -17,7 +17,7 @@ export class CodedError extends HttpError {
   }
 }
 
-/** The key of a conditional append does not have the expected offset. */
+/** The error for a conditional append whose key does not have the expected offset. */
 class Conflict extends HttpError {
   readonly currentOffset: number | undefined
 
@@ -32,7 +32,7 @@ export function entityTag(offset: number): HttpError['headers'] {
   return { etag: `"${offset}"` }
 }
 
-/** All routes have the format of the REST Proxy. */
+/** Encodes an error in the format of the REST Proxy, which all routes use. */
 export function errorResponse(error: HttpError): HttpResponse {
   return jsonResponse(error.status, errorBody(error))
 }
@@ -63,7 +63,7 @@ export function isClusterError(error: unknown): error is BrokerError | NetworkEr
   return error instanceof BrokerError || error instanceof NetworkError
 }
 
-/** Converts an error of the cluster. Returns other errors as they are. */
+/** Converts an error of the cluster to an `HttpError`. Returns other errors as they are. */
 export function asHttpError(error: unknown): unknown {
   if (error instanceof UnknownOutcome) return new HttpError(504, error.message)
   if (error instanceof ConflictError) return new Conflict(error)

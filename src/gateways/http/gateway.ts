@@ -6,10 +6,9 @@ import type { RequestBodies } from '../../http/request-bodies.ts'
 import type { Route } from '../../http/router.ts'
 import type { RunningService, ServiceContext } from '../../services/service.ts'
 
-/** What the parts of the gateway share. */
 export interface Gateway {
   readonly context: ServiceContext
-  /** For short requests. Long polls take a fork. */
+  /** The client for short requests. Long polls use a fork of it. */
   readonly client: KafkaClient
   readonly publisher: Publisher
   readonly security: ListenerSecurity
@@ -23,5 +22,5 @@ export interface GatewayPart extends Pick<RunningService, 'restored' | 'declarin
   close?(): Promise<void>
 }
 
-/** Of the login. */
+/** The realm of HTTP authentication. */
 export const REALM = 'ottla'

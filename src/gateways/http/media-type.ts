@@ -2,7 +2,7 @@ import { atOnce, STEP_LENGTH, type Steps } from '../../base/steps.ts'
 import { HttpError } from '../../http/http-error.ts'
 
 export interface MediaType {
-  /** In lower case and without parameters. Empty if the request has none. */
+  /** The type in lower case and without parameters. It is empty if the request has none. */
   readonly name: string
   readonly charset: string | undefined
 }
@@ -15,8 +15,8 @@ export function mediaTypeOf(contentType = ''): MediaType {
 }
 
 /**
- * Converts text to UTF-8 without a byte order mark. The mark, which files from Windows have, counts
- * for more than the charset. Throws `HttpError`.
+ * Converts text to UTF-8 without a byte order mark. Such a mark, which files from Windows have,
+ * overrides `charset`. Throws `HttpError`.
  */
 export function inUtf8(bytes: Buffer, charset?: string): Buffer {
   return atOnce(utf8InSteps(bytes, charset))
@@ -40,7 +40,9 @@ export function* utf8InSteps(bytes: Buffer, charset = 'utf-8'): Steps<Buffer> {
   }
 }
 
-/** JSON begins with a character of ASCII, which has a zero byte in UTF-16. */
+/**
+ * Detects UTF-16 and UTF-32 by a byte order mark, or by the zero bytes of JSON's first character.
+ */
 function wideEncodingOf(bytes: Buffer): string | undefined {
   const [first, second] = [bytes[0], bytes[1]]
   const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0)
@@ -58,7 +60,7 @@ function decoderOf(encoding: string) {
 }
 
 const HEAD_BYTES = 1_024
-/** Also behind comments or a code fence, which are then refused and not stored as text. */
+/** Also matches JSON behind comments or a code fence, which is then refused, not stored as text. */
 const LIKE_JSON = /^\s*(?:(?:\/\/|#|```)[^\r\n]*[\r\n]\s*)*[[{]/
 
 /** Reports whether a body is text that begins with an object or an array. */

@@ -1,4 +1,4 @@
-// What the `openapi.ts` of the parts are built from.
+// These helpers build the OpenAPI descriptions in the `openapi.ts` files.
 
 export const TEXT = { type: 'string' }
 export const INTEGER = { type: 'integer' }

@@ -24,7 +24,7 @@ export function refuse(name: string, reason: string): never {
   throw new HttpError(400, `"${name}" ${reason}`)
 }
 
-/** A `+` that was not encoded arrives as a space. */
+/** Matches ISO 8601. A space may stand for `+`, which arrives so if it was not encoded. */
 const TIME = /^(\d{4}-\d\d-\d\d)(?:(T\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+ -]\d\d:\d\d)?)?$/
 
 /** Parses milliseconds since 1970, or a time in ISO 8601. */
@@ -32,6 +32,6 @@ export function timeIn(text: string): number | undefined {
   if (/^\d{1,15}$/.test(text)) return Number(text)
   const [, date, time = 'T00:00', zone = 'Z'] = TIME.exec(text) ?? []
   const ms = date === undefined ? Number.NaN : parseDate(date + time + zone.replace(' ', '+'))
-  // Negative times have a meaning of their own to brokers.
+  // A time before 1970 becomes 0, since negative times have special meanings in ListOffsets.
   return Number.isNaN(ms) ? undefined : Math.max(0, ms)
 }

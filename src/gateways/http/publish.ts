@@ -38,7 +38,7 @@ export function refusalOfTopic(error: unknown): unknown {
   return isUnknown ? new CodedError(40401, error.message) : asHttpError(error)
 }
 
-/** Throws `HttpError`, the same whether the topic exists or not. */
+/** Throws `HttpError` unless the user may write to the topic, whether it exists or not. */
 export function checkMayPublish(user: EndUser, topic: string): void {
   authorize(user, 'WRITE', 'TOPIC', topic)
   if (isInternalTopic(topic) || topic === CLUSTER_METADATA_TOPIC) {
@@ -46,7 +46,7 @@ export function checkMayPublish(user: EndUser, topic: string): void {
   }
 }
 
-/** Converts the outcome of a record that failed. Only with 504 may the record be stored. */
+/** Converts the error of a record. Only after a 504 may the record have been stored. */
 export function refusalOf(failure: Error): HttpError {
   if (failure instanceof BrokerError && failure.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     return new CodedError(40402, failure.message)
@@ -55,7 +55,7 @@ export function refusalOf(failure: Error): HttpError {
   return error instanceof HttpError ? error : new HttpError(500, failure.message)
 }
 
-/** As with Kafka clients, the request that exceeds the quota passes, and later ones wait. */
+/** Charges the quota. As with Kafka clients, the request that exceeds it still passes. */
 function takeFrom(quota: Quota, records: readonly RecordToPublish[]): boolean {
   quota.produced(0)
   if (quota.throttleMs > 0) return false

@@ -24,10 +24,12 @@ export const PARTS: readonly ((gateway: Gateway) => GatewayPart)[] = [
   restProxy,
 ]
 
-/** Connections besides those of subscribers, who must not lock out publishers. */
+/** Connections that are allowed on top of the subscribers, so that they cannot lock out others. */
 const MAX_OTHER_CONNECTIONS = 4_096
 
-/** The log over HTTP: the REST Proxy, native routes, event streams, WebSocket and webhooks. */
+/**
+ * Starts the HTTP gateway: the REST Proxy, native routes, event streams, WebSocket and webhooks.
+ */
 export const start: StartService = async (context) => {
   const { env, config } = context
   const security = hidingSecretTopics(context.security)
@@ -45,7 +47,7 @@ export const start: StartService = async (context) => {
   const limits = {
     maxConnections: subscribers + MAX_OTHER_CONNECTIONS,
     maxConnectionsPerAddress: subscribers + MAX_OTHER_CONNECTIONS / 2,
-    // Only for the bodies that `SlowUploads` has room for.
+    // Only bodies that `SlowUploads` admits get this long.
     receiveTimeoutMs: 60_000,
     headersTimeoutMs: 8_000,
   }

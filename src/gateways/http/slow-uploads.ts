@@ -3,13 +3,13 @@ import { HttpError } from '../../http/http-error.ts'
 import { SMALL_BODY_BYTES } from '../../http/request-bodies.ts'
 import { Shares } from '../../http/shares.ts'
 
-/** The time that each request has for its body. */
+/** Every request gets this long to send its body. */
 const USUAL_MS = 8_000
 const MIN_TOTAL_BYTES = 128 * 1024 * 1024
 
 /**
- * Lets only some large bodies take longer than usual, so that slow senders cannot keep the memory
- * from others. Each counts with the size that it may reach, and one address may have half.
+ * Limits the large bodies that may take longer than `USUAL_MS`, so that slow senders cannot hold
+ * all memory. Each counts with the size that it may reach, and one address may have half.
  */
 export class SlowUploads {
   readonly #clock: Pick<Clock, 'after'>
@@ -44,7 +44,7 @@ export class SlowUploads {
   }
 }
 
-/** The end of the connection also ends the reading. */
+/** Returns the error for a slow body. It closes the connection, which ends the reading. */
 function tooSlow(): HttpError {
   const reason = `the body takes more than ${USUAL_MS / 1_000} s, and so do too many others`
   return new HttpError(408, `${reason}; try again later, or in smaller parts`, {

@@ -5,9 +5,9 @@ import type { Scheduler, Task } from './scheduler.ts'
 const MAX_BYTES = 64 * 1024 * 1024
 /** A full backlog closes connections that have not taken their bytes in this time. */
 const STALLED_MS = 2_000
-/** Those that wait go on at this share of the limit, so that they are not woken for each write. */
+/** Waiting tasks resume when the backlog is down to this share of its limit. */
 const LOW_SHARE = 0.75
-/** At this multiple of the limit, connections are closed however short their stall. */
+/** At this multiple of the limit, connections are closed even if they have only just stalled. */
 const HARD_FACTOR = 4
 
 interface Connection {
@@ -17,14 +17,14 @@ interface Connection {
 type Chunks = readonly Buffer[]
 
 /**
- * Bounds the bytes that slow connections have not taken yet. Each has those of one write; what they
- * share counts once. A connection that is closed loses nothing: its client resumes.
+ * Bounds the bytes that slow connections have not taken yet. Each holds one write, and bytes that
+ * several share count once. A closed connection loses nothing, because its client resumes.
  */
 export class Backlog {
   readonly #clock: Clock
   readonly #scheduler: Pick<Scheduler, 'add'>
   readonly #maxBytes: number
-  /** The oldest first. */
+  /** The pending write of each stalled connection, with the oldest first. */
   readonly #held = new Map<Connection, { readonly chunks: Chunks; readonly sinceMs: number }>()
   readonly #shares = new Map<Chunks, { readonly bytes: number; holders: number }>()
   readonly #waiting = new Set<Task>()
@@ -37,7 +37,7 @@ export class Backlog {
     this.#maxBytes = maxBytes
   }
 
-  /** For a task that would write bytes of its own. If there is no room, it runs when there is. */
+  /** Returns whether a task may write unshared bytes. If not, the task is run once it may. */
   hasRoomFor(task: Task): boolean {
     if (this.#bytes < this.#maxBytes) return true
     this.#waiting.add(task)

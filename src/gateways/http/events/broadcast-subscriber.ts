@@ -9,9 +9,7 @@ import type { Start, StartFinder } from './start-finder.ts'
 import { type Step, sharedAdvanceOver } from './step.ts'
 import { type Destination, Subscriber, type SubscriberContext } from './subscriber.ts'
 
-/**
- * More than the one step that a feed adds in a round, so that a subscriber can make up for a stall.
- */
+/** A feed adds one step in a turn. A subscriber may take more, to catch up after a stall. */
 const STEPS_PER_TURN = 4
 const NOWHERE = new Cursor('', [])
 
@@ -24,18 +22,18 @@ export interface BroadcastContext extends SubscriberContext {
 }
 
 /**
- * A subscriber that gets all records. It holds none of them, only a cursor: with that it takes the
- * steps of its feed, or pages of the history when the feed has left it behind.
+ * A subscriber without a group, which gets all records. It holds only a cursor, and reads from its
+ * topic's shared `Feed`, or from the `History` when it has fallen behind.
  */
 export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
   readonly #context: BroadcastContext
   readonly #sinceMs: number
   #feed: Feed | undefined
   #cursor = NOWHERE
-  /** Of the last event that was sent. */
+  /** The id of the last event that was sent. */
   #lastId: string | undefined
   #stepNumber = -1
-  /** Where it last read from the history. */
+  /** The partition that was last read from the history. */
   #partition = 0
 
   constructor(context: BroadcastContext, options: BroadcastOptions, to: Destination) {
@@ -44,7 +42,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
     this.#sinceMs = context.clock.monotonicMs()
   }
 
-  /** Tells how far a filter has come, so that the client does not resume long before that. */
+  /** Sends the position if a filter has skipped records, so that the client resumes from there. */
   override tick(): void {
     super.tick()
     if (this.isClosed || !this.isGreeted || this.destination.writer.isBusy) return
@@ -60,7 +58,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
     this.#cursor = cursor
     const { topic } = this.options
     const fields = { topic, partitions: layout.leaders.length, ...more }
-    // The new id counts only when the client knows all gaps.
+    // Only the last of these events has the id, so a client that resumes has seen all gaps.
     const idIf = (isLast: boolean) => (isLast ? cursor.id : undefined)
     return [
       notice('subscribed', idIf(gaps.length === 0), fields),
@@ -102,7 +100,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
     return true
   }
 
-  /** Returns false if the subscriber has to wait. */
+  /** Sends the events of a step. Returns false if the subscriber has to wait. */
   #take(step: Step): boolean {
     const events = this.#cursor.equals(step.before) && step.eventsFor(this.options.selection)
     if (events && events.recordCount <= this.credit) {
@@ -120,7 +118,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
       scheduler.add(this)
       return
     }
-    // The feed wakes all its subscribers for each step.
+    // The feed also wakes subscribers whose read from the history is still under way.
     if (history.isReading(this, feed, this.#partition)) return
     const lag = { feed, cursor: this.#cursor, sinceMs: this.#sinceMs }
     const pages = this.#cachedPages(lag)
@@ -128,7 +126,7 @@ export class BroadcastSubscriber extends Subscriber<BroadcastOptions> {
       if (this.#sendOwn(pages)) scheduler.add(this)
       return
     }
-    // Partitions take turns. The feed wakes those who lack only partitions without a leader.
+    // Partitions take turns. One without a leader is skipped until the feed wakes the subscriber.
     const { leaders } = feed.layout
     for (let step = 1; step <= leaders.length; step++) {
       const partition = (this.#partition + step) % leaders.length

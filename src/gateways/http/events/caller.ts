@@ -4,10 +4,9 @@ import { type EndUser, type ListenerSecurity, logIn } from '../../../http/listen
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import { REALM } from '../gateway.ts'
 
-/** Who subscribes. */
 export interface Caller {
   readonly user: EndUser
-  /** The user, or without a login the address. */
+  /** The user's principal, or the remote address if there is no login. */
   readonly name: string
 }
 
@@ -17,9 +16,8 @@ function callerOf(user: EndUser, { remoteAddress }: HttpRequest): Caller {
 }
 
 /**
- * Like `logIn`, but the value of the header may be in the query: browsers set no headers for an
- * EventSource or a WebSocket. The query comes first, since they add remembered passwords
- * themselves.
+ * Like `logIn`, but also takes `authorization` from the query, since browsers set no headers for an
+ * EventSource or a WebSocket. The query has priority over a password that a browser remembers.
  */
 export async function logInCaller(
   security: ListenerSecurity,
@@ -30,6 +28,6 @@ export async function logInCaller(
   if (authorization === null) return callerOf(await logIn(security, request, REALM), request)
   const user = await security.logIn({ authorization, certificate, remoteAddress })
   if (user !== undefined) return callerOf(user, request)
-  // Without a challenge, which would make the browser ask its user for a password.
+  // No challenge is sent, because it would make the browser ask its user for a password.
   throw new HttpError(401, 'Unauthorized')
 }

@@ -24,13 +24,13 @@ export class ConnectionWriter implements HttpStreamListener {
     return this.#isBusy
   }
 
-  /** Until then, the writer is busy. */
+  /** Attaches the stream. Until this call, the writer counts as busy. */
   open(stream: HttpStream): void {
     this.#stream = stream
     this.drained()
   }
 
-  /** If the writer is busy, the task runs when it is free. */
+  /** Returns whether the writer is free. If it is busy, the task is run once it is free. */
   isFreeFor(task: Task): boolean {
     if (!this.#isBusy) return true
     this.#waiting ??= new Set()

@@ -1,18 +1,18 @@
 import { HttpError } from '../../../http/http-error.ts'
 
-/** An id of this many partitions still fits in a request's headers. */
+/** An event id for this many partitions still fits in a request's headers. */
 export const MAX_PARTITIONS = 20_000
 
 const VERSION = '1'
 const TAG_LENGTH = 8
 const MAX_VARINT_BYTES = 8
 
-/** Enough of a topic's id to tell it from another topic of its name. */
+/** Returns a prefix of a topic's id, which tells it from an earlier topic of the same name. */
 export function tagOf(topicId: string): string {
   return topicId.slice(0, TAG_LENGTH)
 }
 
-/** The offset of the next record in each partition of a topic; 0 in those that it does not know. */
+/** The offset of the next record in each partition of a topic. Missing partitions are at 0. */
 export class Cursor {
   readonly tag: string
   readonly offsets: readonly number[]
@@ -23,7 +23,6 @@ export class Cursor {
     this.offsets = offsets
   }
 
-  /** Throws `HttpError`. */
   static parse(id: string): Cursor {
     const [, tag, text = ''] = /^1([\w-]{8})([\w-]+)$/.exec(id) ?? []
     const offsets = offsetsIn(Buffer.from(text, 'base64url'))
@@ -50,7 +49,7 @@ export class Cursor {
   }
 }
 
-/** Sets an offset, and leaves no holes before it. */
+/** Sets a partition's offset, and fills missing partitions before it with 0. */
 export function setOffset(offsets: number[], partition: number, offset: number): void {
   while (offsets.length < partition) offsets.push(0)
   offsets[partition] = offset
@@ -59,8 +58,9 @@ export function setOffset(offsets: number[], partition: number, offset: number):
 let scratch = Buffer.alloc(0)
 
 /**
- * The version, the tag, and varints in Base64: the number of partitions, then for each its
- * difference to the one before, in zigzag form. A 0 is followed by the number of further zeros.
+ * Encodes an event id: the version, the tag, and varints in Base64. These are the number of
+ * partitions, then each offset's zigzag difference to the one before. A 0 is followed by a count of
+ * more zeros.
  */
 export function idOf(tag: string, offsets: readonly number[]): string {
   const maxBytes = (offsets.length + 1) * MAX_VARINT_BYTES
@@ -79,7 +79,7 @@ export function idOf(tag: string, offsets: readonly number[]): string {
   return `${VERSION}${tag}${scratch.toString('base64url', 0, end)}`
 }
 
-/** Offsets exceed the 32 bits of JavaScript's shifts. */
+/** This uses division, because offsets exceed the 32 bits of JavaScript's shifts. */
 function writeVarint(start: number, value: number): number {
   let at = start
   let rest = value

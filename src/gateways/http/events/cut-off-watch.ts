@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../../env/env.ts'
 
 const LOOK_MS = 1_000
-/** Outlasts the election of a controller. */
+/** The node must be unready in this many checks, which outlasts the election of a controller. */
 const LOOKS = 5
 
 interface Context {
@@ -23,7 +23,7 @@ export class CutOffWatch {
     this.#context = context
   }
 
-  /** Idempotent. The watch stops by itself without subscribers. */
+  /** Starts the watch unless it is running. It stops by itself when no subscriber is left. */
   start(): void {
     if (this.#timer === undefined) this.#lookLater(1)
   }

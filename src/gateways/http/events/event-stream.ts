@@ -73,7 +73,7 @@ async function subscribe(
   return { status: 200, headers: HEADERS, body: '', stream }
 }
 
-/** Other parameters pass, since polyfills and proxies add their own. */
+/** Refuses near misses of known options. Other parameters pass, since proxies add their own. */
 function checkSpelling(query: URLSearchParams): void {
   for (const name of [...query.keys()].slice(0, MAX_CHECKED_NAMES)) {
     if (name.length > MAX_CHECKED_LENGTH || KNOWN_PARAMETERS.includes(name)) continue
@@ -82,9 +82,9 @@ function checkSpelling(query: URLSearchParams): void {
   }
 }
 
-/** Bytes that are not UTF-8 have become U+FFFD, with which the selection would match nothing. */
+/** Refuses options that are not UTF-8. Such bytes have become U+FFFD, and would match nothing. */
 function checkEncoding({ query, search = '' }: HttpRequest): void {
-  // A key may really have that character.
+  // A key may really contain U+FFFD.
   if (/%EF%BF%BD/i.test(search)) return
   for (const name of ['key', 'filter', 'fields']) {
     if (query.getAll(name).some((value) => value.includes('\ufffd'))) {
@@ -93,7 +93,9 @@ function checkEncoding({ query, search = '' }: HttpRequest): void {
   }
 }
 
-/** The header comes first: an EventSource reconnects with the URL that it began with. */
+/**
+ * Reads options from the query. The header Last-Event-ID has priority, as the URL's id is older.
+ */
 function optionsOf(request: HttpRequest): OptionSource {
   const { query } = request
   return (name) => {

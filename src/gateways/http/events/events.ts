@@ -3,18 +3,18 @@ import { errorBody } from '../errors.ts'
 
 export interface Event {
   readonly type: 'record' | 'subscribed' | 'position' | 'gap' | 'failure'
-  /** What a subscriber resumes with after this event. */
+  /** The id with which a subscriber resumes after this event. */
   readonly id: string | undefined
-  /** An object, on one line. */
+  /** The event's data: a JSON object on one line. */
   readonly json: string
 }
 
-/** Records that a subscriber does not get, or that are not what they were. */
+/** Tells a subscriber that it misses records, or that the log was truncated or replaced. */
 export interface Gap {
   readonly reason: 'removed' | 'unreadable' | 'truncated' | 'recreated'
   readonly message: string
   readonly partition?: number
-  /** Where the subscriber was, and where it continues. */
+  /** The offset at which the subscriber was. It continues at `to`. */
   readonly from?: number
   readonly to?: number
 }
@@ -31,7 +31,7 @@ export function failure(error: HttpError): Event {
 export class Events {
   readonly list: readonly Event[]
   readonly recordCount: number
-  /** Without the ids, which fetch quotas do not count. */
+  /** The length of the events' JSON without their ids. Fetch quotas are charged by it. */
   readonly jsonLength: number
   #ofStream: readonly Buffer[] | undefined
   #ofSocket: { readonly name: string; readonly messages: readonly Buffer[] } | undefined
@@ -42,9 +42,7 @@ export class Events {
     this.jsonLength = list.reduce((length, { json }) => length + json.length, 0)
   }
 
-  /**
-   * Returns the messages for a WebSocket's subscription of this name; without one, a stream's text.
-   */
+  /** Encodes the events for the WebSocket subscription `name`, or else as server-sent events. */
   chunks(name: string | undefined): readonly Buffer[] {
     if (name === undefined) {
       this.#ofStream ??= [Buffer.from(this.list.map(streamText).join(''))]
@@ -58,7 +56,7 @@ export class Events {
   }
 }
 
-/** Records have no name, so that `onmessage` gets them and nothing else. */
+/** Formats a server-sent event. Only records lack a name, so `onmessage` gets only them. */
 export function streamText({ type, id, json }: Event): string {
   const name = type === 'record' ? '' : `event: ${type}\n`
   return `${name}${id === undefined ? '' : `id: ${id}\n`}data: ${json}\n\n`

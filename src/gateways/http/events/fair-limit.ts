@@ -13,13 +13,13 @@ export class FairLimit {
   readonly #counts = new Map<string, number>()
   #total = 0
 
-  /** `what` follows the number in a refusal. */
+  /** `what` names the counted things in the message of a refusal. */
   constructor(max: number, what: string) {
     this.#max = max
     this.#what = what
   }
 
-  /** Returns the function that gives it back, to be called once. Throws `HttpError`. */
+  /** Takes one unit, and returns a function that gives it back. Throws `HttpError` at the limit. */
   take({ name }: Caller): () => void {
     const count = this.#counts.get(name) ?? 0
     if (this.#total >= this.#max) {

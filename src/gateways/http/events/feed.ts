@@ -12,7 +12,7 @@ import type { Subscriber } from './subscriber.ts'
 
 const MAX_WAIT_MS = 1_000
 const FETCH_BYTES = 1024 * 1024
-/** Between two looks at the metadata, for new partitions and for successors of silent leaders. */
+/** How often the metadata is refreshed, to find new partitions and new leaders. */
 const REFRESH_MS = 2_000
 export const RETRY_MS = 200
 const KEPT_MS = 10_000
@@ -22,14 +22,14 @@ export interface FeedContext {
   readonly client: KafkaClient
   readonly clock: Clock
   readonly scheduler: Scheduler
-  /** How much of its latest records a feed may keep. */
+  /** Returns how many bytes of its latest records a feed may keep. */
   maxFeedBytes(): number
 }
 
 /**
- * Reads the new records of a topic once for all subscribers of this node, and keeps the latest as
- * numbered steps. It adds a step only when all subscribers have had their turn for the last one,
- * and never waits for one that cannot write.
+ * Reads a topic's new records once for all subscribers of this node, and keeps the latest as
+ * numbered chunks called steps. It adds a step only after every subscriber has had a turn for the
+ * last one, and never waits for a subscriber that cannot write.
  */
 export class Feed implements Task {
   readonly queue = 'live'
@@ -72,7 +72,7 @@ export class Feed implements Task {
     return this.#steps[number - this.#first]
   }
 
-  /** Returns the number of the oldest kept step since that time, or else of the next one. */
+  /** Returns the number of the first kept step since `sinceMs`, or else that of the next step. */
   firstSince(sinceMs: number): number {
     return this.#first + this.#steps.findLastIndex(({ atMs }) => atMs < sinceMs) + 1
   }
@@ -99,7 +99,7 @@ export class Feed implements Task {
     for (let bytes = 0; bytes < PAGE_BYTES / 2; ) {
       const page = this.#nextPage()
       if (page === undefined) break
-      // The partition's leader has changed, and both have answered.
+      // This page is stale. After a change of leader, both the old and the new one may answer.
       if (page.from !== (offsets[page.partition] ?? 0)) continue
       setOffset(offsets, page.partition, page.to)
       pages.push(page)
@@ -121,7 +121,7 @@ export class Feed implements Task {
     if (this.#arrived.length > 0) scheduler.add(this)
   }
 
-  /** Leaders take turns. */
+  /** Returns the next fetched page. The responses of different leaders take turns. */
   #nextPage(): Page | undefined {
     for (let each = this.#arrived.shift(); each !== undefined; each = this.#arrived.shift()) {
       const { value } = each.pages.next()
@@ -161,7 +161,7 @@ export class Feed implements Task {
     this.#timer = this.#context.clock.after(delayMs, () => void this.#refresh())
   }
 
-  /** Never gives up on the cluster: a stream outlasts any failover. */
+  /** Fetches from one leader, and retries for ever, so that a stream outlasts any failover. */
   async #follow(leader: number): Promise<void> {
     this.#followed.add(leader)
     for (let round = 0; !this.#isClosed && this.#layout.leaders.includes(leader); round++) {
@@ -179,7 +179,7 @@ export class Feed implements Task {
   async #fetch(leader: number, round: number): Promise<boolean> {
     const layout = this.#layout
     const led = layout.leaders.flatMap((each, partition) => (each === leader ? partition : []))
-    // A busy partition must not starve the others.
+    // The order of the partitions rotates, so that a busy one cannot starve the others.
     led.push(...led.splice(0, round % led.length))
     const offsets = new Map(led.map((partition) => [partition, this.#head.at(partition)]))
     const fetch = { layout, leader, offsets, maxWaitMs: MAX_WAIT_MS, maxBytes: FETCH_BYTES }
@@ -211,7 +211,7 @@ export class Feed implements Task {
     this.#followAll()
   }
 
-  /** The last subscriber to go closes the feed. */
+  /** Fails all subscribers. The feed is closed when the last of them has left. */
   #fail(error: unknown): void {
     for (const subscriber of this.subscribers) subscriber.fail(error)
   }

@@ -9,7 +9,7 @@ const MAX_CHARACTERS = 4_096
 const MAX_DEPTH = 8
 const MAX_VALUES = 1_000_000
 
-/** Some fields of an object, and in turn some of theirs. */
+/** A tree of the selected fields of a JSON object. */
 export interface Fields {
   isWhole: boolean
   readonly inner: Map<string, Fields>
@@ -30,8 +30,8 @@ export function parseFields(text: string): Fields {
 }
 
 /**
- * Cuts a JSON object, or each object of an array, down to the fields, which keep their text.
- * Returns any other value as it is, and one beyond the limits of JSON.
+ * Reduces a JSON object, or each object of an array, to the selected fields. Any other value, and
+ * one beyond the limits for JSON, is returned unchanged.
  */
 export function withOnly(fields: Fields, value: Buffer | null): Buffer | null {
   if (value === null || !isUtf8(value)) return value

@@ -6,10 +6,10 @@ import { HttpError } from '../../../http/http-error.ts'
 import type { GroupOptions } from './options.ts'
 
 const MARK = /-filter-[\da-f]{16}$/
-/** A member with another filter may be about to leave. */
+/** The pauses between repeated checks, since a member with another filter may be about to leave. */
 const PAUSES_MS = [50, 150, 400]
 
-/** The client id of a node's member in the share group, which tells other nodes of its filter. */
+/** Returns the client id for the share group. A hash in it tells other nodes of the filter. */
 export function memberClientId(clientId: string, { selection }: GroupOptions): string {
   if (selection.hasAllRecords) return clientId
   const hash = createHash('sha256').update(selection.recordsName).digest('hex')
@@ -17,9 +17,9 @@ export function memberClientId(clientId: string, { selection }: GroupOptions): s
 }
 
 /**
- * Rejects with `HttpError` if a member reads the topic with another filter, since each counts as
- * done what it leaves out. `client` is that of a member that has joined, so of two that come at
- * once, one at least sees the other.
+ * Rejects with `HttpError` if a member reads the topic with another filter, since each member
+ * acknowledges the records that it filters out. `client` must have joined the group already, so
+ * that of two members that join at once, at least one sees the other.
  */
 export async function checkOtherMembers(client: KafkaClient, options: GroupOptions): Promise<void> {
   for (const pauseMs of [...PAUSES_MS, undefined]) {

@@ -9,9 +9,9 @@ import { layoutOf } from './layout.ts'
 import type { GroupOptions } from './options.ts'
 import { type Destination, Subscriber, type SubscriberContext } from './subscriber.ts'
 
-/** Of one write, unless a record is larger. */
+/** The size of one write, unless a single record is larger. */
 const WRITE_BYTES = 128 * 1024
-/** Between two looks for leases that have expired, or were settled through other nodes. */
+/** The first pause between checks for leases that expired or were settled on other nodes. */
 const FIRST_LOOK_MS = 20
 const MAX_LOOK_MS = 1_000
 /** A group keeps its own position. An id only marks the requests of a client that reconnects. */
@@ -20,21 +20,20 @@ const EVENT_ID = 'group'
 export interface GroupContext extends SubscriberContext {
   readonly client: KafkaClient
   readonly leases: Leases
-  /** Throws `HttpError`. */
   joinGroup(member: Member, caller: Caller, options: GroupOptions): Group
   leaveGroup(member: Member, options: GroupOptions): void
 }
 
-/** A subscriber that gets a share of the records, each with a lease. */
+/** A subscriber in a group. It gets a share of the records, each with a lease. */
 export class GroupSubscriber extends Subscriber<GroupOptions> implements Member {
   readonly #context: GroupContext
-  /** The ids of the leases that it was sent and has not settled. */
+  /** The ids of the leases that the client was sent and has not settled. */
   readonly #unsettled = new Set<string>()
   #group: Group | undefined
   #given: LeasedRecord[] = []
   /** With automatic acknowledgement: the records of a write that the socket has not taken yet. */
   #written: readonly LeasedRecord[] = []
-  /** How many records fit in a write, by the size of the last ones. It asks for no more. */
+  /** How many records fit in a write, judged by the last ones. No more are leased at once. */
   #perWrite = Infinity
   #look: Timer | undefined
   #lookMs = FIRST_LOOK_MS
@@ -65,7 +64,7 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
     return [notice('subscribed', EVENT_ID, fields)]
   }
 
-  /** Leases that were sent stay: their acknowledgements may come on other connections. */
+  /** Leaves the group. Sent leases stay, since they may be acknowledged on other connections. */
   protected leave(): void {
     const group = this.#group
     if (group === undefined) return
@@ -92,7 +91,7 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
     else this.#lookLater(group)
   }
 
-  /** Others get what it cannot send now. */
+  /** Returns the unsent records to the group, so that other subscribers can have them. */
   #withdraw(group: Group): void {
     group.withdraw(this)
     for (const record of this.#given) void group.consumer.settle(record, { type: 'return' })
@@ -124,7 +123,7 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
     group.unsettled.set(leaseId, this.#freeing(group, leaseId))
   }
 
-  /** In a function of its own, so that the closure does not keep the record. */
+  /** Makes the callback that frees a lease. Made here, the closure does not keep the record. */
   #freeing(group: Group, leaseId: string): () => void {
     return () => {
       this.#unsettled.delete(leaseId)
@@ -146,7 +145,7 @@ export class GroupSubscriber extends Subscriber<GroupOptions> implements Member 
   async #freeIfEnded(group: Group, id: string): Promise<boolean> {
     const { groupId, topic } = this.options
     const checked = this.#context.leases.settle(groupId, topic, id, { type: 'check' })
-    // Without a leader it is not known, and the next look may tell.
+    // If the check fails, the lease counts as running until the next check.
     const isRunning = await checked.catch(() => true)
     if (!isRunning) group.unsettled.get(id)?.()
     return !isRunning

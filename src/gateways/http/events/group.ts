@@ -12,15 +12,13 @@ import { MAX_RECORDS_PER_REQUEST, Prefetcher } from './prefetcher.ts'
 const START_AT = { start: 'earliest', end: 'latest' } as const
 
 export interface Member {
-  /** How many more records it can be given now. */
+  /** How many more records the subscriber can take now. */
   readonly room: number
   give(record: LeasedRecord): void
   fail(error: unknown): void
 }
 
-/**
- * The subscribers of a topic in one group on this node. They share one member of the share group.
- */
+/** This node's subscribers of one topic in one group. They act as one share group member. */
 export class Group {
   readonly members = new Set<Member>()
   readonly consumer: LeaseConsumer
@@ -54,7 +52,7 @@ export class Group {
     throw disagreement(groupId, isSame ? 'order' : 'filter or key')
   }
 
-  /** Resolves when the group has its start, and no other filter. Rejects like the client too. */
+  /** Resolves when the group has its start offsets and no member has another filter. */
   ready(): Promise<void> {
     const { world, settings } = this.#client
     this.#checked ??= this.consumer
@@ -127,7 +125,7 @@ export class Group {
     }
   }
 
-  /** The last member to go closes the group. */
+  /** Fails all members. The group is closed when the last of them has left. */
   #fail(error: unknown): void {
     for (const member of this.members) member.fail(error)
   }

@@ -12,17 +12,17 @@ import type { Subscriber } from './subscriber.ts'
 
 const FETCH_BYTES = 256 * 1024
 const PARTITIONS_PER_FETCH = 100
-/** Of the records. Their encodings, which go with them, take a multiple of that. */
+/** The cache's limit on the bytes of records. Their cached encodings take a multiple of that. */
 const MAX_CACHED_BYTES = 16 * 1024 * 1024
-/** Also bounds the number of pages, which are searched one by one. */
+/** A page counts as at least this size, which bounds the pages that a lookup searches. */
 const MIN_PAGE_BYTES = 8 * 1024
 const CACHED_MS = 10_000
 
-/** What a subscriber lacks of the records that its feed has passed. */
+/** A subscriber's position, which is behind the records that its feed still keeps. */
 export interface Lag {
   readonly feed: Feed
   readonly cursor: Cursor
-  /** When it subscribed. What was read before may since have been removed or compacted. */
+  /** When the subscriber began. Pages read earlier may have since been removed or compacted. */
   readonly sinceMs: number
 }
 
@@ -45,9 +45,9 @@ export class History {
   readonly #client: KafkaClient
   readonly #clock: Clock
   readonly #scheduler: Scheduler
-  /** By leader. */
+  /** The waiting reads, by the node id of the leader. */
   readonly #queues = new Map<number, Map<Subscriber, ReadRequest>>()
-  /** The oldest first. */
+  /** The cached pages, with the oldest first. */
   readonly #cached = new Set<Cached>()
   readonly #byPartition = new Map<string, Cached[]>()
   #bytes = 0
@@ -68,7 +68,7 @@ export class History {
       ?.page
   }
 
-  /** Runs the subscriber when that page has been read, or that has failed. */
+  /** Queues a read of the partition's next page, and runs the subscriber when it has ended. */
   read(subscriber: Subscriber, lag: Lag, partition: number): void {
     const leader = lag.feed.layout.leaders[partition] ?? -1
     const isIdle = !this.#queues.has(leader)
@@ -77,7 +77,7 @@ export class History {
     if (isIdle) void this.#serve(leader, queue)
   }
 
-  /** False if the partition's leader has changed since `read`, since the old one may be silent. */
+  /** Returns whether the subscriber's read waits at the partition's current leader. */
   isReading(subscriber: Subscriber, { layout }: Feed, partition: number): boolean {
     return this.#queues.get(layout.leaders[partition] ?? -1)?.has(subscriber) === true
   }
@@ -140,7 +140,7 @@ export class History {
     return read
   }
 
-  /** The wanted partition first, and those that the subscriber will want next. */
+  /** Returns the offsets to fetch: the wanted partition first, then those that are needed next. */
   #offsetsFor(leader: number, request: ReadRequest): Map<number, number> {
     const { feed, cursor } = request
     const { leaders } = feed.layout
@@ -154,7 +154,7 @@ export class History {
     return offsets
   }
 
-  /** Makes room first, so that the pages of one fetch never push out each other. */
+  /** Caches the pages. Eviction comes first, so the pages of one fetch never evict each other. */
   #keep(feed: Feed, pages: readonly Page[]): void {
     const atMs = this.#clock.monotonicMs()
     this.#evict((oldest) => this.#bytes > MAX_CACHED_BYTES || oldest.atMs < atMs - CACHED_MS)
@@ -182,7 +182,7 @@ export class History {
   }
 }
 
-/** The last record of a huge batch keeps all of it in memory. */
+/** Returns the size of the buffers that a page keeps alive. One record can pin a huge batch. */
 function bytesPinnedBy({ records }: Page, counted: Set<ArrayBufferLike>): number {
   let bytes = 0
   for (const { key, value, headers } of records) {

@@ -44,7 +44,7 @@ export class Hub implements BroadcastContext, GroupContext, FeedContext {
   readonly subscriberLimit: FairLimit
   readonly #feedLimit = new FairLimit(MAX_FEEDS, 'topics with subscribers')
   readonly #groupLimit = new FairLimit(MAX_GROUPS, 'groups with subscribers')
-  /** By topic id. */
+  /** The key is the topic id. */
   readonly #feeds = new Map<string, { readonly feed: Feed; readonly free: () => void }>()
   readonly #groups = new Map<string, { readonly group: Group; readonly free: () => void }>()
   readonly #leaving = new Set<Promise<void>>()
@@ -140,7 +140,7 @@ export class Hub implements BroadcastContext, GroupContext, FeedContext {
     this.#leaving.add(leaving)
   }
 
-  /** Like `Leases.settle`. A subscriber of this node that has the lease gets room at once. */
+  /** Settles a lease. If a subscriber of this node holds it, that one has room again at once. */
   async settle(groupId: string, topic: string, id: string, how: Settlement): Promise<boolean> {
     const group = this.#groups.get(keyOf({ groupId, topic }))?.group
     if (how.type !== 'extend') group?.unsettled.get(id)?.()

@@ -4,15 +4,15 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { CodedError } from '../errors.ts'
 
-/** A topic, as the metadata has it. */
+/** A topic's id and the leaders of its partitions. */
 export interface Layout {
   readonly topic: string
   readonly topicId: string
-  /** By partition; negative for none. */
+  /** The leader of each partition, or a negative number if it has none. */
   readonly leaders: readonly number[]
 }
 
-/** Rejects with `HttpError` if there is no such topic, else like the client. */
+/** Looks up a topic in the metadata. Rejects with `HttpError` if it does not exist. */
 export async function layoutOf(client: KafkaClient, topic: string): Promise<Layout> {
   const [found] = (await client.metadata([topic])).topics
   if (found === undefined || found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {

@@ -5,10 +5,10 @@ import { shown } from '../../../services/input/input-error.ts'
 import { refuse } from '../parameters.ts'
 import type { OptionSource } from './options.ts'
 
-/** A JSON object of a client. */
+/** A JSON object that a client has sent. */
 export type Message = Readonly<Record<string, unknown>>
 
-/** Throws `HttpError`, like all functions here. */
+/** Parses a JSON object. Throws `HttpError`, like all functions in this file. */
 export function parseMessage(text: string, what: string): Message {
   let value: unknown
   try {
@@ -25,7 +25,7 @@ function isMessage(value: unknown): value is Message {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** A misspelt option must not pass for a default. */
+/** Refuses unknown fields, so that a misspelt option does not silently get its default. */
 export function checkFields(message: Message, known: readonly string[]): void {
   const unknown = Object.keys(message).find((name) => !known.includes(name))
   if (unknown === undefined) return

@@ -6,7 +6,7 @@ export interface BroadcastOptions {
   readonly topic: string
   readonly selection: Selection
   readonly groupId: undefined
-  /** A number is a time since 1970. */
+  /** Where to start. A number is a time in milliseconds since 1970. */
   readonly from: 'start' | 'end' | number | Cursor
 }
 
@@ -14,7 +14,7 @@ export interface GroupOptions {
   readonly topic: string
   readonly selection: Selection
   readonly groupId: string
-  /** For a new group. */
+  /** Where the group starts if it is new. */
   readonly from: 'start' | 'end' | undefined
   readonly isOrderedByKey: boolean
   readonly isAutomatic: boolean

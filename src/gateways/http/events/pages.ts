@@ -16,15 +16,15 @@ export interface Page {
   readonly from: number
   readonly to: number
   readonly records: readonly ReceivedRecord[]
-  /** The JSON of the whole records, as far as a subscriber has needed it. */
+  /** A cache of each record's JSON with all fields. It is filled as subscribers need it. */
   readonly json: (string | undefined)[]
-  /** About what the records take, in memory or as events. */
+  /** The approximate size of the records, in memory or as events. */
   readonly bytes: number
-  /** Why there are no records, if some were there. */
+  /** Set if the records in this range were removed or cannot be read. */
   readonly loss?: Pick<Gap, 'reason' | 'message'>
 }
 
-/** What a subscriber is sent at once, unless a record is larger. */
+/** The size of a page, which a subscriber is sent at once. A larger record is a page by itself. */
 export const PAGE_BYTES = 32 * 1024
 
 const RECORD_OVERHEAD_BYTES = 300
@@ -41,14 +41,14 @@ export interface PageFetch {
 }
 
 export interface FetchedPages {
-  /** Decompresses a batch at a time, as it is read. */
+  /** Yields the pages, and decompresses each batch only when it is reached. */
   readonly pages: Generator<Page, void>
   readonly hasErrors: boolean
-  /** Whether a partition ends before its offset. */
+  /** True if a partition's log ends before the requested offset. */
   readonly isTruncated: boolean
 }
 
-/** Sends one Fetch request. Rejects like the client. */
+/** Sends one Fetch request, and cuts the response into pages. */
 export async function fetchPages(client: KafkaClient, fetch: PageFetch): Promise<FetchedPages> {
   const { layout, leader, offsets, maxWaitMs, maxBytes } = fetch
   const { topic, topicId } = layout
@@ -128,7 +128,7 @@ function* pagesOf(
   if (position > page.from) yield cut(position)
 }
 
-/** About what a record takes, in memory or as an event. */
+/** Returns the approximate size of a record, in memory or as an event. */
 export function bytesOf({ key, value, headers }: ReceivedRecord): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) {

@@ -2,7 +2,7 @@ import type { LeaseConsumer, LeasedRecord } from '../../../client/lease-consumer
 import type { Clock, Timer } from '../../../env/env.ts'
 
 export const MAX_RECORDS_PER_REQUEST = 500
-/** What subscribers have not taken by then goes back, for those of other nodes. */
+/** Prefetched records that nobody has taken after this time are returned to the share group. */
 const KEPT_MS = 200
 
 /**
@@ -13,7 +13,7 @@ export class Prefetcher {
   readonly #consumer: Pick<LeaseConsumer, 'next' | 'settle'>
   readonly #clock: Pick<Clock, 'after'>
   #records: LeasedRecord[] = []
-  /** Doubles as long as the records of each request are taken in time. */
+  /** How many records to ask for. It doubles as long as subscribers take them in time. */
   #ahead = 0
   #timer: Timer | undefined
 
@@ -22,7 +22,6 @@ export class Prefetcher {
     this.#clock = clock
   }
 
-  /** Like `LeaseConsumer.next`. */
   async next(maxRecords: number): Promise<readonly LeasedRecord[]> {
     if (this.#records.length === 0) {
       this.#timer?.cancel()

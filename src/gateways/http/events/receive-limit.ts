@@ -5,7 +5,7 @@ interface Sender {
   drop(): void
 }
 
-/** Bounds the bytes that WebSockets have sent and that are not carried out yet. */
+/** Bounds the bytes of WebSocket messages that have arrived and are not processed yet. */
 export class ReceiveLimit {
   readonly #maxBytes: number
   readonly #held = new Map<Sender, number>()
@@ -15,7 +15,7 @@ export class ReceiveLimit {
     this.#maxBytes = maxBytes
   }
 
-  /** Sets what a sender has. Beyond the limit, those with the most are dropped. */
+  /** Sets a sender's pending bytes. Beyond the limit, the sender with the most is dropped. */
   set(sender: Sender, bytes: number): void {
     this.#bytes += bytes - (this.#held.get(sender) ?? 0)
     if (bytes === 0) this.#held.delete(sender)

@@ -18,7 +18,6 @@ import { SocketSession } from './socket-session.ts'
 /** A record of the default `max.message.bytes` fits, also in Base64. */
 const MAX_MESSAGE_BYTES = 2 * 1024 * 1024
 
-/** Server-sent events and WebSocket. */
 export function eventRoutes(gateway: Gateway): GatewayPart {
   const hub = new Hub(gateway)
   return {

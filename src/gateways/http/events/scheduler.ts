@@ -1,7 +1,7 @@
 import type { Clock } from '../../../env/env.ts'
 import { endOfTurn, othersTurn } from '../../../env/pause.ts'
 
-/** The time of each queue in a turn of the event loop. No queue waits for the end of another. */
+/** How long each queue may run in one turn of the event loop, so that none starves another. */
 const MS_PER_TURN = { live: 3, costly: 1, behind: 2 } as const
 
 export interface Task {
@@ -20,13 +20,13 @@ export class Scheduler {
     this.#clock = clock
   }
 
-  /** A task that waits already keeps its place. */
+  /** Queues a task. A task that is already queued keeps its place. */
   add(task: Task): void {
     this.#queues[task.queue].add(task)
     if (!this.#isRunning) void this.#run()
   }
 
-  /** Resolves after the tasks that wait in that queue now. */
+  /** Resolves when the tasks that are in the queue now have run. */
   turnIn(queue: Task['queue']): Promise<void> {
     return new Promise((run) => this.add({ queue, run }))
   }

@@ -6,20 +6,20 @@ import { type Fields, parseFields, withOnly } from './fields.ts'
 import { bytesOf } from './pages.ts'
 
 /**
- * A small batch can decompress to much more. Escapes make an event up to six times its record, and
- * one beyond the backlog would get each connection closed that resumes before it.
+ * A larger record is sent without its content. Escapes make an event up to six times its record,
+ * and an event beyond the backlog's limit would close each connection that reaches it.
  */
 const MAX_RECORD_BYTES = 10 * 1024 * 1024
 const MAX_KEYS = 100
 const MAX_KEY_CHARACTERS = 8_192
 
-/** Which records a subscriber gets, and what of them. */
+/** Selects the records that a subscriber gets, and their fields. */
 export class Selection {
-  /** Equal for selections of the same records. */
+  /** A text that is equal for selections of the same records. */
   readonly recordsName: string
-  /** Equal for subscribers that get the same bytes. */
+  /** A text that is equal for selections of the same records and fields. */
   readonly name: string
-  /** As `keyText` writes them. Empty for any key. */
+  /** The wanted keys, converted by `keyText`. An empty list allows any key. */
   readonly keys: readonly string[]
   readonly #filter: Filter | undefined
   readonly #fields: Fields | undefined
@@ -64,7 +64,7 @@ function oversizedJson({ topic, partition, offset, timestampMs }: ReceivedRecord
   return JSON.stringify({ topic, partition, offset, timestamp: timestampMs, ...nothing })
 }
 
-/** A character for each byte, so that keys which are not UTF-8 stay different. */
+/** Converts a key to one character per byte, so that keys which are not UTF-8 stay different. */
 export function keyText(key: Buffer): string {
   return key.toString('latin1')
 }

@@ -22,10 +22,10 @@ export const FIELDS_OF: Readonly<Record<Action, readonly string[]>> = {
   extend: ['leases', 'leaseMs'],
 }
 
-/** `applied` is false for a lease that had ended; with an error, it is not known. */
+/** `applied` is false if the lease had already ended. After an error, the outcome is unknown. */
 type Result = { readonly lease: string } & ({ applied: boolean } | ReturnType<typeof errorBody>)
 
-/** Resolves to a result for each lease, when that is stored. Rejects with `HttpError`. */
+/** Settles the leases of a message, and resolves to a result for each when that is stored. */
 export async function settle(
   hub: Hub,
   user: EndUser,

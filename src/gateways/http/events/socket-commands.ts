@@ -17,13 +17,13 @@ const CREDIT = { min: 0, max: 2 ** 31 - 1 }
 const ALWAYS = ['type', 'ref']
 const TYPES = ['publish', 'subscribe', 'unsubscribe', 'credit', ...ACTIONS]
 
-/** What the messages of a WebSocket do. Refusals are `HttpError`. */
+/** Executes the messages of one WebSocket. Its methods refuse with `HttpError`. */
 export class SocketCommands {
   readonly #hub: Hub
   readonly #caller: Caller
   readonly #writer: ConnectionWriter
   readonly #subscribers = new Map<string, Subscriber>()
-  /** The socket counts as one subscriber. These give back what further subscriptions count. */
+  /** Each subscription after the first counts as one more subscriber. These functions undo that. */
   readonly #releases: (() => void)[] = []
 
   constructor(hub: Hub, caller: Caller, writer: ConnectionWriter) {
@@ -69,7 +69,7 @@ export class SocketCommands {
     for (const subscriber of this.#subscribers.values()) subscriber.tick()
   }
 
-  /** Subscriptions keep their names, since acknowledgements that have arrived refer to them. */
+  /** Closes all subscriptions, but keeps their names for acknowledgements that are still queued. */
   unsubscribeAll(): void {
     for (const subscriber of this.#subscribers.values()) subscriber.close()
     for (const free of this.#releases.splice(0)) free()
@@ -100,7 +100,7 @@ export class SocketCommands {
     return { type: 'unsubscribed', subscription }
   }
 
-  /** The only subscription of a socket needs no name. */
+  /** Finds the subscription that a message names. A socket's only subscription needs no name. */
   #named(message: Message): readonly [name: string, Subscriber] {
     const [only] = this.#subscribers
     if (!('subscription' in message) && only && this.#subscribers.size === 1) return only

@@ -14,18 +14,18 @@ import { SocketCommands } from './socket-commands.ts'
 const MAX_PENDING_MESSAGES = 2_000
 const MAX_PENDING_BYTES = 2 * 1024 * 1024
 const MESSAGES_PER_TURN = 64
-/** One message can settle a thousand leases. */
+/** A turn is also limited by bytes, because one message can settle a thousand leases. */
 const BYTES_PER_TURN = 16 * 1024
 const MAX_REF_LENGTH = 256
 
 interface Answer {
-  /** Of the message. */
+  /** The size of the message that is answered. */
   readonly bytes: number
-  /** Undefined until it is known; empty for none. */
+  /** The answer's JSON. It is undefined until it is known, and empty if nothing is to be sent. */
   text: string | undefined
 }
 
-/** One WebSocket. Its messages are carried out in their order, and answered in it. */
+/** Serves one WebSocket. Its messages are executed and answered in the order of their arrival. */
 export class SocketSession implements WebSocketListener, Task {
   readonly queue = 'live'
   readonly #hub: Hub
@@ -40,7 +40,7 @@ export class SocketSession implements WebSocketListener, Task {
   #incompleteBytes = 0
   #isDropped = false
   #isPaused = false
-  /** Later messages may be about the subscription, or rely on it. */
+  /** True during a `subscribe`. Later messages wait, since they may rely on the subscription. */
   #isSubscribing = false
   #isClosed = false
 
@@ -76,7 +76,7 @@ export class SocketSession implements WebSocketListener, Task {
     this.#socket.abort()
   }
 
-  /** Tells the client why, and carries out no more of its messages. */
+  /** Sends the error to the client, and closes the socket without executing further messages. */
   end(error: HttpError): void {
     this.#isDropped = true
     this.#inbox = []
@@ -93,7 +93,9 @@ export class SocketSession implements WebSocketListener, Task {
     this.#writer.drained()
   }
 
-  /** What has arrived is still carried out: a client may publish and close without waiting. */
+  /**
+   * Messages that have arrived are still executed, since a client may publish and close at once.
+   */
   closed(): void {
     this.#isClosed = true
     this.#stopTicks()
@@ -119,7 +121,7 @@ export class SocketSession implements WebSocketListener, Task {
     this.#regulate()
   }
 
-  /** Returns false if the message has to wait. */
+  /** Starts to execute a message. Returns false if it has to wait. */
   #carryOut(bytes: Buffer): boolean {
     const answer: Answer = { bytes: bytes.length, text: undefined }
     let ref: unknown
@@ -136,7 +138,7 @@ export class SocketSession implements WebSocketListener, Task {
       ref = refIn(message)
       if (message['type'] !== 'subscribe') this.#commands.run(message, text).then(answered, refused)
       else if (this.#isClosed) answered(undefined)
-      // Its answer is the first event of the subscription, which must follow earlier answers.
+      // A subscribe is answered by its first event, which must follow all earlier answers.
       else if (this.#answers.length > 0) return false
       else this.#subscribe(message, ref).then(() => answered(undefined), refused)
     } catch (error) {

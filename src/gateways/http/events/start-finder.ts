@@ -20,7 +20,7 @@ export interface Start extends Ends {
   readonly gaps: readonly Gap[]
 }
 
-/** Finds where subscribers begin. A crowd that arrives at once shares its requests. */
+/** Finds where subscribers begin. Subscribers that arrive together share the lookups. */
 export class StartFinder {
   readonly #client: KafkaClient
   readonly #ends = new Lookups<Ends>()
@@ -30,7 +30,6 @@ export class StartFinder {
     this.#client = client
   }
 
-  /** Rejects with `HttpError`, or like the client. */
   async of({ topic, from }: BroadcastOptions): Promise<Start> {
     const lookUp = () => this.#ends.run(topic, () => this.#endsOf(topic))
     let ends = await lookUp()
@@ -60,7 +59,7 @@ export class StartFinder {
     return { layout, end: await this.#cursorAt(layout, OffsetTime.latest, undefined) }
   }
 
-  /** A partition without a record of that time begins at `end`, which was looked up before. */
+  /** Looks up the cursor for a time. A partition without so late a record begins at `end`. */
   async #cursorAt(layout: Layout, time: number, end: Cursor | undefined): Promise<Cursor> {
     const { topic, topicId, leaders } = layout
     const questions = leaders.map((_, partition) => ({ topic, partition, time }))
@@ -77,9 +76,9 @@ function isInMorePartitions({ tag, offsets }: Cursor, end: Cursor): boolean {
 }
 
 /**
- * A log gets shorter only in an unclean election, or when a backup replaces it. Partitions that the
- * topic lacks are dropped: they would be in the id of each event, and lose their first records if
- * they are added later.
+ * Cuts a cursor back to the end of the log, which shrinks after an unclean election or a restore.
+ * Partitions that the topic lacks are dropped, or they would lose their first records if added
+ * later.
  */
 function withinEnd(cursor: Cursor, end: Cursor): Pick<Start, 'cursor' | 'gaps'> {
   const gaps: Gap[] = []
@@ -98,7 +97,7 @@ function withinEnd(cursor: Cursor, end: Cursor): Pick<Start, 'cursor' | 'gaps'> 
   return { cursor: new Cursor(cursor.tag, offsets), gaps }
 }
 
-/** Those who ask during a lookup share the next one, so no answer is older than its question. */
+/** Shares lookups. A caller that comes during one gets the next, so no answer is stale. */
 class Lookups<Value> {
   readonly #running = new Map<string, { readonly current: Promise<Value>; next?: Promise<Value> }>()
 

@@ -3,23 +3,23 @@ import { type Event, Events, notice } from './events.ts'
 import type { Page } from './pages.ts'
 import { keyText, type Selection } from './selection.ts'
 
-/** The events that take a subscriber to a cursor. */
+/** The events to send, and the subscriber's cursor after them. */
 export interface Advance {
   readonly events: Events
   readonly cursor: Cursor
 }
 
 const NO_EVENTS = new Events([])
-/** What a step keeps for different selections, as a count and as a multiple of its own size. */
+/** A step caches at most this many encodings, and this multiple of its own size. */
 const MAX_KEPT = 256
 const MAX_KEPT_FACTOR = 4
 
-/** What pages were last encoded to, by the first of them. */
+/** The latest result of `sharedAdvanceOver`, by the first of its pages. */
 const lastAdvances = new WeakMap<Page, { readonly request: string; readonly advance: Advance }>()
 
 /**
- * Like `advanceOver`, but shares the result with a subscriber that asks the same next. A crowd that
- * begins at the start, or that comes from a failed node, reads in step.
+ * Like `advanceOver`, but reuses the last result for an equal request. Subscribers that begin
+ * together, or come from a failed node, read the same pages at the same time.
  */
 export function sharedAdvanceOver(
   start: Cursor,
@@ -70,7 +70,7 @@ function advanceOver(
   return result()
 }
 
-/** New records of a topic. Subscribers that have all earlier ones share their encoding. */
+/** A chunk of a topic's new records. Subscribers that are up to date share its encoding. */
 export class Step {
   readonly before: Cursor
   readonly after: Cursor
@@ -89,7 +89,7 @@ export class Step {
     this.atMs = atMs
   }
 
-  /** The events from `before` to `after`. */
+  /** Returns the selected events between the cursors `before` and `after`. */
   eventsFor(selection: Selection): Events {
     if (selection.keys.length > 0 && !this.#concerns(selection.keys)) return NO_EVENTS
     const kept = this.#kept.get(selection.name)
@@ -103,7 +103,7 @@ export class Step {
     return events
   }
 
-  /** Thousands of subscribers may each follow a key of their own. */
+  /** Checks quickly whether the step has a wanted key. Thousands may each follow their own key. */
   #concerns(wanted: readonly string[]): boolean {
     this.#keys ??= new Set(
       this.pages.flatMap(({ records }) => records.flatMap(({ key }) => (key ? keyText(key) : []))),

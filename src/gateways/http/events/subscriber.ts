@@ -16,7 +16,7 @@ const MIN_THROTTLE_MS = 100
 export interface Destination {
   readonly caller: Caller
   readonly writer: ConnectionWriter
-  /** Of a WebSocket's subscription. */
+  /** The name of the subscription on a WebSocket, or undefined for server-sent events. */
   readonly name: string | undefined
   /** Called after a `failure` event. */
   failed(): void
@@ -63,8 +63,8 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
   }
 
   /**
-   * Resolves when no later record is missed; `more` is added to the event `subscribed`. Rejects
-   * with `HttpError`, and must then be closed.
+   * Starts the subscription, and resolves once no later record can be missed. `more` is added to
+   * the event `subscribed`. If this rejects with `HttpError`, the subscriber must be closed.
    */
   async open(more: object = {}): Promise<void> {
     try {
@@ -96,7 +96,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     this.#context.scheduler.add(this)
   }
 
-  /** Called every few seconds. */
+  /** Checks the user's rights again. It is called every few seconds. */
   tick(): void {
     try {
       if (!this.isClosed) this.#checkRights()
@@ -113,7 +113,6 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     this.#context.scheduler.add(this)
   }
 
-  /** Idempotent. */
   close(): void {
     this.#failure = undefined
     this.destination.writer.forget(this)
@@ -124,15 +123,15 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     this.leave()
   }
 
-  /** Resolves to the first events. Must not join if the subscriber was closed meanwhile. */
+  /** Joins a feed or group, unless closed meanwhile, and resolves to the first events. */
   protected abstract join(more: object): Promise<readonly Event[]>
 
   protected abstract leave(): void
 
-  /** Sends a little, and sees to it that the subscriber runs again. */
+  /** Sends a few events, and makes sure that the subscriber is scheduled again. */
   protected abstract work(): void
 
-  /** If this is false, the subscriber runs again when it may be true. */
+  /** Returns whether events can be sent now. If not, the subscriber is run when that may change. */
   protected maySend(): boolean {
     const isWilling = this.credit > 0 && this.#state === 'sending'
     return isWilling && this.destination.writer.isFreeFor(this)
@@ -165,7 +164,7 @@ export abstract class Subscriber<Options extends SubscriptionOptions = Subscript
     return this.#state === 'sending' || this.#state === 'throttled'
   }
 
-  /** Sends the first events and the last, which need no credit. */
+  /** Sends the initial events and the final failure, which need no credit. */
   #announce(): void {
     if (!this.destination.writer.isFreeFor(this)) return
     const error = this.#failure

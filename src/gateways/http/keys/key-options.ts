@@ -32,7 +32,7 @@ export interface KeyOptions {
   readonly selection: KeySelection
 }
 
-/** `inPath` is still percent-encoded. Throws `HttpError`. */
+/** Parses a key request. `inPath` is the key in the path, still percent-encoded. */
 export function keyOptionsOf(inPath: string | undefined, query: URLSearchParams): KeyOptions {
   for (const name of new Set(query.keys())) {
     if (query.getAll(name).length > 1) refuse(name, 'is given twice')
@@ -64,7 +64,7 @@ export function keyOptionsOf(inPath: string | undefined, query: URLSearchParams)
   }
 }
 
-/** The first word is the default. */
+/** Returns an option that must be one of `words`. The first word is the default. */
 function choiceOf<Word extends string>(
   query: URLSearchParams,
   name: string,
@@ -77,7 +77,7 @@ function choiceOf<Word extends string>(
 function keyIn(inPath: string | undefined, query: URLSearchParams): Buffer {
   const inQuery = query.get('key') ?? undefined
   if (inPath !== undefined && inQuery !== undefined) refuse('key', 'is in the path already')
-  // Invalid bytes have become this character, and different keys would be the same.
+  // Invalid bytes have become U+FFFD, which would make different keys the same.
   if (inQuery?.includes('\ufffd')) refuse('key', 'is not valid UTF-8; use key-encoding=base64')
   const missing = 'is missing: write keys/KEY or keys?key=KEY'
   const bytes =
@@ -92,7 +92,7 @@ function keyIn(inPath: string | undefined, query: URLSearchParams): Buffer {
   }
 }
 
-/** Unlike `decodeURIComponent`, it takes bytes that are not UTF-8. */
+/** Decodes percent escapes. Unlike `decodeURIComponent`, it accepts bytes that are not UTF-8. */
 function percentDecoded(text: string): Buffer {
   if (/%(?![\da-f]{2})/i.test(text)) refuse('key', 'has a percent sign, which is written %25')
   const byte = (_: string, hex: string) => String.fromCharCode(Number.parseInt(hex, 16))

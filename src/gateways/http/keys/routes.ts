@@ -16,7 +16,6 @@ import { type KeyOptions, keyOptionsOf } from './key-options.ts'
 
 const NO_SUCH_KEY = 40410
 
-/** Reading by key. */
 export function keyRoutes(gateway: Gateway): GatewayPart {
   const { client, security } = gateway
   const encoder = gateway.context.schemas.encoder()

@@ -10,7 +10,7 @@ import type { Format, RecordOptions } from './record-options.ts'
 
 const JSON_LINES = /^(application|text)\/(x-)?(ndjson|jsonl|json-?lines)$/
 const JSON_TYPE = /[/+]json$/
-/** What curl and many libraries send unless they are told otherwise. */
+/** The content types that curl and many libraries send when the user has set none. */
 const UNSAID: ReadonlySet<string> = new Set(['', 'application/x-www-form-urlencoded'])
 const AS_VALUE = 'without format=records, the object becomes the value'
 
@@ -80,10 +80,10 @@ function readerOf(format: Format, { keyField }: RecordOptions): JsonReading['rec
   }
 }
 
-/** What a header costs besides its bytes, roughly. */
+/** The approximate memory overhead of a header. */
 const HEADER_BYTES = 32
 
-/** Adds what the options say of all records. Throws `HttpError` if that is over `maxBytes`. */
+/** Applies the query's options to all records. Throws `HttpError` if they add over `maxBytes`. */
 export function* completed(
   records: readonly BodyRecord[],
   { key, headers, partition, repartitions, hasTombstones }: RecordOptions,

@@ -6,7 +6,8 @@ import type { RecordToBuild } from '../../../records/build.ts'
 import { InputError } from '../../../services/input/input-error.ts'
 import { bytesInSteps, membersInSteps } from '../../../services/input/json-members.ts'
 
-// From the HTTP binding of CloudEvents 1.0 to its Kafka binding. An event keeps its mode.
+// These functions convert from the HTTP binding of CloudEvents 1.0 to its Kafka binding. An event
+// keeps its mode.
 
 const REQUIRED = ['specversion', 'id', 'source', 'type']
 const STRUCTURED = [
@@ -17,7 +18,7 @@ export function isBinaryEvent(request: HttpRequest): boolean {
   return request.header('ce-specversion') !== undefined || request.header('ce-id') !== undefined
 }
 
-/** The attributes are in headers, and the body is the data. Throws `HttpError`. */
+/** Converts an event in binary mode, whose attributes are headers. Throws `HttpError`. */
 export function binaryEvent(request: HttpRequest, body: Buffer): RecordToBuild {
   const attributes = new Map<string, Buffer>()
   const { rawHeaders } = request
@@ -35,7 +36,7 @@ export function binaryEvent(request: HttpRequest, body: Buffer): RecordToBuild {
   }
 }
 
-/** For an event in the format JSON, alone or in a batch. Throws `InputError`. */
+/** Converts a structured event in JSON, alone or from a batch. Throws `InputError`. */
 export function* structuredEvent(json: string, value: Buffer): Steps<RecordToBuild> {
   const members = yield* membersInSteps(json)
   if (members === undefined) throw new InputError('is not a CloudEvent, which is a JSON object')
@@ -46,7 +47,7 @@ export function* structuredEvent(json: string, value: Buffer): Steps<RecordToBui
   return { key: yield* bytesInSteps(members.get('partitionkey')), value, headers: STRUCTURED }
 }
 
-/** For an event in another format, such as Avro, which is not read here. */
+/** Stores a structured event in another format, such as Avro, without reading it. */
 export function opaqueEvent(request: HttpRequest, body: Buffer): RecordToBuild {
   return { key: null, value: body, headers: contentTypeOf(request) }
 }
@@ -57,8 +58,8 @@ function contentTypeOf(request: HttpRequest): NonNullable<RecordToBuild['headers
 }
 
 /**
- * The binding has values percent-encoded, and older senders quote them. The SDK for JavaScript does
- * neither, so what cannot be decoded stays as it is, and bytes that are not UTF-8 are Latin-1.
+ * Decodes an attribute. The binding percent-encodes values, and older senders quote them. The
+ * JavaScript SDK does neither, so what cannot be decoded is kept, and non-UTF-8 is read as Latin-1.
  */
 function decoded(header: string): Buffer {
   const bytes = Buffer.from(header, 'latin1')

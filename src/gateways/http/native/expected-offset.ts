@@ -11,7 +11,7 @@ import {
 import { shown } from '../../../services/input/input-error.ts'
 import type { BodyRecord } from './json-body.ts'
 
-/** Returns the offset that a request expects, in any of the ways to say it. Throws `HttpError`. */
+/** Returns the offset that a request expects by its query or headers. Throws `HttpError`. */
 export function expectedOffsetIn(request: HttpRequest): number | undefined {
   const [matching, notMatching] = [request.header('if-match'), request.header('if-none-match')]
   if (notMatching !== undefined && notMatching !== '*') {
@@ -20,7 +20,7 @@ export function expectedOffsetIn(request: HttpRequest): number | undefined {
   const offsets = [
     parsed('expected-offset', request.query.get('expected-offset') ?? undefined),
     parsed(EXPECTED_OFFSET_HEADER, request.header(EXPECTED_OFFSET_HEADER)),
-    // A proxy that compresses makes tags weak.
+    // A weak ETag is accepted, because a proxy that compresses makes tags weak.
     parsed('If-Match', matching?.replace(/^(?:W\/)?"(.*)"$/, '$1')),
     notMatching === '*' ? NO_RECORD : undefined,
   ].filter((offset) => offset !== undefined)
@@ -35,7 +35,7 @@ function parsed(name: string, text: string | undefined): number | undefined {
   throw new HttpError(400, `${name} must be ${form}, not ${shown(text)}`)
 }
 
-/** Gives the offset to the first record of each key. Throws `HttpError`. */
+/** Adds the expected-offset header to the first record of each key. Throws `HttpError`. */
 export function* expecting(
   offset: number,
   records: readonly BodyRecord[],

@@ -8,11 +8,11 @@ import { InputError } from '../../../services/input/input-error.ts'
 import type { RecordInPartition } from '../../../services/input/record-json.ts'
 
 export const MAX_RECORDS = 100_000
-/** Of a record that is taken apart, each of which then takes memory. */
+/** The most JSON values in a record that is taken apart, since each value takes memory. */
 const MAX_VALUES = 200_000
 
 export interface BodyRecord extends RecordInPartition {
-  /** The key as it is written in the value, if it is a field of it. */
+  /** The JSON text of the field from which the key was taken, if any. */
   readonly keyJson?: string | undefined
 }
 
@@ -25,7 +25,7 @@ export interface BodyRecords {
 export interface JsonReading {
   /** Whether a body that is an array stands for its elements. */
   readonly splitsArray: boolean
-  /** Makes the record for a valid JSON value. Throws `InputError`. Default: it is the value. */
+  /** Makes the record for a JSON value. By default, the JSON is the record's value. */
   readonly recordOf?: ((json: string, bytes: Buffer) => Steps<BodyRecord>) | undefined
 }
 
@@ -78,7 +78,7 @@ function textOf(value: Buffer, { valueCount }: Span): string {
 }
 
 function notUtf8(bytes: Buffer): HttpError {
-  // Halves the rest, at the beginning of a character, until the fault is in a few bytes.
+  // A binary search, at character boundaries, narrows the fault down to a few bytes.
   let [start, end] = [0, bytes.length]
   while (end - start > 8) {
     let middle = (start + end) >> 1

@@ -10,8 +10,8 @@ import type { BodyRecords } from './json-body.ts'
 const HEADERS = { 'content-type': 'application/json' }
 
 /**
- * Says of each record where it is stored, or why not. If any has failed, the response is also an
- * error, with the highest status among them: 504, the only one that leaves a doubt, comes first.
+ * Builds the response, with each record's place or error. If any record has failed, the status is
+ * the highest among them, so that 504, whose outcome is unknown, is never hidden.
  */
 export function* receipt(
   topic: string,

@@ -41,13 +41,15 @@ export interface RecordOptions {
   readonly valueSchema: SchemaChoice | undefined
 }
 
-/** Each level reads its part of the record again. */
+/** The depth of `key-field` is limited, because each level parses its part of the record again. */
 const MAX_KEY_LEVELS = 10
 const MAX_KEY_FIELD_LENGTH = 255
 
 export const NO_OPTIONS = optionsIn(new URLSearchParams())
 
-/** Throws `HttpError`, also for an unknown option: records would be stored without its effect. */
+/**
+ * Parses the query. An unknown option is refused, or records would be stored without its effect.
+ */
 export function recordOptionsOf(query: URLSearchParams): RecordOptions {
   if (query.size === 0) return NO_OPTIONS
   for (const name of new Set(query.keys())) {
@@ -59,7 +61,7 @@ export function recordOptionsOf(query: URLSearchParams): RecordOptions {
     if (name !== 'header' && query.getAll(name).length > 1) refuse(`${name} is given twice`)
   }
   for (const [name, value] of query) {
-    // Invalid bytes have become this character, and different keys would be the same.
+    // Invalid bytes have become U+FFFD, which would make different keys the same.
     if (value.includes('\ufffd')) refuse(`${name} is not valid UTF-8; encode ü as %C3%BC`)
   }
   const options = optionsIn(query)

@@ -11,7 +11,6 @@ import { receipt } from './receipt.ts'
 import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
 import { encodedRecords } from './schema-records.ts'
 
-/** Publishing. */
 export function nativeRoutes(gateway: Gateway): GatewayPart {
   return { routes: [['POST', '/v1/topics/:topic/records', postRecords(gateway)]] }
 }

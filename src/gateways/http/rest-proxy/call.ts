@@ -19,7 +19,7 @@ export type ProxyRoute = Route<ProxyHandler>
 
 export const NO_CONTENT: HttpResponse = { status: 204, headers: {}, body: '' }
 
-/** The address of this node as the caller reaches it, followed by these segments. */
+/** Returns the URL of these path segments on this node, as the caller reaches it. */
 export function urlOf(call: Call, segments: readonly (string | number)[]): string {
   return `${baseUrlOf(call)}/${segments.map(encodeURIComponent).join('/')}`
 }
@@ -32,7 +32,7 @@ function baseUrlOf({ gateway, request }: Call): string {
   return `${scheme}://${request.header('host') ?? 'localhost'}`
 }
 
-/** Undefined unless the text is a whole number that is not negative. */
+/** Parses a whole number that is not negative. Returns undefined for any other text. */
 export function numberIn(text: string | undefined): number | undefined {
   return /^\d{1,15}$/.test(text ?? '') ? Number(text) : undefined
 }

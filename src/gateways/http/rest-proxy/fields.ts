@@ -12,7 +12,7 @@ import { jsonText } from './json-text.ts'
 const MAX_INT = 2 ** 31 - 1
 /** The most items of a list. The broker takes 50,000 in all lists of a request together. */
 export const MAX_ITEMS = 10_000
-/** As for a string in Kafka's protocol. */
+/** The longest string that Kafka's protocol allows. */
 const MAX_WORD_BYTES = 32_767
 const BASE64 = /^[\w+/-]*={0,2}$/
 const INSTANT = /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/
@@ -26,7 +26,7 @@ export class Fields {
   readonly #place: string
   readonly #code: number
 
-  /** An empty body has no fields. `code` is that of a field that is wrong. */
+  /** Reads a request's body, which may be empty. `code` is the error code for a wrong field. */
   static async ofBody(call: Call, code = 422): Promise<Fields> {
     return Fields.of(call, inUtf8(await readBody(call.request)), code)
   }
@@ -46,7 +46,7 @@ export class Fields {
     this.#code = code
   }
 
-  /** Refuses all others, since a misspelled field would be lost. */
+  /** Refuses any field that is not in `names`, since a misspelled field would be ignored. */
   only(names: readonly string[]): this {
     for (const name of this.#members.keys()) {
       if (names.includes(name)) continue
@@ -60,7 +60,7 @@ export class Fields {
     return [...this.#members.keys()]
   }
 
-  /** With an empty name, about the object itself. */
+  /** Throws an error about a field, or about the object itself if `name` is empty. */
   refuse(name: string, cause: string, code = this.#code): never {
     throw new CodedError(code, `${this.#placeOf(name) || 'the body'} ${cause}`)
   }
@@ -80,7 +80,7 @@ export class Fields {
     return json.startsWith('"') ? parseJsonString(json) : this.refuse(name, 'must be a string')
   }
 
-  /** A short string, or a number or a boolean as it was written. */
+  /** Returns a short string, or a number or a boolean as the text that was sent. */
   word(name: string): string | undefined {
     const json = this.json(name)
     if (json === undefined) return undefined
@@ -89,7 +89,7 @@ export class Fields {
     return json.startsWith('"') ? parseJsonString(json) : json
   }
 
-  /** Also takes one in a string, as Confluent's does. */
+  /** Returns an integer. Like Confluent's proxy, it also accepts one in a string. */
   integer(name: string, min = 0, max = MAX_INT): number | undefined {
     const word = this.word(name)
     if (word === undefined) return undefined
@@ -98,7 +98,7 @@ export class Fields {
     return this.refuse(name, `must be a whole number from ${min} to ${max}`)
   }
 
-  /** In any case, and `true` also without quotes. */
+  /** Returns one of `words`, ignoring case. Booleans and numbers need no quotes. */
   oneOf<Word extends string>(name: string, words: readonly Word[]): Word | undefined {
     const given = this.word(name)?.toLowerCase()
     if (given === undefined) return undefined
@@ -111,7 +111,7 @@ export class Fields {
     return word === undefined ? undefined : word === 'true'
   }
 
-  /** Takes ISO 8601 with a zone, or milliseconds. */
+  /** Returns a time that was sent in ISO 8601 with a zone, or in milliseconds. */
   timeMs(name: string): number | undefined {
     const word = this.word(name)
     if (word === undefined) return undefined
@@ -119,7 +119,7 @@ export class Fields {
     return timeMs >= 0 ? timeMs : this.refuse(name, 'must be a time such as 2030-01-31T12:00:00Z')
   }
 
-  /** Node would skip what is not Base64. */
+  /** Decodes Base64 strictly. Node alone would skip invalid characters. */
   base64(name: string): Buffer | null {
     const json = this.json(name)
     if (json === undefined) return null
@@ -133,7 +133,7 @@ export class Fields {
     return json === undefined ? undefined : new Fields(json, this.#placeOf(name), this.#code)
   }
 
-  /** Each object of a list is cut into fields when its turn comes. */
+  /** Yields the objects of a list, and parses each only when it is reached. */
   *objects(name: string, maxItems = MAX_ITEMS): Generator<Fields> {
     for (const [at, json] of (this.#items(name, maxItems) ?? []).entries()) {
       yield new Fields(json, `${this.#placeOf(name)}[${at}]`, this.#code)

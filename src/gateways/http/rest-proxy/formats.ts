@@ -20,7 +20,7 @@ export function mediaTypeOf(format: Format): string {
   return `application/vnd.kafka.${format}.v2+json`
 }
 
-/** The formats that a header names. A media type of v2 without one stands for `binary`. */
+/** Returns the formats that a header names. The plain media type of v2 means `binary`. */
 export function formatsIn(header = ''): readonly Format[] {
   const text = header.toLowerCase()
   const named = FORMATS.filter((format) => text.includes(mediaTypeOf(format)))
@@ -39,7 +39,7 @@ export function v2Response(value: unknown): HttpResponse {
   return response(200, V2_JSON, JSON.stringify(value))
 }
 
-/** The bytes of a field in a format without a schema. */
+/** Returns the bytes of a field, for a format that has no schema. */
 export function bytesIn(fields: Fields, name: string, format: Format | 'string'): Buffer | null {
   if (format === 'binary') return fields.base64(name)
   const text = format === 'string' ? fields.text(name) : fields.json(name)
@@ -53,13 +53,13 @@ function compact(fields: Fields, name: string, json: string): string {
   try {
     return withoutLayout(json)
   } catch (error) {
-    // Some millions of them overflow the stack of its regular expression.
+    // Some millions of escapes overflow the stack of the regular expression in `withoutLayout`.
     if (error instanceof RangeError) fields.refuse(name, 'has too many escapes in one string', 413)
     throw error
   }
 }
 
-/** `nameField` is what the version of the API calls the name of a header. */
+/** Reads a record's headers. `nameField` is `key` in v2 of the API, and `name` in v3. */
 export function headersIn(record: Fields, nameField: 'key' | 'name') {
   return Array.from(record.objects('headers'), (header) => ({
     key: header.only([nameField, 'value']).text(nameField) ?? header.missing(nameField),

@@ -6,7 +6,7 @@ import type { Clock } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
 
-/** Cutting JSON into its fields happens in one piece. */
+/** The values of a body are limited, because it is cut into fields without a pause. */
 const MAX_VALUES = 1_000_000
 const BYTES_PER_TURN = 64 * 1024
 

@@ -7,12 +7,12 @@ export interface Operation {
   /** The schemas of the request, by media type. */
   readonly body?: Readonly<Record<string, object>>
   readonly query?: Readonly<Record<string, string>>
-  /** Default: 200 with a result, else 204. */
+  /** The status of success. It defaults to 200 with a result, and to 204 without one. */
   readonly status?: number
   readonly result?: Readonly<Record<string, object>>
 }
 
-/** The path has parameters like `{topic}`. */
+/** One route for the OpenAPI file. Its path has parameters like `{topic}`. */
 export type Row = readonly [Method, path: string, Operation]
 
 export function pathsOf(tag: string, rows: readonly Row[]) {

@@ -12,7 +12,7 @@ import { metadataRoutes } from './v2/metadata.ts'
 import { produceRoutes } from './v2/produce.ts'
 import { v3Routes } from './v3/routes.ts'
 
-/** Names become strings of Kafka's protocol, in requests on connections that all users share. */
+/** Names are limited, because they go into Kafka requests on connections that all users share. */
 const MAX_NAME_LENGTH = 4_096
 
 /** Confluent's REST Proxy: v2, and parts of v3. */

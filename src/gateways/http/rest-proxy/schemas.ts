@@ -21,8 +21,8 @@ interface Requester {
 const { INVALID_SCHEMA, SCHEMA_NOT_FOUND, SUBJECT_NOT_FOUND } = RegistryErrorCode
 
 /**
- * The rules and the topic of the Schema Registry, which need not run, with the rights that it asks
- * of a user. Methods reject with `HttpError`, or the errors of the client.
+ * Finds and registers schemas for a user, with the rules, the topic and the ACLs of the Schema
+ * Registry, which need not run. Methods reject with `HttpError`, or the errors of the client.
  */
 export class Schemas {
   readonly #cache: SchemaCache
@@ -57,7 +57,7 @@ export class Schemas {
     text: string,
   ): Promise<StoredSchema> {
     if (!this.#may(user, 'register')) this.#authorize(user, 'read')
-    // To the registry, no text means that of the latest version.
+    // The registry would take an empty text for the latest version.
     if (text === '') throw new CodedError(42205, 'the schema is empty')
     const { registration } = this.#registry
     const [name, schema] = [qualified(subject), { schemaType, schema: text, references: [] }]
@@ -73,7 +73,7 @@ export class Schemas {
       .catch(refuse)
   }
 
-  /** `placeOf` names the text with an index, for the message if it does not fit. */
+  /** Encodes JSON texts. `placeOf` names a text by its index, for the error if it does not fit. */
   encode(
     { user, request }: Requester,
     schema: StoredSchema,
@@ -108,7 +108,7 @@ export class Schemas {
   }
 }
 
-/** The codes of the registry mean other things here. */
+/** Rethrows a registry error with the REST Proxy's code. The two use the same codes differently. */
 function refuse(error: unknown): never {
   if (!(error instanceof RegistryError)) throw error
   const { code, status, message } = error

@@ -19,7 +19,7 @@ const UNKNOWN: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_TOPIC_EXCEPTION,
 ])
 
-/** Without internal topics and those of services, since clean-ups delete what is listed. */
+/** Lists the user's topics without those of Ottla itself, since clean-ups delete what is listed. */
 export async function visibleTopics({ gateway, user }: Call): Promise<TopicListing[]> {
   const schemasTopic = gateway.context.config.get('ottla.schema.registry.topic')
   return (await listTopics(gateway.client)).filter(
@@ -28,7 +28,7 @@ export async function visibleTopics({ gateway, user }: Call): Promise<TopicListi
   )
 }
 
-/** By default the one in the path. Rejects with `HttpError`. */
+/** Describes a topic, by default the one in the path. Rejects with `HttpError`. */
 export async function topicOf(
   { gateway, user, path }: Call,
   name = path['topic'] ?? '',
@@ -42,7 +42,7 @@ export async function topicOf(
   return topic
 }
 
-/** The one in the path. Rejects with `HttpError`. */
+/** Describes the partition that the path names. Rejects with `HttpError`. */
 export async function partitionOf(call: Call): Promise<PartitionDescription & TopicPartition> {
   const { name, partitions } = await topicOf(call)
   const given = call.path['partition']

@@ -36,7 +36,6 @@ function operation(operationId: string, summary: string, responses: object, body
   }
 }
 
-/** An operation on one subscription. */
 function onOne(operationId: string, summary: string, responses: object, body?: string) {
   const unknown = { 404: answer('There is no such subscription that the user may see.') }
   return {

@@ -46,12 +46,12 @@ interface Call {
 
 type Right = typeof MANAGE | typeof SEE
 
-/** Webhooks and their management. Throws `ConfigError`. */
+/** Starts the webhooks, and returns the routes that manage them. Throws `ConfigError`. */
 export function subscriptionRoutes(gateway: Gateway): GatewayPart {
   const context = webhookContextOf(gateway.context, gateway.publisher)
   const creations = declaredIn(context)
   const webhooks = new Webhooks(context)
-  /** Goes up with each restore and at the close, which ends the work on declared subscriptions. */
+  /** Each restore and the close increment this, which stops the work on declared subscriptions. */
   let round = 0
   const declareIn = (own: number) => declare(context, webhooks, creations, () => own !== round)
   let declared = declareIn(round)
@@ -110,7 +110,7 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
 
 class SubscriptionsApi {
   readonly #client: KafkaClient
-  /** The broker may take long to tell a lag, and would hold up all else on that connection. */
+  /** A separate client for lag queries, which can be slow and would hold up other requests. */
   readonly #forFigures: KafkaClient
   readonly #webhooks: Webhooks
   readonly #refusalOf: WebhookContext['refusalOf']
@@ -202,7 +202,7 @@ class SubscriptionsApi {
     return subscription
   }
 
-  /** For a user who makes records flow, and so needs the rights of an owner. */
+  /** Finds a subscription for a call that makes it send. The user needs the rights of an owner. */
   async #findToSend(call: Call): Promise<Subscription> {
     const subscription = await this.#find(call)
     authorize(call.user, 'READ', 'TOPIC', subscription.topic)
@@ -210,7 +210,9 @@ class SubscriptionsApi {
     return subscription
   }
 
-  /** The default topic comes with the subscription. One that is `named` is the user's to create. */
+  /**
+   * Checks the rights on the dead letter topic. Naming a missing one needs the right to create it.
+   */
   async #requireForDeadLetters(user: EndUser, topic: string, named: string | undefined) {
     authorize(user, 'WRITE', 'TOPIC', topic)
     if (topic === named && !(await topicExists(this.#client, topic))) requireToCreate(user, topic)

@@ -13,7 +13,7 @@ export const RESETS = ['latest', 'earliest', 'none'] as const
 export type Reset = (typeof RESETS)[number]
 
 interface Assigned extends TopicPartition {
-  /** Undefined until it is known where to begin. A seek replaces it. */
+  /** The position in the partition. It is undefined until the start is looked up or sought. */
   cursor?: Cursor
   /** The offset of the cursor when it was last committed. */
   committed?: number
@@ -25,7 +25,7 @@ export class Assignment {
   readonly #groupId: string
   readonly #reset: Reset
   #assigned = new Map<string, Assigned>()
-  /** The end offsets at the time of the subscription, where `latest` begins. */
+  /** The end offsets at the time of subscribing. `auto.offset.reset=latest` begins there. */
   #ends: ReadonlyMap<string, Readonly<Cursor>> = new Map()
   #turn = 0
 
@@ -39,7 +39,7 @@ export class Assignment {
     return [...this.#assigned.values()].map(({ topic, partition }) => ({ topic, partition }))
   }
 
-  /** With `keepsCursors`, partitions that stay are read on from where they are. */
+  /** Sets the partitions. With `keepsCursors`, those that stay assigned keep their positions. */
   replace(partitions: readonly TopicPartition[], keepsCursors: boolean): void {
     const before = keepsCursors ? this.#assigned : undefined
     this.#assigned = new Map(
@@ -76,7 +76,7 @@ export class Assignment {
     )
   }
 
-  /** Begins with another partition each time, so that none is starved. */
+  /** Resolves to all cursors. Their order rotates with each call, so that none is starved. */
   async cursors(): Promise<readonly Cursor[]> {
     const all = [...this.#assigned.values()]
     await this.#locate(all.filter(({ cursor }) => cursor === undefined))
@@ -89,7 +89,7 @@ export class Assignment {
     return this.#assigned.get(partitionKey(cursor))?.cursor === cursor
   }
 
-  /** Throws `HttpError` unless all are assigned. */
+  /** Throws `HttpError` unless all these partitions are assigned. */
   mustHave(partitions: readonly TopicPartition[]): void {
     const other = partitions.find((each) => !this.#assigned.has(partitionKey(each)))
     if (other === undefined) return

@@ -8,7 +8,7 @@ import { pause, within } from '../../../../env/pause.ts'
 /** Where the next record of a partition is read. */
 export interface Cursor extends TopicPartition {
   offset: number
-  /** Of the topic that the offset was last read in. */
+  /** The id of the topic that the offset belongs to, once it is known. */
   topicId?: string | undefined
 }
 
@@ -16,14 +16,14 @@ export interface Fetched {
   readonly cursor: Cursor
   /** The offset that was asked for. */
   readonly from: number
-  /** Has batches. Undefined if the log does not have the offset. */
+  /** The fetched batches, or undefined if the offset is out of range. */
   readonly data: FetchedPartition | undefined
 }
 
 const PARTITION_MAX_BYTES = 1024 * 1024
-/** A wait cannot be withdrawn, and holds up the next on its connection. */
+/** Long polls are short, because one cannot be cancelled and holds up its connection. */
 const MAX_WAIT_MS = 500
-/** The partitions of a leader that takes longer are left for the next time. */
+/** A leader that takes longer than this is left out of the current fetch. */
 const SLOW_MS = 5_000
 const RETRY_PAUSE_MS = 100
 
@@ -34,19 +34,19 @@ const RETRY_PAUSE_MS = 100
 export class Fetcher {
   readonly #client: KafkaClient
   readonly #waiter: KafkaClient
-  /** By leader. */
+  /** The long polls in progress, by the node id of the leader. */
   readonly #waits = new Map<number, Promise<unknown>>()
   #byLeader: ReadonlyMap<number, readonly Cursor[]> = new Map()
 
-  /** It waits on connections of its own, and must be closed. */
+  /** The fetcher has connections of its own for long polls, so it must be closed. */
   constructor(client: KafkaClient) {
     this.#client = client
     this.#waiter = client.fork()
   }
 
   /**
-   * Resolves to what is there now, in the order of the cursors. Leaves out partitions that are gone
-   * or cannot be read for the moment.
+   * Fetches without waiting, and resolves to the results in the order of the cursors. It leaves out
+   * partitions that are gone or cannot be read for the moment.
    */
   async fetch(cursors: readonly Cursor[], maxBytes: number): Promise<Fetched[]> {
     this.#byLeader = await this.#withLeaders(cursors)
@@ -82,7 +82,7 @@ export class Fetcher {
   async #waitAt(leader: number, cursors: readonly Cursor[]): Promise<void> {
     const { clock } = this.#client.world
     const startMs = clock.monotonicMs()
-    // The next fetch reports what is wrong.
+    // An error is ignored here, because the next fetch reports it.
     const found = await newsOf(this.#waiter, leader, cursors, 1, MAX_WAIT_MS).catch(() => [])
     if (found.length > 0) return
     await pause(clock, Math.max(0, startMs + RETRY_PAUSE_MS - clock.monotonicMs()))

@@ -22,11 +22,11 @@ export interface InstanceSettings {
   readonly reset: Reset
   readonly commitsByItself: boolean
   readonly minBytes: number
-  /** The longest and the usual time of a poll. */
+  /** The default timeout of a poll, which is also its maximum. */
   readonly timeoutMs: number | undefined
 }
 
-/** Longer than the first rebalance of a group takes by default. */
+/** How long a request waits for a rebalance. A group's first one takes less by default. */
 const JOIN_WAIT_MS = 5_000
 /** Polls look for new topics, partitions and members this often. */
 const LOOK_AGAIN_MS = 1_000
@@ -37,7 +37,7 @@ const NOT_A_MEMBER: ReadonlySet<number> = new Set([
   ErrorCode.REBALANCE_IN_PROGRESS,
 ])
 
-/** A consumer that is driven over HTTP: a member of its group, or with partitions of its choice. */
+/** A consumer instance. It is a member of its group, or reads manually assigned partitions. */
 export class Instance implements Source {
   readonly settings: InstanceSettings
   readonly assignment: Assignment
@@ -49,7 +49,7 @@ export class Instance implements Source {
   #lookAtMs = 0
   /** The poll that is under way, until its response has ended. */
   #polling: Promise<void> | undefined
-  /** The last change of the subscription or the assignment. They take turns. */
+  /** The latest change of the subscription or the assignment. The next change waits for it. */
   #changing: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
@@ -94,7 +94,7 @@ export class Instance implements Source {
     })
   }
 
-  /** Also ends an assignment. */
+  /** Ends the subscription or the manual assignment. */
   unsubscribe(): Promise<void> {
     return this.#change(() => this.#leave())
   }
@@ -104,12 +104,12 @@ export class Instance implements Source {
     await this.#membership?.settled(JOIN_WAIT_MS)
   }
 
-  /** Learns at once whether the group rebalances. */
+  /** Sends a heartbeat now, to learn at once whether the group rebalances. */
   hurry(): void {
     this.#membership?.hurry()
   }
 
-  /** Resolves to false if an earlier poll lasts until `endMs`. */
+  /** Waits for the previous poll to end. Resolves to false if that takes until `endMs`. */
   async beginPoll({ request }: Call, endMs: number): Promise<boolean> {
     const { clock } = this.client.world
     while (this.#polling !== undefined) {
@@ -149,7 +149,7 @@ export class Instance implements Source {
     return this.assignment.reset(cursor)
   }
 
-  /** Without offsets, commits all that was returned. Rejects with `HttpError` or `BrokerError`. */
+  /** Commits the offsets, or without any the positions behind all returned records. */
   async commit(offsets: readonly OffsetToCommit[] | undefined): Promise<void> {
     const attempt = () =>
       offsets ? this.#commit(offsets) : this.assignment.commit('all', (due) => this.#commit(due))
@@ -166,7 +166,7 @@ export class Instance implements Source {
       })
   }
 
-  /** Commits, unless told otherwise, and leaves the group if that is done within `limitMs`. */
+  /** Does the automatic commit and leaves the group, but gives up on both after `limitMs`. */
   async close(limitMs: number): Promise<void> {
     this.#isClosed = true
     await within(this.client.world.clock, limitMs, this.#leave(), () => undefined)
@@ -204,7 +204,7 @@ export class Instance implements Source {
     await membership?.leave().catch((error: unknown) => this.#note(error, 'leave its group'))
   }
 
-  /** If it fails, the next member reads some records again. */
+  /** Commits if auto-commit is on. After a failure, the next member reads some records again. */
   async #commitByItself(): Promise<void> {
     if (!this.settings.commitsByItself) return
     await this.assignment

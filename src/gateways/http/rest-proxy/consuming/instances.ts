@@ -9,20 +9,20 @@ import { Instance, type InstanceSettings } from './instance.ts'
 interface Entry {
   readonly key: string
   readonly instance: Instance
-  /** The user and the address that made it. */
+  /** The user and the address that created the instance. */
   readonly creator: string
-  /** The number of its requests that are in progress. */
+  /** The number of the instance's requests that are in progress. */
   requests: number
   expiry: Timer | undefined
 }
 
-/** For the last commit and for leaving the group. */
+/** How long a deleted instance gets for its last commit and for leaving the group. */
 const DELETE_MS = 10_000
 const STOP_MS = 2_000
-/** By then the coordinator has heard of a member that comes. */
+/** After this time, the coordinator has presumably heard of a new member. */
 const JOIN_MS = 50
 
-/** The consumer instances of this node. Each user has names of their own. */
+/** The consumer instances of this node. Their names are separate for each user. */
 export class Instances {
   readonly #gateway: Gateway
   readonly #entries = new Map<string, Entry>()
@@ -54,7 +54,7 @@ export class Instances {
     try {
       return await use(entry.instance)
     } catch (error) {
-      // Deleting it has closed its connections.
+      // If the instance was deleted meanwhile, the error is only that of its closed connections.
       throw this.#entries.get(entry.key) === entry ? error : unknown(call)
     } finally {
       if (--entry.requests === 0 && this.#entries.get(entry.key) === entry) this.#expireLater(entry)
@@ -65,7 +65,7 @@ export class Instances {
     return this.#close(this.#entryOf(call), DELETE_MS)
   }
 
-  /** Spares the instances of a group the wait for their heartbeats when its members change. */
+  /** Makes the group's instances send a heartbeat soon, so that they rejoin without delay. */
   announceRebalance(groupId: string): void {
     this.#gateway.client.world.clock.after(JOIN_MS, () => {
       for (const { instance } of this.#entries.values()) {

@@ -11,13 +11,13 @@ const LOOK_AGAIN_MS = 3_000
 const ID_WAIT = { limitMs: 2_000, stepMs: 10 }
 
 export interface RebalanceListener {
-  /** The last chance to commit. It does not reject. */
+  /** Called before each rejoin, as the last chance to commit. It must not reject. */
   revoking(): Promise<void>
-  /** `isContinuous` if no other member can have had the partitions that stay. */
+  /** `isContinuous` is true if no other member can have had the partitions that stay assigned. */
   assigned(partitions: readonly TopicPartition[], isContinuous: boolean): void
 }
 
-/** Keeps an instance in its group. It rejoins by itself: others must not wait for its next poll. */
+/** Keeps an instance in its group. It rejoins without a poll, so that others need not wait. */
 export class Membership {
   readonly #client: KafkaClient
   readonly #member: GroupMember
@@ -25,7 +25,7 @@ export class Membership {
   #topics: readonly string[] = []
   #joining: Promise<void> | undefined
   #mustJoinAgain = false
-  /** Why the last attempt to join failed, until somebody has been told. */
+  /** Why the last attempt to join failed. It is cleared when `settled` has reported it. */
   #failure: Error | undefined
   #hasLeft = false
   #timer: Timer | undefined
@@ -46,12 +46,12 @@ export class Membership {
     return this.#member.committer
   }
 
-  /** False while the partitions may go to others. */
+  /** False during a rebalance, when the partitions may go to other members. */
   get isStable(): boolean {
     return this.#joining === undefined && !this.#member.mustJoin
   }
 
-  /** Joins again if these are other topics, or if topics have other partitions now. */
+  /** Sets the topics. Rejoins if they have changed, or if their partitions have. */
   async update(topics: readonly string[]): Promise<void> {
     const isSame = topics.join() === this.#topics.join()
     this.#topics = topics
@@ -79,7 +79,7 @@ export class Membership {
       if (this.#joining === undefined || this.committer.memberId !== '') break
       await pause(this.#client.world.clock, ID_WAIT.stepMs)
     }
-    // First, or a join that is waiting would begin again as a new member.
+    // Closing comes first, or a waiting JoinGroup would be retried as a new member.
     this.#member.close()
     return this.#member.leave()
   }

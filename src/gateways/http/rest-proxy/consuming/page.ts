@@ -15,20 +15,20 @@ import type { Call } from '../call.ts'
 import { type Format, schemaTypeOf } from '../formats.ts'
 import type { Cursor } from './fetcher.ts'
 
-/** Of the JSON, which may be much longer than the keys and values. */
+/** The limit on a response's JSON, which may be much longer than its keys and values. */
 const MAX_CHARACTERS = 16 * 1024 * 1024
-/** Of one partition; no further batch is unpacked for a response. */
+/** After this many records of one partition, no further batch is unpacked for a response. */
 const ENOUGH_RECORDS = 100_000
 
-/** Undefined for bytes that are not in the format. */
+/** The JSON of a key or value, or undefined if its bytes are not in the instance's format. */
 type Json = string | undefined
 
-/** The records of one response. The first is taken whatever its size. */
+/** The records of one response. The first record is included whatever its size. */
 export class Page {
-  /** Of keys, values and headers. */
+  /** The size of the keys, values and headers in the page. */
   bytes = 0
   isFull = false
-  /** A partition has further records, so waiting would not bring these. */
+  /** True if a partition has further records that the page left out, so waiting is pointless. */
   leavesRecords = false
   readonly #texts: string[] = []
   #characters = 0
@@ -57,14 +57,14 @@ export class Page {
     return this.#moves.map(({ cursor }) => cursor)
   }
 
-  /** Moves the cursors behind the records. */
+  /** Moves the cursors past the records of the page. */
   pass(): void {
     for (const { cursor, from, to } of this.#moves) if (cursor.offset === from) cursor.offset = to
   }
 
   /**
-   * Adds records up to the first that does not fit or cannot be shown. Rejects with `HttpError` if
-   * one that cannot be shown would be the first of the page.
+   * Adds records until one does not fit or cannot be decoded. Rejects with `HttpError` if a record
+   * that cannot be decoded would be the first of the page.
    */
   async add(cursor: Cursor, from: number, data: FetchedPartition): Promise<void> {
     const { records, end, broken } = await this.#unpack(cursor, from, data)
@@ -97,7 +97,7 @@ export class Page {
     return { records, end, broken: unreadable[0] }
   }
 
-  /** Resolves to the first record that is left. */
+  /** Adds as many records as fit. Resolves to the first record that was left out. */
   async #take(records: readonly ReceivedRecord[]): Promise<ReceivedRecord | undefined> {
     for (let at = 0; at < records.length; ) {
       const some = this.#fitting(records.slice(at, at + DECODED_AT_ONCE))
@@ -126,7 +126,7 @@ export class Page {
     return end < 0 ? records : records.slice(0, end)
   }
 
-  /** Keys and values in turn. */
+  /** Returns the JSON of the records' keys and values, alternately in one list. */
   #jsonOfAll(records: readonly ReceivedRecord[]): readonly Json[] | Promise<readonly Json[]> {
     const [decode, topic = ''] = [this.#decode, records[0]?.topic]
     const fields = records.flatMap(({ key, value }) => [key, value])
@@ -150,7 +150,7 @@ export class Page {
   }
 }
 
-/** No record and no header is free, or there would be no limit to those that are empty. */
+/** Returns a record's size. Empty records and headers count a byte, so that they are limited. */
 function sizeOf({ key, value, headers }: ReceivedRecord): number {
   let bytes = (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) bytes += 1 + header.key.length + (header.value?.length ?? 0)
@@ -165,7 +165,7 @@ function base64Json(bytes: Buffer | null): string {
   return bytes === null ? 'null' : `"${bytes.toString('base64')}"`
 }
 
-/** Bytes that begin like Confluent's wire format are not taken for text. */
+/** Returns text as a JSON string, unless it begins like Confluent's wire format. */
 function plainText(bytes: Buffer | null): Json {
   const isText = bytes !== null && bytes[0] !== 0 && isUtf8(bytes)
   return isText ? JSON.stringify(bytes.toString()) : undefined
@@ -174,7 +174,7 @@ function plainText(bytes: Buffer | null): Json {
 function validJson(bytes: Buffer | null): Json {
   if (bytes === null) return 'null'
   const text = isUtf8(bytes) ? bytes.toString() : ''
-  // Spares most plain keys an exception.
+  // This check rejects most plain-text keys without the cost of an exception.
   if (!/^\s*([[{"]|-?\d[\d.eE+-]*\s*$|true|false|null)/.test(text)) return undefined
   return isJson(text) ? text : undefined
 }

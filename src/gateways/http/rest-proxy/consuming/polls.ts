@@ -7,10 +7,9 @@ import { type Format, mediaTypeOf } from '../formats.ts'
 import type { Cursor, Fetcher } from './fetcher.ts'
 import { Page } from './page.ts'
 
-/** What a poll reads. */
 export interface Source {
   readonly fetcher: Fetcher
-  /** Resolves to the cursors that are to be read now, within `limitMs` if there are none yet. */
+  /** Resolves to the cursors to read. It waits up to `limitMs` for a rebalance to end. */
   cursors(call: Call, limitMs: number): Promise<readonly Cursor[]>
   /** False if the cursor was replaced or revoked. */
   isCurrent(cursor: Cursor): boolean
@@ -20,25 +19,25 @@ export interface Source {
 
 export interface Poll {
   readonly format: Format
-  /** On the monotonic clock of the client. */
+  /** When the poll times out, on the client's monotonic clock. */
   readonly endMs: number
   readonly minBytes: number
   readonly maxBytes: number
 }
 
-/** Of the records of a response. */
+/** The most bytes of records in one response. */
 const MAX_BYTES = 4 * 1024 * 1024
 /** With this much in responses that are being made or sent, further ones are small. */
 const MAX_HELD_BYTES = 128 * 1024 * 1024
 const SMALL_BYTES = 64 * 1024
-/** Between looks whether there is enough for `minBytes`. */
+/** The pause between fetches while a poll waits for `minBytes`. */
 const GATHER_MS = 100
 
-/** Answers requests for records, with one allowance of memory for all. */
+/** Answers requests for records, within one memory limit for all of them. */
 export class Polls {
   #heldBytes = 0
 
-  /** The cursors move only once the connection has taken all records. */
+  /** Answers a poll. The cursors move only once the connection has taken all records. */
   async answer(call: Call, source: Source, poll: Poll): Promise<HttpResponse> {
     const page = await this.#awaited(call, source, poll)
     const type = mediaTypeOf(poll.format)
@@ -57,7 +56,7 @@ export class Polls {
     return response(200, type, body(page))
   }
 
-  /** Undefined if there is no record in time. */
+  /** Waits for a page of records. Resolves to undefined if none arrives in time. */
   async #awaited(call: Call, source: Source, poll: Poll): Promise<Page | undefined> {
     const { clock } = call.gateway.client.world
     let hasLeft = false

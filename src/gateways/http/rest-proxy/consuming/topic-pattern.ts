@@ -28,7 +28,7 @@ export class TopicPattern {
     this.#pattern = pattern
   }
 
-  /** Without internal topics, and those that the user may not read. */
+  /** Resolves to the matching topics that are not internal, and that the user may read. */
   async topicsFor({ gateway: { client }, user }: Call): Promise<string[]> {
     const topics = await listTopics(client)
     const budget = new TimeBudget(client.world.clock)

@@ -42,7 +42,7 @@ export function consumerRoutes(instances: Instances, polls: Polls): readonly Pro
     below('POST', 'subscription', async (call, instance) => {
       await subscribe(call, instance)
       instances.announceRebalance(instance.settings.groupId)
-      // So that the first poll has records, and a seek has partitions.
+      // The response waits for the join, so that the first poll has records and a seek partitions.
       await instance.settled()
       return NO_CONTENT
     }),
@@ -121,7 +121,9 @@ async function commit(call: Call, instance: Instance): Promise<HttpResponse> {
   return isRedpanda ? NO_CONTENT : v2Response([])
 }
 
-/** Without a body, which `fetch` cannot send here, those of all partitions. */
+/**
+ * Returns committed offsets. Without a body, which `fetch` cannot send in a GET, it returns all.
+ */
 async function committed(call: Call, { client, settings }: Instance): Promise<HttpResponse> {
   const body = (await Fields.ofBody(call)).only(['partitions'])
   const asked = body.json('partitions')
@@ -150,12 +152,14 @@ async function seek(call: Call, instance: Instance): Promise<HttpResponse> {
   assignment.mustHave(times)
   const ends = await assignment.offsetsAt(times, OffsetTime.latest)
   const found = await listOffsets(client, times, 'read_committed')
-  // The last position of a partition holds.
+  // If a partition occurs more than once, its last position counts.
   assignment.seek([...ends, ...found.filter(({ offset }) => offset >= 0), ...offsets])
   return NO_CONTENT
 }
 
-/** No partitions stand for all, as in Kafka's consumer. */
+/**
+ * Seeks to the beginning or the end. As in Kafka's consumer, an empty list means all partitions.
+ */
 async function seekTo(call: Call, instance: Instance, time: number): Promise<HttpResponse> {
   const listed = await partitionsInBody(call)
   const { assignment } = instance

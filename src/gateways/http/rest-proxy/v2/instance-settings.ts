@@ -27,7 +27,7 @@ export async function settingsIn(call: Call): Promise<InstanceSettings> {
     body.text('id') ??
     body.text('name') ??
     `rest-consumer-${randomUuid(gateway.context.env.random)}`
-  // It becomes a segment of a path.
+  // The name becomes a segment of the instance's URL.
   if (/^\.{0,2}$|\p{Surrogate}/u.test(name) || name.length > MAX_NAME_LENGTH) {
     body.refuse('name', `must have 1 to ${MAX_NAME_LENGTH} characters, and cannot be . or ..`)
   }

@@ -20,7 +20,7 @@ import {
 import { partitionOf } from '../topics.ts'
 
 const BODY_FIELDS = ['records', 'key_schema', 'key_schema_id', 'value_schema', 'value_schema_id']
-/** The last two are Strimzi's. */
+/** `headers` and `timestamp` are fields of Strimzi's bridge, which Confluent's v2 lacks. */
 const RECORD_FIELDS = ['key', 'value', 'partition', 'headers', 'timestamp']
 const MAX_RECORDS = 50_000
 const SCHEMA_MISSING = { key: 42201, value: 42202 } as const
@@ -73,7 +73,7 @@ async function store(call: Call, body: Fields, format: Format): Promise<HttpResp
   })
 }
 
-/** The keys or the values of all records. */
+/** Encodes the keys or the values of all records. */
 async function encoded(
   call: Call,
   body: Fields,
@@ -134,7 +134,7 @@ function offsetData(outcome: Published) {
     return { partition: outcome.partition, offset: outcome.offset, error_code: null, error: null }
   }
   const refusal = refusalOf(outcome)
-  // Confluent's codes for errors that a retry may mend, and for others.
+  // Confluent's proxy has the code 50003 for retriable errors, and 50002 for others.
   const general = refusal.status >= 503 ? 50003 : 50002
   const code = [404, 409].includes(refusal.status) ? errorBody(refusal).error_code : general
   return { partition: null, offset: null, error_code: code, error: refusal.message }

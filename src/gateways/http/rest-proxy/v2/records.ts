@@ -27,7 +27,7 @@ export async function pollInstance(call: Call, instance: Instance, polls: Polls)
   return polls.answer(call, instance, { format, minBytes, ...limits })
 }
 
-/** Redpanda's route, which needs no instance. */
+/** Reads a partition without a consumer instance, as Redpanda's proxy does. */
 export async function pollPartition(call: Call, polls: Polls): Promise<HttpResponse> {
   const { gateway, request, user, path } = call
   authorize(user, 'READ', 'TOPIC', path['topic'])
@@ -54,7 +54,7 @@ export async function pollPartition(call: Call, polls: Polls): Promise<HttpRespo
   }
 }
 
-/** As with Confluent's, a number that is not positive stands for the default. */
+/** Reads a poll's limits. As in Confluent's proxy, a number below 1 means the default. */
 function limitsOf({ gateway, request }: Call, ownTimeoutMs: number | undefined) {
   const positive = (name: string) => {
     const text = request.query.get(name) || '0'

@@ -8,7 +8,7 @@ import type { ClusterCall } from './resources.ts'
 
 const MAX_ID_LENGTH = 80
 
-/** Takes a list of records with ids, and answers once for all. */
+/** Stores a list of records with ids, and reports on all of them in one response. */
 export function produceBatch(call: ClusterCall): Promise<HttpResponse> {
   const { gateway, request, user, path } = call
   checkMayPublish(user, path['topic'] ?? '')

@@ -37,7 +37,7 @@ export async function clusterData(call: ClusterCall) {
   })
 }
 
-/** The one in the path. */
+/** Resolves to the broker that the path names. */
 export async function brokerOf({ gateway, path: { broker } }: ClusterCall): Promise<Node> {
   const brokers = await gateway.client.nodes()
   return brokers.find(({ id }) => id === numberIn(broker)) ?? notFound(`broker ${broker}`)

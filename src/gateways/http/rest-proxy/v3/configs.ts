@@ -23,15 +23,15 @@ import {
   type Segments,
 } from './resources.ts'
 
-/** What has a configuration. */
+/** The topic, broker or cluster that a configuration belongs to. */
 interface Owner {
   readonly resource: ConfigResource
   readonly path: Segments
-  /** The fields that name it. */
+  /** The response fields that identify the owner, such as `topic_name`. */
   readonly names: object
 }
 
-/** Rejects with `HttpError` unless the user may do this. */
+/** Finds the owner in the path. Rejects with `HttpError` unless the user may do `action`. */
 type OwnerOf = (call: ClusterCall, action: 'DESCRIBE_CONFIGS' | 'ALTER_CONFIGS') => Promise<Owner>
 
 const SOURCES: ReadonlyMap<number, string> = new Map([

@@ -74,7 +74,7 @@ async function visibleGroups({ gateway: { client }, user }: ClusterCall) {
   )
   const described = await eachInChunks(client.world.clock, listed, ({ groupId }) =>
     describeConsumerGroups(client, [groupId]).catch((error: unknown) => {
-      // It was deleted meanwhile.
+      // The group was deleted after it had been listed.
       if (error instanceof BrokerError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return []
       throw error
     }),
@@ -98,7 +98,7 @@ async function assignmentOf(call: ClusterCall): Promise<TopicPartition[]> {
   return visible(call, (await memberOf(call)).assignment)
 }
 
-/** The partitions with a committed offset, the largest lag first. */
+/** Resolves to the group's partitions with a committed offset, with the largest lag first. */
 async function lagsOf(call: ClusterCall): Promise<GroupPartition[]> {
   const [progress] = await groupProgress(call.gateway.client, [await groupOf(call)])
   return visible(call, progress?.partitions ?? [])
@@ -135,7 +135,7 @@ function groupData(call: ClusterCall, group: GroupDescription) {
   })
 }
 
-/** The texts are empty for a partition that nobody reads. */
+/** Returns the fields that identify a member. They are empty for a partition that nobody reads. */
 function namesOf({ path: { group } }: ClusterCall, member: MemberDescription | undefined) {
   return {
     consumer_group_id: group,

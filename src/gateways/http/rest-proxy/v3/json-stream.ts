@@ -1,22 +1,22 @@
 import { HttpError } from '../../../../http/http-error.ts'
 
 const [QUOTE, BACKSLASH, OPEN, CLOSE] = Buffer.from('"\\{}')
-/** White space, and the byte order marks of files that were joined. */
+/** The bytes allowed between objects: white space, and the byte order marks of joined files. */
 const BETWEEN: ReadonlySet<number | undefined> = new Set(Buffer.from(' \t\r\n\ufeff'))
 const UTF16_MARK = 0xfe
 
-/** The bytes of an object, which may be invalid, or why there is none. */
+/** The bytes of one object, which may be invalid JSON, or the error that takes its place. */
 export type Piece = Buffer | HttpError
 
 /**
- * Cuts concatenated JSON objects apart as their bytes arrive. It only counts braces, since the
- * stream goes on after an invalid object, where the tokenizer would stop. That checks each piece.
+ * Cuts concatenated JSON objects apart as their bytes arrive. It only counts braces, so that the
+ * stream can go on after an invalid object. Each piece is validated later.
  */
 export class JsonStream {
-  /** Set when it cannot be told any more where an object begins. */
+  /** True once the start of the next object cannot be found. */
   isBroken = false
   readonly #maxBytes: number
-  /** Of the object that has begun, or why it is dropped. */
+  /** The chunks of the incomplete object, or the error for which it is dropped. */
   #parts: Buffer[] | HttpError = []
   #bytes = 0
   #depth = 0
@@ -27,12 +27,12 @@ export class JsonStream {
     this.#maxBytes = maxBytes
   }
 
-  /** Of the object that has begun. */
+  /** The size of the incomplete object. */
   get heldBytes(): number {
     return this.#bytes
   }
 
-  /** Gives up the object that has begun. The error takes its place. */
+  /** Discards the incomplete object. The error is returned in its place when it ends. */
   drop(error: HttpError): void {
     this.#parts = error
     this.#bytes = 0
@@ -59,7 +59,7 @@ export class JsonStream {
     return this.#depth === 0 ? [] : [new HttpError(400, 'the request ends inside a record')]
   }
 
-  /** Returns the index behind the object, or behind the chunk. */
+  /** Returns the index behind the end of the object, or the length of the chunk. */
   #scan(chunk: Buffer, start: number): number {
     for (let at = start; at < chunk.length; at++) {
       const byte = chunk[at]

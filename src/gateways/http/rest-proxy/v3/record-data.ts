@@ -11,7 +11,7 @@ const STRATEGIES = ['TOPIC_NAME', 'RECORD_NAME', 'TOPIC_RECORD_NAME']
 
 type Type = (typeof TYPES)[number]
 
-/** A key or a value, and what the report says of it. */
+/** An encoded key or value, with its description for the delivery report. */
 export interface Data {
   readonly bytes: Buffer | null
   readonly report: object | undefined

@@ -15,9 +15,9 @@ import { type Data, DataReader } from './record-data.ts'
 import type { ClusterCall } from './resources.ts'
 
 const FIELDS = ['partition_id', 'headers', 'key', 'value', 'timestamp']
-/** Of those that are stored together. */
+/** The most records that are stored together. */
 export const MAX_RECORDS = 1_000
-/** With this much in incomplete records, only small ones are taken. */
+/** While incomplete records take this much memory, only small ones are accepted. */
 const MAX_HELD_BYTES = 128 * 1024 * 1024
 const SMALL_BYTES = 64 * 1024
 
@@ -27,9 +27,9 @@ interface Prepared {
   readonly value: Data
 }
 
-/** Takes concatenated records, and answers with a report for each as soon as it is stored. */
+/** Reads streams of concatenated records, and reports on each record as soon as it is stored. */
 export class RecordStreams {
-  /** Of the records that have begun to arrive, in all streams. */
+  /** The size of the incomplete records of all streams. */
   #heldBytes = 0
 
   answer(call: ClusterCall): HttpResponse {
@@ -41,7 +41,7 @@ export class RecordStreams {
     return { receivesStream: true, ...response(200, 'application/json', this.#reports(call)) }
   }
 
-  /** Reads on only when all that has arrived is stored and reported, which bounds the memory. */
+  /** Yields the reports. It reads more only after reporting all so far, which bounds the memory. */
   async *#reports(call: ClusterCall): AsyncGenerator<string> {
     const stream = new JsonStream(call.gateway.context.config.get('ottla.http.max.body.bytes'))
     try {
@@ -55,7 +55,7 @@ export class RecordStreams {
       for (const piece of stream.end()) yield await reported(call, [piece])
     } catch (error) {
       if (error instanceof HttpError) yield await reported(call, [error])
-      // With this one, the client has left.
+      // A `NetworkError` means that the client has left.
       else if (!(error instanceof NetworkError)) throw error
     } finally {
       this.#heldBytes -= stream.heldBytes
@@ -73,7 +73,7 @@ export class RecordStreams {
   }
 }
 
-/** Yields the body as it arrives. Throws `HttpError` when the login ends, also in a silence. */
+/** Yields the body as it arrives. Throws `HttpError` when the login ends, even while idle. */
 async function* chunksOf({ user, request }: ClusterCall): AsyncGenerator<Buffer> {
   const chunks = request.body[Symbol.asyncIterator]()
   let ending: HttpError | undefined
@@ -93,7 +93,7 @@ async function* chunksOf({ user, request }: ClusterCall): AsyncGenerator<Buffer>
   throw ending
 }
 
-/** Resolves to a line for each piece. */
+/** Stores the pieces, and resolves to one line of report for each. */
 async function reported(call: ClusterCall, pieces: readonly Piece[]): Promise<string> {
   const budget = new TimeBudget(call.gateway.client.world.clock)
   const refused = (error: unknown) => refusal(call, error)
@@ -120,7 +120,7 @@ export async function stored(
   const refused = (error: unknown) => refusal(call, error)
   const preparing: (Promise<Prepared | HttpError> | HttpError)[] = []
   for (const fields of given) {
-    // Without waiting, so that the records of a schema are encoded together.
+    // This is not awaited, so that the records of one schema are encoded together.
     preparing.push(fields instanceof HttpError ? fields : prepare(fields).catch(refused))
     if (budget.isOver(true)) await budget.pause()
   }
@@ -165,7 +165,7 @@ function reportOf(call: ClusterCall, { record, key, value }: Prepared, outcome?:
   }
 }
 
-/** The status has been sent, so even a fault of the gateway is a report. */
+/** Converts any error for a report. The status is sent already, so even a bug becomes one. */
 function refusal({ gateway }: ClusterCall, error: unknown): HttpError {
   const known = asV3Error(error)
   if (known instanceof HttpError) return known

@@ -5,19 +5,19 @@ import { jsonResponse } from '../../../../http/responses.ts'
 import type { Method } from '../../../../http/router.ts'
 import { type Call, urlOf } from '../call.ts'
 
-/** A request below the path of this cluster. */
+/** A request to a path below `/v3/clusters/ID`. */
 export interface ClusterCall extends Call {
   readonly clusterId: string
 }
 
 export type ClusterHandler = (call: ClusterCall) => HttpResponse | Promise<HttpResponse>
-/** The path is that below the cluster's. */
+/** A route whose path is relative to `/v3/clusters/ID`. */
 export type ClusterRoute = readonly [Method, string, ClusterHandler]
 
-/** Of a path below the cluster's. */
+/** The segments of a path below `/v3/clusters/ID`. */
 export type Segments = readonly (string | number)[]
 
-/** What the collections of a path are called in the name of a resource. */
+/** The singular that `resource_name` uses for each collection in a path. */
 const SINGULAR = new Map([
   ['broker-configs', 'broker-config'],
   ['brokers', 'broker'],
@@ -46,7 +46,7 @@ export function resource<Data>(call: ClusterCall, kind: string, path: Segments, 
   return { kind, metadata, cluster_id: call.clusterId, ...data }
 }
 
-/** The list at the path of the request. It has one page. */
+/** Returns a v3 list for the path of the request. Lists always have one page. */
 export function list(call: Call, kind: string, data: readonly unknown[]) {
   const self = urlOf(call, call.request.path.split('/').filter(Boolean).map(decodeURIComponent))
   return { kind: `${kind}List`, metadata: { self, next: null }, data }
@@ -60,7 +60,7 @@ export function notFound(what: string): never {
   throw new HttpError(404, `there is no ${what}`)
 }
 
-/** On connections of its own: a change waits for the controller, and would hold up reads. */
+/** Runs a change on its own connections, since waiting for the controller would hold up reads. */
 export async function change<Result>(
   { gateway }: Call,
   run: (client: KafkaClient) => Promise<Result>,

@@ -13,7 +13,7 @@ import { topicRoutes } from './topics.ts'
 import { UNSERVED } from './unserved.ts'
 
 const ofCluster: readonly ClusterRoute[] = [
-  // First, since a dash would be taken for a name.
+  // These routes come first, or a `-` in their paths would be taken for a name.
   ...UNSERVED.map(unserved),
   ...brokerRoutes,
   ...topicRoutes,

@@ -28,7 +28,7 @@ const CREATE_FIELDS = [
 ]
 const TIMEOUT_MS = 30_000
 const MAX_SHORT = 2 ** 15 - 1
-/** Asks for the default of the cluster. */
+/** In CreateTopics, this value asks for the default of the cluster. */
 const DEFAULT = -1
 
 export const topicRoutes: readonly ClusterRoute[] = [
@@ -148,7 +148,9 @@ function topicData(
   })
 }
 
-/** The list and a single topic spell the parameter differently. */
+/**
+ * Returns the authorized operations if asked for. The two routes spell the parameter differently.
+ */
 function operationsOn({ request: { query }, user }: ClusterCall, topic: string): string[] {
   const asked =
     query.get('include_authorized_operations') ?? query.get('includeAuthorizedOperations')
