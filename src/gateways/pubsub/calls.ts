@@ -7,10 +7,10 @@ import { TooManyLogins } from '../../security/sasl/exchange.ts'
 import type { Call } from './methods.ts'
 import { type Code, StatusError, statusOf } from './status.ts'
 
-/** Calls in progress, and as many streams. One client may have half of them. */
+/** The most calls in progress, and also the most streams. One client may have half of each. */
 export const MAX_CALLS = 20_000
 
-/** The code for each status with which the shared HTTP code refuses a request. */
+/** Maps the status of an `HttpError` from the shared HTTP layer to a gRPC code. */
 const OF_HTTP_STATUS: ReadonlyMap<number, Code> = new Map([
   [400, 'INVALID_ARGUMENT'],
   [403, 'PERMISSION_DENIED'],
@@ -27,17 +27,17 @@ export class Calls {
   readonly #env: Pick<Env, 'clock' | 'logger'>
   readonly #security: ListenerSecurity
   readonly #mayLog: () => boolean
-  /** Apart, so that a client with too many streams can still publish and acknowledge. */
+  /** Streams have their own limit, so that a client with too many can still acknowledge. */
   readonly #shares = { calls: new Shares(MAX_CALLS), streams: new Shares(MAX_CALLS) }
 
-  /** The clock must follow the machine, as those of the callers do. */
+  /** `env.clock` must follow the machine's time, as the callers' deadlines do. */
   constructor(env: Pick<Env, 'clock' | 'logger'>, security: ListenerSecurity) {
     this.#env = env
     this.#security = security
     this.#mayLog = logLimit(env.clock)
   }
 
-  /** Logs the caller in. The call must be ended. Rejects with `StatusError`. */
+  /** Logs the caller in, and admits the call. The result needs a call of `end`. */
   async begin(
     request: HttpRequest,
     timeoutMs = Number.POSITIVE_INFINITY,
@@ -67,7 +67,7 @@ export class Calls {
     return call
   }
 
-  /** Returns what to tell the caller. Logs a bug. */
+  /** Converts any error to the status for the caller. An unexpected error is logged. */
   statusOf(error: unknown): StatusError {
     if (error instanceof TooManyLogins) return new StatusError('UNAVAILABLE', error.message)
     if (error instanceof HttpError) {
@@ -122,7 +122,7 @@ export class OpenCall implements Call {
     for (const run of this.#abortListeners.splice(0)) run()
   }
 
-  /** Call it once, when the handler has ended. */
+  /** Frees the call's place in the limit. Call it once, when the handler has ended. */
   end(): void {
     this.#timer?.cancel()
     this.#release()

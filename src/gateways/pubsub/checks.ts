@@ -47,7 +47,7 @@ export function retentionOf(duration: Message<'Duration'>): number {
   return durationIn('message_retention_duration', duration, 10 * MINUTE_MS, 31 * DAY_MS)
 }
 
-/** Returns the seconds of an ack deadline. */
+/** Returns the seconds of an ack deadline, or throws if they are out of range. */
 export function checkDeadline(field: string, seconds: number, min = MIN_DEADLINE_SECONDS): number {
   if (seconds >= min && seconds <= MAX_DEADLINE_SECONDS) return seconds
   throw outOfRange(field, seconds, min, MAX_DEADLINE_SECONDS)
@@ -101,11 +101,11 @@ export function masked<Name extends MessageName>(
     if (field === undefined) throw refusal('is not mutable')
     fields.add(field)
   }
-  // Each field is that of one message of this type or of the other.
+  // The cast is safe, because each field comes from one of two messages of this type.
   return { merged: merged as Message<Name>, fields }
 }
 
-/** Returns undefined if the type has no such path. */
+/** Returns `into` with the field at `path` taken from `from`, or undefined for an unknown path. */
 function copied(name: MessageName, into: unknown, from: unknown, path: readonly string[]): unknown {
   const { fields, defaults } = typeOf(name)
   const [first, ...rest] = path

@@ -22,7 +22,7 @@ const AT_ONCE = 16
 const PAIR = /^([^\s:]{2,})\s*:\s*([^\s:]+)$/
 const NODE = { user: ANYBODY }
 
-/** The topics and subscriptions in the configuration. */
+/** Creates the topics and subscriptions that the configuration declares. */
 export class Declared {
   /** Resolves when each resource exists or was refused, and is undefined from then on. */
   pending: Promise<void> | undefined
@@ -31,7 +31,7 @@ export class Declared {
   readonly #subscriptions: Subscriptions
   readonly #wantedTopics: readonly string[]
   readonly #wanted: readonly Message<'Subscription'>[]
-  /** Pairs name no settings, so they leave those of an existing subscription alone. */
+  /** True for the form NAME:TOPIC, which leaves the settings of an existing subscription alone. */
   #arePairs = false
   #round = 0
 
@@ -150,9 +150,9 @@ export class Declared {
 
   #read(json: unknown): Message<'Subscription'> {
     if (!isObject(json)) throw new Error('it is not an object')
-    // The reader follows the same definition as the type.
+    // The cast is safe, because the reader and the type follow the same definition.
     const given = readMessage(typeOf('Subscription'), json) as Message<'Subscription'>
-    // Of two names, the bare one is in the project of the other.
+    // If only one of the two names has a project, the other is in that project too.
     const [, project] =
       [given.name, given.topic].find((name) => name.includes('/'))?.split('/') ?? []
     const policy = given.deadLetterPolicy
@@ -160,7 +160,7 @@ export class Declared {
       ...given,
       name: this.#whole('subscriptions', given.name, project),
       topic: this.#whole('topics', given.topic, project),
-      // A test that moves the clock would lose it.
+      // By default it never expires, or a test that moves the clock would lose the subscription.
       expirationPolicy: given.expirationPolicy ?? { ttl: undefined },
       deadLetterPolicy: policy && {
         ...policy,

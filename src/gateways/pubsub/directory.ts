@@ -17,7 +17,7 @@ import {
 /** How long to wait for a topic that another node has created, and this one has not heard of. */
 const LAG_ATTEMPTS = 20
 const LAG_PAUSE_MS = 50
-/** At this size a cache starts anew. */
+/** A cache is cleared when it reaches this size. */
 const MAX_CACHED = 20_000
 
 interface Lookup {
@@ -25,7 +25,7 @@ interface Lookup {
   readonly topic: Promise<StoredTopic | undefined>
 }
 
-/** Finds resources. Kafka says which topics exist, and the store what else is known of them. */
+/** Finds topics and subscriptions. Kafka says which topics exist, and the store has the rest. */
 export class Directory {
   readonly #client: KafkaClient
   readonly #store: Store
@@ -44,7 +44,7 @@ export class Directory {
     store.deletedTopics.watch((_id, now) => now && this.deleted(now.topic))
   }
 
-  /** The name in Kafka that the topic has or would get. */
+  /** Returns the name that the topic has in Kafka, or would get. */
   kafkaTopicOf(topic: ResourceName): string {
     return this.#store.topics.get(topic.name)?.kafkaTopic ?? this.#names.inKafka(topic)
   }
@@ -59,14 +59,14 @@ export class Directory {
     const { topicId } = await this.inKafka(kafkaTopic)
     if (topicId === undefined) return undefined
     if (!isPlanned) return plainTopic({ name: resource.name, kafkaTopic, topicId })
-    // Its creation is in progress, or was cut off.
+    // The topic's creation is in progress or was interrupted, so its id is not stored yet.
     const { topics } = this.#store
     const topic = { ...stored, topicId }
     await this.#store.write(() => (topics.get(topic.name) === stored ? [topics.put(topic)] : []))
     return topic
   }
 
-  /** Returns the topic as it was `MAX_AGE_MS` ago or later. Throws for an invalid name. */
+  /** Like `topic`, but the result may be `MAX_AGE_MS` old. Throws for an invalid name. */
   recentTopic(name: string): Promise<StoredTopic | undefined> {
     const nowMs = this.#client.world.clock.monotonicMs()
     const known = this.#lookups.get(name)
@@ -80,7 +80,7 @@ export class Directory {
     return lookup.topic
   }
 
-  /** False if the topic was deleted, also if there is a new one with its name. */
+  /** Resolves to false if the topic was deleted, even if a new one has its name. */
   async exists({ kafkaTopic, topicId }: TopicIdentity): Promise<boolean> {
     for (let attempt = 1; !this.isDeleted(topicId); attempt++) {
       const found = await this.inKafka(kafkaTopic)
@@ -92,18 +92,18 @@ export class Directory {
     return false
   }
 
-  /** Whether it was deleted through Pub/Sub, though Kafka may show it. */
+  /** Returns whether the topic was deleted through Pub/Sub. Kafka may still have it. */
   isDeleted(topicId: string): boolean {
     return this.#deleted.has(topicId) || this.#store.deletedTopics.get(topicId) !== undefined
   }
 
-  /** Call it when this node has deleted the topic. */
+  /** Notes that a topic is deleted, before the metadata of this node shows that. */
   deleted({ name, topicId }: TopicIdentity): void {
     remember(this.#deleted, topicId)
     this.#lookups.delete(name)
   }
 
-  /** Asks the nearest node. There is no id for a topic that `isDeleted`. */
+  /** Looks up a Kafka topic in the metadata. A topic for which `isDeleted` holds gets no id. */
   inKafka(kafkaTopic: string) {
     return this.#client.withRetries(async () => {
       const { topics, brokers } = await this.#client.metadata([kafkaTopic])
@@ -120,8 +120,8 @@ export class Directory {
   }
 
   /**
-   * Returns the subscription, as it was `MAX_AGE_MS` ago or later, to a user who may consume from
-   * it: that takes READ on its group and on its topic. Rejects with `StatusError`.
+   * Finds a subscription, which may be `MAX_AGE_MS` old, for a user with READ on its group and on
+   * its topic. Rejects with `StatusError`.
    */
   async subscriptionToConsume(name: string, user: EndUser): Promise<StoredSubscription> {
     authorize(user, 'READ', 'GROUP', this.#names.inAcls('subscriptions', name))
@@ -145,7 +145,7 @@ function remember(ids: Set<string>, id: string): void {
   ids.add(id)
 }
 
-/** A topic of which only Kafka knows. */
+/** Returns the settings of a topic that was created through Kafka, and has none stored. */
 export function plainTopic(identity: TopicIdentity): StoredTopic {
   return { isOwn: false, labels: {}, ...identity }
 }

@@ -5,10 +5,9 @@ import type { Directory } from './directory.ts'
 import type { Names } from './names.ts'
 import type { Store } from './store.ts'
 
-/** What the parts of the gateway share. */
 export interface Gateway {
   readonly context: ServiceContext
-  /** For short requests. Long polls take a fork. */
+  /** The client for short requests. Long polls use a fork of it. */
   readonly client: KafkaClient
   readonly publisher: Publisher
   readonly names: Names

@@ -50,7 +50,7 @@ export const SIGNATURES = {
   ValidateMessage: [SCHEMAS, 'ValidateMessageRequest', 'ValidateMessageResponse'],
 } as const satisfies Record<string, readonly [string, MessageName, MessageName]>
 
-/** Methods that Pub/Sub lacks, since its messages have no field for an owner. */
+/** Ottla's own methods. They show and change owners, for which Pub/Sub has no field. */
 export const OWN_SIGNATURES = {
   ListSubscriptionOwners: [OWNERS, 'ListSubscriptionsRequest', 'ListSubscriptionOwnersResponse'],
   AdoptSubscription: [OWNERS, 'GetSubscriptionRequest', 'SubscriptionOwner'],
@@ -66,15 +66,17 @@ export type MethodName = keyof typeof SERVED
 export interface Call {
   readonly user: EndUser
   readonly remoteAddress: string
-  /** When the caller gives up, by `monotonicMs` of the machine's clock; else Infinity. */
+  /** The call's deadline on the machine's monotonic clock, or Infinity. */
   readonly deadlineMs: number
   /** True once the caller has left, its deadline has passed, or the port closes. */
   readonly isAborted: boolean
-  /** Calls `run` then; at once if that is so. An `AbortSignal` costs as much as a small request. */
+  /**
+   * Calls `run` when the call is aborted, or at once if it is. An `AbortSignal` would be slower.
+   */
   onAbort(run: () => void): void
 }
 
-/** Throws or rejects with what `statusOf` knows. Anything else is a bug. */
+/** Handles a unary call. It may throw the errors that `statusOf` knows; any other is a bug. */
 export type Unary<In, Out> = (request: In, call: Call) => Promise<Out>
 
 /**
@@ -105,7 +107,7 @@ interface Served {
 export type Method = { readonly service: string; readonly name: string } & (
   | (Served & { readonly kind: 'unary'; readonly handle: Unary<Fields, Fields> })
   | (Served & { readonly kind: 'streaming'; readonly handle: Streaming<Fields, Fields> })
-  /** To be answered with UNIMPLEMENTED and this text, without reading the request. */
+  /** A refused method is answered with UNIMPLEMENTED and `reason`, without reading the request. */
   | { readonly kind: 'refused'; readonly reason: string }
 )
 

@@ -14,17 +14,16 @@ export interface ResourceName {
 export const DELETED_TOPIC = '_deleted-topic_'
 export const DELETED_SCHEMA = '_deleted-schema_'
 
-/** No id may begin with `goog`, so names with this prefix are never bare ones. */
+/** No Pub/Sub id may begin with `goog`, so a Kafka name with this prefix collides with none. */
 const PREFIX = 'goog.'
 const ID = /^(?!goog)[A-Za-z][\w.~+%-]{2,254}$/
-/** Wider than Google's rule, since its emulator takes any. */
+/** Project ids are checked less strictly than by Google, since its emulator accepts any. */
 const PROJECT = /^[!-.0-~]{1,100}$/
 const PLAIN_PROJECT = /^[A-Za-z0-9-]+$/
 const PLAIN_ID = /^[\w.-]+$/
 const MAX_KAFKA_NAME = 249
 const MAX_SHOWN = 400
 
-/** Throws `StatusError`. */
 export function parseName(collection: Collection, name: string): ResourceName {
   const [first, project = '', kind, id = '', more] = name.split('/', 5)
   const fits = first === 'projects' && kind === collection && more === undefined
@@ -52,7 +51,7 @@ function invalidName(name: string, form: string): Error {
   return invalid(`Invalid resource name given (name=${shown}). Expected ${form}.`)
 }
 
-/** What resources are called in Kafka: as topics, as groups, and in ACLs. */
+/** Maps Pub/Sub resources to their names in Kafka: as topics, as groups, and in ACLs. */
 export class Names {
   readonly defaultProject: string
 
@@ -60,7 +59,7 @@ export class Names {
     this.defaultProject = defaultProject
   }
 
-  /** The id alone in the default project, else `goog.PROJECT.ID`, if Kafka allows that name. */
+  /** Returns the bare id in the default project, else `goog.PROJECT.ID`, or else a hashed name. */
   inKafka(resource: ResourceName): string {
     const { project, id } = resource
     const isDefault = project === this.defaultProject
@@ -74,7 +73,7 @@ export class Names {
     return this.inKafka(parseName(collection, name))
   }
 
-  /** Returns the topic of the project that has this name in Kafka, unless that has a hash. */
+  /** Reverses `inKafka` for a project. Returns undefined for hashed names and other projects. */
   topicIn(project: string, kafkaTopic: string): ResourceName | undefined {
     const prefix = project === this.defaultProject ? '' : `${PREFIX}${project}.`
     const id = kafkaTopic.slice(prefix.length)
@@ -83,7 +82,7 @@ export class Names {
   }
 }
 
-/** A name that Kafka allows, and that no other resource has: no id begins with a hyphen. */
+/** Returns a valid Kafka name that is unique to the resource, since no id begins with a hyphen. */
 export function hashedName({ name, project, id }: ResourceName): string {
   const hash = createHash('sha256').update(name).digest('hex').slice(0, 24)
   const readable = id.replace(/[~+%]/g, '-').slice(0, 100)

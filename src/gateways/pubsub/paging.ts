@@ -5,7 +5,7 @@ export interface Paging {
   readonly pageToken: string
 }
 
-/** This is also the default, since some clients never ask for a second page. */
+/** The maximum is also the default, since some clients never ask for a second page. */
 export const MAX_PAGE_SIZE = 1_000
 const TOKEN_PREFIX = 'after:'
 

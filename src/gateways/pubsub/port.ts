@@ -15,12 +15,12 @@ import { errorResponse } from './rest/error-response.ts'
 const LIMITS: Partial<HttpLimits> = {
   maxConnections: 4_096,
   maxConnectionsPerAddress: 3_072,
-  // A client has one connection, on which a call beyond the limit must arrive to be refused.
+  // The limit is high, so that a call beyond `MAX_CALLS` still arrives and can be refused.
   maxStreams: 2 * MAX_CALLS + 1_000,
   maxHeaderBytes: 32 * 1024,
   headersTimeoutMs: 10_000,
   receiveTimeoutMs: 60_000,
-  // Hundreds of large requests may wait for memory.
+  // The window is small, because hundreds of large requests may wait for memory.
   streamWindowBytes: 256 * 1024,
   // A subscriber that is busy stops reading, and one that has nothing to say may be silent.
   sendTimeoutMs: 600_000,

@@ -10,7 +10,9 @@ type RecordPosition = Pick<ReceivedRecord, 'partition' | 'offset'>
 const PARTITION_DIGITS = 6
 const NO_BYTES = Buffer.alloc(0)
 
-/** Decimal digits like those of the service: the offset plus one, then the partition. */
+/**
+ * Returns a message id in decimal digits, like Google's: the offset plus one, then the partition.
+ */
 export function messageIdOf({ partition, offset }: RecordPosition): string {
   return `${offset + 1}${String(partition).padStart(PARTITION_DIGITS, '0')}`
 }
@@ -23,7 +25,7 @@ export function recordOf({ data, attributes, orderingKey }: Content): RecordToPu
   return { key, value: data, headers }
 }
 
-/** Takes any record. Of headers with the same name, the last counts. */
+/** Converts any Kafka record to a message. Of headers with the same name, the last counts. */
 export function pubsubMessageOf(
   record: RecordPosition & Pick<ReceivedRecord, 'key' | 'value' | 'headers' | 'timestampMs'>,
 ): Message<'PubsubMessage'> {
@@ -45,7 +47,7 @@ export function attributesOf({
   return attributes
 }
 
-/** Clients refuse a whole response with one string that is not UTF-8, so that becomes Base64. */
+/** Decodes UTF-8. Other bytes become Base64, or clients would refuse the whole response. */
 function textOf(bytes: Buffer | null): string {
   if (bytes === null) return ''
   const text = bytes.toString()

@@ -5,7 +5,7 @@ import { StatusError } from './status.ts'
 
 export type Right = keyof typeof Operation
 
-/** Subscriptions and snapshots are groups for ACLs, by `Names.inAcls`. */
+/** For ACLs, subscriptions and snapshots are groups, with the names from `Names.inAcls`. */
 type ResourceKind = 'TOPIC' | 'GROUP' | 'CLUSTER'
 
 export function may(
@@ -17,7 +17,7 @@ export function may(
   return user.may(Operation[right], ResourceType[type], name)
 }
 
-/** Throws PERMISSION_DENIED. Ask before you say whether a resource exists. */
+/** Throws PERMISSION_DENIED without the right. Call it before revealing if a resource exists. */
 export function authorize(
   user: EndUser,
   right: Right,

@@ -28,7 +28,7 @@ export const start: StartService = async (context) => {
   const client = context.client('ottla-pubsub')
   const { clock } = client.world
   const names = new Names(config.get('ottla.pubsub.default.project'))
-  // On connections of their own, so that publishing does not wait while a topic is created.
+  // These get connections of their own, so that publishing does not wait for a topic's creation.
   const store = new Store(client.fork(), env.logger)
   const directory = new Directory(client.fork(), store, names)
   const publisher = new Publisher(client, undefined, { looksUpWhenIdle: false })
@@ -62,7 +62,7 @@ export const start: StartService = async (context) => {
     }).map((method) => after(whenDeclared, method))
     const { url, close } = await openPubSubPort(context, { security, clock, methods })
     declared.begin()
-    // So that Kafka clients find them too. In a cluster, the other nodes may start after this one.
+    // The start waits, so that Kafka clients find the declared topics, unless nodes are missing.
     const isReady = isAlone(config) || context.whyNotReady?.().length === 0
     if (isReady && declared.pending) {
       await within(clock, DECLARING_MS, declared.pending, () => undefined)

@@ -35,7 +35,7 @@ export interface ErrorInfo {
   readonly metadata: ReadonlyMap<string, string>
 }
 
-/** How a call fails. */
+/** The error with which a call fails: a gRPC code, a message and details. */
 export class StatusError extends Error {
   override readonly name = 'StatusError'
   readonly code: Code
@@ -52,7 +52,7 @@ export function invalid(message: string): StatusError {
   return new StatusError('INVALID_ARGUMENT', message)
 }
 
-/** Programs match this text and the next, so they are those of the service. */
+/** Programs match the texts of this error and of `alreadyExists`, so they are Google's. */
 export function notFound(name: string): StatusError {
   return new StatusError('NOT_FOUND', `Resource not found (resource=${lastPartOf(name)}).`)
 }
@@ -62,12 +62,12 @@ export function alreadyExists(name: string): StatusError {
   return new StatusError('ALREADY_EXISTS', message)
 }
 
-/** For a feature of the service that the gateway lacks. */
+/** Returns the error for a feature of Pub/Sub that the gateway lacks. */
 export function notServed(feature: string): StatusError {
   return new StatusError('UNIMPLEMENTED', `Ottla does not support ${feature}.`)
 }
 
-/** For a limit on the number of resources. */
+/** Returns the error for a limit on the number of resources. */
 export function tooMany(limit: string): StatusError {
   return new StatusError('RESOURCE_EXHAUSTED', `The limit of ${limit} is reached.`)
 }
@@ -90,7 +90,7 @@ const OF_BROKER: ReadonlyMap<number, Code> = new Map([
   [ErrorCode.THROTTLING_QUOTA_EXCEEDED, 'RESOURCE_EXHAUSTED'],
 ])
 
-/** Returns what to tell the caller of an error; undefined for a bug. Clients retry UNAVAILABLE. */
+/** Converts an error to a status, or returns undefined for a bug. Clients retry UNAVAILABLE. */
 export function statusOf(error: unknown): StatusError | undefined {
   if (error instanceof StatusError) return error
   if (error instanceof NetworkError || error instanceof UnknownOutcome) {

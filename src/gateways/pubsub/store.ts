@@ -13,7 +13,7 @@ import type {
 } from './stored.ts'
 
 const STATE_TOPIC = OWN_TOPICS.pubsub.name
-/** How long a node may go on with what another has changed, when it publishes and delivers. */
+/** How long publishing and delivery may miss a change that another node has made. */
 export const MAX_AGE_MS = 500
 
 const VERSION = 1
@@ -24,7 +24,7 @@ export type Watcher<Value> = (
   before: Value | undefined,
 ) => void
 
-/** The values of one kind, by name. Only records that were stored change it. */
+/** The stored resources of one kind, by name. It changes only when a stored record is read. */
 export class Table<Value extends { readonly name: string }> {
   readonly #kind: string
   readonly #values = new Map<string, Value>()
@@ -44,7 +44,7 @@ export class Table<Value extends { readonly name: string }> {
     return this.#unreadable.size > 0
   }
 
-  /** The same object until the value changes. */
+  /** Returns a value, which stays the same object until it changes. */
   get(name: string): Value | undefined {
     return this.#values.get(name)
   }
@@ -63,15 +63,15 @@ export class Table<Value extends { readonly name: string }> {
     return { key: `${this.#kind}/${name}`, value: null }
   }
 
-  /** Reports each record that this node reads, also those that are long past. Must not throw. */
+  /** Calls `watcher` for each change that this node reads, also old ones. It must not throw. */
   watch(watcher: Watcher<Value>): void {
     this.#watchers.push(watcher)
   }
 
-  /** Takes in a stored record. Returns false if it cannot be read, and so counts as deleted. */
+  /** Applies a stored record. Returns false if it cannot be read, and so counts as deleted. */
   apply(name: string, text: string | null): boolean {
     const before = this.#values.get(name)
-    // Only nodes may write to the topic, and `put` has written this version.
+    // The cast is safe, because only nodes write to the topic and the version is checked.
     const now = text === null ? undefined : (parsed(name, text) as Value | undefined)
     if (now === undefined) this.#values.delete(name)
     else this.#values.set(name, now)
@@ -97,7 +97,7 @@ function parsed(name: string, text: string): unknown {
     const { version, ...value } = JSON.parse(text)
     return version === VERSION && value.name === name ? value : undefined
   } catch {
-    // It is no JSON object.
+    // The text is not a JSON object.
     return undefined
   }
 }
@@ -114,7 +114,7 @@ export class Store {
   readonly #client: KafkaClient
   readonly #logger: Logger
   readonly #log: StateTopic
-  /** When the last `catchUp` that has succeeded began. */
+  /** The start time of the last successful `catchUp`. */
   #readAtMs = Number.NEGATIVE_INFINITY
 
   constructor(client: KafkaClient, logger: Logger) {
@@ -135,7 +135,7 @@ export class Store {
     return table
   }
 
-  /** Whether it has all changes that are older than `MAX_AGE_MS`, and all of this node. */
+  /** True if the store has read the topic within the last `MAX_AGE_MS`. */
   get isRecent(): boolean {
     return this.#client.world.clock.monotonicMs() - this.#readAtMs < MAX_AGE_MS
   }
@@ -147,11 +147,13 @@ export class Store {
     this.#readAtMs = Math.max(this.#readAtMs, beganMs)
   }
 
-  /** See `StateTopic.change`. The tables have the records when it resolves. */
+  /**
+   * Stores the records of `decide`, which may run again. The tables have them when this resolves.
+   */
   change<Result>(decide: () => Decision<Result> | Promise<Decision<Result>>): Promise<Result> {
     let last: Decision<Result> | undefined
     return this.#log.change(async () => {
-      // The answer to the commit was lost. A new decision would find its work done, and fail.
+      // The records are stored but the answer was lost. Running `decide` again would fail.
       if (last?.records.length && last.records.every((record) => this.#has(record))) {
         return { records: [], result: last.result }
       }

@@ -5,7 +5,7 @@ import type { Principal } from '../../security/principal.ts'
 
 export type Labels = Readonly<Record<string, string>>
 
-/** A topic as it is in Kafka. One that is deleted and created again has another id. */
+/** Identifies a topic in Pub/Sub and in Kafka. A topic that is created again has another id. */
 export interface TopicIdentity {
   /** `projects/P/topics/T` */
   readonly name: string
@@ -30,14 +30,14 @@ export interface SchemaBinding {
   /** The id of the schema, so that a later one with the same name does not take its place. */
   readonly id: string
   readonly encoding: 'JSON' | 'BINARY'
-  /** Empty for no bound. */
+  /** The oldest allowed revision, or empty for no bound. */
   readonly firstRevisionId: string
   readonly lastRevisionId: string
 }
 
-/** A topic that came from Kafka has no stored value until it is updated. */
+/** A topic with its settings. One created through Kafka is stored only once it is updated. */
 export interface StoredTopic extends TopicIdentity, TopicSettings {
-  /** Whether the gateway has created it. */
+  /** Whether the gateway has created the Kafka topic. */
   readonly isOwn: boolean
 }
 
@@ -55,7 +55,7 @@ export interface PushSettings {
   readonly oidcToken?:
     | { readonly serviceAccountEmail: string; readonly audience: string }
     | undefined
-  /** Absent if neither was asked for, which means `pubsub`. */
+  /** The wrapper that was asked for. If it is absent, `pubsub` applies. */
   readonly wrapper?: 'pubsub' | 'none' | undefined
   readonly writeMetadata: boolean
 }
@@ -67,9 +67,9 @@ export interface SubscriptionSettings {
   readonly retentionMs: number
   readonly isOrdered: boolean
   readonly isExactlyOnce: boolean
-  /** Empty for none. */
+  /** The filter expression, or empty for none. */
   readonly filter: string
-  /** Absent if it never expires. */
+  /** How long the subscription may be unused. It is absent if it never expires. */
   readonly ttlMs?: number | undefined
   readonly push?: PushSettings | undefined
   /** `topic` is `projects/P/topics/T`. */
@@ -77,34 +77,34 @@ export interface SubscriptionSettings {
   readonly retry?: { readonly minBackoffMs: number; readonly maxBackoffMs: number } | undefined
 }
 
-/** With whose rights messages are pushed and dead letters are written. */
+/** The user with whose rights messages are pushed and dead letters are written. */
 export interface Owner {
   readonly principal: Principal
   readonly remoteAddress: string
 }
 
-/** Where the share group of a subscription began. Each seek makes a new one. */
+/** Identifies a subscription's share group, and where it began. Each seek makes a new one. */
 export interface Backlog {
   readonly id: string
-  /** By partition. */
+  /** The first offset in each partition. */
   readonly firstOffsets: readonly number[]
-  /** When it was last sought to a snapshot, whose messages are then retained anew. */
+  /** The time of the last seek to a snapshot, from which its messages are retained anew. */
   readonly restoredMs?: number | undefined
 }
 
 export interface StoredSubscription extends SubscriptionSettings {
   /** `projects/P/subscriptions/S` */
   readonly name: string
-  /** Random. One that is deleted and created again has another. */
+  /** A random id, which tells the subscription from an earlier one of the same name. */
   readonly id: string
   readonly topic: TopicIdentity
   readonly createdMs: number
   readonly isDetached: boolean
-  /** Absent for one in the configuration of a node. */
+  /** A subscription that is declared in a node's configuration has no owner. */
   readonly owner?: Owner | undefined
-  /** The others who have chosen its push endpoint or its dead letter topic. */
+  /** The users besides the owner who have chosen the push endpoint or the dead letter topic. */
   readonly editors?: readonly Owner[] | undefined
-  /** When it was last used, roughly. */
+  /** The approximate time of the subscription's last use. */
   readonly activeMs: number
   readonly backlog: Backlog
 }
@@ -115,7 +115,7 @@ export interface StoredSnapshot {
   readonly topic: TopicIdentity
   readonly labels: Labels
   readonly expireMs: number
-  /** What was acknowledged, by partition. */
+  /** What was acknowledged in each partition, in the form of `Progress`. */
   readonly progress: readonly (readonly number[])[]
 }
 
@@ -126,7 +126,7 @@ export interface StoredSchema {
   readonly name: string
   readonly id: string
   readonly type: SchemaType
-  /** Oldest first. */
+  /** The ids of the revisions, with the oldest first. */
   readonly revisionIds: readonly string[]
 }
 

@@ -1,9 +1,9 @@
 import type { Lease } from '../../../client/leases.ts'
 
 export interface AckId extends Lease {
-  /** The backlog from which the message came. A seek makes a new one, and so voids the id. */
+  /** The id of the subscription's backlog. A seek makes a new backlog, and so voids the ack id. */
   readonly backlogId: string
-  /** Whether its message came on a stream, as those of the client libraries do. */
+  /** Whether the message came by StreamingPull, which the client libraries use. */
   readonly isStreamed: boolean
 }
 

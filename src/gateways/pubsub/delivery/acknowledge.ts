@@ -9,10 +9,10 @@ import { refuseDetached } from './checks.ts'
 import type { DeliveryContext } from './context.ts'
 import type { Dispatchers } from './dispatchers.ts'
 
-/** The ids that had no effect. Only subscriptions with exactly-once delivery tell of them. */
+/** The ack ids that had no effect. They are reported only with exactly-once delivery. */
 export interface Refused {
   readonly invalid: readonly string[]
-  /** An earlier message of their ordering key has to be acknowledged first. */
+  /** Ack ids for which an earlier message of the ordering key has to be acknowledged first. */
   readonly unordered: readonly string[]
 }
 
@@ -42,7 +42,7 @@ export class Acknowledgements {
     if (refused.invalid.length + refused.unordered.length > 0) throw errorOf(refused, ackIds)
   }
 
-  /** Resolves when it is stored. Rejects with what `statusOf` knows. */
+  /** Acknowledges, or with `seconds` sets the deadline. Resolves when that is stored. */
   async settle(
     known: StoredSubscription,
     ackIds: readonly string[],
@@ -52,14 +52,14 @@ export class Acknowledgements {
     const settlement = settlementOf(seconds)
     const texts = known.isExactlyOnce ? [...new Set(ackIds)] : ackIds
     const ids = texts.map((text) => parseAckId(text) ?? malformed(known, text))
-    // They may be from after a seek of which this node has not heard yet.
+    // The ack ids may be from after a seek of which this node has not heard yet.
     if (ids.some((id) => id && id.backlogId !== known.backlog.id)) await store.catchUp()
     const latest = store.subscriptions.get(known.name)
     const subscription = latest?.id === known.id ? latest : known
     const isOwn = (id: AckId | undefined): id is AckId => id?.backlogId === subscription.backlog.id
     const leases = ids.filter(isOwn)
     const settling = backlogs.settle(subscription, leases, settlement)
-    // The next messages need not wait until these are stored.
+    // Without exactly-once delivery, the next messages need not wait until the acks are stored.
     const isEarly = settlement.type === 'accept' && !subscription.isExactlyOnce
     if (isEarly) this.#dispatchers.known(subscription)?.settled(texts)
     const outcomes = await settling
@@ -92,7 +92,7 @@ function settlementOf(seconds: number | undefined): Settlement {
   return seconds === 0 ? { type: 'release' } : { type: 'extend', leaseMs: seconds * 1_000 }
 }
 
-/** With exactly-once delivery it counts as expired, and the other ids have their effect. */
+/** Refuses a malformed ack id. With exactly-once delivery, it only counts as expired. */
 function malformed({ isExactlyOnce }: StoredSubscription, text: string): undefined {
   if (isExactlyOnce) return undefined
   throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shortened(text)}).`)

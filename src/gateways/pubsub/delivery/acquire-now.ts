@@ -9,7 +9,7 @@ import type { Leased } from './leased.ts'
 import { readLeased } from './read-leased.ts'
 
 export interface Acquired {
-  /** They may be more than were wanted. */
+  /** The leased messages, which may be more than were wanted. */
   readonly messages: readonly Leased[]
   /** Why some partition could not be asked. */
   readonly failure: BrokerError | NetworkError | undefined

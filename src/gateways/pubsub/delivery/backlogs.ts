@@ -21,16 +21,16 @@ export type Settlement =
   | { readonly type: 'check' | 'accept' | 'reject' | 'return' }
   | { readonly type: 'reject'; readonly isLost: true }
   | { readonly type: 'extend'; readonly leaseMs: number }
-  /** The backoff counts from `failedMs`. Default: now. */
+  /** The backoff counts from `failedMs`, which defaults to now. */
   | { readonly type: 'release'; readonly failedMs?: number }
 
-/** By partition: the start offset, then the lengths of open and of done runs, in turn. */
+/** For each partition: a start offset, then alternating lengths of unacked and acked runs. */
 export type Progress = readonly (readonly number[])[]
 
-/** For requests that do not wait. By then, a leader that does not answer has been replaced. */
+/** The timeout of requests that do not wait. By then, a silent leader has been replaced. */
 const REQUEST_TIMEOUT_MS = 10_000
 
-/** Asks the leaders of partitions, who keep the state of each message of a subscription. */
+/** Sends requests to the partition leaders, which keep the state of a subscription's messages. */
 export class Backlogs {
   readonly routes: Routes
   readonly groups: ShareGroups
@@ -62,18 +62,18 @@ export class Backlogs {
     return response?.leased ?? []
   }
 
-  /** Makes the leader answer the requests of the subscription that wait. Never rejects. */
+  /** Makes the leader answer the subscription's long polls at once. Never rejects. */
   async interrupt(
     subscription: StoredSubscription,
     routes: TopicRoutes,
     leader: number,
     client: KafkaClient,
   ): Promise<void> {
-    // If this fails, so does the request on the same connection.
+    // A failure is ignored, because the long poll on the same connection then fails too.
     await Promise.allSettled([this.#send(client, subscription, routes, leader, { interrupt: {} })])
   }
 
-  /** Resolves, when they are stored, to one of `LeaseOutcome` for each lease. */
+  /** Settles the leases. Resolves to a `LeaseOutcome` for each, once that is stored. */
   async settle(
     subscription: StoredSubscription,
     leases: readonly Lease[],
@@ -111,7 +111,7 @@ export class Backlogs {
     }
   }
 
-  /** Returns undefined if a seek has replaced its group, or it or its topic is gone. */
+  /** Resolves to what is acknowledged, or to undefined if the share group or topic is gone. */
   async progress(subscription: StoredSubscription, count: number): Promise<Progress | undefined> {
     const parts = Array.from({ length: count }, (_, partitionIndex) => ({ partitionIndex }))
     const results = await this.#ask(subscription, parts, { progress: {} }, true)
@@ -119,7 +119,7 @@ export class Backlogs {
     return parts.map(({ partitionIndex }) => results.get(partitionIndex)?.progress ?? [])
   }
 
-  /** Marks messages as done in a group that the store does not have yet. */
+  /** Marks messages as acknowledged in a new share group, before the store names that group. */
   async advance(subscription: StoredSubscription, to: Progress): Promise<void> {
     const parts = to.map((progress, partitionIndex) => ({
       partitionIndex,
@@ -128,7 +128,7 @@ export class Backlogs {
     await this.#ask(subscription, parts, { progress: {} }, false)
   }
 
-  /** Retries. The result lacks the partitions that do not exist, or whose group is gone. */
+  /** Asks the leaders, with retries. The result lacks partitions that are gone or have no group. */
   async #ask(
     subscription: StoredSubscription,
     parts: readonly (Part & { readonly partitionIndex: number })[],
@@ -184,7 +184,7 @@ export class Backlogs {
   }
 }
 
-/** Joins adjacent leases of one request. */
+/** Encodes leases as ranges of four numbers: offset, count, delivery count and lease epoch. */
 function rangesOf(leases: readonly Lease[], indexes: readonly number[]): number[] {
   const numbers: number[] = []
   let last: Lease | undefined

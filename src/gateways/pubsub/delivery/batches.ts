@@ -18,7 +18,7 @@ export interface Batch {
   bytes: number
 }
 
-/** Returns the partition and the key, within which order is kept; undefined without a key. */
+/** Returns a text for the message's partition and ordering key, or undefined without a key. */
 export function orderingKeyOf({ partition, record }: Leased): string | undefined {
   return record.key === null ? undefined : `${partition} ${record.key.toString('latin1')}`
 }

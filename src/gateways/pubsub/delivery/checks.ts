@@ -6,7 +6,6 @@ import { invalid, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
 import { isPushed } from './terms.ts'
 
-/** Throws `StatusError`. */
 export function checkFilter(text: string): Filter {
   try {
     return parseFilter(text, { isPubSub: true })
@@ -16,7 +15,6 @@ export function checkFilter(text: string): Filter {
   }
 }
 
-/** Throws `StatusError`. */
 export function checkPushEndpoint(config: BrokerConfig, endpoint: string): void {
   const ofForm = refuseHttpUrl(endpoint)
   const refusal = ofForm === undefined ? Targets.of(config).refuseUrl(endpoint) : `it ${ofForm}`

@@ -7,7 +7,7 @@ import type { StoredSubscription } from '../stored.ts'
 import type { Backlogs } from './backlogs.ts'
 import { isPushed } from './terms.ts'
 
-/** Messages of this node, by what has become of them. */
+/** The numbers of this node's messages, by what has become of them. */
 export interface Counts {
   delivered: number
   acknowledged: number
@@ -16,21 +16,22 @@ export interface Counts {
   dead_lettered: number
 }
 
-/** What the parts of delivery share. */
 export interface DeliveryContext
   extends Omit<Gateway, 'context'>,
     Pick<ServiceContext, 'env' | 'config'> {
-  /** Deadlines, backoff, retention and expiry follow it. Tests may move it. */
+  /**
+   * The broker's clock, which tests may move. Deadlines, backoff, retention and expiry follow it.
+   */
   readonly clock: Clock
   /** The machine's clock, for all other waits. */
   readonly machine: Clock
   readonly backlogs: Backlogs
   readonly counts: Counts
-  /** With which messages are pushed, and dead letters are written. */
+  /** Returns the owner's rights, with which messages are pushed and dead letters are written. */
   rightsOf(subscription: StoredSubscription): OwnerRights
 }
 
-/** Why its messages may not be pushed at the moment. Undefined also for a pull subscription. */
+/** Returns which right the owner of a push subscription lacks for pushing, if any. */
 export function whyNotPushed(context: DeliveryContext, subscription: StoredSubscription) {
   if (!isPushed(subscription)) return undefined
   const rights = context.rightsOf(subscription)
@@ -41,7 +42,7 @@ export function whyNotPushed(context: DeliveryContext, subscription: StoredSubsc
   )
 }
 
-/** Why its dead letters may not be written at the moment. Undefined also if it has none. */
+/** Returns which right the owner lacks for writing the subscription's dead letters, if any. */
 export function whyNoDeadLetters(context: DeliveryContext, subscription: StoredSubscription) {
   const { topic, deadLetter } = subscription
   if (deadLetter === undefined) return undefined

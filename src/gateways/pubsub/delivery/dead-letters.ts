@@ -10,7 +10,7 @@ const WARNING_INTERVAL_MS = 60_000
 
 const warnedMs = new WeakMap<StoredSubscription, number>()
 
-/** Resolves to those of the messages that are stored in the dead letter topic. Never rejects. */
+/** Forwards messages to the dead letter topic, and resolves to those stored. Never rejects. */
 export async function writeDeadLetters(
   context: DeliveryContext,
   subscription: StoredSubscription,
@@ -45,7 +45,7 @@ function letterOf(subscription: StoredSubscription, message: Leased): RecordToPu
   const { key, value, headers } = message.record
   const { id, project } = parseName('subscriptions', subscription.name)
   const added = Object.entries({
-    // The lease with which it is forwarded is no delivery.
+    // The lease under which the message is forwarded does not count as a delivery.
     DeliveryCount: String(message.deliveryCount - 1),
     Subscription: id,
     SubscriptionProject: project,

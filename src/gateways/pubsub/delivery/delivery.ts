@@ -28,7 +28,7 @@ type DeliveryHandlers = ReturnType<typeof snapshotHandlers> &
 /** How often the changes that other nodes have made are read, and leaders are looked up. */
 const TICK_MS = 1_000
 
-/** Everything that happens to the messages of subscriptions. */
+/** Pulls, pushes, acknowledges and replays the messages of all subscriptions. */
 export class Delivery {
   readonly handlers: DeliveryHandlers
   readonly #context: DeliveryContext
@@ -37,11 +37,11 @@ export class Delivery {
   readonly #orphans: Orphans
   readonly #losses: LossWatch
   readonly #background: BackgroundTasks
-  /** Without other nodes, all changes pass through this one. */
+  /** True if the cluster has no other node, so that all changes pass through this one. */
   readonly #isAlone: boolean
   /** The names of subscriptions that have changed in this turn of the event loop. */
   readonly #changed = new Set<string>()
-  /** Loaded with the first push subscription. */
+  /** The code for pushing is loaded when the first push subscription appears. */
   #pushers: Pushers | undefined
   #wantsPushers = false
   #isLoaded = false
@@ -94,14 +94,14 @@ export class Delivery {
   async begin(name: string, kafkaTopic: string, fromMs?: number): Promise<Backlog> {
     const { client, backlogs } = this.#context
     const { topics } = await client.withRetries(() => client.metadata([kafkaTopic]))
-    // Without any, the next request reports that the topic is gone.
+    // If the topic has no partitions, the next request reports that it is gone.
     const count = topics[0]?.partitions.length || 1
     const start = fromMs === undefined ? 'latest' : { timeMs: fromMs }
     const firstOffsets = await offsetsAt(this.#context, kafkaTopic, count, start)
     return { id: await backlogs.groups.create(name, kafkaTopic, firstOffsets), firstOffsets }
   }
 
-  /** Why its owner or an editor may not have it pushed, or its dead letters written. */
+  /** Returns which right the owner or an editor lacks for pushing or for dead letters, if any. */
   refusalOf(subscription: StoredSubscription): string | undefined {
     const context = this.#context
     return whyNotPushed(context, subscription) ?? whyNoDeadLetters(context, subscription)
@@ -116,7 +116,7 @@ export class Delivery {
     return this.#context.backlogs.groups.delete(group)
   }
 
-  /** Call it in the turn in which the store forgets. */
+  /** Drops all state after a restore. Call it in the same turn as `Store.forget`. */
   restored(): void {
     this.#dispatchers.restored()
     this.#expiry.restored()

@@ -20,12 +20,12 @@ export interface Subscriber {
   readonly user: EndUser
   readonly capacity: Capacity
   readonly isStream?: boolean
-  /** The first deadline of its messages. */
+  /** The initial ack deadline of the subscriber's messages. */
   readonly leaseMs: number
   take(messages: readonly Leased[], subscription: StoredSubscription): void
   /** Called with leases that were settled through this node. */
   settled?(ackIds: readonly string[]): void
-  /** Called when the subscription has changed. It ends itself if it must. */
+  /** Called when the subscription has changed. The subscriber ends itself if it must. */
   changed(now: StoredSubscription, before: StoredSubscription): void
   end(error: StatusError): void
 }
@@ -36,14 +36,14 @@ const SWEEP_LEASE_MS = 60_000
 /** Brings the messages of one subscription to its subscribers on this node. */
 export class Dispatcher {
   readonly #context: DeliveryContext
-  /** The next in turn first. */
+  /** The subscribers, in the order of their turns. */
   readonly #subscribers = new Set<Subscriber>()
   readonly #throttled = new Set<Subscriber>()
   readonly #polls: Polls
-  /** The leases of last attempts. When one ends, it makes a dead letter even if nobody pulls. */
+  /** Watches the leases of last attempts, whose end makes a dead letter even if nobody pulls. */
   readonly #lastAttempts: LeaseWatch<Lease>
   #subscription: StoredSubscription
-  /** The average size of the last messages, by which it asks for about as many as will fit. */
+  /** The average size of the last messages. It estimates how many fit in a response. */
   #usualBytes = 1
   #droppedCount = 0
   #sweep: Promise<void> = Promise.resolve()
@@ -89,7 +89,7 @@ export class Dispatcher {
     if (this.#subscribers.delete(subscriber) && this.#ready().length === 0) this.#polls.interrupt()
   }
 
-  /** Call it when a subscriber has more room. */
+  /** Asks for more messages. Call it when a subscriber has more room. */
   poll(): void {
     this.#polls.poll()
   }
@@ -98,7 +98,7 @@ export class Dispatcher {
     this.#polls.reroute()
   }
 
-  /** Call it with the same subscription, whose topic cannot change. */
+  /** Applies a new version of the same subscription. */
   update(now: StoredSubscription): void {
     const before = this.#subscription
     if (now === before) return
@@ -111,14 +111,14 @@ export class Dispatcher {
     this.#polls.poll()
   }
 
-  /** Call it with leases that this node has accepted or released. */
+  /** Frees the room of leases that this node has accepted or released. */
   settled(ackIds: readonly string[]): void {
     this.#lastAttempts.settled(ackIds)
     for (const subscriber of this.#subscribers) subscriber.settled?.(ackIds)
     this.#polls.poll()
   }
 
-  /** Gives the messages to these subscribers. Resolves when the leaders have the others back. */
+  /** Gives the messages to these subscribers, and returns the rest to the leaders. */
   async dispatch(
     leasedFor: StoredSubscription,
     messages: readonly Leased[],
@@ -130,7 +130,7 @@ export class Dispatcher {
     if (messages.length === 0 || leasedFor.backlog.id !== subscription.backlog.id) return
     this.#usualBytes = 1 + messages.reduce((sum, { bytes }) => sum + bytes, 0) / messages.length
     const { clientId } = client.settings
-    // The leases for pushing follow another clock.
+    // Leases for pushing follow another clock, so they cannot serve pulls, nor the reverse.
     const isUsable = isPushed(leasedFor) === isPushed(subscription)
     const capacities = isUsable
       ? subscribers.map((subscriber) => capacityOf(subscriber, clientId))

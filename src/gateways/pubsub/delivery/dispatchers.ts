@@ -28,8 +28,8 @@ export class Dispatchers {
   }
 
   /**
-   * Returns the subscription to a user who may consume from it. Before it rejects with what
-   * `refuse` returns, it looks whether another node has changed it.
+   * Finds a subscription for a user who may consume from it. If `refuse` returns an error, this
+   * reads the changes of other nodes and asks again before it rejects.
    */
   async find(
     name: string,
@@ -53,7 +53,7 @@ export class Dispatchers {
     return dispatcher?.subscription.id === id ? dispatcher : undefined
   }
 
-  /** Its subscription is the latest that this node knows. Throws `StatusError`. */
+  /** Returns the subscription's dispatcher, which is made if need be. Throws `StatusError`. */
   of({ name, id }: StoredSubscription): Dispatcher {
     if (this.#closed !== undefined) throw this.#closed
     this.follow(name)
@@ -66,7 +66,7 @@ export class Dispatchers {
     return dispatcher
   }
 
-  /** Acts on the subscription as the store has it now. */
+  /** Updates or drops the subscription's dispatcher, according to what the store has now. */
   follow(name: string): void {
     const dispatcher = this.#entries.get(name)?.dispatcher
     if (dispatcher === undefined) return
@@ -89,7 +89,7 @@ export class Dispatchers {
     for (const dispatcher of this.all) dispatcher.reroute()
   }
 
-  /** A subscription with an open stream is in use. */
+  /** Marks subscriptions with a connected subscriber as used, so that they do not expire. */
   noteSubscribers(): void {
     for (const { subscription, subscriberCount } of this.all) {
       if (subscriberCount > 0 && !isPushed(subscription)) this.#expiry.used(subscription)

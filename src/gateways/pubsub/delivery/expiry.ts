@@ -11,7 +11,7 @@ const RETRY_MS = 1_000
 export class Expiry {
   readonly #context: DeliveryContext
   readonly #beforeSweep: () => void
-  /** By the id of a subscription: its last use through this node. */
+  /** When each subscription was last used through this node, by its id. */
   readonly #usedMs = new Map<string, number>()
   #timer: Timer | undefined
   #dueMs = Number.POSITIVE_INFINITY
@@ -36,7 +36,7 @@ export class Expiry {
     if (nowMs - activeMs > MAX_LAG_MS) void this.#sweep()
   }
 
-  /** The clock may have been set back. */
+  /** Forgets all times after a restore, which may have set the clock back. */
   restored(): void {
     this.#timer?.cancel()
     this.#dueMs = Number.POSITIVE_INFINITY
@@ -57,7 +57,7 @@ export class Expiry {
     const { clock } = this.#context
     this.#timer?.cancel()
     this.#dueMs = dueMs
-    // In steps, so that a wall clock that is set meanwhile is followed.
+    // The timer runs for an hour at most, so that a change of the wall clock is noticed.
     this.#timer = clock.after(Math.max(0, Math.min(dueMs - clock.now(), HOUR_MS)), () => {
       this.#dueMs = Number.POSITIVE_INFINITY
       if (clock.now() < dueMs) this.#sweepAt(dueMs)

@@ -6,10 +6,10 @@ import type { DeliveryContext } from './context.ts'
 
 export interface LeaseWatchOptions<Entry> {
   readonly subscription: () => StoredSubscription
-  /** Whether it matters now that a lease has ended. */
+  /** Returns whether the end of a lease needs to be noticed now. */
   readonly isUrgent: () => boolean
   readonly ended?: (entries: readonly Entry[]) => void
-  /** Called after `ended`, if it has learnt of them from their leaders. */
+  /** Called after `ended`, if the watch has learnt of the ends by asking the leaders. */
   readonly checked: () => void
 }
 
@@ -18,13 +18,13 @@ const USUAL_PAUSE_MS = 100
 const MAX_PAUSE_MS = 400
 
 /**
- * Leases whose end this node has to know of. It is told of those that are settled through it. For
- * those that expire or are settled through other nodes, it asks their leaders while that matters.
+ * Notices when leases end. The watch is told of those that are settled through this node. For those
+ * that expire or are settled elsewhere, it polls their leaders while `isUrgent`.
  */
 export class LeaseWatch<Entry extends Lease> {
   readonly #context: DeliveryContext
   readonly #options: LeaseWatchOptions<Entry>
-  /** By ack id. */
+  /** The watched leases, by ack id. */
   readonly entries = new Map<string, Entry>()
   #timer: Timer | undefined
   #pauseMs = USUAL_PAUSE_MS
@@ -34,7 +34,7 @@ export class LeaseWatch<Entry extends Lease> {
     this.#options = options
   }
 
-  /** Call it when `isUrgent` may have become true. */
+  /** Schedules a check. Call it when `isUrgent` may have become true. */
   watch(): void {
     if (this.entries.size === 0 || !this.#options.isUrgent()) return
     this.#timer ??= this.#context.machine.after(this.#pauseMs, () => void this.#check())

@@ -5,7 +5,7 @@ import type { StoredSubscription } from '../stored.ts'
 import type { DeliveryContext } from './context.ts'
 import { groupIdOf, termsOf } from './terms.ts'
 
-// Messages that were removed from their topic, or have expired, before they were acknowledged.
+// These functions count messages that were removed or expired before they were acknowledged.
 
 const TIMEOUT_MS = 3_000
 
@@ -16,7 +16,7 @@ export function watchLosses({ client, env, store }: DeliveryContext): LossWatch 
   return watch
 }
 
-/** Since its creation or its last seek. Resolves to -1 if a leader or the topic is missing. */
+/** Resolves to the messages lost since the creation or the last seek, or to -1 if unknown. */
 export async function lostRecordsOf(
   { client, env, machine, backlogs }: DeliveryContext,
   subscription: StoredSubscription,

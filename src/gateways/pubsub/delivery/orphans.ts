@@ -6,7 +6,7 @@ import type { Store } from '../store.ts'
 import { groupIdOf, isGroupId } from './terms.ts'
 
 const FIRST_CHECK_MS = 60_000
-/** Far more than the time between the creation of a group and its record in the store. */
+/** A group gets this long to appear in the store, which is far more than that takes. */
 const GRACE_MS = 10 * 60_000
 
 /** Deletes the share groups that a node left when it died in a creation, a seek or a deletion. */
@@ -32,7 +32,7 @@ export class Orphans {
     const groupIds = new Set(listed.map(({ groupId }) => groupId).filter(isGroupId))
     if (groupIds.size > 0) await this.#store.catchUp()
     const { subscriptions } = this.#store
-    // After a downgrade, they may be those of a newer release.
+    // After a downgrade, the groups may belong to subscriptions that only a newer release reads.
     if (subscriptions.hasUnreadable) groupIds.clear()
     for (const each of subscriptions.all()) if (!each.isDetached) groupIds.delete(groupIdOf(each))
     const orphans = [...groupIds].filter((groupId) => this.#unclaimed.has(groupId))

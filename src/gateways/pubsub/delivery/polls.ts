@@ -10,7 +10,7 @@ import type { TopicRoutes } from './routes.ts'
 
 export interface PollsOptions {
   readonly subscription: () => StoredSubscription
-  /** Returns undefined while nobody has room. */
+  /** Returns what to ask the leaders for, or undefined while no subscriber has room. */
   readonly wanted: () => PullAction | undefined
   readonly onLeased: (
     subscription: StoredSubscription,
@@ -25,27 +25,27 @@ interface Poll {
   readonly partitions: readonly number[]
 }
 
-/** Below the timeout of requests, and the time after which a leader forgets an idle group. */
+/** A long poll ends before the request times out, and before a leader forgets an idle group. */
 const MAX_WAIT_MS = 20_000
 const FIRST_PAUSE_MS = 10
 const MAX_PAUSE_MS = 1_000
 
 /**
- * Keeps a request for messages at the leaders of a subscription's topic while there is room for
- * some. Leaders that have a backlog are asked in turn, so that none starves the others.
+ * Keeps a long poll at each leader of a subscription's topic while subscribers have room. Leaders
+ * that have a backlog are asked in turn, so that none starves the others.
  */
 export class Polls {
   readonly #context: DeliveryContext
   readonly #options: PollsOptions
   readonly #client: KafkaClient
   readonly #failure: LastingFailure
-  /** By leader. */
+  /** The requests in progress, by the node id of the leader. */
   readonly #running = new Map<number, Poll>()
-  /** Leaders whose last answer had records, the next in turn first. */
+  /** The leaders whose last answer had records, in the order of their turns. */
   readonly #backlogged = new Set<number>()
-  /** Left out until the next retry, so that they hold up no others. */
+  /** Partitions that have failed. They are left out until the retry, so as to hold up no others. */
   readonly #failed = new Set<number>()
-  /** The leader whose turn it is, while it is asked. */
+  /** The leader with a backlog that is being asked now. */
   #turn: number | undefined
   #routes: TopicRoutes | undefined
   #retry: Timer | undefined
@@ -66,7 +66,7 @@ export class Polls {
     return this.#running.size === 0
   }
 
-  /** Call it whenever there may be more room. */
+  /** Sends the requests that are missing. Call it whenever subscribers may have more room. */
   poll(): void {
     const wanted = this.#isClosed ? undefined : this.#options.wanted()
     if (wanted === undefined) return
@@ -92,7 +92,7 @@ export class Polls {
     for (const leader of this.#backlogged) {
       if (routes?.byLeader.has(leader) !== true) this.#backlogged.delete(leader)
     }
-    // One that has fallen silent would hold up the others until its request times out.
+    // A former leader may be silent, and would hold up the others until its request times out.
     if (this.#turn !== undefined && !routes?.byLeader.has(this.#turn)) this.#turn = undefined
     for (const [leader, poll] of this.#running) {
       const asked = new Set(poll.partitions)
@@ -101,7 +101,7 @@ export class Polls {
     this.poll()
   }
 
-  /** Makes waiting requests return. Closing their connection could lose what they have leased. */
+  /** Makes the long polls return. Closing their connection instead could lose leased messages. */
   interrupt(): void {
     for (const [leader, poll] of this.#running) this.#interrupt(leader, poll)
   }
@@ -154,7 +154,7 @@ export class Polls {
         this.#client,
       )
       const latest = this.#options.subscription()
-      // Its settings may have changed during the wait.
+      // The subscription's settings may have changed during the long poll.
       const settings = latest.backlog.id === subscription.backlog.id ? latest : subscription
       const read = await readLeased(context, settings, leased)
       for (const { partition, error } of read.failures) this.#fail([partition], error)
@@ -182,7 +182,7 @@ export class Polls {
     if (!isTemporary || this.#pauseMs === MAX_PAUSE_MS) this.#failure.failed(error)
     this.#retry = machine.after(this.#pauseMs, async () => {
       const subscription = this.#options.subscription()
-      // What it needs may be away as long as a leader is, so the next attempt does not wait for it.
+      // The repair is not awaited, because it can hang for as long as a leader is away.
       if (error instanceof BrokerError)
         void Promise.allSettled([backlogs.groups.repair(subscription)])
       this.#retry = undefined

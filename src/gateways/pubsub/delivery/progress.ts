@@ -11,7 +11,7 @@ import type { DeliveryContext } from './context.ts'
 import type { TopicRoutes } from './routes.ts'
 import { expiredBeforeMs } from './terms.ts'
 
-// Positions in the topic of a subscription, for Seek and snapshots.
+// These functions compute positions in a subscription's topic, for Seek and snapshots.
 
 type PartitionProgress = Progress[number]
 
@@ -32,7 +32,7 @@ export async function routesOf(
   throw new StatusError('FAILED_PRECONDITION', 'The topic of the subscription was deleted.')
 }
 
-/** By partition. */
+/** Resolves to the offset at which `start` lies in each partition. */
 export async function offsetsAt(
   { client }: DeliveryContext,
   topic: string,
@@ -43,7 +43,7 @@ export async function offsetsAt(
   return (await startingPoints(client, partitions, start)).map(({ offset }) => offset)
 }
 
-/** Returns where the messages from a time on begin. */
+/** Resolves to each partition's first offset with a timestamp of at least `fromMs`. */
 export function offsetsFrom(
   context: DeliveryContext,
   { topic, leaders }: TopicRoutes,
@@ -53,7 +53,7 @@ export function offsetsFrom(
   return offsetsAt(context, topic, leaders.size, { timeMs })
 }
 
-/** Returns what is acknowledged or has expired. */
+/** Resolves to the subscription's progress, in which expired messages count as acknowledged. */
 export async function progressOf(
   context: DeliveryContext,
   subscription: StoredSubscription,
@@ -70,13 +70,13 @@ export async function progressOf(
   return progress.map((each, partition) => doneBefore(each, kept[partition] ?? 0))
 }
 
-/** Returns the progress in which all before the offset is done too. */
+/** Returns the progress with all messages before the offset marked as acknowledged. */
 export function doneBefore(progress: PartitionProgress, offset: number): PartitionProgress {
   const start = Math.max(offset, progress[0] ?? 0)
   return joined(start, doneRuns(progress))
 }
 
-/** Returns the progress in which nothing from the offset on is done. */
+/** Returns the progress with all messages from the offset on marked as unacknowledged. */
 export function openFrom(progress: PartitionProgress, offset: number): PartitionProgress {
   const runs = doneRuns(progress).map(({ from, to }) => ({ from, to: Math.min(to, offset) }))
   return joined(Math.min(offset, progress[0] ?? 0), runs)
@@ -84,7 +84,7 @@ export function openFrom(progress: PartitionProgress, offset: number): Partition
 
 interface DoneRun {
   readonly from: number
-  /** Exclusive. */
+  /** The offset after the run. */
   readonly to: number
 }
 
@@ -110,7 +110,7 @@ function joined(start: number, runs: readonly DoneRun[]): PartitionProgress {
   return progress
 }
 
-/** Returns the timestamp of the oldest message that is not done; infinity if there is none. */
+/** Resolves to the timestamp of the oldest unacknowledged message, or to infinity. */
 export async function oldestTimestampMs(
   context: DeliveryContext,
   subscription: StoredSubscription,
@@ -127,7 +127,7 @@ export async function oldestTimestampMs(
   return timestamps.reduce((oldest, each) => Math.min(oldest, each), Number.POSITIVE_INFINITY)
 }
 
-/** Reads past aborted and removed records. Returns infinity if no message follows. */
+/** Resolves to the timestamp of the first committed record from an offset on, or to infinity. */
 async function firstTimestampMs(
   client: KafkaClient,
   leader: number,
@@ -145,7 +145,7 @@ async function firstTimestampMs(
     const { records, nextOffset } = recordsFrom(from.topic, fetched.data, offset, () => undefined)
     if (records[0] !== undefined) return records[0].timestampMs
     if (nextOffset >= fetched.data.lastStableOffset) return Number.POSITIVE_INFINITY
-    // The records are on their way from the bucket.
+    // An empty fetch means that the records are still being loaded from tiered storage.
     if (nextOffset === offset) throw new BrokerError(ErrorCode.OFFSET_NOT_AVAILABLE)
     offset = nextOffset
   }

@@ -8,9 +8,9 @@ import type { Dispatcher, Subscriber } from './dispatcher.ts'
 import type { Dispatchers } from './dispatchers.ts'
 import { type Received, receivedOf } from './received.ts'
 
-/** Less than the shortest ack deadline, or a call would get the messages of the last one again. */
+/** A Pull waits less than the shortest ack deadline, or it would get the last one's messages. */
 const MAX_WAIT_MS = 5_000
-/** The answer has to arrive before the caller gives up. */
+/** A Pull ends this long before its deadline, so that the answer arrives in time. */
 const MARGIN_MS = 1_000
 
 export function pullOf(context: DeliveryContext, dispatchers: Dispatchers): Handlers['Pull'] {
@@ -30,13 +30,13 @@ export function pullOf(context: DeliveryContext, dispatchers: Dispatchers): Hand
     if (puller.isOver) return {}
     let asked = 0
     const isOver = () => puller.isOver || (asked++ > 0 && machine.monotonicMs() >= endMs)
-    // An empty answer at once says that there is nothing, so each partition must have been asked.
+    // An immediate empty answer means that there is nothing, so every partition must be asked.
     await client.withRetries(async () => {
       const dispatcher = dispatchers.of(found)
       const { subscription } = dispatcher
       puller.changed(subscription)
       asked = 0
-      // A call that waits learns of added partitions meanwhile.
+      // A call that waits can use cached leaders, since it learns of new partitions meanwhile.
       const routing = returnImmediately ? 'current' : 'recent'
       const acquired = await acquireNow(context, subscription, { count, leaseMs }, isOver, routing)
       const { messages, failure } = acquired

@@ -17,9 +17,9 @@ import { expiredBeforeMs } from './terms.ts'
 
 export interface LeasedMessages {
   readonly messages: readonly Leased[]
-  /** Records that were leased, and are not to be delivered. */
+  /** The number of leased records that are not to be delivered. */
   readonly droppedCount: number
-  /** Resolves when the leader has dropped them. */
+  /** Resolves when the leader has dropped those records. */
   readonly dropping: Promise<unknown> | undefined
   readonly failures: readonly { readonly partition: number; readonly error: BrokerError }[]
 }
@@ -76,7 +76,7 @@ export async function readLeased(
     }
   }
   if (exhausted.length > 0) {
-    // As in the service, a message stays with its subscribers while it cannot be forwarded.
+    // As in Pub/Sub, a message that cannot be forwarded keeps being delivered to subscribers.
     const forwarded = new Set(await writeDeadLetters(context, subscription, exhausted))
     messages = messages.filter((message) => !forwarded.has(message))
     pushAll(dropped, [...forwarded])
@@ -112,7 +112,7 @@ function filterOf(subscription: StoredSubscription): Filter | undefined {
   return getOrMake(filters, subscription, () => checkFilter(subscription.filter))
 }
 
-/** A filter sees what a subscriber would, whatever the headers are. */
+/** Converts a record's headers to the attributes that a subscriber would see, for the filter. */
 function asAttributes(record: ReceivedRecord): Parameters<Filter>[0] {
   const headers = []
   for (const [key, text] of attributesOf(record)) headers.push({ key, value: Buffer.from(text) })

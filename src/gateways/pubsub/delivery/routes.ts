@@ -12,13 +12,13 @@ export interface TopicRoutes extends LeaseRoutes {
 }
 
 const MAX_AGE_MS = 2_000
-/** At this size the cache starts anew. */
+/** The cache is cleared when it reaches this size. */
 const MAX_TOPICS = 20_000
 
 /** Remembers the leaders of topics. All results are undefined for a topic that was deleted. */
 export class Routes {
   readonly #client: KafkaClient
-  /** By topic id. */
+  /** The key is the topic id. */
   readonly #known = new Map<string, { readonly routes: TopicRoutes; readonly atMs: number }>()
 
   constructor(client: KafkaClient) {
@@ -40,7 +40,7 @@ export class Routes {
     return this.#known.get(topicId)?.routes
   }
 
-  /** Asks for all of them in one request. */
+  /** Looks up the leaders of all these topics in one request. */
   async refresh(wanted: readonly Topic[]): Promise<void> {
     const names = new Set(wanted.map(({ kafkaTopic }) => kafkaTopic))
     const { clusterId, topics } = await this.#client.metadata([...names])

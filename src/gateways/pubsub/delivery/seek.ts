@@ -12,8 +12,8 @@ import { findSnapshot } from './snapshots.ts'
 import { topicRetentionMs } from './terms.ts'
 
 /**
- * A seek prepares a new share group, and then stores that the subscription has it. So it takes
- * effect in all partitions or in none, whoever is connected, and voids all earlier ack ids.
+ * Serves Seek. It prepares a new share group, and then switches the stored subscription to it. So a
+ * seek takes effect in all partitions or in none, and voids all earlier ack ids.
  */
 export function seekOf(context: DeliveryContext, dispatchers: Dispatchers): Handlers['Seek'] {
   const { store, clock } = context
@@ -48,7 +48,7 @@ function progressIn({ topic, progress }: StoredSnapshot, routes: TopicRoutes): P
   return Array.from({ length: routes.leaders.size }, (_, partition) => progress[partition] ?? [0])
 }
 
-/** Acknowledged messages come back only as far as the subscription or its topic retains them. */
+/** Returns the progress after a seek to a time. Acked messages come back only if retained. */
 async function progressAt(
   context: DeliveryContext,
   subscription: StoredSubscription,
@@ -97,7 +97,7 @@ async function replaceBacklog(
       return [store.subscriptions.put({ ...current, backlog })]
     })
   } catch (error) {
-    // Once it was sent to the store, the subscription may have the group.
+    // The new group is deleted only if the store cannot have switched the subscription to it.
     if (replaced === undefined) await backlogs.groups.delete(sought)
     throw error
   }

@@ -22,7 +22,7 @@ export class ShareGroups {
     this.#routes = routes
   }
 
-  /** Resolves to the id of a new backlog that starts at these offsets. */
+  /** Creates a share group that starts at these offsets, and resolves to its backlog id. */
   async create(name: string, topic: string, offsets: readonly number[]): Promise<string> {
     const { client } = this.#gateway
     const id = client.world.random.bytes(ID_BYTES).toString('hex')
@@ -37,7 +37,7 @@ export class ShareGroups {
     return id
   }
 
-  /** Never rejects. Requests of all nodes that wait for the group fail, so that they look again. */
+  /** Deletes a group, and ends the long polls of all nodes for it. Never rejects. */
   async delete(group: Group): Promise<void> {
     const { client, context } = this.#gateway
     const groupId = groupIdOf(group)
@@ -58,8 +58,8 @@ export class ShareGroups {
   }
 
   /**
-   * Call it after a leader has refused a request. It reads the changes of other nodes, and begins
-   * the partitions that the topic has got since.
+   * Reads the changes of other nodes, and adds the topic's new partitions to the share group. Call
+   * it after a leader has refused a request.
    */
   repair(group: Group): Promise<void> {
     const groupId = groupIdOf(group)
@@ -78,7 +78,7 @@ export class ShareGroups {
     // The store is read after the group, since a deletion changes the store first.
     await store.catchUp()
     if (!isCurrent(store, group) || begun.length >= (routes?.leaders.size ?? 0)) return
-    // For a member, the coordinator begins new partitions at their start, and only once.
+    // Joining makes the coordinator initialize the new partitions at their start, exactly once.
     let failure: Error | undefined
     const member = new ShareMember(client, {
       groupId,

@@ -15,10 +15,10 @@ import type { Dispatchers } from './dispatchers.ts'
 import { oldestTimestampMs, progressOf, routesOf } from './progress.ts'
 import { backlogBeganMs } from './terms.ts'
 
-/** The life of a snapshot counts from its oldest message. */
+/** A snapshot's lifetime counts from the timestamp of its oldest message. */
 const LIFETIME_MS = 7 * DAY_MS
 const MAX_SNAPSHOTS = 5_000
-/** Limits for one snapshot and for all, which are in memory. A gap between acks takes 4 bytes. */
+/** Size limits for one snapshot and for all of them. A gap between acks takes 4 bytes. */
 const MAX_BYTES = 4 * MIB
 const MAX_NUMBERS_OF_ALL = 16_000_000
 
@@ -27,7 +27,7 @@ type SnapshotHandlers = Pick<
   'CreateSnapshot' | 'GetSnapshot' | 'ListSnapshots' | 'UpdateSnapshot' | 'DeleteSnapshot'
 >
 
-/** Throws `StatusError`. For ACLs, a snapshot is a group. */
+/** Finds a snapshot, which counts as a group for ACLs. Throws `StatusError`. */
 export function findSnapshot(
   { store, names, clock }: DeliveryContext,
   name: string,
@@ -104,7 +104,7 @@ export function snapshotHandlers(
         const mutable = ['labels', 'expireTime'] as const
         const { merged } = masked('Snapshot', messageOf(current, true), given, updateMask, mutable)
         const expireMs = millisecondsOf(merged.expireTime ?? timeOf(0))
-        // It cannot be raised, since the topic may not keep the messages for longer.
+        // The expiry cannot be postponed, since the topic may not keep the messages for longer.
         if (expireMs <= clock.now() || expireMs > current.expireMs) {
           throw invalid(
             'The expire_time of a snapshot must be in the future, and cannot be raised.',

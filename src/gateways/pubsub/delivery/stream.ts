@@ -16,14 +16,14 @@ interface Outstanding extends Lease {
   readonly bytes: number
 }
 
-/** This applies even if the client sets no limit, since each outstanding message takes memory. */
+/** This limit applies even if the client sets none, since outstanding messages take memory. */
 const MAX_OUTSTANDING = 50_000
 
 /** The sending side of one StreamingPull, with its flow control. */
 export class Stream implements Subscriber {
   readonly isStream = true
   readonly user: EndUser
-  /** Resolves when it has ended, to the error for the caller if there is one. */
+  /** Resolves when the stream has ended, to the error for the caller if there is one. */
   readonly ended: Promise<unknown>
   leaseMs: number
   readonly #dispatcher: Dispatcher
@@ -93,7 +93,7 @@ export class Stream implements Subscriber {
     void this.respond({ receivedMessages })
   }
 
-  /** Never rejects. Clients take the properties from each response, so none may lack them. */
+  /** Sends a response with the subscription's properties, which clients read from every one. */
   async respond(response: Response): Promise<void> {
     if (this.#isOver) return
     const { isExactlyOnce, isOrdered } = this.#dispatcher.subscription
@@ -121,7 +121,7 @@ export class Stream implements Subscriber {
     if (now.backlog.id !== before.backlog.id) this.settled([...this.#outstanding.entries.keys()])
   }
 
-  /** Its messages stay leased: a client acknowledges them whether or not their stream is open. */
+  /** Ends the stream. Its messages stay leased, since the client may still acknowledge them. */
   end(error?: unknown): void {
     this.#isOver = true
     this.#resolve(error)

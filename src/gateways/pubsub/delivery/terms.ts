@@ -2,9 +2,7 @@ import type { controlWire } from '#protocol'
 import type { Store } from '../store.ts'
 import type { Backlog, StoredSubscription, TopicIdentity } from '../stored.ts'
 
-// What follows from the settings of a subscription.
-
-/** Enough to find its share group. */
+/** The fields of a subscription that identify its share group. */
 export interface Group {
   readonly name: string
   readonly topic: Pick<TopicIdentity, 'kafkaTopic' | 'topicId'>
@@ -47,12 +45,12 @@ export function topicRetentionMs(store: Store, { topic }: StoredSubscription): n
   return stored?.topicId === topic.topicId ? stored.retentionMs : undefined
 }
 
-/** A record may have any timestamp, but has not waited in the backlog since before this time. */
+/** Returns when the backlog began. No message has waited longer, whatever its timestamp. */
 export function backlogBeganMs({ createdMs, backlog }: StoredSubscription): number {
   return backlog.restoredMs ?? createdMs
 }
 
-/** Returns the time before which its messages have expired; undefined if none can have. */
+/** Returns the time before which messages have expired, or undefined if none can have. */
 export function expiredBeforeMs(
   store: Store,
   subscription: StoredSubscription,

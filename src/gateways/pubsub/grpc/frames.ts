@@ -6,11 +6,11 @@ import { type Fields, type MessageName, typeOf } from '../messages/types.ts'
 import { invalid, StatusError } from '../status.ts'
 import type { RequestMemory } from './request-memory.ts'
 
-/** A flag for compression, and the length. */
+/** Each gRPC message begins with a flag for compression and its length. */
 const PREFIX_BYTES = 5
-/** More than the 10 MB of a Publish, so that Publish can refuse with its own message. */
+/** This exceeds the 10 MB limit of Publish, so that Publish can refuse with its own message. */
 export const MAX_MESSAGE_BYTES = 11 * 1024 * 1024
-/** Smaller messages need no share of the memory, so acknowledgements never wait for large ones. */
+/** Messages up to this size reserve no memory, so acknowledgements never wait for large ones. */
 const SMALL_BYTES = 16 * 1024
 const NOTHING: Buffer = Buffer.alloc(0)
 
@@ -21,13 +21,12 @@ export function frameOf(name: MessageName, message: Fields): Buffer {
   return frame
 }
 
-/** What the readers of a port share. */
 export interface FrameResources {
   readonly memory: RequestMemory
   readonly gunzip: Gunzip
 }
 
-/** Reads the messages of one request. The latest counts as in memory until `release`. */
+/** Reads the messages of one gRPC call. The latest one holds its memory until `release`. */
 export class FrameReader {
   readonly #request: HttpRequest
   readonly #chunks: AsyncIterator<Buffer>
@@ -43,7 +42,7 @@ export class FrameReader {
     this.#client = client
   }
 
-  /** Resolves to undefined at the end. Rejects with `StatusError`. */
+  /** Resolves to the next message, or to undefined at the end. Rejects with `StatusError`. */
   async next(): Promise<Buffer | undefined> {
     this.release()
     if (this.#unread.length === 0 && !(await this.#readChunk())) return undefined
@@ -59,7 +58,7 @@ export class FrameReader {
     return prefix[0] === 0 ? message : this.#unpack(message)
   }
 
-  /** Rejects with `StatusError` if more follows. */
+  /** Rejects with `StatusError` if the call has more data. */
   async expectEnd(): Promise<void> {
     if (this.#unread.length > 0 || (await this.#readChunk())) {
       throw new StatusError('UNIMPLEMENTED', 'This method takes one request, not several.')
@@ -120,12 +119,12 @@ export class FrameReader {
   }
 }
 
-/** Google answers with this code too. After RESOURCE_EXHAUSTED, clients would send it again. */
+/** The code is INVALID_ARGUMENT, as Google's is. Clients would retry RESOURCE_EXHAUSTED. */
 function tooLarge(): StatusError {
   return invalid(`Request payload size exceeds the limit: ${MAX_MESSAGE_BYTES} bytes.`)
 }
 
-/** The code that gRPC prescribes for a breach of its protocol. */
+/** Returns the error that gRPC prescribes for a breach of its protocol. */
 function internal(message: string): StatusError {
   return new StatusError('INTERNAL', message)
 }

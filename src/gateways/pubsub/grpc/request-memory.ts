@@ -5,7 +5,9 @@ import { StatusError } from '../status.ts'
 const MAX_BYTES = 256 * 1024 * 1024
 /** Each waiting request holds a full HTTP/2 window of its stream in memory. */
 const MAX_WAITING = 700
-/** Streams that stop within a message keep their memory for long, and a call may have no deadline. */
+/**
+ * The wait for memory is limited, since stalled streams keep theirs and calls may lack a deadline.
+ */
 const MAX_WAIT_MS = 30_000
 const CANCELLED = new StatusError('CANCELLED', 'The call is over.')
 
@@ -16,8 +18,8 @@ interface Waiter {
 }
 
 /**
- * The memory of a port's large requests. One client may have half of it, and of the places to wait
- * for it. A refusal would cost more: the client sends all again, after pauses that grow fourfold.
+ * Limits the memory of large requests. One client may have half of it, and half of the places in
+ * the queue. Requests wait, since a refused client sends all again after growing pauses.
  */
 export class RequestMemory {
   readonly #bytes = new Shares(MAX_BYTES)
@@ -34,7 +36,7 @@ export class RequestMemory {
     if (!this.#bytes.take(client, bytes)) throw noRoom()
   }
 
-  /** Waits for room. The caller must hold none meanwhile. Rejects with `StatusError`. */
+  /** Waits until there is room. The caller must not hold memory meanwhile. */
   async takeInTurn(
     client: string,
     bytes: number,

@@ -18,7 +18,7 @@ export function isGrpc(request: HttpRequest): boolean {
 
 /** Serves a table of methods by gRPC. */
 export class GrpcServer {
-  /** By the path. */
+  /** The key is the method's path, `/SERVICE/NAME`. */
   readonly #methods: ReadonlyMap<string, Method>
   readonly #calls: Calls
   readonly #resources: FrameResources

@@ -10,13 +10,13 @@ export const HEADERS: Headers = {
 }
 export const OK: Headers = { 'grpc-status': '0' }
 
-/** Clients refuse more than 8 KiB of trailers, and an escaped byte takes three. */
+/** The error text is cut, since clients take 8 KiB of trailers and an escaped byte needs three. */
 const MAX_MESSAGE_BYTES = 1_500
 /** A header of 64 KiB makes nghttp2, and so Node, close the whole connection. */
 const MAX_TRAILER_BYTES = 60_000
-/** Clients on gRPC's C core announce twice this, and fail a call by chance between the two. */
+/** Clients on gRPC's C core announce twice this limit, but fail at random above it. */
 const SAFE_TRAILER_BYTES = 8 * 1024
-/** For the names and the other headers, as HTTP/2 counts them. */
+/** Room for the header names and the other headers, as HTTP/2 counts them. */
 const OTHER_BYTES = 600
 
 /** A response without messages, which has its status in the headers ("trailers only"). */
@@ -24,7 +24,7 @@ export function statusResponse(status: StatusError, request: HttpRequest): HttpR
   return { status: 200, headers: { ...HEADERS, ...statusHeaders(status, request) }, body: '' }
 }
 
-/** Leaves out entries of the details that exceed the client's limit on trailers. */
+/** Encodes a status as headers. Details are cut to fit the client's limit on trailers. */
 export function statusHeaders(status: StatusError, request: HttpRequest): Headers {
   const code = CODES[status.code].number
   const message = Buffer.from(status.message).toString('utf8', 0, MAX_MESSAGE_BYTES)
@@ -50,7 +50,7 @@ function trailerBytesOf({ acceptedHeaderBytes = MAX_TRAILER_BYTES }: HttpRequest
   return Math.min(acceptedHeaderBytes, limit)
 }
 
-/** A value of HTTP/2 may not begin or end with a space. */
+/** Percent-encodes `grpc-message`, including the outer spaces that HTTP/2 forbids. */
 function escaped(message: string): string {
   return message.replace(/[^ -$&-~]+|^ | $/g, encodeURIComponent)
 }

@@ -8,7 +8,7 @@ const MS_PER_UNIT: Readonly<Record<string, number>> = {
   u: 0.001,
   n: 0.000_001,
 }
-/** Timers go no further. */
+/** This is the longest delay that a timer can have. */
 const MAX_MS = 2 ** 31 - 1
 
 /** Reads the header `grpc-timeout`. Returns Infinity for none. Throws `StatusError`. */

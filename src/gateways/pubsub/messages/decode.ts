@@ -13,15 +13,15 @@ import {
 import { DELIMITED, FIXED_32, FIXED_64, VARINT, wireTypeOf } from './wire-types.ts'
 
 /**
- * The fields of one request, at all levels. An empty message takes two bytes on the wire and a
- * hundred in memory. The largest valid request, 1,000 messages with 100 attributes, has 304,000.
- * No type contains itself, so the definitions limit the depth.
+ * The most fields in one request, at all levels, since an empty message takes two bytes on the wire
+ * and a hundred in memory. The largest valid request (1,000 messages with 100 attributes) has
+ * 304,000.
  */
 export const MAX_FIELDS = 400_000
 
 /** Reads Protobuf's binary format. Bytes are views of the input. Throws `StatusError`. */
 export function decode<Name extends MessageName>(name: Name, bytes: Buffer): Message<Name> {
-  // The reader follows the same definition as the type.
+  // The cast is safe, because the reader and the type follow the same definition.
   return new Reader(bytes).message(typeOf(name), bytes.length) as Message<Name>
 }
 
@@ -79,7 +79,7 @@ class Reader {
         return bytes
       }
       case 'message':
-        // One that comes twice is merged: `before` is then what this method has returned.
+        // A message field that occurs twice is merged into its earlier value, `before`.
         return this.message(field.of, this.#endOfValue(end), before as Mutable | undefined)
       case 'map':
         return this.#entry(before instanceof Map && before !== NO_ENTRIES ? before : new Map(), end)
@@ -154,7 +154,7 @@ class Reader {
     return end
   }
 
-  /** Returns the lower 32 bits, without a sign. */
+  /** Reads a varint. Returns its lower 32 bits as unsigned, and leaves the rest in `#high`. */
   #varint(): number {
     let low = 0
     let high = 0

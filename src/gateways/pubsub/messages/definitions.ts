@@ -4,7 +4,7 @@
 // `map` has strings as keys and values. `unserved` is a message, or a list of them, with the
 // settings of a feature that the gateway lacks: all that counts is whether it has any content.
 
-/** The position of a name is its number. */
+/** The names of each enum's values. The index of a name is its number. */
 export const ENUMS = {
   Encoding: ['ENCODING_UNSPECIFIED', 'JSON', 'BINARY'],
   SchemaType: ['TYPE_UNSPECIFIED', 'PROTOCOL_BUFFER', 'AVRO'],
@@ -225,7 +225,7 @@ const OF_SCHEMAS = {
   ValidateMessageResponse: {},
 } as const
 
-/** Of ottla.pubsub.v1. */
+/** The messages of Ottla's own package, ottla.pubsub.v1. */
 const OF_OWNERS = {
   SubscriptionOwner: {
     ...ofSubscription,

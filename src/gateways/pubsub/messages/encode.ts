@@ -16,7 +16,7 @@ export function encode<Name extends MessageName>(name: Name, message: Draft<Name
   return encodeFields(typeOf(name), message)
 }
 
-/** For a type that is known only at run time. The caller fills the first `headroom` bytes. */
+/** Encodes a message of any type, behind `headroom` bytes that the caller fills. */
 export function encodeFields(type: MessageType, message: Fields, headroom = 0): Buffer {
   const writer = new Writer()
   writer.message(type, message)
@@ -28,8 +28,8 @@ export function encodeFields(type: MessageType, message: Fields, headroom = 0): 
 const UNSIZED = Buffer.alloc(0)
 
 /**
- * Goes through a message twice. The first time it only counts, and notes the lengths that the
- * second time has to write ahead of their content.
+ * Encodes a message in two passes. The first only counts, and notes the lengths that the second has
+ * to write ahead of their content.
  */
 class Writer {
   bytes = UNSIZED
@@ -56,7 +56,7 @@ class Writer {
     this.#varint((field.number << 3) | wireTypeOf(field))
     if (field.kind === 'message') {
       const slot = this.#open()
-      // By the type `Draft`.
+      // The type `Draft` guarantees that this value is a message.
       this.message(field.of, value as Fields)
       this.#close(slot)
     } else if (typeof value === 'string') {

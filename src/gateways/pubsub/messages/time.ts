@@ -6,7 +6,7 @@ export type Time = Message<'Timestamp' | 'Duration'>
 export const MIN_SECONDS = -62_135_596_800
 export const MAX_SECONDS = 253_402_300_799
 
-/** Of a Timestamp or a Duration. It keeps fractions of a millisecond. */
+/** Converts a Timestamp or a Duration to milliseconds, with their fraction. */
 export function millisecondsOf({ seconds, nanos }: Time): number {
   return seconds * 1_000 + nanos / 1_000_000
 }

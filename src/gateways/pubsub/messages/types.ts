@@ -9,7 +9,7 @@ interface Scalars {
   bytes: Buffer
   bool: boolean
   int32: number
-  /** Rounded beyond 2^53. */
+  /** An int64 beyond 2^53 is rounded. */
   int64: number
   map: ReadonlyMap<string, string>
   unserved: boolean
@@ -53,7 +53,7 @@ export type Draft<Name extends MessageName> = {
 export type Fields = Readonly<Record<string, unknown>>
 
 export type Field = {
-  /** In camel case, as in JSON. */
+  /** The field's name in camel case, as in JSON. */
   readonly name: string
   readonly number: number
   readonly isRepeated: boolean
@@ -88,7 +88,7 @@ const DEFAULTS: Scalars = {
 
 const types = new Map<MessageName, MessageType>()
 
-/** No message contains itself, so the depth of what is read has a limit. */
+/** Returns a message type's description, which is built on first use. No type is recursive. */
 export function typeOf(name: MessageName): MessageType {
   const known = types.get(name)
   if (known !== undefined) return known
@@ -107,7 +107,7 @@ export function messageOf<Name extends MessageName>(
   name: Name,
   fields: Partial<Message<Name>> = {},
 ): Message<Name> {
-  // The defaults follow the same definition as the type.
+  // The cast is safe, because the defaults and the type follow the same definition.
   return { ...typeOf(name).defaults, ...fields } as Message<Name>
 }
 

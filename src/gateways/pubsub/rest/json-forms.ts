@@ -27,14 +27,14 @@ export function readTimestamp(text: string): Time | undefined {
   return { seconds: ms / 1_000, nanos: Number(fraction.padEnd(9, '0')) }
 }
 
-/** A record from Kafka may have a time beyond the years 1 to 9999, which no client could read. */
+/** Formats a Timestamp. It is clamped to the years 1 to 9999, which clients can read. */
 export function timestampText({ seconds = 0, nanos = 0 }: Partial<Time>): string {
   const within = Math.min(Math.max(seconds, MIN_SECONDS), MAX_SECONDS)
   const text = dateAt(within * 1_000).toISOString()
   return `${text.slice(0, 19)}${fractionOf(nanos)}Z`
 }
 
-/** With 0, 3, 6 or 9 digits. */
+/** Formats nanoseconds as a fraction with 0, 3, 6 or 9 digits. */
 function fractionOf(nanos: number): string {
   const digits = String(nanos).padStart(9, '0')
   return nanos === 0 ? '' : `.${digits.replace(/(000){1,2}$/, '')}`
@@ -49,12 +49,12 @@ export function snakeCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 }
 
-/** In either alphabet, with or without padding. Node would skip what it does not know. */
+/** Decodes Base64 in either alphabet, with or without padding, and refuses other characters. */
 export function readBase64(text: string): Buffer | undefined {
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0
   const digits = text.slice(0, text.length - padding)
   const isWhole = padding === 0 ? digits.length % 4 !== 1 : text.length % 4 === 0
   if (isWhole && !NOT_BASE64.test(digits)) return Buffer.from(digits, 'base64')
-  // The command `base64` breaks its lines.
+  // White space is allowed, because the command `base64` breaks its lines.
   return /\s/.test(text) ? readBase64(text.replace(/\s+/g, '')) : undefined
 }

@@ -3,11 +3,11 @@ import { errorText } from '../../../base/error-text.ts'
 import { JsonLimitError, parseJson } from '../../../base/json/json.ts'
 import { invalid, type StatusError } from '../status.ts'
 
-/** The largest valid request, 1,000 messages with 100 attributes, has two thirds. */
+/** The largest valid request, 1,000 messages with 100 attributes, has about 100,000 values. */
 const MAX_VALUES = 150_000
 /** Only a body that is short enough to be typed by hand is parsed leniently. */
 const MAX_LENIENT_LENGTH = 64 * 1024
-/** A string in either quotes, a word with the colon that may follow, or a comma before an end. */
+/** Matches a quoted string, a word with an optional colon, or a trailing comma. */
 const LOOSE = /"(?:[^"\\]|\\.)*"?|'((?:[^'\\]|\\.)*)(')?|([\w$]+)(\s*:)?|,(?=\s*[}\]])/gs
 
 export function invalidPayload(reason: string): StatusError {
@@ -28,13 +28,13 @@ export function parseBody(bytes: Buffer): unknown {
     try {
       if (text.length <= MAX_LENIENT_LENGTH) return parseJson(strict(text))
     } catch {
-      // The first error is about the text that the caller knows.
+      // The first error is reported, since it is about the text that the caller has sent.
     }
     throw invalidPayload(`${errorText(error)}.`)
   }
 }
 
-/** Files from Windows begin with a byte order mark, which also tells UTF-16. */
+/** Decodes UTF-8, or UTF-16 after a byte order mark, which files from Windows have. */
 function textOf(bytes: Buffer): string {
   if (bytes[0] === 0xff && bytes[1] === 0xfe) return bytes.toString('utf16le', 2)
   if (!isUtf8(bytes)) throw invalidPayload('It is not UTF-8.')

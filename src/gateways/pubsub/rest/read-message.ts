@@ -14,7 +14,7 @@ const FROM_TEXT: Partial<Record<MessageName, (text: string) => Fields | undefine
 
 const fieldsByName = new Map<MessageType, ReadonlyMap<string, Field>>()
 
-/** By its name in camel case or in snake case. */
+/** Finds a field by its name in camel case or in snake case. */
 export function fieldNamed(type: MessageType, name: string): Field | undefined {
   const byName = () =>
     new Map(
@@ -55,7 +55,7 @@ export function readMessage(type: MessageType, json: Fields, path = ''): Fields 
   return message
 }
 
-/** `parent` is the path of the message that has the field. Throws `StatusError`. */
+/** Reads one field. `parent` is the path of its message, for errors. Throws `StatusError`. */
 export function readField(field: Field, json: unknown, parent: string): unknown {
   if (!field.isRepeated) return readValue(field, json, parent)
   // Google takes a single value for a list of one.
@@ -101,7 +101,7 @@ function readPlain(field: Exclude<Field, { kind: 'message' }>, json: unknown): u
   }
 }
 
-/** Half of a surrogate pair has no UTF-8. */
+/** Returns a string unless it has half of a surrogate pair, which UTF-8 cannot encode. */
 function readString(json: unknown): string | undefined {
   return typeof json === 'string' && !/\p{Surrogate}/u.test(json) ? json : undefined
 }

@@ -30,7 +30,7 @@ export function requestMessage(
   if (!isObject(json)) throw invalidPayload('Root element must be a message.')
   const isWhole = bodyField === undefined || bodyField === '*'
   let message = readMessage(type, isWhole ? json : { [bodyField]: json })
-  // Also beside a body: Terraform sends `updateMask` here.
+  // The query counts even if there is a body, because Terraform sends `updateMask` in it.
   for (const key of new Set(query.keys())) {
     if (OF_SYSTEM.has(key) || key.startsWith('$')) continue
     message = withField(type, message, key, query.getAll(key))
@@ -38,7 +38,7 @@ export function requestMessage(
   return withField(type, message, nameField, [name])
 }
 
-/** `path` has dots between the names of nested fields. */
+/** Returns the message with a field set. `path` has dots between the names of nested fields. */
 function withField(
   type: MessageType,
   message: Fields,

@@ -1,9 +1,8 @@
 import type { MethodName } from '../methods.ts'
 
 /**
- * The verb, the path below `/v1/projects/PROJECT/`, the field of the request that the name in the
- * path fills, and the field that the body fills: `*` for the whole request. That name ends with the
- * last `*`, or else with the project.
+ * Maps a REST request to a method: the verb, the path below `/v1/projects/PROJECT/`, the request's
+ * field for the resource name in the path, and its field for the body (`*` for the whole request).
  */
 type Rule = readonly [verb: string, path: string, nameField: string, bodyField?: string]
 
@@ -50,7 +49,7 @@ const RULES: Readonly<Record<Exclude<MethodName, 'StreamingPull'>, Rule>> = {
 const OF_IAM = ['topics', 'subscriptions', 'snapshots', 'schemas'].flatMap(
   (collection): [string, Rule][] => [
     ['GetIamPolicy', ['GET', `${collection}/*:getIamPolicy`, 'resource']],
-    // Where the rule of google/iam/v1 is not replaced by that of Pub/Sub.
+    // Clients that use the generic rule of google/iam/v1 send this method as a POST.
     ['GetIamPolicy', ['POST', `${collection}/*:getIamPolicy`, 'resource']],
     ['SetIamPolicy', ['POST', `${collection}/*:setIamPolicy`, 'resource']],
     ['TestIamPermissions', ['POST', `${collection}/*:testIamPermissions`, 'resource']],
@@ -68,7 +67,7 @@ const PATH = /^\/v1\/projects\/([^/]+)\/([a-z]+)(?:\/([^/:]+))?(\/[a-z]+|:[A-Za-
 
 export interface Match {
   readonly method: string
-  /** Of the resource in the path. */
+  /** The name of the resource in the path. */
   readonly name: string
   readonly nameField: string
   readonly bodyField: string | undefined
@@ -82,7 +81,7 @@ export function matchRule(verb: string, path: string): Match | undefined {
   return { name: `projects/${decoded(project)}${below}`, ...rule }
 }
 
-/** Names may contain `%`, which not every client escapes. */
+/** Percent-decodes a segment if it can. Names may contain `%`, which not every client escapes. */
 function decoded(segment: string): string {
   try {
     return decodeURIComponent(segment)

@@ -10,7 +10,7 @@ import { requestMessage } from './request-message.ts'
 import { matchRule } from './rules.ts'
 import { writeMessage } from './write-message.ts'
 
-/** The 10 MB of a Publish, in Base64. */
+/** This size fits the 10 MB of a Publish in Base64. */
 const MAX_BODY_BYTES = 15 * 1024 * 1024
 
 /** Serves a table of methods by REST. */

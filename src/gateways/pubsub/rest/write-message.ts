@@ -23,7 +23,7 @@ function isEmpty(value: unknown): boolean {
 }
 
 function writeValue(field: Field, value: unknown, numbersEnums: boolean): unknown {
-  // By the type `Draft`.
+  // The type `Draft` guarantees that this value is a message.
   if (field.kind === 'message') return writeMessage(field.of, value as Fields, numbersEnums)
   if (field.kind === 'enum' && numbersEnums && typeof value === 'string') {
     return field.of.indexOf(value)

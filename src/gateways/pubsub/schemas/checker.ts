@@ -20,7 +20,6 @@ const MAX_DEFINITION_BYTES = 300 * 1024
 const JOB_BYTES = 512 * 1024
 const IMPORT = /(?:^|;)[ \t]*import[ \t]*(?:(?:public|weak)[ \t]*)?["']/m
 
-/** Throws `StatusError`. */
 export function definitionOf(schema: Message<'Schema'> | undefined): Definition {
   if (schema === undefined) throw invalid('The schema must be set.')
   const { type, definition } = schema
@@ -38,7 +37,7 @@ export function sourceOf({ type, definition }: Definition): SchemaSource {
   return { key: hashOf(schemaType + definition), schemaType, schema: definition, references: [] }
 }
 
-/** Has the registry's workers parse, compare and validate. Rejects with `StatusError`. */
+/** Parses, compares and validates in the schema workers. Methods reject with `StatusError`. */
 export class Checker {
   readonly #workers: Pick<SchemaWorkers, 'run'>
 
@@ -59,7 +58,7 @@ export class Checker {
     }
   }
 
-  /** Returns why one of the two cannot read what is written with the other. */
+  /** Resolves to why one of the two schemas cannot read the other's data, if that is so. */
   async conflictOf(next: SchemaSource, earlier: SchemaSource, call: Call) {
     const [problem] = await this.#run('compare', { source: next, earlier, level: 'FULL' }, call)
     return problem

@@ -18,7 +18,7 @@ const MAX_SCHEMAS = 10_000
 const MAX_REVISIONS = 20
 /** The limit for all revisions together, which each node has in memory. */
 const MAX_CHARACTERS = 64 * MIB
-/** Clients take responses of 4 MiB, unless they are told otherwise. */
+/** A page has at most this many characters, since clients accept 4 MiB by default. */
 const PAGE_CHARACTERS = 3 * MIB
 
 /** The SchemaService. For ACLs, a schema counts as a topic with its name. */
@@ -117,7 +117,7 @@ export class Schemas {
     })
   }
 
-  /** Compares outside of a decision, and again if a revision has come meanwhile. */
+  /** Adds a revision if it is compatible. The check repeats if another was added meanwhile. */
   async #commit(request: Message<'CommitSchemaRequest'>, call: Call): Promise<Draft<'Schema'>> {
     const { name } = await this.#allowed(request.name, call.user, 'ALTER_CONFIGS')
     const given = definitionOf(request.schema)
@@ -228,7 +228,7 @@ export class Schemas {
     return revision
   }
 
-  /** Without an id, the newest revision. */
+  /** Describes a revision of the schema, or the newest one if `id` is empty. */
   #describe(schema: StoredSchema, id: string, isFull: boolean): Draft<'Schema'> {
     const revisionId = id || (schema.revisionIds.at(-1) ?? '')
     const { name, definition, createdMs } = this.#revision(schema, revisionId)

@@ -45,7 +45,7 @@ export async function revisionsFitting(
     const data = left.map(({ value }) => value)
     const mismatches = await checker.mismatchesOf(source, data, encoding === 'JSON', call)
     left = left.filter((each, at) => {
-      // The newest revision is the one that most publishers mean.
+      // The reason of the newest revision is kept, since most publishers mean that one.
       each.reason ||= mismatches[at] ?? ''
       revisionIds[each.index] = revisionId
       return mismatches[at] !== undefined
@@ -93,7 +93,7 @@ function allowedRevisions({ revisionIds }: StoredSchema, binding: SchemaBinding)
   return first < 0 ? [] : revisionIds.slice(first, last + 1)
 }
 
-/** Returns the records that move the bounds of topics inwards, off a revision that is deleted. */
+/** Returns records that narrow the revision ranges of topics which end at a deleted revision. */
 export function movedBounds(store: Store, { id, revisionIds }: StoredSchema, deleted: string) {
   const moved = (bound: string, step: number) =>
     (bound === deleted && revisionIds[revisionIds.indexOf(deleted) + step]) || bound

@@ -6,12 +6,12 @@ import { groupIdOf } from '../delivery/terms.ts'
 import type { Gateway } from '../gateway.ts'
 import { may } from '../rights.ts'
 
-/** For the console: the subscriptions of all projects. */
+/** Lists the subscriptions of all projects for the console. */
 export function allSubscriptions(
   { client, store, names, directory }: Gateway,
   delivery: Delivery,
 ): List<PubSubRow> {
-  // The broker may take long to tell a lag, and would hold up all else on that connection.
+  // Lag queries can be slow, so they get a connection on which they hold up nothing else.
   const forFigures = client.fork()
   return async (user, selection) => {
     await store.catchUp()

@@ -80,7 +80,7 @@ export function settingsOf(given: Message<'Subscription'>): SubscriptionSettings
   }
 }
 
-/** Call it only if the request names a retention. Throws `StatusError`. */
+/** Refuses a retention above the ttl. Call it only if the request names a retention. */
 export function checkRetention({ retentionMs, ttlMs = retentionMs }: SubscriptionSettings): void {
   if (retentionMs <= ttlMs) return
   throw invalid('The message_retention_duration cannot be greater than expiration_policy.ttl.')
@@ -122,7 +122,7 @@ function pushOf(config: Message<'PushConfig'>): PushSettings | undefined {
   if (texts.some(({ length }) => length > MAX_PUSH_CHARACTERS)) {
     throw invalid(`The texts of a push_config have at most ${MAX_PUSH_CHARACTERS} characters.`)
   }
-  // The endpoint may have a secret, and the message may reach a log.
+  // The error omits the endpoint, which may hold a secret that must not reach a log.
   if (!/^https?:\/\//i.test(endpoint) || !URL.canParse(endpoint)) {
     throw invalid('Invalid push endpoint given. It must be an HTTP or HTTPS URL.')
   }

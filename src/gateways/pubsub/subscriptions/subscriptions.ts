@@ -26,7 +26,7 @@ import {
   VERSION_ATTRIBUTE,
 } from './settings.ts'
 
-/** Who asks for a change. For the configuration of a node there is no address. */
+/** The user who asks for a change. A declared subscription has no `remoteAddress`. */
 export interface Caller {
   readonly user: EndUser
   readonly remoteAddress?: string
@@ -86,7 +86,7 @@ export class Subscriptions {
     } satisfies Partial<Handlers>
   }
 
-  /** With `fromMs`, it also gets the records since then. */
+  /** Creates a subscription. With `fromMs`, it also gets the records since that time. */
   async create(
     given: Message<'Subscription'>,
     caller: Caller,
@@ -125,14 +125,14 @@ export class Subscriptions {
     }
     try {
       await store.change(async () => {
-        // The answer to the commit was lost, and it has been changed since.
+        // An earlier attempt was stored, although its answer was lost.
         if (store.subscriptions.get(name)?.id === id) return { records: [], result: undefined }
         checkRoom()
         await raiseRetention(this.#gateway, topic, settings.retentionMs, user)
         return { records: [store.subscriptions.put(subscription)], result: undefined }
       })
     } catch (error) {
-      // After other errors it may be stored, and then needs its group.
+      // After any other error the subscription may be stored, and then needs its share group.
       if (error instanceof StatusError) await this.#delivery.discard(subscription)
       throw error
     }
@@ -181,7 +181,7 @@ export class Subscriptions {
     })
   }
 
-  /** With `id`, it leaves a newer one of that name alone, and rejects with ALREADY_EXISTS. */
+  /** Deletes a subscription. If `id` is given and differs, it rejects with ALREADY_EXISTS. */
   async delete(name: string, user: EndUser, id?: string): Promise<void> {
     authorize(user, 'DELETE', 'GROUP', this.#groupOf(name))
     const { subscriptions } = this.#gateway.store
@@ -212,7 +212,7 @@ export class Subscriptions {
     })
   }
 
-  /** Only who chooses where messages go becomes an editor. What is declared has no owner. */
+  /** Adds the user as an editor if the change redirects messages. No user means no owner. */
   #editedBy(user: Owner | undefined, before: StoredSubscription, after: StoredSubscription) {
     if (user === undefined) return { ...after, owner: undefined, editors: [] }
     const isRedirected =
@@ -225,7 +225,7 @@ export class Subscriptions {
     throw keepsOwner(refusal, after.name)
   }
 
-  /** As in the service, this is a right on the topic. */
+  /** Detaches a subscription. As in Pub/Sub, that takes a right on the topic. */
   #detach(name: string, user: EndUser): Promise<void> {
     const { subscriptions } = this.#gateway.store
     parseName('subscriptions', name)
@@ -235,7 +235,7 @@ export class Subscriptions {
     })
   }
 
-  /** Stores a record after which the subscription has no messages. */
+  /** Stores the deletion or detachment of a subscription, and then deletes its share group. */
   async #end(name: string, recordOf: (before: StoredSubscription) => KeyAndValue): Promise<void> {
     const ended = await this.#gateway.store.change(() => {
       const before = this.#stored(name)
@@ -277,7 +277,7 @@ export class Subscriptions {
     return { subscription: stored.name, owner: owner ?? '', editors, problem, lostRecords }
   }
 
-  /** `exists` has the answers for topics, by their ids. */
+  /** Describes a subscription. `exists` caches whether topics exist, by their ids. */
   async #describe(
     stored: StoredSubscription,
     exists = new Map<string, Promise<boolean>>(),
@@ -299,7 +299,7 @@ function ownerOf({ user, remoteAddress }: Caller): Owner | undefined {
   return remoteAddress === undefined ? undefined : { principal: user.principal, remoteAddress }
 }
 
-/** A push config without a version leaves the version as it was. */
+/** Keeps the stored `x-goog-version` if the new push config names none. */
 function keepingVersion(given: Message<'Subscription'>, { push }: StoredSubscription) {
   const { pushConfig } = given
   if (push === undefined || pushConfig === undefined) return given

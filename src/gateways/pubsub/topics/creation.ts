@@ -13,7 +13,7 @@ import { DEFAULT_RETENTION_MS } from './retention.ts'
 /** Room for the largest message with its attributes. */
 const MAX_BATCH_BYTES = 10 * MIB
 
-/** Creates a topic that the directory has not found. */
+/** Creates a topic in Kafka, and stores its settings. The caller has found that it is missing. */
 export async function createWithSettings(
   gateway: Gateway,
   resource: ResourceName,
@@ -61,7 +61,7 @@ function hasAny({ labels, retentionMs, storagePolicy, schema }: TopicSettings): 
   return Object.keys(labels).length > 0 || (retentionMs ?? storagePolicy ?? schema) !== undefined
 }
 
-/** Returns the name that the topic has got in Kafka. */
+/** Creates the Kafka topic, and resolves to the name that it has got. */
 async function createInKafka(
   { client, names }: Gateway,
   resource: ResourceName,
@@ -81,17 +81,17 @@ async function createInKafka(
     if (hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) throw alreadyExists(resource.name)
     if (!hasCode(error, ErrorCode.INVALID_TOPIC_EXCEPTION)) throw error
   }
-  // Kafka refuses `a.b` beside `a_b`.
+  // Kafka refuses names that collide, such as `a.b` and `a_b`, so a hashed name is used.
   const name = hashedName(resource)
   authorizeCreation(user, name)
   await createTopic(client, { name, configs }).catch((error: unknown) => {
-    // It is left from a creation that was cut off.
+    // An existing topic of this name is left from an interrupted creation.
     if (!hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)) throw error
   })
   return name
 }
 
-/** At the limit, it first forgets the topics that were deleted through Kafka. */
+/** Checks the limit on topics. At the limit, it first drops those deleted through Kafka. */
 async function checkRoom({ client, context, directory, store }: Gateway): Promise<void> {
   const max = context.config.get('ottla.pubsub.max.topics')
   if (store.topics.size < max) return

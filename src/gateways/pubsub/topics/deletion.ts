@@ -15,8 +15,8 @@ const AT_ONCE = 16
 const RETRY_MS = 5_000
 
 /**
- * Deletes topics. Subscriptions keep their messages, so a Kafka topic that has some stays, hidden
- * and closed to writers, until its last subscription ends or its name is needed.
+ * Deletes topics. If subscriptions still have messages, the Kafka topic stays, hidden and closed to
+ * writers, until its last subscription ends or its name is needed.
  */
 export class Deletion {
   readonly #gateway: Gateway
@@ -26,7 +26,7 @@ export class Deletion {
   constructor(gateway: Gateway) {
     this.#gateway = gateway
     const { deletedTopics, subscriptions } = gateway.store
-    // For subscriptions that expire, and for what a node has left undone when it died.
+    // These sweeps follow subscriptions that expire, and finish what a dead node has left undone.
     deletedTopics.watch((_id, now) => now && this.#sweepIn(0))
     subscriptions.watch((_name, now, before) => {
       const hasEnded = before !== undefined && (now?.id !== before.id || now.isDetached)
@@ -48,7 +48,7 @@ export class Deletion {
       const deleted = { name: topicId, topic: identityOf(topic) }
       return [store.deletedTopics.put(deleted), ...this.#withoutSettings(topic)]
     })
-    // Configs are set by name, which may be that of a new topic by now.
+    // Configs are set by name, so this stops if a new topic may have taken the name.
     if (store.deletedTopics.get(topicId) === undefined) return
     await alterConfigs(client, { type: ResourceType.topic, name: kafkaTopic }, [
       { name: 'max.message.bytes', operation: 'set', value: '0' },
@@ -91,7 +91,7 @@ export class Deletion {
     })
   }
 
-  /** Returns false if Kafka no longer had it. */
+  /** Deletes the Kafka topic and its stored state. Resolves to false if it was gone already. */
   async #remove(topic: TopicIdentity): Promise<boolean> {
     const { client, directory, store } = this.#gateway
     const wasThere = await deleteTopicById(client, topic.topicId).then(
@@ -120,7 +120,7 @@ export class Deletion {
     return this.#gateway.store.subscriptions.all().filter(({ isDetached }) => !isDetached)
   }
 
-  /** Whether a subscription has some that are not acknowledged, or that it retains. */
+  /** Resolves to whether a subscription of the topic has unacknowledged or retained messages. */
   async #hasMessages({ kafkaTopic, topicId }: TopicIdentity): Promise<boolean> {
     const { client, directory } = this.#gateway
     const attached = this.#attached().filter(({ topic }) => topic.topicId === topicId)

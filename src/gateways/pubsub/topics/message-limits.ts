@@ -11,7 +11,7 @@ const MAX_ORDERING_KEY_BYTES = 1_024
 /** Clients put their own attributes, such as those for tracing, below `googclient_`. */
 const RESERVED_KEY = /^goog(?!client_)/i
 
-/** Returns the size of the messages of one Publish. Throws `StatusError`. */
+/** Checks the messages of one Publish, and returns their size. Throws `StatusError`. */
 export function checkMessages(messages: readonly Message<'PubsubMessage'>[]): number {
   const [first] = messages
   if (first === undefined) {

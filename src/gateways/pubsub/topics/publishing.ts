@@ -17,7 +17,6 @@ type Messages = readonly Message<'PubsubMessage'>[]
 /** Returns the messages with the attributes that name their schema. Rejects if one does not fit. */
 export type Validate = (schema: SchemaBinding, messages: Messages, call: Call) => Promise<Messages>
 
-/** The method Publish. */
 export class Publishing {
   readonly #gateway: Gateway
   readonly #validate: Validate
@@ -90,7 +89,7 @@ export class Publishing {
     return invalid(`A message is larger than max.message.bytes of the Kafka topic ${kafkaTopic}.`)
   }
 
-  /** As with Kafka clients, the request that exceeds the quota passes, and later ones wait. */
+  /** Charges the quota. As with Kafka clients, the request that exceeds it still passes. */
   #charge(user: EndUser, sizeBytes: number): void {
     const quota = user.quota(this.#gateway.client.settings.clientId)
     if (quota === undefined) return

@@ -2,16 +2,16 @@ import type { Clock } from '../../../env/env.ts'
 import { pause, within } from '../../../env/pause.ts'
 import type { Handlers } from '../methods.ts'
 
-/** A stream that has had messages within this time is busy, and is not held. */
+/** A stream that has had messages within this time is busy, and its messages are not delayed. */
 const QUIET_MS = 250
 const MAX_WAIT_MS = 20
-/** For an answer to be written, with its trailers, and read. */
+/** Messages are delayed by this much, for the answer to Publish to be written and read. */
 const LEAD_MS = 3
-/** For the first messages of a stream, whose client has just started and is slow. */
+/** A stream's first messages are delayed for longer, since a new client is slow. */
 const FIRST_LEAD_MS = 40
 
 /**
- * Keeps a message from overtaking the answer to its Publish on a quiet stream. The service does not
+ * Keeps a message from overtaking the answer to its Publish on a quiet stream. Pub/Sub does not
  * promise that, but is so slow that tests, also Google's own, look for the id in their listener.
  */
 export class ResponseOrder {
@@ -19,7 +19,7 @@ export class ResponseOrder {
   readonly #running = new Set<Promise<unknown>>()
   #answeredMs = Number.NEGATIVE_INFINITY
 
-  /** The clock must follow the machine. */
+  /** `clock` must follow the machine's time. */
   constructor(clock: Clock) {
     this.#clock = clock
   }
@@ -37,7 +37,7 @@ export class ResponseOrder {
     }
   }
 
-  /** The handler must not send messages while it waits for an earlier `send`. */
+  /** Wraps StreamingPull to delay messages. The handler must wait for each `send` of messages. */
   streamingPull(handle: Handlers['StreamingPull']): Handlers['StreamingPull'] {
     return (requests, send, call) => {
       let sentMs = Number.NEGATIVE_INFINITY

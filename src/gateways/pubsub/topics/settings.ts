@@ -40,7 +40,6 @@ export function settingsOf(topic: Message<'Topic'>): TopicSettings {
   }
 }
 
-/** Throws `StatusError`. */
 export function bindingOf(
   store: Store,
   settings: Message<'SchemaSettings'> | undefined,
@@ -67,7 +66,7 @@ export function bindingOf(
   return { name, id: schema.id, encoding, firstRevisionId, lastRevisionId }
 }
 
-/** Undefined if it was deleted. */
+/** Returns the schema of a topic's binding, or undefined if it was deleted. */
 export function boundSchema(store: Store, { name, id }: SchemaBinding): StoredSchema | undefined {
   const schema = store.schemas.get(name)
   return schema?.id === id ? schema : undefined

@@ -61,7 +61,7 @@ export class Topics {
     } satisfies Partial<Handlers>
   }
 
-  /** Rejects with `StatusError` unless it exists and the user has the right. */
+  /** Finds a topic. Rejects with `StatusError` unless it exists and the user has the right. */
   async find(name: string, user: EndUser, right: Right) {
     const { directory } = this.#gateway
     const resource = parseName('topics', name)

@@ -19,14 +19,14 @@ export interface PusherOptions {
   readonly onDelivered: (subscription: StoredSubscription) => void
 }
 
-/** By the machine's clock: how long after the death of this node another sends its messages. */
+/** After this node dies, another sends its messages within this time, by the machine's clock. */
 const LEASE_MS = 10_000
 const EXTENSION_INTERVAL_MS = 3_000
 const MAX_HELD_BYTES = 16 * MIB
 const PROCESSING = 102
 const SUCCESSES: ReadonlySet<number> = new Set([PROCESSING, 200, 201, 202, 204])
 
-/** Sends the messages of one backlog to its endpoint, those of an ordering key one at a time. */
+/** Sends a subscription's messages to its endpoint, those of one ordering key one at a time. */
 export class Pusher implements Subscriber {
   readonly leaseMs = LEASE_MS
   readonly #context: DeliveryContext
@@ -34,7 +34,7 @@ export class Pusher implements Subscriber {
   readonly #dispatcher: Dispatcher
   readonly #window: PushWindow
   readonly #failure: LastingFailure
-  /** The messages of a key form a sequence. Without ordering, each message is one by itself. */
+  /** Each entry has the messages of one ordering key, or without ordering a single message. */
   readonly #waiting: (readonly Leased[])[] = []
   readonly #running = new Set<Promise<void>>()
   /** The messages that are waiting or being sent. Their leases are extended. */
@@ -66,7 +66,7 @@ export class Pusher implements Subscriber {
     return this.#stopped !== undefined
   }
 
-  /** It reads one window ahead. */
+  /** The pusher takes one window of messages ahead of those that it is sending. */
   get capacity(): Capacity {
     if (this.isStopped || this.#waiting.length > 0) return NO_CAPACITY
     return { messages: this.#window.size, bytes: MAX_HELD_BYTES - this.#heldBytes }
@@ -78,7 +78,7 @@ export class Pusher implements Subscriber {
       messages,
       (message) => (isOrdered && orderingKeyOf(message)) || message,
     )
-    // A new leader has leased these keys again. Two sequences of a key could overtake each other.
+    // A new leader has leased these keys again. The old copies are dropped to keep the order.
     if (isOrdered)
       this.#forget([...this.#held].filter((it) => sequences.has(orderingKeyOf(it) ?? it)))
     for (const message of messages) {
@@ -106,7 +106,7 @@ export class Pusher implements Subscriber {
     void this.stop()
   }
 
-  /** Begins no more requests. Resolves when the others are answered, and all is settled. */
+  /** Starts no more requests. Resolves when the running ones are answered and settled. */
   stop(): Promise<void> {
     this.#stopped ??= Promise.resolve().then(async () => {
       this.#dispatcher.remove(this)
@@ -135,7 +135,7 @@ export class Pusher implements Subscriber {
     }
   }
 
-  /** Never rejects. */
+  /** Sends messages one after another, and stops at the first failure. Never rejects. */
   async #sendSequence(sequence: readonly Leased[]): Promise<void> {
     for (const [index, message] of sequence.entries()) {
       if (whyNotPushed(this.#context, this.#subscription) !== undefined) this.end()
@@ -147,7 +147,7 @@ export class Pusher implements Subscriber {
       }
       const rest = sequence.slice(index)
       if (outcome === undefined || outcome.kind === 'cancelled') return this.#return(rest)
-      // The leader takes back the later messages of its key with it.
+      // On the release, the leader also takes back the later messages of the ordering key.
       this.#forget(rest)
       return this.#release(message, outcome.endMs)
     }
@@ -166,7 +166,7 @@ export class Pusher implements Subscriber {
       },
       (status) => SUCCESSES.has(status),
     )
-    // What an earlier endpoint says does not hold for the present one.
+    // The answer of an earlier endpoint must not change the pace for the present one.
     if (subscription.push?.endpoint === this.#subscription.push?.endpoint)
       this.#window.record(outcome)
     if (outcome.kind === 'delivered') this.#failure.succeeded()

@@ -11,7 +11,6 @@ import type { Expiry } from '../expiry.ts'
 import { isPushed } from '../terms.ts'
 import { Pusher } from './pusher.ts'
 
-/** Rejects with `ConfigError`. */
 export async function startPushers(
   context: DeliveryContext,
   dispatchers: Dispatchers,
@@ -23,7 +22,7 @@ export async function startPushers(
   return new Pushers(context, dispatchers, expiry, http)
 }
 
-/** Keeps a pusher running for each push subscription that is this node's. */
+/** Keeps a pusher running for each push subscription that is assigned to this node. */
 export class Pushers {
   readonly #context: DeliveryContext
   readonly #dispatchers: Dispatchers
@@ -31,9 +30,9 @@ export class Pushers {
   readonly #http: OutgoingHttp
   readonly #isAlone: boolean
   readonly #refused: RefusedWork
-  /** By the name of the subscription. */
+  /** The key is the name of the subscription. */
   readonly #pushers = new Map<string, Pusher>()
-  /** What was stopped, and is not over yet. */
+  /** The pushers and node groups that were stopped and have not ended yet. */
   readonly #ending = new Set<Promise<void>>()
   #nodeGroup: NodeGroup | undefined
   #isClosed = false
@@ -52,12 +51,12 @@ export class Pushers {
     this.#isAlone = isAlone(context.config)
   }
 
-  /** Whether a subscription waits for a right, which only a tick finds. */
+  /** True while a subscription's owner lacks a right. Only a tick notices when it is granted. */
   get isWaiting(): boolean {
     return this.#refused.hasAny
   }
 
-  /** Acts on the subscriptions as the store has them now. */
+  /** Starts and stops pushers to match the subscriptions in the store. */
   reconcile(): void {
     if (this.#isClosed || this.#context.config.get('ottla.rehearsal')) return
     const all = this.#context.store.subscriptions.all().filter(isPushed)
@@ -81,7 +80,7 @@ export class Pushers {
     }
   }
 
-  /** Looks which nodes are alive. */
+  /** Looks which nodes are alive, and reassigns the subscriptions. */
   async tick(): Promise<void> {
     await this.#nodeGroup?.refresh()
     this.reconcile()

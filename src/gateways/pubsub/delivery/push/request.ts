@@ -11,7 +11,7 @@ export interface PushRequest {
 const USER_AGENT = `ottla/${version}`
 const HEADER_NAME = /^[\w!#$%&'*+.^`|~-]+$/
 const CONTROL_CHARACTER = /[^\t -~\u0080-\uffff]/
-/** A publisher must not decide how the request is framed or routed. */
+/** These attributes do not become headers, or a publisher could reframe or reroute the request. */
 const RESERVED =
   /^(host|content-length|transfer-encoding|connection|keep-alive|upgrade|expect|te|trailer|proxy-.*|x-goog-pubsub-.*)$/
 
@@ -21,7 +21,7 @@ export function requestOf(subscription: StoredSubscription, leased: Leased): Pus
     : wrapped(subscription, leased)
 }
 
-/** The service writes the id and the time in both spellings, and leaves out what is empty. */
+/** Builds the JSON body. Like Google's, it has the id and the time in two spellings. */
 function wrapped({ name, deadLetter }: StoredSubscription, leased: Leased): PushRequest {
   const { data, attributes, messageId, orderingKey } = pubsubMessageOf(leased.record)
   const publishTime = publishTimeOf(leased)
@@ -46,7 +46,7 @@ function unwrapped({ name, push, deadLetter }: StoredSubscription, leased: Lease
   const { data, messageId, orderingKey } = pubsubMessageOf(leased.record)
   const headers = new Map([['user-agent', USER_AGENT]])
   const set = (key: string, text: string) => {
-    // Node writes each character as one byte.
+    // Node writes each character of a header as one byte, so UTF-8 is passed as Latin-1.
     if (!CONTROL_CHARACTER.test(text)) headers.set(key, Buffer.from(text).toString('latin1'))
   }
   if (push?.writeMetadata) {

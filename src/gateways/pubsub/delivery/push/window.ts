@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../../../env/env.ts'
 import type { Outcome } from '../../../../services/push/post.ts'
 
-/** With fewer, a few messages on which the endpoint hangs would hold up all others. */
+/** With fewer concurrent requests, a few messages that hang the endpoint would block all others. */
 const MIN_WINDOW = 8
 const MAX_WINDOW = 256
 const FIRST_PAUSE_MS = 100
@@ -9,7 +9,7 @@ const MAX_PAUSE_MS = 60_000
 /** The pause takes ten minutes to reach its limit, since a few bad messages may cause it. */
 const PAUSE_FACTOR = 1.1
 
-/** How fast one endpoint gets requests: slow start, and a pause after failures. */
+/** Paces the requests to one endpoint: a slow start, and a pause after failures. */
 export class PushWindow {
   readonly #clock: Clock
   readonly #resume: () => void
@@ -22,7 +22,7 @@ export class PushWindow {
     this.#resume = resume
   }
 
-  /** Requests at a time. It grows by one with each success. */
+  /** How many requests may run at once. It grows by one with each success. */
   get size(): number {
     return this.#pause === undefined ? this.#size : 0
   }
