@@ -10,7 +10,7 @@ import { type Subscription, webhookIdOf } from './subscription.ts'
 
 export interface Message {
   readonly record: ReceivedRecord
-  /** From 1. */
+  /** The number of this attempt, counted from 1. */
   readonly attempt: number
 }
 
@@ -18,7 +18,7 @@ export interface Message {
 export interface Receiver {
   readonly subscription: Subscription
   readonly url: URL
-  /** The present one first. */
+  /** The signing keys: the current one, and after a rotation the previous one. */
   readonly keys: readonly KeyObject[]
 }
 
@@ -42,7 +42,7 @@ export function attempt(
   return post({ clock, machine, http }, { url, headers, body, timeoutMs: subscription.timeoutMs })
 }
 
-/** The receiver compares the timestamp with its machine's clock. */
+/** Builds a signed request. Its timestamp is `realMs`, since receivers check it by their clocks. */
 function signed({ subscription, keys }: Receiver, message: Message, realMs: number, nowMs: number) {
   const { record } = message
   const { previousSecret } = subscription

@@ -2,8 +2,8 @@ import { didYouMean } from '../../base/nearest.ts'
 import { invalid } from './subscription-error.ts'
 
 /**
- * Gives parsed JSON a type, or throws `SubscriptionError`. It quotes no value, which may be a
- * secret in the wrong place.
+ * Checks parsed JSON and gives it a type, or throws `SubscriptionError`. Errors quote no value,
+ * since it may be a misplaced secret.
  */
 export type Check<Value> = (value: unknown, name: string) => Value
 
@@ -61,7 +61,7 @@ export function listOf<Value>(check: Check<Value>, maxLength: number): Check<rea
   }
 }
 
-/** All of these fields. Others are dropped. */
+/** Checks an object that must have all of these fields. Other fields are dropped. */
 export function objectOf<Fields>(checks: Checks<Fields>): Check<Fields> {
   return (value, name) => {
     const given = membersOf(value, name)
@@ -73,7 +73,7 @@ export function objectOf<Fields>(checks: Checks<Fields>): Check<Fields> {
   }
 }
 
-/** Any of these fields, and no other. Null stands for a field that is not given. */
+/** Checks an object that may have any of these fields, and no other. Null counts as absent. */
 export function someOf<Fields>(checks: Checks<Fields>): Check<Partial<Fields>> {
   const known = new Map(checksIn(checks))
   return (value, name) => {

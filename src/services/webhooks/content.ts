@@ -6,7 +6,7 @@ import type { Settings } from './settings.ts'
 
 const CONTENT_TYPE = /^[\w.+-]+\/[\w.+-]+(?![\w.+-])[ -~]{0,200}$/
 const NOTHING = Buffer.alloc(0)
-/** Any name that HTTP allows, since the gateway stores those too. */
+/** Matches a CloudEvents attribute with any name that HTTP allows, as the gateway stores them. */
 const ATTRIBUTE = /^ce_[\w!#$%&'*+.^`|~-]+$/
 const REQUIRED = ['ce-specversion', 'ce-id', 'ce-source', 'ce-type']
 const MAX_ATTRIBUTE_BYTES = 64 * KIB
@@ -32,12 +32,12 @@ export function contentOf(
 }
 
 /**
- * From the Kafka binding of CloudEvents 1.0 to its HTTP binding. An event keeps its mode. Returns
- * undefined for a record that is no event.
+ * Converts from the Kafka binding of CloudEvents 1.0 to its HTTP binding, and keeps the event's
+ * mode. Returns undefined for a record that is not a CloudEvent.
  */
 function cloudEventHeaders(record: ReceivedRecord): Headers | undefined {
   const type = typeIn(record, 'content-type') ?? typeIn(record, 'ce_datacontenttype')
-  // The SDK for JavaScript 10 refuses a structured event with `charset=UTF-8`.
+  // The type is lower-cased, since the JavaScript SDK 10 refuses `charset=UTF-8` here.
   const lowered = type?.toLowerCase()
   if (lowered?.startsWith('application/cloudevents')) return { 'content-type': lowered }
   const headers: Record<string, string> = type === undefined ? {} : { 'content-type': type }
@@ -51,7 +51,7 @@ function cloudEventHeaders(record: ReceivedRecord): Headers | undefined {
   return REQUIRED.every((name) => headers[name]) ? headers : undefined
 }
 
-/** The binding encodes spaces, quotes, percent signs, and all that is not printable ASCII. */
+/** Percent-encodes spaces, quotes, percent signs and non-ASCII, as the HTTP binding demands. */
 function percentEncoded(value: Buffer): string {
   return value.toString().replace(/[^!#$&-~]+/g, encodeURIComponent)
 }

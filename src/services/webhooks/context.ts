@@ -9,9 +9,8 @@ import type { ServiceContext } from '../service.ts'
 import { Store } from './store.ts'
 import type { Subscription } from './subscription.ts'
 
-/** What all parts of the webhooks of a node share. */
 export interface WebhookContext {
-  /** Its clock decides when a record is tried again. All else follows that of the client. */
+  /** Retries follow `env.clock`, which tests move. All other waits follow the client's clock. */
   readonly env: Omit<Env, 'disk'>
   readonly config: BrokerConfig
   readonly client: KafkaClient
@@ -19,13 +18,12 @@ export interface WebhookContext {
   readonly store: Store
   readonly topicVersion: ServiceContext['topicVersion']
   readonly targets: Targets
-  /** CA certificates, besides the well-known ones. */
+  /** The trusted CA certificates, besides the well-known ones. */
   readonly trusted: string | undefined
-  /** Why its owner or an editor may not have the subscription delivered at the moment. */
+  /** Returns which right the owner or an editor lacks for the delivery, if any. */
   refusalOf(subscription: Subscription): string | undefined
 }
 
-/** Throws `ConfigError`. */
 export function webhookContextOf(context: ServiceContext, publisher: Publisher): WebhookContext {
   const { env, config, topicVersion } = context
   const client = context.client('ottla-webhooks')

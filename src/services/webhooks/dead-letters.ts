@@ -12,24 +12,24 @@ import { isUnknownTopic } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
 import { groupOf, type Subscription, type TopicOffsets } from './subscription.ts'
 
-/** A record that is given up. */
+/** A record whose delivery has been given up. */
 export interface DeadLetter extends Message {
   readonly reason: string
-  /** Whether only its place is known, or can be stored. */
+  /** True if the dead letter has only the record's position, since its content is too large. */
   readonly isOmitted: boolean
 }
 
 /** A larger record is not sent, since its JSON would be built in one turn of the event loop. */
 export const MAX_RECORD_BYTES = 16 * MIB
 
-/** As in the dead letters of share groups (KIP-1191). */
+/** The dead letter topics of share groups have the same replication factor (KIP-1191). */
 const REPLICATION_FACTOR = 3
 const HEADER = '__dlq.errors.'
 const OWN_HEADERS = ['topic', 'partition', 'offset', 'group', 'delivery.count', 'message']
   .concat('timestamp', 'omitted')
   .map((name) => HEADER + name)
 
-/** Does nothing if it exists. */
+/** Creates the dead letter topic unless it exists. */
 export async function createDeadLetterTopic(client: KafkaClient, name: string): Promise<void> {
   const { brokers, topics } = await client.withRetries(() => client.metadata([name]))
   if (topics[0]?.errorCode === ErrorCode.NONE) return
@@ -45,7 +45,7 @@ export async function createDeadLetterTopic(client: KafkaClient, name: string): 
   }
 }
 
-/** Returns the range of the dead letters that are not redriven. Undefined without a topic. */
+/** Resolves to the offsets of dead letters not yet redriven, or to undefined without a topic. */
 export async function waitingLetters(
   client: KafkaClient,
   topic: string,
@@ -62,7 +62,7 @@ export async function waitingLetters(
   return { from: { topicId, offsets }, until: ends.map(({ offset }) => offset) }
 }
 
-/** Resolves when it is on all in-sync replicas. After a rejection, another call may succeed. */
+/** Stores a dead letter on all in-sync replicas. After a rejection, another call may succeed. */
 export async function writeDeadLetter(
   context: WebhookContext,
   subscription: Subscription,

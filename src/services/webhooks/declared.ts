@@ -32,7 +32,7 @@ export async function declare(
   creations: readonly Creation[],
   isAbandoned: () => boolean,
 ): Promise<void> {
-  // Clients may write before this is done.
+  // The start is the present time, since clients may write before the subscriptions exist.
   const from = { timeMs: client.world.clock.now() }
   for (const creation of creations) {
     while (!isAbandoned()) {
@@ -58,7 +58,7 @@ async function createOrChange(webhooks: Webhooks, creation: Creation): Promise<v
   const subscription =
     (await webhooks.find(name)) ??
     (await webhooks.create(creation, null).catch(async (error: unknown) => {
-      // All nodes may have the same configuration.
+      // Another node with the same configuration may have created the subscription.
       const found = error instanceof SubscriptionError ? await webhooks.find(name) : undefined
       if (found === undefined) throw error
       return found

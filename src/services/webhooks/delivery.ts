@@ -18,11 +18,11 @@ import { WebhookSender } from './webhook-sender.ts'
 
 const ACCEPT: Settlement = { type: 'accept' }
 const RETURN: Settlement = { type: 'return' }
-/** A pause is shorter by up to this part, so that records that failed together spread out. */
+/** A retry delay is shortened by up to this fraction, to spread records that failed together. */
 const JITTER = 0.1
-/** The wait for a dead letter that is on its way, once requests are cancelled. */
+/** How long a stop waits for dead letters that are being written, after it cancels requests. */
 const CLOSING_MS = 500
-/** A record with more headers may take long, since a filter can read each hundreds of times. */
+/** Filtering a record with more headers can be slow, so the time budget is checked after it. */
 const MANY_HEADERS = 100
 
 interface Stopping {
@@ -31,7 +31,7 @@ interface Stopping {
   deadlineMs: number
 }
 
-/** Delivers the records of one subscription, on the node whose turn it is. */
+/** Delivers the records of one subscription, on the node to which it is assigned. */
 export class Delivery {
   readonly #context: WebhookContext
   readonly #sender: WebhookSender
@@ -40,7 +40,7 @@ export class Delivery {
   readonly #ahead = new ReadAhead()
   readonly #isOrderedByKey: boolean
   readonly #onEnd: () => void
-  /** Records and redrives in progress. They never reject. */
+  /** The deliveries of records and the redrive in progress. These promises never reject. */
   readonly #tasks = new Set<Promise<void>>()
   #filter: Filter
   #maxBytes = 0
@@ -48,7 +48,9 @@ export class Delivery {
   #wake = () => {}
   #stopping: Stopping | undefined
 
-  /** `onEnd` is called when it has stopped and left its share group. Begins with `update`. */
+  /**
+   * Delivery begins with the first `update`. `onEnd` is called when it has left its share group.
+   */
   constructor(context: WebhookContext, subscription: Subscription, onEnd: () => void) {
     this.#context = context
     this.#sender = new WebhookSender(context, subscription)
@@ -59,7 +61,7 @@ export class Delivery {
     this.#consumer = new LeaseConsumer(context.client, {
       groupId: groupOf(subscription),
       topic: subscription.topic,
-      // Partitions that existed at its creation have their offsets.
+      // This applies only to partitions added later. The others got offsets at the creation.
       startAt: 'earliest',
       isOrderedByKey: subscription.orderedByKey,
       local: topicVersion && {
@@ -72,12 +74,12 @@ export class Delivery {
     this.#lease().catch((error: unknown) => this.#crashed(error))
   }
 
-  /** Reports whether `update` is enough for the subscription as it is now. */
+  /** Returns whether `update` can apply this version. If not, the delivery must be restarted. */
   fits({ orderedByKey }: Subscription): boolean {
     return !this.#sender.isStopped && orderedByKey === this.#isOrderedByKey
   }
 
-  /** `maxBytes` is its share of the memory for records. */
+  /** Applies a changed subscription. `maxBytes` is its share of the memory for records. */
   update(subscription: Subscription, maxBytes: number): void {
     const { filter } = subscription
     if (filter !== this.#sender.subscription.filter) this.#filter = parseFilter(filter)
@@ -132,7 +134,7 @@ export class Delivery {
     return { ended, cutShort, deadlineMs: Number.POSITIVE_INFINITY }
   }
 
-  /** What is leased after the stop goes back when the consumer closes. */
+  /** Leases records while there is room. Those leased after the stop are returned on closing. */
   async #lease(): Promise<void> {
     while (!this.#sender.isStopped) {
       const room = this.#room
@@ -150,7 +152,7 @@ export class Delivery {
   }
 
   async #take(records: readonly LeasedRecord[]): Promise<void> {
-    // The dispatcher would notice it only at its next tick.
+    // The owner's rights are checked here, since the dispatcher would notice only at its next tick.
     if (this.#context.refusalOf(this.#sender.subscription) !== undefined) this.#sender.stop()
     const budget = new TimeBudget(this.#context.client.world.clock)
     for (const record of records) {
@@ -179,8 +181,8 @@ export class Delivery {
   }
 
   /**
-   * A lease that ends with its node counts as an attempt, though the record may not have been sent.
-   * So only a failure gives a record up.
+   * Decides between a retry and a dead letter. A lease that ended with its node counts as an
+   * attempt, though nothing may have been sent, so only a failed request gives a record up.
    */
   async #after(message: Message, outcome: Outcome): Promise<Settlement> {
     const { kind, reason, endMs, retryAfterMs } = outcome
@@ -200,7 +202,7 @@ export class Delivery {
 
   #settle(record: LeasedRecord, bytes: number, settlement: Settlement, durationMs: number): void {
     this.#ahead.remove(bytes, durationMs)
-    // Lingering holds up the next record of the key, which does no harm while others are waiting.
+    // A delayed settlement holds up the key's next record, which is harmless while others wait.
     const isBusy = this.#ahead.count >= this.#sender.subscription.concurrency
     this.#settlements.add(record, settlement, isBusy)
     if (this.#room > 0) this.#wake()

@@ -9,7 +9,7 @@ import { describeOwnership } from '../owners.ts'
 import { waitingLetters } from './dead-letters.ts'
 import { distance, groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
 
-/** People ask when something is wrong, and should not wait for a node that is away. */
+/** A figure is unknown after this time, so that a description does not wait for a dead node. */
 const FIGURE_TIMEOUT_MS = 3_000
 const STALLED =
   'too many records of a partition wait for a retry or their key; later ones are not sent'
@@ -24,7 +24,7 @@ export async function describe(client: KafkaClient, subscription: Subscription, 
   const [status, hasTopic, lag, deadLetters] = await Promise.all([
     asking,
     ifKnown(client, topicExists(client, subscription.topic)),
-    // Records that turn out to be lost are no part of the lag.
+    // The lag is read after the status, which drops the lost records from it.
     ifKnown(
       client,
       asking.then(() => lagOf(client, group)),

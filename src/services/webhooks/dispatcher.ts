@@ -14,18 +14,18 @@ import { groupOf, type Subscription } from './subscription.ts'
 
 /** How often the changes that other nodes have made are read. */
 const TICK_MS = 500
-/** Reports are collected, since each write is a transaction and a dead receiver causes many. */
+/** Status reports are stored in batches this often, since each write is a transaction. */
 const REPORT_INTERVAL_MS = 2_000
-/** While the store has no change, rights, nodes and topics are checked less often for many. */
+/** Each subscription adds this to the interval at which rights and nodes are checked again. */
 const CHECK_OF_EACH_MS = 4
 const MAX_BYTES_OF_ONE = 32 * MIB
 
-/** Keeps a delivery running for each active subscription that is this node's. */
+/** Keeps a delivery running for each active subscription that is assigned to this node. */
 export class Dispatcher {
   readonly #context: WebhookContext
-  /** Without other nodes, all subscriptions are its own and all changes pass through it. */
+  /** True if the cluster has no other node, so that this one has all subscriptions and changes. */
   readonly #isAlone: boolean
-  /** By share group. */
+  /** The key is the id of the share group. */
   readonly #deliveries = new Map<string, Delivery>()
   readonly #background: BackgroundTasks
   readonly #refused: RefusedWork
@@ -46,7 +46,7 @@ export class Dispatcher {
     this.#tick()
   }
 
-  /** Acts on the subscriptions as the store has them now. */
+  /** Starts and stops deliveries to match the subscriptions in the store. */
   reconcile(): void {
     const { store, client, config } = this.#context
     if (this.#isClosed || config.get('ottla.rehearsal')) return
@@ -100,7 +100,7 @@ export class Dispatcher {
       this.#reportedMs = nowMs
       this.#inBackground('store reports', () => store.storeReports())
     }
-    // The read above does not end while the topic of subscriptions has no leader.
+    // This does not wait for the read above, which hangs while its topic has no leader.
     this.#reconcileIfDue()
   }
 
@@ -125,7 +125,7 @@ export class Dispatcher {
     return all.filter(({ groupId }) => this.#owns(groupId))
   }
 
-  /** Once a deleted topic is created again, nothing else would tell of it. */
+  /** Stores the topic's id, and reports a failure if the topic was deleted and created again. */
   #noteTopic(subscription: Subscription, topicId: string): void {
     if (topicId === subscription.topicId) return
     const { store, env } = this.#context
@@ -143,7 +143,7 @@ export class Dispatcher {
       const subscription = byGroup.get(groupId)
       const isActive = subscription?.state === 'active'
       if (isActive && delivery.fits(subscription)) continue
-      // A paused one finishes its requests: no node waits to take over, and cancelled ones repeat.
+      // A paused subscription may finish its requests, since cancelled ones would be repeated.
       void delivery.stop(
         subscription === undefined || isActive ? HANDOVER_MS : subscription.timeoutMs,
       )
@@ -166,7 +166,7 @@ export class Dispatcher {
     return delivery
   }
 
-  /** A group keeps a dead member until its session ends, and cannot be deleted before that. */
+  /** Deletes the groups of deleted subscriptions. One with a dead member waits for its session. */
   async #deleteGroups(): Promise<void> {
     const { store, client } = this.#context
     // The loop also visits what is added meanwhile.
@@ -196,7 +196,7 @@ export class Dispatcher {
     if (nodeGroup !== undefined) this.#leaving = nodeGroup.close()
   }
 
-  /** What fails is tried again at the next tick. */
+  /** Runs a task unless it is running already. After a failure, the next tick runs it again. */
   #inBackground(name: string, run: () => Promise<void>): void {
     void this.#background.begin(name, run)
   }

@@ -2,14 +2,14 @@ import { KIB } from '../../config/keys/row.ts'
 import { type Check, membersOf } from './checks.ts'
 import { invalid } from './subscription-error.ts'
 
-/** What a user adds to each request, by names in lower case. The values are secrets. */
+/** The headers that a user adds to each request, with lower-case names. The values are secrets. */
 export type Headers = Readonly<Record<string, string>>
 
 export const MAX_HEADERS = 20
 const MAX_BYTES = 8 * KIB
 const NAME = /^[a-z\d][\w.-]{0,99}$/i
 const VALUE = /^[ -~]*$/
-/** These describe the connection, the body or the record. */
+/** Users may not set these headers, which describe the connection, the body or the record. */
 const RESERVED_PREFIXES = ['content-', 'proxy-', 'webhook-', 'ottla-', 'ce-']
 const RESERVED = [
   'host',
@@ -22,7 +22,7 @@ const RESERVED = [
   'expect',
 ]
 
-/** Quotes no name that is invalid either, since that may have the value in it. */
+/** Checks a user's headers. Errors never quote an invalid name, which may contain the value. */
 export const headers: Check<Headers> = (given, field) => {
   const members = membersOf(given, field)
   if (members.size > MAX_HEADERS) throw invalid(`${field} must be at most ${MAX_HEADERS}`)

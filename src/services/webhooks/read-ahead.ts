@@ -1,9 +1,9 @@
-/** Records are leased for this much work, so that no request waits for the broker. */
+/** Records are leased for this many ms of work ahead, so that no request waits for the broker. */
 const AHEAD_MS = 200
 const MAX_AHEAD = 2_000
 /** The weight of the newest value in a moving average. */
 const WEIGHT = 0.1
-/** What a leased record takes besides its bytes. */
+/** The memory overhead of a leased record. */
 const OVERHEAD_BYTES = 500
 
 /** Decides how many records a subscription leases: many for a fast receiver, few for a slow one. */
@@ -11,10 +11,10 @@ export class ReadAhead {
   #count = 0
   #bytes = 0
   #meanMs = AHEAD_MS
-  /** Unknown before the first record. */
+  /** The average size of a record. It is undefined before the first one. */
   #meanBytes: number | undefined
 
-  /** Of the records that are leased and not settled. */
+  /** The number of records that are leased and not settled. */
   get count(): number {
     return this.#count
   }
@@ -22,18 +22,20 @@ export class ReadAhead {
   add(bytes: number): void {
     this.#count++
     this.#bytes += bytes + OVERHEAD_BYTES
-    // Rises at once, and falls slowly.
+    // The average rises at once for a large record, and falls slowly.
     this.#meanBytes = Math.max(bytes, mixed(this.#meanBytes ?? bytes, bytes))
   }
 
-  /** `durationMs` is how long the record took one of the concurrent requests. */
+  /** Counts a settled record. `durationMs` is how long it occupied a request. */
   remove(bytes: number, durationMs: number): void {
     this.#count--
     this.#bytes -= bytes + OVERHEAD_BYTES
     this.#meanMs = mixed(this.#meanMs, durationMs)
   }
 
-  /** Returns how many records to ask for. 0 until a request is worth its cost. */
+  /**
+   * Returns how many records to ask for. That is 0 until enough are missing to justify a request.
+   */
   room(concurrency: number, maxBytes: number): number {
     const perRequest = Math.max(1, AHEAD_MS / this.#meanMs)
     const wanted = concurrency + Math.min(MAX_AHEAD, Math.floor(concurrency * perRequest))

@@ -10,7 +10,7 @@ import type { WebhookSender } from './webhook-sender.ts'
 
 const WAIT_MS = 200
 const RETRY_PAUSE_MS = 1_000
-/** Letters between two notes of the progress, for each concurrent request. */
+/** The progress is noted after this many dead letters for each concurrent request. */
 const LETTERS_PER_REQUEST = 4
 
 /**
@@ -33,7 +33,7 @@ export async function redrive(context: WebhookContext, sender: WebhookSender): P
 class Run {
   readonly #context: WebhookContext
   readonly #sender: WebhookSender
-  /** As it was at the start. */
+  /** The subscription as it was when the redrive started. */
   readonly #subscription: Subscription
   readonly #until: readonly number[]
   readonly #offsets: number[]
@@ -79,7 +79,7 @@ class Run {
     }
   }
 
-  /** Resolves to false if it was stopped. */
+  /** Sends these dead letters again. Resolves to false if the redrive was stopped. */
   async #sendAll(records: readonly ReceivedRecord[]): Promise<boolean> {
     for (let at = 0; at < records.length; ) {
       const count = this.#sender.subscription.concurrency * LETTERS_PER_REQUEST
@@ -123,7 +123,7 @@ class Run {
     const offsets = [...this.#offsets]
     const failed = this.#failed
     this.#sender.reporter.update('redrive', (now) => {
-      // The node that has taken over may be further.
+      // Another node may have taken over the redrive, and be further.
       const isPast = distance(offsets, now.deadLetters.offsets) > 0
       if (now.redrive === null || !this.#isOf(now) || isPast) return now
       const deadLetters = { ...now.deadLetters, offsets }

@@ -5,12 +5,12 @@ import type { WebhookContext } from './context.ts'
 import type { Update } from './store.ts'
 import type { Failure, Subscription } from './subscription.ts'
 
-/** A problem is cleared after this time. One that lasts is reported again before then. */
+/** A problem is cleared after this time, unless it has been reported again. */
 const PROBLEM_MS = 8_000
 const LOG_INTERVAL_MS = 60_000
 const MAX_PROBLEM_CHARACTERS = 500
 
-/** Tells the log and whoever describes a subscription what goes wrong with its delivery. */
+/** Reports what goes wrong with a delivery, in the log and in the subscription's description. */
 export class Reporter {
   readonly #context: WebhookContext
   readonly #subscription: Subscription
@@ -39,7 +39,7 @@ export class Reporter {
     this.#warn({ reason }, 'a subscription skips records that cannot be read')
   }
 
-  /** Only logs it, since a description looks for the topic itself. */
+  /** Logs that the topic is missing. A description finds that out by itself. */
   waitsForTopic(): void {
     this.#warn({ topic: this.#subscription.topic }, 'the topic of a subscription does not exist')
   }
@@ -49,7 +49,7 @@ export class Reporter {
     this.#warn({}, 'a subscription is disabled, since its receiver answered with status 410')
   }
 
-  /** `what` is such as "records cannot be read". */
+  /** Reports what holds up the delivery. `what` is a text such as "records cannot be read". */
   problem(what: string, error: unknown): void {
     if (this.#isClosed) return
     const reason = `${what}: ${errorText(error)}`.slice(0, MAX_PROBLEM_CHARACTERS)
@@ -60,7 +60,6 @@ export class Reporter {
     this.#problemEnd = clock.after(PROBLEM_MS, () => this.#setProblem(null))
   }
 
-  /** See `Store.report`. */
   update(subject: string, update: Update): void {
     if (!this.#isClosed) this.#context.store.report(this.#subscription, subject, update)
   }

@@ -28,7 +28,7 @@ export class RequestQueue {
   readonly #waiting: Waiting[] = []
   #receiver: Receiver
   #running = 0
-  /** Requests at a time. Halves with each sign of overload, and grows by one otherwise. */
+  /** How many requests may run at once. It halves on overload, and grows by one otherwise. */
   #window: number
   #gapMs = 0
   #gap: Timer | undefined
@@ -73,7 +73,7 @@ export class RequestQueue {
     for (const { resolve } of this.#waiting.splice(0)) resolve(NOT_SENT)
   }
 
-  /** Also cancels the requests in progress. */
+  /** Stops the queue, and also cancels the requests in progress. */
   async close(): Promise<void> {
     this.stop()
     const http = await this.#http
@@ -98,7 +98,7 @@ export class RequestQueue {
     const receiver = this.#receiver
     try {
       const outcome = await attempt(this.#context, await this.#http, receiver, message)
-      // What an earlier receiver says does not hold for the present one.
+      // The answer of an earlier URL must not slow down or disable the present one.
       if (receiver.subscription.url !== this.#receiver.subscription.url) {
         return outcome.kind === 'gone' ? NOT_SENT : outcome
       }

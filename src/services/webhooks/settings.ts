@@ -22,10 +22,10 @@ import { type Headers, headers } from './headers.ts'
 import { isSecret, SECRET_FORM } from './signature.ts'
 import { invalid } from './subscription-error.ts'
 
-/** It has the secrets of all subscriptions. */
+/** The topic that stores all subscriptions, with their secrets. */
 export const SUBSCRIPTIONS_TOPIC = OWN_TOPICS.webhooks.name
 
-/** What can be changed in a subscription. All is shown but the values of `headers`. */
+/** The changeable settings of a subscription. Descriptions show all but the values of `headers`. */
 export interface Settings {
   readonly url: string
   readonly filter: string
@@ -161,7 +161,7 @@ export const SETTINGS: Checks<Settings> = {
 
 const CREATION = { name: subscriptionName, topic: topicName, ...SETTINGS, secret, from }
 
-// These take parsed JSON, and throw `SubscriptionError`.
+// These functions take parsed JSON, and throw `SubscriptionError`.
 
 export function readCreation(json: unknown): Creation {
   const given = someOf(CREATION)(json, 'a subscription')

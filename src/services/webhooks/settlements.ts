@@ -5,8 +5,8 @@ import type { Clock, Timer } from '../../env/env.ts'
 const LINGER_MS = 100
 
 /**
- * Collects settlements. Each request for them is a write to the broker's disk, which costs more
- * than several webhooks. If one is lost, its lease ends and the record comes again.
+ * Batches settlements, because each request for them is a disk write that costs more than several
+ * webhooks. If a settlement is lost, the lease ends and the record is sent again.
  */
 export class Settlements {
   readonly #clock: Clock

@@ -18,11 +18,11 @@ export function isSecret(value: unknown): boolean {
   if (typeof value !== 'string') return false
   const key = keyOf(value)
   const fits = key.length >= MIN_KEY_BYTES && key.length <= MAX_KEY_BYTES
-  // Node skips what is not Base64, and a receiver would then get another key.
+  // The text must be exact Base64. Node skips other characters, and would get another key.
   return fits && PREFIX + key.toString('base64') === value
 }
 
-/** Callers keep the result, since preparing a key takes as long as a signature. */
+/** Returns the key of a secret. Callers cache it, since making it takes as long as a signature. */
 export function signingKey(secret: string): KeyObject {
   return createSecretKey(keyOf(secret))
 }

@@ -26,7 +26,7 @@ export class Store {
   readonly #log: StateTopic
   readonly #stored = new Map<string, Subscription>()
   readonly #groupsToDelete = new Set<string>()
-  /** Updates from the deliveries on this node that are not stored yet, by id and by subject. */
+  /** This node's status updates that are not stored yet, by subscription id and by subject. */
   readonly #reports = new Map<string, Map<string, Update>>()
   #isLoaded = false
   #version = 0
@@ -47,7 +47,7 @@ export class Store {
     return this.#isLoaded
   }
 
-  /** Goes up with each change. */
+  /** A counter that goes up with each change of the subscriptions. */
   get version(): number {
     return this.#version
   }
@@ -73,7 +73,7 @@ export class Store {
     this.#isLoaded = true
   }
 
-  /** Resolves when the cluster has enough brokers for its own topics, and so for ours. */
+  /** Resolves when the cluster has enough brokers for its internal topics, and so for ours. */
   async whenWritable(): Promise<void> {
     await this.#client.withRetries(() => this.#client.transactionCoordinator(TRANSACTIONAL_ID))
   }
@@ -82,9 +82,9 @@ export class Store {
     this.#log.forget()
   }
 
-  /** Stores what `decide` returns. It sees all earlier changes, and may be called again. */
+  /** Stores what `decide` returns. That function sees all earlier changes, and may run again. */
   async put(decide: () => Subscription): Promise<Subscription> {
-    // A report must not overrule a change that came after it.
+    // Pending status updates are stored first, so that they cannot overrule this later change.
     await this.storeReports()
     const subscription = await this.#log.change(() => {
       const result = decide()
@@ -110,7 +110,7 @@ export class Store {
     await this.#write(() => (this.#groupsToDelete.has(groupId) ? records : []))
   }
 
-  /** This node sees the update at once. It replaces an earlier one about the same subject. */
+  /** Queues a status update, which this node sees at once. It replaces one of the same subject. */
   report({ id }: Subscription, subject: string, update: Update): void {
     this.#version++
     getOrMake(this.#reports, id, () => new Map()).set(subject, update)

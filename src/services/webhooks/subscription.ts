@@ -18,16 +18,16 @@ import { invalid } from './subscription-error.ts'
 /** All that is stored of a subscription: docs/formats/subscription-format.md. */
 export interface Subscription extends Settings {
   readonly name: string
-  /** Tells it from an earlier one of this name. */
+  /** A random id, which tells the subscription from an earlier one of the same name. */
   readonly id: string
   readonly topic: string
-  /** Of the topic that it has seen last; empty before the first. */
+  /** The id that the topic had when it was last seen, or empty if it never was. */
   readonly topicId: string
   readonly createdAt: number
-  /** See `Ownership`. */
+  /** The user with whose rights records are delivered, or null for a declared subscription. */
   readonly owner: StoredUser | null
   readonly editors: readonly StoredUser[]
-  /** `disabled` is `paused`, at the wish of the receiver. */
+  /** `disabled` is like `paused`, but was caused by the receiver's status 410. */
   readonly state: 'active' | 'paused' | 'disabled'
   readonly secret: string
   readonly previousSecret: { readonly secret: string; readonly until: number } | null
@@ -42,7 +42,7 @@ export interface Subscription extends Settings {
 export interface Failure {
   readonly time: number
   readonly reason: string
-  /** Null if it could not be read. */
+  /** The record that has failed, or null if the failure concerns no single record. */
   readonly record: {
     readonly partition: number
     readonly offset: number
@@ -52,14 +52,14 @@ export interface Failure {
 
 export interface TopicOffsets {
   readonly topicId: string
-  /** By partition. */
+  /** One offset for each partition. */
   readonly offsets: readonly number[]
 }
 
 export interface Redrive {
   readonly id: string
   readonly startedAt: number
-  /** The end offsets of the dead letter topic at that time. */
+  /** The end offsets of the dead letter topic when the redrive started. */
   readonly until: readonly number[]
   readonly total: number
   readonly failed: number
@@ -100,14 +100,14 @@ export function writeSubscription(subscription: Subscription): string {
   return JSON.stringify({ version: VERSION, ...subscription })
 }
 
-/** Checks it as if a user had sent it, since Kafka clients may write to the topic. */
+/** Parses a stored subscription, with all checks, since Kafka clients may write to the topic. */
 export function readSubscription(json: string): Subscription {
   const parsed = parseJson(json, 'the value')
   versioned(parsed, 'the value')
   return stored(parsed, 'the value')
 }
 
-/** Throws `SubscriptionError`, without the excerpt that the error of `JSON.parse` may have. */
+/** Parses JSON. Its `SubscriptionError` omits the excerpt of the text, which may hold a secret. */
 export function parseJson(json: string, name: string): unknown {
   try {
     return JSON.parse(json)
@@ -119,12 +119,12 @@ export function parseJson(json: string, name: string): unknown {
 
 export const GROUP_PREFIX = 'ottla-webhook-'
 
-/** The share group that has the state of its records. */
+/** Returns the id of the share group that has the state of the subscription's records. */
 export function groupOf({ name, id }: Pick<Subscription, 'name' | 'id'>): string {
   return `${GROUP_PREFIX}${name}-${id}`
 }
 
-/** The same for all attempts. The timestamp differs when a topic is created again. */
+/** Returns an id that is the same for all attempts, but differs in a topic that is made anew. */
 export function webhookIdOf({ id }: Subscription, record: ReceivedRecord): string {
   return `msg_${id}_${record.partition}_${record.offset}_${record.timestampMs.toString(36)}`
 }

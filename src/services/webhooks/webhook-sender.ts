@@ -43,7 +43,7 @@ export class WebhookSender {
     this.#requests.update(subscription)
   }
 
-  /** Makes one attempt. It is `cancelled` if it must not count. */
+  /** Makes one attempt. The outcome is `cancelled` if the attempt must not be counted. */
   async send(message: Message): Promise<Outcome> {
     const outcome = await this.#requests.send(message)
     if (outcome.kind === 'delivered' || outcome.kind === 'cancelled') return outcome
@@ -75,7 +75,7 @@ export class WebhookSender {
     this.#requests.stop()
   }
 
-  /** Also cancels those in progress. */
+  /** Stops the sender, and also cancels the requests in progress. */
   close(): Promise<void> {
     this.stop()
     this.reporter.close()

@@ -28,13 +28,13 @@ type LimitKey = 'ottla.webhooks.max.subscriptions' | 'ottla.webhooks.max.concurr
 
 const ID_BYTES = 8
 const OVERLAP_MS = DAY_MS
-/** How long a deletion waits for that of the share group, and how often it looks. */
+/** How long a deletion waits for the share group to be deleted, and how often it checks. */
 const DELETION_MS = 3_000
 const DELETION_LOOK_MS = 20
 
 /**
- * The webhooks of a cluster, as one node manages them. Who may ask for what is the caller's matter.
- * A user is null for the configuration of a node. Operations reject with `SubscriptionError`,
+ * Manages the webhooks of a cluster through one node. The caller checks the user's rights, and a
+ * null user stands for the node's configuration. Methods reject with `SubscriptionError`,
  * `HttpError`, or an error of the client.
  */
 export class Webhooks {
@@ -47,7 +47,7 @@ export class Webhooks {
     this.#dispatcher = new Dispatcher(context)
   }
 
-  /** Sorted by name. */
+  /** Resolves to all subscriptions, sorted by name. */
   async list(): Promise<Subscription[]> {
     const { store } = this.#context
     await store.catchUp()
@@ -59,7 +59,7 @@ export class Webhooks {
     return this.#context.store.get(name)
   }
 
-  /** A topic that does not exist yet is read from its start. */
+  /** Creates a subscription. If its topic does not exist yet, it is later read from its start. */
   async create(creation: Creation, owner: StoredUser | null): Promise<Subscription> {
     const { client, store } = this.#context
     const draft = this.#draftOf(creation, owner)
@@ -67,7 +67,7 @@ export class Webhooks {
     refuseTarget(this.#context, draft.url)
     const checkRoom = () => {
       const known = store.get(draft.name)
-      // A change is decided again if the outcome of its commit was not known.
+      // This may run again after an unknown outcome, and then finds its own subscription stored.
       if (known !== undefined && known.id !== draft.id) {
         throw new SubscriptionError('conflict', `there is a subscription ${draft.name} already`)
       }
@@ -102,7 +102,7 @@ export class Webhooks {
     const isMoved = topic !== subscription.deadLetterTopic
     const moved = isMoved ? { deadLetters: await this.#endOfDeadLetters(topic), redrive: null } : {}
     return this.#update(subscription, (now) => {
-      // Whoever may change the URL could otherwise read them at a receiver of their own.
+      // Otherwise a user who may change the URL could read the secret headers at a new receiver.
       const keepsHeaders = settings.headers === undefined && Object.keys(now.headers).length > 0
       if (keepsHeaders && url !== undefined && url !== now.url) {
         throw invalid('headers must be given again with another url; {} removes them')
@@ -146,7 +146,7 @@ export class Webhooks {
     })
   }
 
-  /** Its dead letter topic stays. */
+  /** Deletes a subscription and its share group. Its dead letter topic stays. */
   async delete(subscription: Subscription): Promise<void> {
     const { client, store } = this.#context
     const { clock } = client.world
@@ -158,7 +158,6 @@ export class Webhooks {
     }
   }
 
-  /** See `RunningService.restored`. */
   restored(): void {
     this.#dispatcher.restored()
   }
@@ -188,7 +187,7 @@ export class Webhooks {
     }
   }
 
-  /** Only who chooses where records go becomes an editor. What is declared has no owner. */
+  /** Adds the user as an editor if the change redirects records. No user means no owner. */
   #editedBy(user: StoredUser | null, before: Subscription, after: Subscription): Subscription {
     if (user === null) return { ...after, owner: null, editors: [] }
     if (after.url === before.url && after.deadLetterTopic === before.deadLetterTopic) return after
@@ -218,7 +217,7 @@ export class Webhooks {
     })
   }
 
-  /** Creates the topic if need be. The records that it has already are of other subscriptions. */
+  /** Creates the dead letter topic if need be, and resolves to its end, where our letters begin. */
   async #endOfDeadLetters(topic: string): Promise<TopicOffsets> {
     const { client } = this.#context
     await createDeadLetterTopic(client, topic).catch((error: unknown) => {
@@ -255,7 +254,7 @@ export class Webhooks {
     return { ...subscription, secret, previousSecret }
   }
 
-  /** The caller's rights were checked for this subscription, and not for another of its name. */
+  /** Updates the subscription with this id, and never a later one of the same name. */
   #update({ name, id }: Subscription, update: Update): Promise<Subscription> {
     return this.#put(() => {
       const now = this.#context.store.get(name)
