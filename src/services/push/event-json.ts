@@ -3,8 +3,8 @@ import { isJson } from '../../base/json/is-json.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 
 /**
- * Formats a record for subscribers, on one line. A value that is JSON is embedded as it was written,
- * so that large numbers stay exact; `valueType` tells it from text. Bytes that are not UTF-8 are in
+ * Formats a record for subscribers, on one line. A JSON value is embedded as it was written, so
+ * that large numbers stay exact; `valueType` tells it from text. Bytes that are not UTF-8 are in
  * Base64. `headerList` is added if the object `headers` cannot hold all headers.
  */
 export function eventJson(record: ReceivedRecord): string {
@@ -46,7 +46,7 @@ function valueMembers(value: Buffer | null): string {
 }
 
 function holdsJson(text: string): boolean {
-  // Saves most texts the cost of an exception.
+  // The first character rules out most plain texts without the cost of an exception.
   return /^\s*[[{"\dtfn-]/.test(text) && isJson(text)
 }
 

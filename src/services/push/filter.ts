@@ -2,7 +2,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 
 export type Filter = (record: Pick<ReceivedRecord, 'key' | 'headers'>) => boolean
 
-/** The message tells a user what is wrong, and where. */
+/** The error for an invalid filter. Its message tells the user what is wrong, and where. */
 export class FilterError extends Error {
   override readonly name = 'FilterError'
 }
@@ -16,7 +16,7 @@ interface Token {
   readonly at: number
 }
 
-/** Reads the bytes that a comparison is about; there may be several headers of one name. */
+/** Returns the values to compare. There may be several, since header names can repeat. */
 type Operand = (record: Parameters<Filter>[0]) => readonly (Buffer | null)[]
 
 /**
@@ -161,7 +161,7 @@ function tokensOf(text: string): Token[] {
     if (word !== undefined) tokens.push({ kind: 'word', text: word, at })
     else if (quoted !== undefined) tokens.push({ kind: 'string', text: unquoted(quoted), at })
     else tokens.push({ kind: 'sign', text: sign, at })
-    // A quote without an end is refused. Each further one would be read to the end again.
+    // An unclosed quote ends the scan, or each further quote would be read to the end again.
     if (sign === '"' || sign === "'") break
   }
   return [...tokens, { kind: 'end', text: '', at: text.length }]

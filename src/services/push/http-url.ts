@@ -2,7 +2,7 @@ import { parseHttpUrl } from '../../base/http-url.ts'
 
 export const MAX_URL_CHARACTERS = 4_096
 
-/** Returns what is wrong with the form of a receiver's URL, to follow its name. */
+/** Returns what is wrong with a receiver's URL, as the rest of a sentence, or undefined. */
 export function refuseHttpUrl(text: string): string | undefined {
   const url = parseHttpUrl(text)
   if (url === undefined) {

@@ -6,32 +6,32 @@ import { type SubscribedGroup, shareStatus } from '../../client/share-status.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 
 export interface WatchedGroup extends SubscribedGroup {
-  /** Called at each look that finds a topic of its name. */
+  /** Called with the topic's id at each check that finds the topic. */
   readonly onTopic?: (topicId: string) => void
 }
 
 interface SeenTopic {
   readonly topicId: string
-  /** The sum of its log start offsets, which changes whenever records are removed. */
+  /** The sum of the topic's log start offsets, which changes whenever records are removed. */
   removed: number
 }
 
 const INTERVAL_MS = 2_000
-/** Added for each group and partition, so that the share of processor time does not grow. */
+/** Each group and partition adds this to the interval, so that the load does not grow. */
 const INTERVAL_OF_EACH_MS = 20
 
 /**
- * A leader notices removed records only when it is asked for the group. This asks it whenever a log
- * has lost its start, so that the log and the metric also tell of subscriptions that nobody reads.
+ * Asks for a share group's status whenever its topic's log start has moved. Only then does a leader
+ * notice removed records, so this reports the losses of subscriptions that nobody reads.
  */
 export class LossWatch {
   readonly #client: KafkaClient
   readonly #logger: Logger
   readonly #groups: () => readonly WatchedGroup[]
-  /** By group. */
+  /** What the last check has seen of each group's topic, by group id. */
   #seen = new Map<string, SeenTopic>()
   #partitionCount = 0
-  /** Stays set during a look. */
+  /** The timer of the next check. It stays set while that check runs. */
   #timer: Timer | undefined
   #isClosed = false
 
@@ -41,7 +41,7 @@ export class LossWatch {
     this.#groups = groups
   }
 
-  /** Watches until there are no groups. Idempotent. */
+  /** Starts the watch unless it is running. It stops by itself when there are no groups. */
   start(): void {
     if (this.#isClosed) return
     const delayMs = INTERVAL_MS + INTERVAL_OF_EACH_MS * (this.#seen.size + this.#partitionCount)
@@ -59,7 +59,7 @@ export class LossWatch {
     this.#client.close()
   }
 
-  /** The next look tries again. */
+  /** A failure is only logged, because the next check tries again. */
   readonly #failed = (err: unknown) => this.#logger.debug({ err }, 'cannot look for lost records')
 
   async #look(groups: readonly WatchedGroup[]): Promise<void> {
@@ -84,7 +84,7 @@ export class LossWatch {
     this.#seen = seen
   }
 
-  /** Returns those that exist. A leader that is away leaves out only its own partitions. */
+  /** Resolves to the topics that exist. Partitions whose leader is away are left out of the sum. */
   async #topics(names: readonly string[]): Promise<ReadonlyMap<string, SeenTopic>> {
     const client = this.#client
     const found = new Map<string, SeenTopic>()

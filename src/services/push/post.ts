@@ -9,7 +9,7 @@ import {
 import { parseDate } from '../../env/node/date-at.ts'
 
 export interface PostMeans {
-  /** The one that retries follow. */
+  /** The broker's clock, which retries follow and tests may move. */
   readonly clock: Clock
   readonly machine: Clock
   readonly http: OutgoingHttp
@@ -19,23 +19,23 @@ type IsSuccess = (status: number) => boolean
 
 export interface Outcome {
   /**
-   * `overloaded` is a failure that is not the record's, and asks for fewer requests. `gone` asks
-   * for none. `cancelled` is our own doing.
+   * `overloaded` is a failure that is not the record's fault, and asks for fewer requests. `gone`
+   * means status 410, and `cancelled` that we have ended the request ourselves.
    */
   readonly kind: 'delivered' | 'failed' | 'overloaded' | 'gone' | 'cancelled'
-  /** Never has anything of the response but its status. */
+  /** Why the request failed. It has nothing of the response but its status. */
   readonly reason: string
   readonly retryAfterMs: number
   readonly durationMs: number
-  /** When it ended, by the clock that retries follow. */
+  /** When the request ended, by the clock that retries follow. */
   readonly endMs: number
 }
 
-/** Nothing of it is used. Reading it keeps the connection usable. */
+/** Up to this much of a response is read and discarded, which keeps the connection usable. */
 const MAX_RESPONSE_BYTES = 64 * KIB
 const MAX_RETRY_AFTER_MS = HOUR_MS
 const OVERLOADED: ReadonlySet<number> = new Set([429, 502, 503, 504])
-/** Between two clocks that both run. */
+/** If the two clocks drift apart by more than this, a test has moved the broker's. */
 const MAX_DRIFT_MS = 1
 
 /** Sends one request. Never rejects for what the receiver does. */
@@ -74,7 +74,7 @@ function verdictOf(response: IncomingResponse, realMs: number, isSuccess: IsSucc
   }
 }
 
-/** Seconds, or a date (RFC 9110). */
+/** Parses Retry-After, which has seconds or a date (RFC 9110). */
 function retryAfterMsOf(header: string, realMs: number): number {
   const untilDateMs = header.endsWith('GMT') ? parseDate(header) - realMs : 0
   const ms = /^\d+$/.test(header) ? Number(header) * 1_000 : untilDateMs
@@ -85,7 +85,7 @@ const MAX_REASON_CHARACTERS = 300
 
 function verdictOfError(error: unknown): Verdict {
   if (!(error instanceof NetworkError)) throw error
-  // A request that waits costs little, and with fewer of them one record would hold up the others.
+  // A timeout is no sign of overload, or one slow record would reduce the requests for all.
   const kind =
     error.code === 'ECANCELED' ? 'cancelled' : error.code === 'ETIMEDOUT' ? 'failed' : 'overloaded'
   const reason = `the request failed: ${error.message.slice(0, MAX_REASON_CHARACTERS)}`
