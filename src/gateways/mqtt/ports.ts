@@ -9,22 +9,22 @@ import type { Route } from '../../http/router.ts'
 import type { ServiceContext } from '../../services/service.ts'
 import { SecretsUnreadable } from '../../services/state/encrypted-topics.ts'
 
-/** Besides those of MQTT clients: HTTP requests, and clients that have yet to be refused. */
+/** Extra connections beyond the limit, for HTTP requests and clients yet to be refused. */
 const MAX_OTHER_CONNECTIONS = 4_096
 
 export interface PortsOptions {
   readonly security: ListenerSecurity
-  /** Takes the bytes of an MQTT client, however they come. */
+  /** Takes the socket of an MQTT client, whether it uses TCP, TLS or WebSocket. */
   readonly accept: (socket: Socket) => void
-  /** They come before WebSocket, which has all other paths. */
+  /** The HTTP routes of the port. All other paths lead to MQTT over WebSocket. */
   readonly routes: readonly Route<Handler>[]
-  /** For TLS beside a listener that has none. */
+  /** Resolves to the TLS settings to use if the listener has none. */
   readonly ownTls: () => Promise<TlsServerSettings>
 }
 
 export interface Ports {
   readonly url: string
-  /** Also destroys the connections. */
+  /** Closes the ports, and destroys their connections. */
   close(): Promise<void>
 }
 

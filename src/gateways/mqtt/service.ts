@@ -11,7 +11,7 @@ import { iotHubOnDemand } from './iot-hub/on-demand.ts'
 import { openPorts } from './ports.ts'
 import { createSessions } from './store/sessions.ts'
 
-/** The log over MQTT. */
+/** Starts the MQTT gateway. */
 export const start: StartService = async (context) => {
   const { env, config, security } = context
   const sessions = createSessions(context)
@@ -60,7 +60,7 @@ export const start: StartService = async (context) => {
   }
 }
 
-/** Admits the users that `GET /devices` does. */
+/** Wraps a list so that it admits only the users who may call `GET /devices`. */
 function guarded<Row>(config: BrokerConfig, list: List<Row>): List<Row> {
   const confinement = confinementOf(config)
   return async (user, selection) => {

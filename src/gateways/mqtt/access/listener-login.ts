@@ -55,7 +55,7 @@ async function userOf(security: ListenerSecurity, request: LoginRequest): Promis
   throw new Refusal(Reason.badUserNameOrPassword, 'the user name or the password is wrong')
 }
 
-/** What the password may be: a token, or that of the user. */
+/** Returns the credentials to try in turn: the password may be a token or a user's password. */
 function proofsOf({ userName: username, password }: LoginRequest): Partial<Credentials>[] {
   if (password === undefined || !isUtf8(password)) return [{}]
   const text = password.toString()

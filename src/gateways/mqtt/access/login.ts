@@ -3,19 +3,19 @@ import type { Access, Sessions } from '../model/sessions.ts'
 
 /** What is known of a client when its CONNECT has arrived. */
 export interface LoginRequest {
-  /** Not empty: the connection assigns one. */
+  /** The client id is never empty: the connection assigns one if the client has sent none. */
   readonly clientId: string
   readonly userName: string | undefined
   readonly password: Buffer | undefined
-  /** In DER, and verified. */
+  /** The client's verified certificate, in DER. */
   readonly certificate: Buffer | undefined
   readonly remoteAddress: string
 }
 
 export interface ClientAccess extends Access, Pick<EndUser, 'watch'> {
-  /** Returns 0, or the reason for SUBACK. The filter is valid, and may be a shared one. */
+  /** Returns 0 if the client may subscribe to a valid filter, else the reason for SUBACK. */
   refusalToSubscribe(filter: string): number
-  /** Asked after each PUBLISH: for how long the client is not read, because of a quota. */
+  /** Called after each PUBLISH. Returns for how long a quota stops reading from the client. */
   pauseMs(): number
 }
 
@@ -25,9 +25,9 @@ export interface Admission {
   readonly access: ClientAccess
   /** After this time on the broker's clock, the client is disconnected. Absent or 0: never. */
   readonly lifetimeMs?: number | undefined
-  /** A wrapper may call `Link.disconnect` itself: `Session.end` follows in any case. */
+  /** A wrapper of the sessions may call `Link.disconnect` itself; `Session.end` still follows. */
   readonly sessions: Pick<Sessions, 'open'>
 }
 
-/** Rejects with `Refusal`, whose reason is that of version 5. */
+/** Logs a client in. Rejects with `Refusal`, whose reason is a code of MQTT 5. */
 export type Login = (request: LoginRequest) => Promise<Admission>

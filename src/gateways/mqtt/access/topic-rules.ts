@@ -1,7 +1,7 @@
 import type { TopicRule } from '../../../config/keys/mqtt.ts'
 import { covers } from '../model/filters.ts'
 
-/** A name with one of these would reach into the topics of others. */
+/** A user name or client id with one of these characters would reach the topics of others. */
 const NOT_ONE_LEVEL = /[+#/]/
 
 /** The topics to which a device is confined: the rules, with its user name and client id. */
@@ -9,7 +9,7 @@ export class OwnTopics {
   readonly #readable: (readonly string[])[] = []
   readonly #writable: (readonly string[])[] = []
 
-  /** A rule does not apply if it has a name that the client lacks, or that is not one level. */
+  /** A rule is skipped if the user name or client id in it is missing, or is not one level. */
   constructor(rules: readonly TopicRule[], userName: string | undefined, clientId: string) {
     const names: Record<string, string | undefined> = { '%u': userName, '%c': clientId }
     for (const { filter, mayRead, mayWrite } of rules) {
@@ -28,7 +28,7 @@ export class OwnTopics {
     }
   }
 
-  /** Takes a topic name, or a filter: then all topics that it matches must be covered by one rule. */
+  /** True if one rule lets the client read this topic, or all topics that match this filter. */
   mayRead(filter: string): boolean {
     return isCovered(filter, this.#readable)
   }

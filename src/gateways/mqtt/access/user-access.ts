@@ -52,8 +52,9 @@ export class UserAccess implements ClientAccess {
   }
 
   /**
-   * One readable Kafka topic is enough: the messages of the others are skipped. A member of a
-   * shared subscription takes messages from the other members, so it needs the group and all topics.
+   * Checks the rights for a filter. One readable Kafka topic is enough, as the messages of the
+   * others are skipped. A shared subscription needs the group and all topics, because its member
+   * takes messages from the other members.
    */
   refusalToSubscribe(text: string): number {
     const { group, filter } = partsOfFilter(text)

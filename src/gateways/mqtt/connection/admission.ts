@@ -25,7 +25,7 @@ export function clientIdOf(connect: Connect, { random }: ConnectionContext): str
     throw new Refusal(Reason.clientIdentifierNotValid, text)
   }
   if (clientId !== '') return clientId
-  // It has the 23 characters that every server must accept, should the client come back with it.
+  // An assigned id has 23 characters, which every server must accept if the client reuses it.
   if (version === 5 || (version === 4 && cleanStart)) {
     return `ottla${random.bytes(9).toString('hex')}`
   }
@@ -65,7 +65,7 @@ export async function admit(
   return { session, access, connack, lifetimeMs }
 }
 
-/** Older clients cannot be told, and so keep their own. */
+/** Returns the keep-alive to impose, if any. Clients before MQTT 5 cannot be told of one. */
 function serverKeepAlive({ version, keepAliveSeconds }: Connect, maxSeconds: number | null) {
   if (maxSeconds === null || version < 5) return undefined
   return keepAliveSeconds === 0 || keepAliveSeconds > maxSeconds ? maxSeconds : undefined

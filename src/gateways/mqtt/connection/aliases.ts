@@ -10,7 +10,6 @@ const MAX_LENGTH_OF_NAMES = 128 * 1024
 /** The gateway sets no alias for a longer name. */
 const MAX_ALIASED_LENGTH = 512
 
-/** The topic aliases that a client sets. */
 export class ClientAliases {
   readonly #topics = new Map<number, string>()
   #length = 0
@@ -50,7 +49,7 @@ export class ServerAliases {
       topic.length <= MAX_ALIASED_LENGTH
     const name = known === undefined ? topic : ''
     const packet = isUsable ? encodePublish(client, delivery, name, alias) : undefined
-    // Without the alias it may just fit.
+    // // Without the alias, the packet may just fit into the client's Maximum Packet Size.
     if (packet === undefined) return encodePublish(client, delivery, topic, 0)
     this.#aliases.set(topic, alias)
     return packet

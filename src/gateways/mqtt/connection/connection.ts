@@ -22,15 +22,15 @@ import { ConnectionReader, Hold, type ReaderListener } from './reader.ts'
 import { Requests, type Responder } from './requests.ts'
 import { ConnectionWriter, type WriterListener } from './writer.ts'
 
-/** How long a client has to take the last packets. */
+/** How long a client has to read the last packets before its socket is destroyed. */
 const CLOSE_TIMEOUT_MS = 2_000
 /**
- * After these reasons a client is still writing. It would get a reset and miss the DISCONNECT, so
- * its bytes are discarded until it pauses, for at most so many rounds.
+ * A client that is disconnected for these reasons is still writing, so it would get a TCP reset and
+ * miss the DISCONNECT. Its bytes are discarded until it pauses, for at most so many rounds.
  */
 const LINGER_ROUNDS = new Map<number, number>([
   [Reason.packetTooLarge, 2],
-  // It first answers thousands of PUBRECs.
+  // Such a client first answers thousands of PUBRECs.
   [Reason.receiveMaximumExceeded, 120],
 ])
 const LINGER_ROUND_MS = 500
@@ -49,7 +49,7 @@ export interface ConnectionOwner {
   gone(connection: Connection): void
 }
 
-/** One client, from its first byte to the end of its socket. */
+/** The connection of one client, from its first byte until its socket has closed. */
 export class Connection implements Link, ReaderListener, WriterListener, Responder {
   readonly reader: ConnectionReader
   readonly socket: Socket
@@ -66,7 +66,7 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
   #session: Session | undefined
   #requests: Requests | undefined
   #aliases: ServerAliases | undefined
-  /** Limits first the wait for CONNECT, then the keep-alive, and at last the closing. */
+  /** This timer limits first the wait for CONNECT, then the keep-alive, and last the closing. */
   #timer: Timer
   #loginTimer: Timer | undefined
   #loginWatch: Timer | undefined
@@ -198,7 +198,7 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
     else this.disconnect(Reason.keepAliveTimeout, `the client was silent for ${limitMs} ms`)
   }
 
-  /** Runs after the pending reads: after a stall, timers fire before timely bytes are read. */
+  /** Sets a timer that runs after pending reads, so that a stalled node times no client out. */
   #afterReads(delayMs: number, run: () => void): Timer {
     const { clock, reads } = this.#context
     return clock.after(Math.ceil(delayMs), () =>
@@ -213,13 +213,13 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
       throw protocolError('DISCONNECT has a Session Expiry Interval, but that of CONNECT was 0')
     }
     const how = { withWill: reason !== Reason.success, expirySeconds }
-    // It must not wait for its answers: a takeover meanwhile would publish the withdrawn will, and
-    // ignore the new interval.
+    // The connection ends without waiting for its answers, because a takeover meanwhile would
+    // publish the withdrawn will and ignore the new expiry interval.
     if (expirySeconds !== undefined || (this.#hasWill && !how.withWill)) this.#end(how)
     else this.#answerAndEnd(how)
   }
 
-  /** A client that has ended its side may still read. */
+  /** Ends the connection once all requests are answered. A half-closed client may still read. */
   #answerAndEnd(how: Ending): void {
     const requests = this.#requests
     if (requests === undefined || requests.isIdle) {
@@ -244,7 +244,7 @@ export class Connection implements Link, ReaderListener, WriterListener, Respond
     this.#writer.close()
     this.#requests?.close()
     const session = this.#session
-    // Not at once, since the session itself may be the caller.
+    // The session is ended later, because it may itself be the caller.
     this.#admission = this.#admission
       ?.then(() => session?.end(how))
       .catch((error) => this.#context.counters.failed(error))

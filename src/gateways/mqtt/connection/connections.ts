@@ -10,7 +10,7 @@ import { Counters } from './counters.ts'
 import { Memory } from './memory.ts'
 import { Hold } from './reader.ts'
 
-/** For each step of a shutdown. */
+/** The longest time that each step of a shutdown may take. */
 const SHUTDOWN_STEP_MS = 2_000
 const SHUTDOWN_POLL_MS = 2
 
@@ -26,7 +26,7 @@ export class Connections implements ConnectionOwner {
   readonly #options: ConnectionsOptions
   readonly #context: ConnectionContext
   readonly #all = new Set<Connection>()
-  /** Those that count against the limits: their CONNECT has found room. */
+  /** The connections that count against the limits, which are those whose CONNECT found room. */
   readonly #counted = new Set<Connection>()
   readonly #ofAddresses = new Map<string, number>()
   #isClosing = false
@@ -98,7 +98,7 @@ export class Connections implements ConnectionOwner {
     ]
   }
 
-  /** Answers what has been read, so that clients need not send it again, and says goodbye. */
+  /** Answers the packets already read, so that none is sent again, and disconnects all clients. */
   async close(): Promise<void> {
     this.#isClosing = true
     for (const connection of this.#counted) connection.reader.hold(Hold.shutdown)

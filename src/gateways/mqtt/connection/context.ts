@@ -11,11 +11,10 @@ export interface Settings {
   readonly maxKeepAliveSeconds: number | null
 }
 
-/** What all connections share. */
 export interface ConnectionContext {
   /** The machine's clock, so that moving the broker's clock in a test times no client out. */
   readonly clock: Clock
-  /** For the expiry of logins. */
+  /** The broker's clock, by which logins expire. */
   readonly brokerClock: Clock
   readonly random: Random
   readonly settings: Settings

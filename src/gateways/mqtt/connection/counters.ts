@@ -24,7 +24,7 @@ export class Counters {
     this.#logger = logger
   }
 
-  /** Before version 5 a client is told nothing, so only the log can explain it. */
+  /** Counts and logs a disconnection. Before MQTT 5, only the log can tell the reason. */
   disconnected({ clientId, remoteAddress, reason, text }: Disconnection): void {
     this.#disconnections.set(reason, (this.#disconnections.get(reason) ?? 0) + 1)
     const level = reason !== Reason.serverShuttingDown && this.#mayLog() ? 'info' : 'debug'

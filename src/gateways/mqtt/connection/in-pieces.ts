@@ -3,7 +3,7 @@ import { slashesIn } from '../model/topics.ts'
 import type { ConnectionContext } from './context.ts'
 import { type ConnectionReader, Hold } from './reader.ts'
 
-/** Estimates of work, in units of what one character of a filter costs. */
+/** These four are estimates of work, in units of what one character of a filter costs. */
 const PIECE_WORK = 32_000
 const FILTER_WORK = 256
 const LEVEL_WORK = 16

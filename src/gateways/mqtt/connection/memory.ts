@@ -1,9 +1,9 @@
 import type { Clock } from '../../../env/env.ts'
 
 export interface MemoryLimits {
-  /** For packets that were read and are not stored yet. */
+  /** The limit for packets that were read and are not stored yet. */
   readonly waitingBytes: number
-  /** For large packets that are incomplete. */
+  /** The limit for large packets that have not arrived completely. */
   readonly incompleteBytes: number
   /** How long a packet may stay incomplete while others wait for its memory. */
   readonly patienceMs: number
@@ -15,11 +15,11 @@ const MEMORY_LIMITS: MemoryLimits = {
   patienceMs: 10_000,
 }
 
-/** A packet is small if it has at most this part of an equal share of the limit. */
+/** A packet counts as small if this many of it fit into one client's share of the limit. */
 const SMALL_PARTS = 8
 
 export interface Uploader {
-  /** Must close the connection. */
+  /** Called if the client's packet holds memory for too long. It must close the connection. */
   tooSlow(): void
 }
 
@@ -29,11 +29,11 @@ interface Upload {
   dueMs: number
 }
 
-/** Counts what the packets of all clients together take. */
+/** Counts the memory that the packets of all clients take together. */
 export class Memory {
   waitingBytes = 0
   #incompleteBytes = 0
-  /** The oldest first. */
+  /** The large packets that are still arriving, oldest first. */
   readonly #uploads = new Map<Uploader, Upload>()
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #limits: MemoryLimits
@@ -53,8 +53,8 @@ export class Memory {
 
   /**
    * Records how much memory an incomplete packet takes, and returns whether more of it may be read.
-   * As long as the log keeps up, the oldest packet may, or all would wait for each other. So may a
-   * small one, or a few large ones that stall would hold up everybody.
+   * While the log keeps up, the oldest packet may always go on, or all would wait for each other.
+   * Small packets may too, or a few stalled large ones would hold up everybody.
    */
   holds(uploader: Uploader, bytes: number): boolean {
     const nowMs = this.#clock.monotonicMs()

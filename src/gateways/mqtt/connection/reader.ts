@@ -5,25 +5,25 @@ import type { ClientPacket, Version } from '../packets/packets.ts'
 import type { ConnectionContext } from './context.ts'
 import type { Uploader } from './memory.ts'
 
-/** Why a client is not read. */
+/** The reasons for which reading from a client is paused, as bit flags. */
 export const Hold = {
-  /** Its CONNECT is not answered yet. */
+  /** The client's CONNECT is not answered yet. */
   login: 1,
-  /** It has had its turn, and other clients come first. */
+  /** The client has had its turn, and other clients come first. */
   turn: 2,
-  /** Too many of its packets wait for the log. */
+  /** Too many of the client's packets wait to be stored. */
   log: 4,
   quota: 8,
-  /** There is no room for the rest of its packet. */
+  /** There is no memory for the rest of the client's packet. */
   memory: 16,
-  /** It does not read the answers. */
+  /** The client does not read its answers. */
   answers: 32,
-  /** Its last packet is handled in pieces. */
+  /** The client's last SUBSCRIBE or UNSUBSCRIBE is still being handled, piece by piece. */
   pieces: 64,
   shutdown: 128,
 } as const
 
-/** All connections read into it, and copy what they keep, so that an idle one has no buffer. */
+/** All connections read into this buffer and copy what they keep, so idle ones need none. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(16 * 1024)
 /** How many packets of a client are read in one turn. A large one counts as several. */
 const TURN = 256
@@ -32,7 +32,6 @@ const PACKETS_PER_FILTER = 4
 const MEMORY_RETRY_MS = 50
 
 export interface ReaderListener {
-  /** May throw `Violation`. */
   packet(packet: ClientPacket, sizeBytes: number): void
   failed(error: unknown): void
   socketClosed(): void
@@ -67,7 +66,7 @@ export class ConnectionReader implements SocketReceiver, Uploader {
     return this.#packets.version
   }
 
-  /** Time in which the gateway does not read counts only if the client has left answers unread. */
+  /** How long the client has been silent. A pause counts only if unread answers caused it. */
   get silentMs(): number {
     if ((this.#holds & ~Hold.answers) !== 0) return 0
     return this.#context.clock.monotonicMs() - this.#heardMs
@@ -79,14 +78,14 @@ export class ConnectionReader implements SocketReceiver, Uploader {
     this.#socket.pause()
   }
 
-  /** Reading goes on later, never within this call. */
+  /** Removes a reason for pausing. Reading goes on later, never within this call. */
   release(why: number): void {
     if ((this.#holds & why) === 0) return
     this.#holds = (this.#holds & ~why) | Hold.turn
     this.#context.reads.add(() => this.#takeTurn())
   }
 
-  /** Discards what is left and what still comes: unread bytes would reset the connection. */
+  /** Discards all further bytes. Leaving them unread would reset the TCP connection. */
   stop(): void {
     this.#isStopped = true
     this.#holds = 0
@@ -110,7 +109,7 @@ export class ConnectionReader implements SocketReceiver, Uploader {
     }
   }
 
-  /** `ConnectionWriter` learns this from the callbacks of its writes. */
+  /** Does nothing, because `ConnectionWriter` learns of this from the callbacks of its writes. */
   drained(): void {}
 
   peerEnded(): void {

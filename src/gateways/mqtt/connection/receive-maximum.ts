@@ -1,6 +1,6 @@
 import { Reason, Violation } from '../model/reasons.ts'
 
-/** High, since MQTT.js ignores it, and sends its PUBRELs behind a whole burst. */
+/** The Receive Maximum is high, since MQTT.js ignores it and sends PUBRELs after a whole burst. */
 export const RECEIVE_MAXIMUM = 30_000
 
 /**
@@ -10,7 +10,7 @@ export const RECEIVE_MAXIMUM = 30_000
 export class OpenExchanges {
   readonly #ids = new Set<number>()
 
-  /** Throws `Violation`. */
+  /** Notes a new exchange. Throws `Violation` if it exceeds the Receive Maximum. */
   begin(packetId: number): void {
     if (this.#ids.add(packetId).size <= RECEIVE_MAXIMUM) return
     const text = `more than ${RECEIVE_MAXIMUM} messages of QoS 2 are not released`

@@ -22,11 +22,10 @@ import { OpenExchanges } from './receive-maximum.ts'
 /** Limits on the packets of one client that are read and not yet stored. */
 const MAX_WAITING_PACKETS = 1_024
 const MAX_WAITING_BYTES = 8 * 1024 * 1024
-/** What the objects of a waiting packet take, and those of each of its filters and properties. */
+/** Estimates of the memory for a waiting packet, and for each of its filters and properties. */
 const PACKET_OVERHEAD_BYTES = 512
 const ENTRY_OVERHEAD_BYTES = 128
 
-/** What requests need of their connection. */
 export interface Responder {
   readonly reader: ConnectionReader
   readonly isOver: boolean
@@ -34,9 +33,9 @@ export interface Responder {
   disconnect(reason: number, text: string): void
 }
 
-/** Hands the packets of a client that is let in to its session, and answers them. */
+/** Hands the packets of an admitted client to its session, and answers them. */
 export class Requests {
-  /** Called after the answer that leaves none waiting. */
+  /** Called when the last waiting packet has been answered. */
   onIdle: (() => void) | undefined
   readonly #context: ConnectionContext
   readonly #connection: Responder
@@ -62,7 +61,7 @@ export class Requests {
     this.#client = client
     this.#access = access
     this.#session = session
-    // A new connection is no way around a quota.
+    // The quota applies at once, so that a client cannot evade it by connecting again.
     this.#obeyQuota()
   }
 
@@ -70,7 +69,6 @@ export class Requests {
     return this.#waitingCount === 0
   }
 
-  /** Throws `Violation`. */
   handle(packet: Exclude<ClientPacket, Connect | Disconnect>, sizeBytes: number): void {
     const bytes = sizeBytes + PACKET_OVERHEAD_BYTES
     if (packet.type === 'publish') this.#publish(packet, bytes)
@@ -107,7 +105,7 @@ export class Requests {
     this.#session.publish(message, packetId, (reason, text) => {
       if (!this.#finish(bytes)) return
       if (isFailure(reason) && (qos === 0 || this.#client.version < 5)) {
-        // There is no other way to tell the client.
+        // With QoS 0, and before MQTT 5, only a disconnection can tell the client of a failure.
         this.#connection.disconnect(reason, text ?? `${reasonName(reason)}: PUBLISH to ${topic}`)
       } else if (qos > 0) {
         const type = qos === 1 ? 'puback' : 'pubrec'
@@ -181,7 +179,7 @@ export class Requests {
     return true
   }
 
-  /** While the memory of all clients is full, each may still have one packet waiting. */
+  /** True if reading must pause. Even with full memory, a client may have one packet waiting. */
   #mustWait(): boolean {
     if (this.#waitingCount === 0) return false
     return (

@@ -8,9 +8,9 @@ const FULL_BYTES = 64 * 1024
 const MAX_ANSWER_BYTES = 64 * 1024
 
 export interface WriterListener {
-  /** It was full, and is not any more. */
+  /** Called when the writer was full and has room again. */
   drained(): void
-  /** The client has taken nothing for the time of the send timeout. */
+  /** Called when the client has read nothing for the whole send timeout. */
   stalled(): void
 }
 
@@ -47,8 +47,8 @@ export class ConnectionWriter {
   }
 
   /**
-   * Returns false if the client must not be read until `drained`. Messages alone never cause that:
-   * a client that reads only after it has written would wait for ever.
+   * Sends an answer, and returns false if the client must not be read until `drained`. Messages
+   * never pause reading, or a client that reads only after it has written would wait for ever.
    */
   answer(packet: Buffer): boolean {
     this.send(packet)
@@ -57,7 +57,7 @@ export class ConnectionWriter {
     return this.#answerBytes < MAX_ANSWER_BYTES
   }
 
-  /** Writes what is left, and then nothing more. */
+  /** Writes the waiting packets, and ignores all later ones. */
   close(): void {
     this.#flush()
     this.#isClosed = true
@@ -94,7 +94,7 @@ export class ConnectionWriter {
   }
 }
 
-/** Joins the small chunks between the large ones. */
+/** Concatenates each run of small chunks, and leaves the large chunks as they are. */
 function joined(chunks: readonly Buffer[]): readonly Buffer[] {
   if (chunks.length === 1) return chunks
   const result: Buffer[] = []

@@ -9,8 +9,8 @@ const NAMES_KEY = 'ottla.iot.hub.certificate.names'
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /**
- * Resolves to the authority of the cluster. Devices must be given a new one, so only a name that
- * somebody has asked for replaces it, and not a host that has changed.
+ * Resolves to the cluster's certificate authority (CA). A new CA must be given to all devices, so
+ * it is replaced only for a newly configured name, not when a host changes.
  */
 export async function ensureAuthority({ store, client, context }: Hub): Promise<Authority> {
   const { config, env } = context

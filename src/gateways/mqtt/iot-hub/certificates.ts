@@ -6,7 +6,7 @@ import { DAY_MS } from '../../../config/keys/row.ts'
 import { alternativeName } from '../../../security/self-signed.ts'
 import type { Authority } from './state/stored.ts'
 
-/** Devices are given the authority once. */
+/** The certificates are valid for this long, because devices are given the CA only once. */
 const VALID_MS = 30 * 365 * DAY_MS
 
 /**
@@ -31,7 +31,7 @@ export async function newAuthority(names: readonly string[], nowMs: number): Pro
     { name: 'keyUsage', critical: true, digitalSignature: true, keyEncipherment: true },
     { name: 'extKeyUsage', serverAuth: true },
     { name: 'subjectAltName', altNames: names.map(alternativeName) },
-    // Python demands it from 3.13 on.
+    // Python demands this extension from 3.13 on.
     { name: 'authorityKeyIdentifier', keyIdentifier },
   ])
   return {
@@ -42,7 +42,7 @@ export async function newAuthority(names: readonly string[], nowMs: number): Pro
   }
 }
 
-/** RSA, which the TLS libraries of small devices all have. */
+/** Makes an RSA key, which the TLS libraries of all small devices support. */
 async function newKey(): Promise<string> {
   const { privateKey } = await promisify(generateKeyPair)('rsa', { modulusLength: 2048 })
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString()

@@ -20,7 +20,7 @@ const CODES = {
 
 export type ErrorName = keyof typeof CODES
 
-/** Refuses a request of a back end or of a device. */
+/** An error with which the hub refuses a request of a back end or a device. */
 export class HubError extends HttpError {
   readonly errorName: ErrorName
 
@@ -29,7 +29,7 @@ export class HubError extends HttpError {
     this.errorName = errorName
   }
 
-  /** The service SDKs read `Message`, the device SDKs `errorCode` and `message`. */
+  /** The JSON body. Service SDKs read `Message`, and device SDKs `errorCode` and `message`. */
   get body(): object {
     const { errorName, message } = this
     return { Message: `ErrorCode:${errorName};${message}`, errorCode: CODES[errorName], message }
@@ -51,7 +51,7 @@ const BY_STATUS: ReadonlyMap<number, ErrorName> = new Map([
   [429, 'ThrottlingException'],
 ])
 
-/** Converts what `refusalFor` makes of an error, which is undefined for a bug. */
+/** Converts the result of `refusalFor` to IoT Hub's error. Undefined stands for a bug. */
 export function asHubError(refusal: HttpError | undefined): HubError {
   if (refusal instanceof HubError) return refusal
   if (refusal === undefined) return new HubError('ServerError', 'the hub failed; its log says why')

@@ -18,7 +18,7 @@ import { Store } from './state/store.ts'
 import type { Holder } from './state/stored.ts'
 import { isoTime } from './times.ts'
 
-/** Devices that are not stored as disconnected by then are found so by a ping. */
+/** How long closing waits to store disconnections. Others find the rest out by a ping. */
 const CLOSE_MS = 2_000
 
 /** The parts of the hub on one node. It touches no topic until a part is used. */
@@ -93,16 +93,14 @@ export class Hub {
     return this.#enqueued.header
   }
 
-  /** Returns what to tell a back end or a device of an error, and logs a bug. */
+  /** Converts an error to the one that a back end or device is told, and logs it if it is a bug. */
   refusalOf(error: unknown): HubError {
     const refusal = refusalFor(error)
     if (refusal === undefined) this.failed(error)
     return asHubError(refusal)
   }
 
-  /**
-   * Logs an error that nobody waits for. Those of the cluster come by the thousand, and are quiet.
-   */
+  /** Logs an error that nobody awaits. Cluster errors come by the thousand, so only as debug. */
   failed(error: unknown): void {
     const level = this.#isClosed || refusalFor(error) !== undefined ? 'debug' : 'error'
     this.context.env.logger[level]({ err: error }, 'IoT Hub failed')
@@ -124,13 +122,13 @@ export class Hub {
     ]
   }
 
-  /** Waits a moment for the last changes. */
+  /** Closes the hub, after a short wait for its last changes to be stored. */
   async close(): Promise<void> {
     await within(this.client.world.clock, CLOSE_MS, this.store.settled(), () => {})
     this.abandon()
   }
 
-  /** Stores nothing more. */
+  /** Closes the hub at once, and stores nothing more. */
   abandon(): void {
     this.#isClosed = true
     for (const part of [this.methods, this.nodes, this.commands, this.store]) part.close()

@@ -58,7 +58,7 @@ export class IotHub {
   readonly #confinement: Confinement | undefined
   #hub: Hub
   #secured = onceResolved(() => this.#secure())
-  /** Outlives a reset, so that devices need not be told another authority after each test. */
+  /** The CA is kept across a reset, so that devices need no new one after each test. */
   #lastAuthority: Authority | undefined
 
   constructor(options: IotHubOptions) {
@@ -84,7 +84,7 @@ export class IotHub {
     }
   }
 
-  /** It creates no topic. The readers of a topic are all devices if it has their commands. */
+  /** Lists devices, and creates no topic. All devices count as readers of the command topic. */
   readonly list: List<DeviceRow> = async (_user, selection) => {
     const hub = this.#hub
     const { store, commands } = hub
@@ -116,7 +116,7 @@ export class IotHub {
     this.#hub.abandon()
     this.#hub = this.#newHub()
     const hub = this.#hub
-    // The port keeps its certificate, so other nodes must find its authority.
+    // The port keeps its certificate, so its CA is stored again for other nodes to find.
     this.#secured = onceResolved(() => this.#secure())
     if (this.#lastAuthority) this.#secured().catch((error: unknown) => hub.failed(error))
   }
@@ -129,7 +129,7 @@ export class IotHub {
     return this.#hub.close()
   }
 
-  /** Without an authorizer, a confined MQTT client could else read the keys of all devices. */
+  /** Refuses confined MQTT users, who without an authorizer could read the keys of all devices. */
   #refuseDevices({ principal }: EndUser): void {
     const name = printPrincipal(principal)
     // Where nobody logs in, anybody can take any client id, and the rules keep nothing secret.

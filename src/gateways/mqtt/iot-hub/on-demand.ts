@@ -12,11 +12,11 @@ export interface IotHubOnDemand {
   /** Returns a login that takes devices, and passes all other clients on. */
   before(ofUsers: Login): Login
   readonly list: IotHub['list']
-  /** For a listener without TLS. */
+  /** Resolves to the hub's own TLS settings, for a listener that has no TLS. */
   tls(): Promise<TlsServerSettings>
   restored(): void
   metrics(): readonly Metric[]
-  /** Call it after the connections have ended. */
+  /** Closes the hub. Call it after the connections have ended. */
   close(): Promise<void>
 }
 

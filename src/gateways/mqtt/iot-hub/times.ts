@@ -1,6 +1,6 @@
 import { dateAt } from '../../../env/node/date-at.ts'
 
-/** As IoT Hub writes times: `2030-01-31T12:00:00.000Z`. */
+/** Formats a time as IoT Hub does: `2030-01-31T12:00:00.000Z`. */
 export function isoTime(ms: number): string {
   return dateAt(ms).toISOString()
 }

@@ -11,10 +11,10 @@ export function partsOfFilter(text: string): { group: string | undefined; filter
   return { group: text.slice(SHARED.length, end), filter: text.slice(end + 1) }
 }
 
-/** A bridge of mosquitto has its will there, and cannot connect without it. */
+/** A mosquitto bridge has its will in such a topic, and cannot connect if that is refused. */
 const BRIDGE_STATE = /^\$SYS\/broker\/connection\/.+\/state$/
 
-/** Topics that only a server may publish to. */
+/** True for the topics to which only a server may publish. */
 export function isReserved(topic: string): boolean {
   return topic[0] === '$' && /^\$(SYS|share)(\/|$)/.test(topic) && !BRIDGE_STATE.test(topic)
 }
@@ -26,7 +26,7 @@ function hides(filter: readonly string[], other: readonly string[]): boolean {
   return isWildcard(filter[0]) && other[0]?.[0] === '$'
 }
 
-/** Whether the filter matches all that `other`, a topic or a filter, does. Both are levels. */
+/** True if the filter matches all that `other`, a topic or filter, does. Both are split at `/`. */
 export function covers(filter: readonly string[], other: readonly string[]): boolean {
   if (hides(filter, other)) return false
   for (const [depth, level] of filter.entries()) {

@@ -39,7 +39,7 @@ const NAMES = new Map<number, string>(
   ]),
 )
 
-/** Such as `not_authorized`, for metrics and the log. */
+/** Returns a name such as `not_authorized`, for metrics and the log. */
 export function reasonName(reason: number): string {
   return NAMES.get(reason) ?? `0x${reason.toString(16)}`
 }
@@ -70,7 +70,7 @@ export function isReasonOf(packet: keyof typeof REASONS_OF, reason: number): boo
   return reasons.includes(reason)
 }
 
-/** What a client has sent ends its connection. The message is for that client. */
+/** An error in what a client has sent, which ends its connection. The client gets the message. */
 export class Violation extends Error {
   override readonly name = 'Violation'
   readonly reason: number

@@ -18,23 +18,23 @@ export interface Message {
   readonly retain: boolean
   /** The Payload Format Indicator; undefined if it is absent. */
   readonly payloadFormat?: 0 | 1 | undefined
-  /** The interval as it was published. `Delivery` has what is left of it. */
+  /** The expiry interval as it was published. `Delivery` has what is left of it. */
   readonly expirySeconds?: number | undefined
   readonly contentType?: string | undefined
   readonly responseTopic?: string | undefined
   readonly correlationData?: Buffer | undefined
   readonly userProperties?: readonly UserProperty[] | undefined
-  /** For conventions on top of MQTT that shape the record themselves. */
+  /** Set by a convention on top of MQTT, such as IoT Hub, that shapes the Kafka record itself. */
   readonly record?: RecordShape | undefined
 }
 
-/** A record that is not made by the rules of the gateway. */
+/** The topic, key and headers of a record, in place of those that the gateway would choose. */
 export interface RecordShape {
-  /** It is created if need be. Only the records of routed topics reach subscribers. */
+  /** The topic is created if need be. Only the records of routed topics reach subscribers. */
   readonly kafkaTopic: string
-  /** In a routed topic, the header `mqtt.topic` then has the MQTT topic. */
+  /** The record's key. In a routed topic, the header `mqtt.topic` then has the MQTT topic. */
   readonly key: Buffer | null
-  /** They follow the user properties. */
+  /** These headers follow those that are made from the user properties. */
   readonly headers: readonly Header[]
 }
 
@@ -44,7 +44,7 @@ export interface Delivery {
   readonly qos: QoS
   readonly retain: boolean
   readonly dup: boolean
-  /** 0 with QoS 0. */
+  /** The packet id is 0 with QoS 0. */
   readonly packetId: number
   readonly subscriptionIds: readonly number[]
   readonly expirySeconds: number | undefined
@@ -69,7 +69,7 @@ export interface Will {
 export interface Access {
   /** Returns 0 and charges the quota, or returns why the message or will is refused. */
   refusalToPublish(message: Message, kafkaTopic: string): number
-  /** A message that it may not receive is skipped. */
+  /** True if the client may receive messages of this topic. Others are skipped. */
   mayReceive(topic: string, kafkaTopic: string): boolean
   /** Charges a delivery and returns 0, or returns after how many milliseconds to ask again. */
   delayOfDelivery(sizeBytes: number): number
@@ -77,13 +77,12 @@ export interface Access {
 
 /** The connection, as its session sees it. No method may throw, or call the session at once. */
 export interface Link {
-  /** Once it was false, the session sends no PUBLISH until `Session.drained`. */
+  /** Once this was false, the session sends no PUBLISH until `Session.drained` is called. */
   readonly canTakeMore: boolean
   /** Returns false, and sends nothing, if the packet is too large for the client. */
   publish(delivery: Delivery): boolean
-  /** Sends PUBREL. */
   release(packetId: number): void
-  /** The session has ended by itself, and has seen to the will. `Session.end` does nothing then. */
+  /** Called by a session that has ended itself and handled the will. `Session.end` is a no-op. */
   disconnect(reason: number, text: string): void
 }
 
@@ -91,12 +90,12 @@ export interface Link {
 export const FOR_EVER = 0xffff_ffff
 
 export interface OpenRequest {
-  /** The principal; empty for anonymous clients. Each has client ids of its own. */
+  /** The principal, or empty for anonymous clients. Each owner has client ids of its own. */
   readonly owner: string
-  /** Not empty: the connection assigns one. */
+  /** The client id is never empty: the connection assigns one if the client has sent none. */
   readonly clientId: string
   readonly cleanStart: boolean
-  /** For 3.1.1: 0 with a clean session, else `FOR_EVER`. */
+  /** The Session Expiry Interval. Before MQTT 5 it is 0 for a clean session, else `FOR_EVER`. */
   readonly expirySeconds: number
   /** How many deliveries of QoS 1 and 2 may be unacknowledged; 65,535 if the client sets none. */
   readonly receiveMaximum: number
@@ -115,7 +114,7 @@ export class Refusal extends Error {
   }
 }
 
-/** `text` explains a reason from 0x80 on. */
+/** Gets the reason code of a request. `text` explains a failure, a code of 0x80 or more. */
 export type Done = (reason: number, text?: string) => void
 
 /**
@@ -126,9 +125,9 @@ export type Done = (reason: number, text?: string) => void
  */
 export interface Session {
   readonly isPresent: boolean
-  /** Less than the client asked for if there is a limit. */
+  /** The granted Session Expiry Interval, which a limit may make less than the client asked for. */
   readonly expirySeconds: number
-  /** CONNACK is sent: deliveries may begin. */
+  /** Called when CONNACK has been sent, so that deliveries may begin. */
   start(): void
   /**
    * Calls `done` when all in-sync replicas have the record, also with QoS 0: time for PUBACK or
@@ -138,31 +137,31 @@ export interface Session {
   publish(message: Message, packetId: number, done: Done): void
   /** Handles the client's PUBREL, and calls `done` when PUBCOMP may be sent. */
   release(packetId: number, done: Done): void
-  /** `done` gets the granted QoS or a reason for each, before any message for them is sent. */
+  /** `done` gets each filter's granted QoS or reason, before any message for them is sent. */
   subscribe(subscriptions: readonly Subscription[], done: (reasons: number[]) => void): void
   unsubscribe(filters: readonly string[], done: (reasons: number[]) => void): void
-  /** The client's PUBACK. Here and with PUBCOMP, a packet id that is not in flight is ignored. */
+  /** Handles the client's PUBACK. As with PUBCOMP, a packet id that is not in flight is ignored. */
   acknowledged(packetId: number): void
-  /** The client's PUBREC. `Link.release` follows, unless the reason is 0x80 or more. */
+  /** Handles the client's PUBREC. `Link.release` follows, unless the reason is 0x80 or more. */
   received(packetId: number, reason: number): void
-  /** The client's PUBCOMP. */
+  /** Handles the client's PUBCOMP. */
   completed(packetId: number): void
-  /** The link can take more again. */
+  /** Called when the link can take more messages again. */
   drained(): void
-  /** The connection is gone. Its calls so far still take effect, ahead of the will. */
+  /** Called when the connection is gone. Its earlier calls still take effect, before the will. */
   end(how: { readonly withWill: boolean; readonly expirySeconds?: number | undefined }): void
 }
 
 /** The sessions of all clients. `store/sessions.ts` implements it. */
 export interface Sessions {
   /**
-   * Ends the connection that has the client id, on any node. Rejects with `Refusal`. The caller
-   * must `end` the session, even if its connection has closed meanwhile.
+   * Opens a session, and ends any connection with its client id on any node. Rejects with
+   * `Refusal`. The caller must `end` the session, even if its connection has closed meanwhile.
    */
   open(request: OpenRequest, link: Link): Promise<Session>
   /** The routed topics that may have messages for a filter, which may be a shared one. */
   kafkaTopicsOf(filter: string): readonly string[]
-  /** All data was replaced: disconnects every link, without wills. */
+  /** Called when all data was replaced. It disconnects every client, without sending wills. */
   restored(): void
   metrics(): readonly Metric[]
   /** Call it after the sessions have ended. It waits until their state and wills are stored. */

@@ -1,7 +1,7 @@
 import { isShared } from './filters.ts'
 
 const MAX_BYTES = 65_535
-/** As in mosquitto. Each level of a filter or a retained message takes memory and time. */
+/** The limit on levels is mosquitto's. Each level of a filter or topic takes memory and time. */
 export const MAX_SLASHES = 200
 
 /**
@@ -15,7 +15,7 @@ export function isTopicName(name: string): boolean {
   return hasValidLength(name) && !NOT_IN_NAMES.test(name)
 }
 
-/** Also accepts `$share/GROUP/FILTER`. */
+/** True for a valid topic filter, which may be `$share/GROUP/FILTER`. */
 export function isFilter(filter: string): boolean {
   if (!hasValidLength(filter) || filter.includes('\0')) return false
   if (MISPLACED_WILDCARD.test(filter)) return false

@@ -27,7 +27,7 @@ export function readVersion(reader: FieldReader): { version: Version; isBridge: 
   throw new Violation(Reason.unsupportedProtocolVersion, `there is no protocol level ${level}`)
 }
 
-/** Reads what follows the version. */
+/** Reads the fields of a CONNECT that follow the protocol level. */
 export function readConnect(reader: FieldReader, version: Version): Connect {
   const flags = reader.byte()
   if (flags & RESERVED && version > 3) throw malformed('the reserved flag of CONNECT is set')

@@ -15,7 +15,6 @@ export function checkTopicName(topic: string): void {
   throw new Violation(Reason.topicNameInvalid, text)
 }
 
-/** Of a PUBLISH or a will. */
 export function messageOf(
   topic: string,
   payload: Buffer,

@@ -62,7 +62,7 @@ export function readPacket(
 function checkFlags(first: number, version: Version): void {
   const type = first >> 4
   const isAnswered = type === Type.pubrel || type === Type.subscribe || type === Type.unsubscribe
-  // In 3.1, these three have DUP when they are repeated.
+  // In MQTT 3.1, these three packets have the flag DUP when they are repeated.
   const flags = first & (isAnswered && version === 3 ? 0x07 : 0x0f)
   if (flags !== (isAnswered ? 2 : 0)) throw malformed('the reserved flags of a packet are wrong')
 }
@@ -107,7 +107,7 @@ function readReason(type: Acknowledgement['type'] | 'disconnect', reader: FieldR
   throw protocolError(`${type.toUpperCase()} has no reason code ${reason}`)
 }
 
-/** A bridge gets No Local and Retain As Published, or its messages would go round for ever. */
+/** Reads a SUBSCRIBE. A bridge gets No Local and Retain As Published, or messages would loop. */
 function readSubscribe(reader: FieldReader, version: Version, isBridge: boolean): Subscribe {
   const packetId = reader.packetId()
   const id = version === 5 ? readProperties(reader, 'subscribe').subscriptionId : undefined

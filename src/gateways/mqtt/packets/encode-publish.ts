@@ -3,7 +3,7 @@ import { FieldWriter, sizeOfText, sizeOfVariableInteger, withLength } from './fi
 import { type Recipient, Type } from './packets.ts'
 import { Property } from './properties.ts'
 
-/** From this size on, all subscribers are sent the same buffer, and not a copy each. */
+/** From this size on, a payload is not copied into each packet: all subscribers share it. */
 const APART_FROM_BYTES = 2_048
 
 export function isSentApart(payload: Buffer): boolean {

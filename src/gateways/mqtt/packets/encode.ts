@@ -22,7 +22,7 @@ export interface ConnackProperties {
 export function encodeConnack({ version }: Recipient, connack: ConnackProperties): Buffer {
   const { assignedClientId, expirySeconds, keepAliveSeconds } = connack
   const first = Type.connack << 4
-  // 3.1 does not have the flag.
+  // MQTT 3.1 has no flag Session Present.
   const flags = connack.isSessionPresent && version > 3 ? 1 : 0
   if (version < 5) return Buffer.from([first, 2, flags, Reason.success])
   const propertyBytes =
@@ -43,7 +43,7 @@ export function encodeConnack({ version }: Recipient, connack: ConnackProperties
   return writer.bytes
 }
 
-/** The return codes before version 5. A reason without one gets no CONNACK. */
+/** Maps reasons to CONNACK's return codes before MQTT 5. Other reasons get no CONNACK. */
 const RETURN_CODES: ReadonlyMap<number, number> = new Map([
   [Reason.unsupportedProtocolVersion, 1],
   [Reason.clientIdentifierNotValid, 2],
@@ -71,7 +71,7 @@ export function encodeDisconnect(to: Recipient, reason: number, text: string): B
   return explained(to, Type.disconnect << 4, [allowed('disconnect', reason)], text)
 }
 
-/** The reason is left out before version 5. */
+/** Encodes PUBACK, PUBREC, PUBREL or PUBCOMP. The reason is left out before MQTT 5. */
 export function encodeAcknowledgement(
   to: Recipient,
   type: Acknowledgement['type'],
@@ -112,7 +112,7 @@ function packetOf(first: number, bytes: readonly number[]): Buffer {
   return new FieldWriter(first, bytes.length).raw(Buffer.from(bytes)).bytes
 }
 
-/** Adds properties to the fields: the Reason String if there is room for it, else none. */
+/** Returns a packet of these fields, with `text` as its Reason String if there is room for it. */
 function explained(to: Recipient, first: number, fields: number[], text: string | undefined) {
   if (text !== undefined) {
     const printable = text.slice(0, MAX_TEXT_LENGTH).replace(/\p{C}/gu, ' ')

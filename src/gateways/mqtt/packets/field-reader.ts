@@ -62,7 +62,7 @@ export class FieldReader {
     return bytes.toString('utf8', start, end)
   }
 
-  /** Returns a copy outside Node's pool, of which a will would hold on to 8 KiB. */
+  /** Reads binary data into a buffer outside Node's pool, of which a will would pin 8 KiB. */
   binary(): Buffer {
     return this.#copyInto(Buffer.allocUnsafeSlow, this.twoBytes())
   }

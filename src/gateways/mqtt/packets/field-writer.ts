@@ -2,7 +2,7 @@ export function sizeOfVariableInteger(value: number): number {
   return value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x20_0000 ? 3 : 4
 }
 
-/** The size of so many bytes with their length in front. */
+/** Returns the size of so many bytes together with the variable integer of their length. */
 export function withLength(bytes: number): number {
   return sizeOfVariableInteger(bytes) + bytes
 }
@@ -16,7 +16,7 @@ export class FieldWriter {
   readonly bytes: Buffer
   #at = 0
 
-  /** `apartBytes` at the end of the packet are sent from another buffer. */
+  /** The last `apartBytes` of the packet are left out, as they are sent from another buffer. */
   constructor(first: number, remainingLength: number, apartBytes = 0) {
     this.bytes = Buffer.allocUnsafe(1 + withLength(remainingLength) - apartBytes)
     this.byte(first).variableInteger(remainingLength)

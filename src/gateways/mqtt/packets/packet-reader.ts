@@ -11,9 +11,9 @@ const NOTHING = Buffer.alloc(0)
  * are not read yet, whatever size a packet announces.
  */
 export class PacketReader {
-  /** Known as soon as CONNECT has named it, even if the rest of that is malformed. */
+  /** The version is set as soon as CONNECT has named it, even if its rest is malformed. */
   version: Version | undefined
-  /** Of the packet that `next` has returned last, or that it waits for. */
+  /** The size of the packet that `next` has returned last, or that it waits for. */
   packetBytes = 0
   readonly #maxPacketBytes: number
   #bytes: Buffer = NOTHING
@@ -26,7 +26,7 @@ export class PacketReader {
     this.#maxPacketBytes = maxPacketBytes
   }
 
-  /** The memory that it has after `keep`. */
+  /** The size of the reader's own buffer. It is valid after `keep`. */
   get heldBytes(): number {
     return this.#bytes.length
   }
@@ -45,7 +45,7 @@ export class PacketReader {
     this.#end += source.copy(this.#bytes, this.#end, 0, length)
   }
 
-  /** Copies what is unread of the source, and frees what has been read. */
+  /** Copies the unread bytes out of the pushed buffer, and frees those that have been read. */
   keep(): void {
     const unread = this.#end - this.#start
     if (unread === 0) this.clear()
@@ -72,7 +72,7 @@ export class PacketReader {
       if (body === this.#end) return undefined
       byte = bytes[body++]!
       length |= (byte & 0x7f) << shift
-      // Older versions do not forbid it, and some small clients always write two bytes.
+      // Only MQTT 5 forbids a padded length, and some small clients always write two bytes.
       if (byte === 0 && shift > 0 && this.version === 5) {
         throw malformed('the Remaining Length has more bytes than it needs')
       }

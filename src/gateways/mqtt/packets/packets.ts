@@ -22,10 +22,10 @@ export const Type = {
   auth: 15,
 } as const
 
-/** The largest that the fixed header can announce. */
+/** The size of the largest packet that the fixed header can announce. */
 export const MAX_PACKET_BYTES = 5 + 268_435_455
 
-/** With the defaults of absent properties, and the fields of older versions in the terms of 5. */
+/** A CONNECT of any version in the terms of MQTT 5, with defaults for absent properties. */
 export interface Connect {
   readonly type: 'connect'
   readonly version: Version
@@ -45,9 +45,9 @@ export interface Connect {
 
 export interface Publish {
   readonly type: 'publish'
-  /** Its topic is empty if the alias stands for it. */
+  /** The message's topic is empty if the topic alias stands for it. */
   readonly message: Message
-  /** 0 with QoS 0. */
+  /** The packet id is 0 with QoS 0. */
   readonly packetId: number
   readonly topicAlias: number | undefined
 }
@@ -76,7 +76,7 @@ export interface Disconnect {
   readonly expirySeconds: number | undefined
 }
 
-/** What a client may send. None refers to the bytes from which it was read. */
+/** The packets that a client may send. None shares memory with the buffer it was read from. */
 export type ClientPacket =
   | Connect
   | Publish
@@ -86,13 +86,13 @@ export type ClientPacket =
   | Disconnect
   | { readonly type: 'pingreq' }
 
-/** What decides the form of the packets for a client. */
+/** The fields of a client's CONNECT that decide how packets for it are encoded. */
 export type Recipient = Pick<
   Connect,
   'version' | 'maxPacketBytes' | 'topicAliasMaximum' | 'wantsProblemInformation'
 >
 
-/** For a client whose CONNECT has no properties, or could not be read. */
+/** Returns the defaults for a client whose CONNECT has no properties, or could not be read. */
 export function recipientOf(version: Version): Recipient {
   const maxPacketBytes = MAX_PACKET_BYTES
   return { version, maxPacketBytes, topicAliasMaximum: 0, wantsProblemInformation: true }

@@ -26,7 +26,7 @@ export const Property = {
   maxPacketSize: 0x27,
 } as const
 
-/** Each becomes a header of the record. */
+/** User properties are limited, because each becomes a header of the record. */
 const MAX_USER_PROPERTIES = 1_000
 
 const flag = (reader: FieldReader): 0 | 1 => {
@@ -43,7 +43,7 @@ const fourBytes = (reader: FieldReader) => reader.fourBytes()
 const text = (reader: FieldReader) => reader.text()
 const binary = (reader: FieldReader) => reader.binary()
 
-/** Those that a client may send, at most once in a packet. */
+/** The readers of the properties that a client may send at most once in a packet. */
 const READERS = {
   payloadFormat: flag,
   messageExpiry: fourBytes,
@@ -80,7 +80,7 @@ const OF_MESSAGES = [
   'correlationData',
 ] as const
 
-/** Besides user properties, which all may have. */
+/** The properties that each packet may have, besides user properties. */
 const ALLOWED = {
   connect: byId(
     'sessionExpiry',

@@ -13,17 +13,16 @@ export interface Entry {
   readonly from: Positions | undefined
 }
 
-/** Gets the messages of a cursor. */
 export interface CursorListener {
-  /** Returns false if it has no room. It is offered the message again after `Cursor.wake`. */
+  /** Offers a message. Returns false if there is no room; it comes again after `Cursor.wake`. */
   take(message: LogMessage, entries: readonly Entry[]): boolean
-  /** The cursor has fallen behind, or moved on from there. */
+  /** Called when the cursor has fallen behind the feed, or has advanced while it is behind. */
   moved(): void
-  /** These offsets were removed before it has read them. Nobody knows which of them matched. */
+  /** Called for offsets that were removed unread. Nobody knows how many of them matched. */
   lost(partition: Partition, from: number, to: number): void
 }
 
-/** In one turn, a cursor skips at most so many digests of a partition, and reads one page. */
+/** In one turn, a cursor skips at most so many ranges of a partition, and reads one page. */
 const TURN_SKIPS = 256
 const MAX_MARKED_FILTERS = 64
 
@@ -33,19 +32,19 @@ interface Progress {
 }
 
 /**
- * A subscriber's place in the log. While it keeps up, that is the place of the feed, and costs
- * nothing. Else it is an offset for each partition: messages wait in the log, not in memory.
+ * A subscriber's position in the log. While it keeps up, it shares the position of the node's live
+ * feed at no cost. Else it has an offset for each partition, and messages wait in the log.
  */
 export class Cursor implements Reader {
   readonly #feed: Feed
   readonly #listener: CursorListener
   /** Each entry is kept in a list, so that a single match needs no new list for the listener. */
   readonly #entries = new Map<Subscribers<Reader>, readonly [Entry]>()
-  /** The next offset in the partitions in which it is behind. */
+  /** The next offset to read in each partition in which the cursor is behind the feed. */
   #behind: Map<Partition, number> | undefined
-  /** Set if the cursor starts ahead of the feed, since another node may have read further. */
+  /** The cursor's start if that is ahead of the feed, as another node may have read further. */
   #floor: Positions | undefined
-  /** Matches that were found before this version of the tree may lack its filters. */
+  /** The tree version that has all of the cursor's filters. Older matches are made again. */
   #version = 0
   #marks: readonly (readonly number[])[] | undefined
   #offered: LogMessage | undefined
@@ -61,7 +60,7 @@ export class Cursor implements Reader {
     return this.#behind !== undefined
   }
 
-  /** Every message before these positions was taken, or did not match. */
+  /** Every message before these positions was taken by the listener, or did not match. */
   get positions(): Positions {
     return this.#feed.partitions.positions((partition) => this.#offsetIn(partition))
   }
@@ -89,20 +88,20 @@ export class Cursor implements Reader {
     if (subscribers !== undefined) this.#entries.delete(subscribers)
   }
 
-  /** Call it after all filters are deleted. */
+  /** Removes the cursor from the feed. Call it after all of its filters are deleted. */
   close(): void {
     this.#behind = undefined
     this.#feed.cursors.delete(this)
     this.#feed.stopIfIdle()
   }
 
-  /** The feed calls it for each of its filters that matches the newest message. */
+  /** The feed calls this once for each of the cursor's filters that matches a new message. */
   offer(message: LogMessage<Reader>): void {
     const { source, matches, record } = message
     if (matches.length > 1) {
       if (this.#offered === message) return
       this.#offered = message
-      // So that an idle subscriber does not keep the fetched bytes.
+      // The message is forgotten soon, so that an idle subscriber does not pin fetched bytes.
       this.#feed.turns.add(this.#forget)
     }
     if (this.#floor !== undefined && record.offset < offsetIn(this.#floor, source)) return
@@ -121,7 +120,7 @@ export class Cursor implements Reader {
     this.wake()
   }
 
-  /** Call it when the listener may have room again. */
+  /** Goes on catching up. Call it when the listener may have room again. */
   readonly wake = (): void => {
     if (this.#behind !== undefined) this.#feed.turns.add(this.#catchUp)
   }
@@ -156,7 +155,7 @@ export class Cursor implements Reader {
     for (const [partition, offset] of [...behind]) {
       const { next, state } = this.#advance(partition, offset)
       if (next > offset || state === 'done') {
-        // To the end of the line, so that the partitions take turns.
+        // The partition moves to the end of the map, so that the partitions take turns.
         behind.delete(partition)
         if (state !== 'done') behind.set(partition, next)
         this.#feed.keepNext()
@@ -168,7 +167,7 @@ export class Cursor implements Reader {
     if (behind.size === 0) this.#behind = undefined
   }
 
-  /** Returns undefined if the cursor has so many filters that reading is quicker than skipping. */
+  /** Returns each filter's hashes, or undefined if they are too many for skipping to pay. */
   #marksOfFilters(): readonly (readonly number[])[] | undefined {
     if (this.#entries.size > MAX_MARKED_FILTERS) return undefined
     this.#marks ??= [...this.#entries.values()].map(([each]) => marksOf(each.subscription.filter))
@@ -199,7 +198,7 @@ export class Cursor implements Reader {
     }
   }
 
-  /** `wanted` has the signatures of the filters, which rule out most messages without matching. */
+  /** Delivers from a page. The filters' Bloom bits in `wanted` rule most messages out quickly. */
   #read(page: Page<Reader>, from: number, wanted: readonly number[] | undefined): Progress {
     const { messages, signatures, partition, end: pageEnd } = page
     const first = firstWhere(messages, ({ record }) => record.offset >= from)

@@ -2,12 +2,12 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
 import type { Partition } from './partitions.ts'
 
-/** Each digest is for so many offsets. */
+/** A digest is a Bloom filter of the MQTT topics in a range of so many offsets. */
 const SPAN = 512
 const BITS = 16_384
-/** 16 MiB, for four million messages. */
+/** This many digests take 16 MiB, and cover four million messages. */
 const MAX_DIGESTS = 8_192
-/** Deeper levels do not help to tell topics apart. */
+/** Only so many levels of a topic are hashed, as deeper ones do not help to tell topics apart. */
 const MAX_DEPTH = 12
 const SEED = 0x811c9dc5
 const SLASH = 0x2f
@@ -15,8 +15,8 @@ const SLASH = 0x2f
 const mix = (hash: number, value: number) => Math.imul(hash ^ value, 0x01000193)
 
 /**
- * Hashes of each level with its depth, and of the path up to it. A topic that matches a filter has
- * all that the filter has.
+ * Returns the marks of a topic or filter: hashes of each level with its depth, and of the path up
+ * to it. A topic that matches a filter has all the marks of that filter.
  */
 export function marksOf(path: string): number[] {
   const marks: number[] = []
@@ -35,16 +35,15 @@ export function marksOf(path: string): number[] {
   return marks
 }
 
-/** A bit for each mark, in a small integer: a Bloom filter for one topic or filter. */
+/** Folds the hashes of one topic or filter into a Bloom filter that fits a small integer. */
 export function signatureOf(marks: readonly number[]): number {
   return marks.reduce((bits, mark) => bits | (1 << (secondBit(mark) % 30)), 0)
 }
 
 interface Digest {
-  /** It has the marks of all messages in this range. */
+  /** The digest has the hashes of the topics of all messages from `from` up to `to`. */
   from: number
   to: number
-  /** A Bloom filter. */
   readonly bits: Uint8Array
 }
 
@@ -52,13 +51,13 @@ const firstBit = (mark: number) => (mark ^ (mark >>> 14)) & (BITS - 1)
 const secondBit = (mark: number) => Math.imul(mark, 0x9e3779b1) >>> 18
 
 /**
- * Which topics the ranges of the log may have. Most returning devices have nothing in most ranges,
- * and skip them without reading what another has read.
+ * Bloom filters of the MQTT topics in ranges of the log. Most returning devices have no message in
+ * most ranges, and can skip those that were already read for another.
  */
 export class Digests {
   readonly #digests = new Map<Partition, Map<number, Digest>>()
 
-  /** Adds the marks of a message. The log has no other message from `start` up to it. */
+  /** Adds the hashes of a message's topic. No other message lies between `start` and `offset`. */
   add(partition: Partition, start: number, offset: number, marks: readonly number[]): void {
     const own = getOrMake(this.#digests, partition, () => new Map<number, Digest>())
     const index = Math.floor(offset / SPAN)
@@ -80,7 +79,7 @@ export class Digests {
     }
   }
 
-  /** Returns an offset before which no message from `offset` on has all the marks of a filter. */
+  /** Returns how far a reader at `offset` can skip without missing a match of the filters. */
   skip(partition: Partition, offset: number, filters: readonly (readonly number[])[]): number {
     const digest = this.#digests.get(partition)?.get(Math.floor(offset / SPAN))
     if (digest === undefined || offset < digest.from || offset >= digest.to) return offset

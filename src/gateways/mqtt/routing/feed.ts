@@ -11,15 +11,15 @@ import { Turns } from './turns.ts'
 
 /** How long the feed goes on reading without subscribers. */
 export const LINGER_MS = 15_000
-/** A message with more subscribers may take long, so the time is checked after it. */
+/** Delivering to more subscribers than this may take long, so the time is checked afterwards. */
 const MANY = 16
-/** So many new messages are kept after a cursor was last busy behind the feed. */
+/** So many new messages are cached after a subscriber was last seen catching up. */
 const KEPT_MESSAGES = 10_000
 
-/** A cursor, as the feed sees it. */
+/** A subscriber's cursor, as the feed sees it. */
 export interface Reader {
   offer(message: LogMessage<Reader>): void
-  /** The feed skips records from its position on, and offers none of them. */
+  /** Called before the feed skips removed records, so that the reader can count them as lost. */
   stay(partition: Partition): void
 }
 
@@ -59,7 +59,7 @@ export class Feed {
     }
   }
 
-  /** Resolves to the ends of the log. From then on, cursors can be made. */
+  /** Starts the feed, and resolves to the ends of the log. From then on, cursors can be made. */
   async open(): Promise<Positions> {
     const ends = await this.partitions.ends()
     if (!this.#follower.isRunning && !this.#isClosed) {
@@ -70,25 +70,25 @@ export class Feed {
     return ends
   }
 
-  /** Starts the feed again if it has stopped since `open`, as it can for a shared subscription. */
+  /** Adds a cursor. It restarts the feed, which may stop before a shared subscription adds one. */
   add(cursor: Reader): void {
     this.cursors.add(cursor)
     if (!this.#follower.isRunning && !this.#isClosed) this.#follower.start()
   }
 
-  /** Waits until all before the positions has been handed on, or the time is up. */
+  /** Waits until all records before the positions have been handed on, or the time is up. */
   reach(positions: Positions, limitMs: number): Promise<boolean> {
     return this.#follower.reach(positions, limitMs)
   }
 
-  /** How far it has read. */
+  /** The positions up to which the feed has read. */
   get positions(): Positions {
     return this.partitions.positions(({ position }) => position)
   }
 
   /**
-   * Returns null if the log has lost the message, and undefined if it must be loaded first. Then
-   * `wake` is called when it is time to ask again.
+   * Returns the message at a place, or null if the log has lost it. Returns undefined if it must be
+   * loaded first, and then calls `wake` when it is time to ask again.
    */
   messageAt([topicId, index, offset]: Place, wake: () => void): LogMessage | null | undefined {
     const partition = this.partitions.find(topicId, index)
@@ -99,7 +99,7 @@ export class Feed {
     return found?.record.offset === offset ? found : null
   }
 
-  /** A cursor is behind, and is likely to ask for the next messages soon. */
+  /** Caches the next messages, because a cursor that is behind is likely to ask for them soon. */
   keepNext(): void {
     this.#toKeep = KEPT_MESSAGES
   }

@@ -1,4 +1,4 @@
-/** The index of the first element for which `isAfter` holds. */
+/** Finds by binary search the index of the first element for which `isAfter` holds. */
 export function firstWhere<Each>(
   sorted: readonly Each[],
   isAfter: (each: Each) => boolean,

@@ -17,17 +17,17 @@ const LONG_POLL: FetchOptions = {
   maxBytes: 4 * 1024 * 1024,
   partitionMaxBytes: 1024 * 1024,
 }
-/** So much is decompressed and parsed at once. */
+/** So many bytes of records are decompressed and parsed at once. */
 const PART_BYTES = 256 * 1024
 const REFRESH_MS = 1_000
 const PAUSE_MS = 50
 
-/** Gets each record once, in order. Returns true if that may have taken long. */
+/** Gets each record once, in order. Returns true if handling the record may have taken long. */
 export type OnRecord = (record: ReceivedRecord, partition: Partition) => boolean
 
 /** Reads partitions from their `position` on, as records come, with a long poll for each leader. */
 export class Follower {
-  /** Called before it goes on at the `startOffset` of a partition. */
+  /** Called before the follower skips removed records, up to the partition's `startOffset`. */
   onRemoved: ((partition: Partition) => void) | undefined
   readonly #client: KafkaClient
   readonly #partitions: Partitions
@@ -49,7 +49,7 @@ export class Follower {
     return this.#polling !== undefined
   }
 
-  /** Also to be called when the partitions have changed. */
+  /** Starts the long polls. Call it again when the partitions or their leaders have changed. */
   start(): void {
     this.#polling?.close()
     const client = this.#client.fork(undefined, SILENCE_MS)
@@ -68,7 +68,7 @@ export class Follower {
     this.#wake()
   }
 
-  /** Resolves to whether all before the positions has been read in time. */
+  /** Resolves to whether all records before the positions were read within the time limit. */
   async reach(positions: Positions, limitMs: number): Promise<boolean> {
     const isThere = () =>
       this.#partitions.all.every((each) => each.position >= offsetIn(positions, each))

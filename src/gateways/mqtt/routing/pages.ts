@@ -17,7 +17,7 @@ export interface Page<Reader> {
   readonly start: number
   end: number
   readonly messages: LogMessage<Reader>[]
-  /** Of the topic of each message. */
+  /** The Bloom bits of each message's topic, from `signatureOf`. */
   readonly signatures: number[]
   sizeBytes: number
   /** Whether the page was read since the last eviction. */
@@ -26,7 +26,7 @@ export interface Page<Reader> {
 
 const MAX_BYTES = 48 * 1024 * 1024
 const FETCH_BYTES = 128 * 1024
-/** What is kept of a fetch when it is decompressed. */
+/** At most so many decompressed bytes of one fetch are kept. */
 const MAX_LOADED_BYTES = 4 * 1024 * 1024
 const PAGE_MESSAGES = 512
 const MESSAGE_BYTES = 500
@@ -42,15 +42,15 @@ interface Wanted {
   readonly offset: number
 }
 
-/** A cache of the log that all cursors share which are behind the feed. */
+/** A cache of the log, shared by all subscribers that are behind the live feed. */
 export class Pages<Reader> {
-  /** Digests are kept when their pages are dropped. */
+  /** The Bloom filters of the topics in each range of offsets. They outlast the pages. */
   readonly digests = new Digests()
   readonly #client: KafkaClient
   readonly #logger: Logger
-  /** In order, and without overlaps. */
+  /** The pages of each partition, in order and without overlaps. */
   readonly #ofPartitions = new Map<Partition, Page<Reader>[]>()
-  /** The oldest first. One that is in use gets a second chance. */
+  /** All pages in the order of eviction. One that was used meanwhile gets a second chance. */
   readonly #used = new Set<Page<Reader>>()
   /** The requests for pages, by leader, so that a leader that is down delays no other. */
   readonly #wanted = new Map<number, Map<() => void, Wanted>>()
@@ -62,7 +62,7 @@ export class Pages<Reader> {
     this.#logger = logger
   }
 
-  /** Returns the page with this offset. If it has none, it calls `wake` when to ask again. */
+  /** Returns the page with this offset. If none is cached, loads it and then calls `wake`. */
   get(partition: Partition, offset: number, wake: () => void): Page<Reader> | undefined {
     const page = this.#find({ partition, offset })
     if (page !== undefined) {
@@ -75,7 +75,7 @@ export class Pages<Reader> {
     return undefined
   }
 
-  /** Keeps a message. The log has no other message from `start` up to it. */
+  /** Caches a message. The log has no other message between `start` and this one. */
   add(message: LogMessage<Reader>, start: number): void {
     const { source: partition, record, payload } = message
     const marks = marksOf(message.topic)
@@ -113,12 +113,12 @@ export class Pages<Reader> {
     return page !== undefined && page.start <= offset ? page : undefined
   }
 
-  /** Returns the page that now ends at `end`; undefined if the last offset had one already. */
+  /** Covers a range with pages, and returns the last; undefined if `end - 1` was already cached. */
   #extended(partition: Partition, from: number, end: number): Page<Reader> | undefined {
     const pages = getOrMake(this.#ofPartitions, partition, () => [])
     let at = firstWhere(pages, (page) => page.end > from)
     let start = from
-    // Pages in the range have no messages before its last offset. Gaps between them get none.
+    // No message lies before the range's last offset, so gaps are filled with empty pages.
     for (let next = pages[at]; next !== undefined && next.start < end; next = pages[++at]) {
       if (next.start > start) this.#insert(pages, at++, partition, start, next.start)
       if (next.end >= end) return undefined
@@ -215,8 +215,8 @@ export class Pages<Reader> {
 }
 
 /**
- * Returns the request that has waited longest, or with `prefersLast` the one that is furthest
- * behind in the same partition. So cursors that are far behind catch up, and share pages from then.
+ * Returns the request that has waited longest or, with `prefersLast`, the one furthest behind in
+ * the same partition. So cursors that are far behind catch up with others, and share their pages.
  */
 function nextOf(waiting: Iterable<Wanted>, prefersLast: boolean): Wanted | undefined {
   let chosen: Wanted | undefined

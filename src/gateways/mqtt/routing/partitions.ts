@@ -12,20 +12,20 @@ import type { PartitionId, Place, Positions } from './positions.ts'
 
 export interface Partition extends PartitionId {
   readonly topic: string
-  /** -1 for none. */
+  /** The node id of the leader, or -1 if there is none. */
   leader: number
-  /** All before it has been handed on by the follower. */
+  /** The follower has handed on all records before this offset. */
   position: number
-  /** The records before it are known to have been removed. */
+  /** The records before this offset are known to have been removed. */
   startOffset: number
-  /** Its topic was deleted. */
+  /** True once the partition's topic has been deleted. */
   isGone: boolean
 }
 
 /** Values of `replicaId`: whether ListOffsets counts records that are not replicated yet. */
 const REPLICATED = -1
 const APPENDED = -2
-/** After this time, another broker may be the leader. */
+/** A request is given up after this much silence, as another broker may be the leader by then. */
 export const SILENCE_MS = 3_000
 
 /** The partitions of some topics, which need not exist. Each keeps its object while it exists. */
@@ -35,9 +35,9 @@ export class Partitions {
   onChange: (() => void) | undefined
   /** Reads the metadata again. */
   readonly refresh = coalesced(() => this.#refresh())
-  /** The high watermarks: all that was acknowledged before the call is before them. */
+  /** Resolves to the high watermarks. All records acknowledged before the call lie before them. */
   readonly ends = coalesced(() => this.#ends(REPLICATED))
-  /** The ends of the leaders' logs. */
+  /** Resolves to the log end offsets of the leaders, which include unreplicated records. */
   readonly appendedEnds = coalesced(() => this.#ends(APPENDED))
   readonly #client: KafkaClient
   readonly #topics: Map<string, readonly Partition[]>
@@ -56,7 +56,7 @@ export class Partitions {
     return undefined
   }
 
-  /** For the log. A topic that was deleted has only its id. */
+  /** Describes a place for a log line. A deleted topic is named by its id. */
   describe([topicId, partition, offset]: Place): Position {
     return { topic: this.find(topicId, partition)?.topic ?? topicId, partition, offset }
   }
@@ -74,7 +74,7 @@ export class Partitions {
     const client = this.#client
     await client.withRetries(this.refresh)
     if (this.of(topic.name).length > 0) return
-    // The request waits for the controller.
+    // The request gets the full timeout, because it waits for the controller.
     const creator = client.fork(undefined, client.settings.timeoutMs)
     await createAndAwait(creator, topic).finally(() => creator.close())
     await client.withRetries(async () => {

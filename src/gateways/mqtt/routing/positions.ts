@@ -1,22 +1,22 @@
 import type { RecordMessage } from './records.ts'
 
-/** A partition of one topic: another of the same name has another id. */
+/** Names a partition by its topic's id, which differs for a new topic of the same name. */
 export interface PartitionId {
   readonly topicId: string
   readonly partition: number
 }
 
-/** A record in the log. */
+/** The position of one record in the log. */
 export type Place = readonly [topicId: string, partition: number, offset: number]
 
-/** An offset for each partition of the routed topics. One that does not exist has none. */
+/** An offset for each partition of the routed topics. A missing topic has no offsets. */
 export type Positions = readonly {
   readonly topic: string
   readonly id: string
   readonly offsets: readonly number[]
 }[]
 
-/** A partition that was made later is read from its beginning. */
+/** Returns the offset of a partition. One that was created later is read from offset 0. */
 export function offsetIn(positions: Positions, { topicId, partition }: PartitionId): number {
   for (const { id, offsets } of positions) if (id === topicId) return offsets[partition] ?? 0
   return 0
@@ -28,12 +28,12 @@ export function isFrom({ record }: RecordMessage, positions: Positions): boolean
   return offsets !== undefined && record.offset >= (offsets[record.partition] ?? 0)
 }
 
-/** A topic that has got its route since is read from its end. */
+/** Adds the topics that have got a route since `stored`. They are read from their ends. */
 export function withNewRoutes(stored: Positions, ends: Positions): Positions {
   return [...stored, ...ends.filter(({ topic }) => !stored.some((each) => each.topic === topic))]
 }
 
-/** The later offset for each partition. */
+/** Returns the later of the two offsets for each partition. */
 export function laterOf(left: Positions, right: Positions): Positions {
   const isIn = (id: string, topic: string) =>
     left.some((each) => each.id === id && each.topic === topic)
@@ -46,7 +46,7 @@ export function laterOf(left: Positions, right: Positions): Positions {
   return [...both, ...right.filter(({ id, topic }) => !isIn(id, topic))]
 }
 
-/** Whether `positions` are nowhere before `others`. */
+/** True if `positions` are at or after `others` in every partition. */
 export function hasReached(positions: Positions, others: Positions): boolean {
   return others.every(({ id: topicId, offsets }) =>
     offsets.every((offset, partition) => offsetIn(positions, { topicId, partition }) >= offset),

@@ -5,7 +5,7 @@ import type { Header, Message, QoS, RecordShape, UserProperty } from '../model/s
 import { isTopicName } from '../model/topics.ts'
 
 const PREFIX = 'mqtt.'
-/** Headers on which readers rely: those of `PREFIX`, and IoT Hub's for the login of a device. */
+/** Headers that clients must not forge: `mqtt.*`, and those of IoT Hub about a device's login. */
 const RESERVED = /^(mqtt\.|iothub-connection-)/
 /** A user property with a reserved name gets this prefix, so that it forges no header. */
 const ESCAPED = 'mqtt.user.'
@@ -25,10 +25,10 @@ export interface MessageRecord {
   readonly headers: readonly Header[]
 }
 
-/** Who has published a message. */
+/** What the gateway's headers say about the publisher of a message. */
 export interface Origin {
   readonly clientId: Header
-  /** Names a publication of QoS 2 in a persistent session. */
+  /** Identifies a QoS 2 message of a persistent session, so that it is found after a crash. */
   readonly receipt?: string | undefined
   /** See `RecordMessage.willAfter`. */
   readonly willAfter?: number | undefined
@@ -38,7 +38,7 @@ export function originOf(clientId: string): Origin {
   return { clientId: header('mqtt.client.id', clientId) }
 }
 
-/** Without an origin, the record has no `mqtt.*` headers. */
+/** Converts a message to a record. Without an origin, the record has no `mqtt.*` headers. */
 export function recordOf(message: Message, origin: Origin | undefined): MessageRecord {
   const { topic, payload, record, retain } = message
   const headers: Header[] = []
@@ -68,7 +68,7 @@ function addOwnHeaders(headers: Header[], message: Message, origin: Origin): voi
   if (receipt !== undefined) headers.push(header(RECEIPT_HEADER, receipt))
 }
 
-/** Undefined unless the bytes may be a string of MQTT. */
+/** Decodes the bytes, or returns undefined if they are not a valid MQTT string. */
 function textOf(bytes: Buffer | null): string | undefined {
   if (bytes === null || bytes.length > MAX_STRING_BYTES) return undefined
   const text = bytes.toString()
@@ -89,9 +89,9 @@ type Source = Pick<
   'topic' | 'partition' | 'offset' | 'timestampMs' | 'key' | 'value' | 'headers'
 >
 
-/** Any record as a message. What MQTT cannot carry is left out. */
+/** Presents any Kafka record as an MQTT message. What MQTT cannot carry is left out. */
 export class RecordMessage implements Message {
-  /** With all headers. For a retained message, this is the record that has set it. */
+  /** The record with all its headers. For a retained message, it is the one that has set it. */
   readonly record: RecordShape & Pick<Source, 'partition' | 'offset' | 'timestampMs'>
   readonly topic: string
   readonly payload: Buffer
@@ -103,7 +103,7 @@ export class RecordMessage implements Message {
   responseTopic: string | undefined
   correlationData: Buffer | undefined
   userProperties: UserProperty[] | undefined
-  /** For a will that is sent after a crash: it replaces no retained copy beyond this offset. */
+  /** Set in a will sent after a crash. It replaces no retained message stored after this offset. */
   willAfter: number | undefined
   #clientId: Buffer | null = null
   #named: string | undefined
@@ -132,7 +132,7 @@ export class RecordMessage implements Message {
     return this.#clientId !== null && other.#clientId?.equals(this.#clientId) === true
   }
 
-  /** What is left of the expiry interval; undefined without one. */
+  /** Returns what is left of the message's expiry interval, or undefined if it has none. */
   secondsLeft(nowMs: number): number | undefined {
     const { expirySeconds } = this
     if (expirySeconds === undefined) return undefined
@@ -140,7 +140,7 @@ export class RecordMessage implements Message {
     return Math.max(0, expirySeconds - Math.floor(waitedMs / 1_000))
   }
 
-  /** An interval of 0 leaves a second for the way to those who are connected. */
+  /** An expiry interval of 0 counts as one second, so that connected clients get the message. */
   isExpired(clock: { now(): number }): boolean {
     if (this.expirySeconds === undefined) return false
     return clock.now() - this.record.timestampMs >= Math.max(1, this.expirySeconds) * 1_000

@@ -6,9 +6,8 @@ export interface Route {
   readonly kafkaTopic: string
 }
 
-/** Which Kafka topic has the messages of an MQTT topic. */
+/** Decides which Kafka topic stores the messages of an MQTT topic. */
 export class Routes {
-  /** All routed topics. */
   readonly kafkaTopics: readonly string[]
   readonly #routes: readonly { readonly levels: readonly string[]; readonly kafkaTopic: string }[]
   readonly #fallback: string
@@ -28,7 +27,10 @@ export class Routes {
     return this.#routes.find(({ levels }) => covers(levels, given))?.kafkaTopic ?? this.#fallback
   }
 
-  /** Whoever may write only to another Kafka topic must not replace what a name retains. */
+  /**
+   * True if a record sets a retained message. It must be in the Kafka topic of its route, or a user
+   * who may write only to another topic could replace the message.
+   */
   retains({ retain, topic, record }: RecordMessage): boolean {
     return retain && this.kafkaTopicOf(topic) === record.kafkaTopic
   }

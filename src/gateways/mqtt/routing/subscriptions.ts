@@ -4,7 +4,7 @@ import type { Place } from './positions.ts'
 import { RecordMessage } from './records.ts'
 import { TopicTree } from './topic-tree.ts'
 
-/** All who have one filter. */
+/** All subscribers of one filter. */
 export interface Subscribers<Reader> {
   /** The version of the tree that added the filter. */
   readonly version: number
@@ -14,7 +14,7 @@ export interface Subscribers<Reader> {
 /** A message of a routed topic. */
 export class LogMessage<Reader = unknown> extends RecordMessage {
   readonly source: Partition
-  /** The filters that matched when the tree had the version `matchedAt`. */
+  /** The filters that matched when the tree of filters had the version `matchedAt`. */
   matches: readonly Subscribers<Reader>[] = NONE
   matchedAt = -1
 
@@ -32,7 +32,7 @@ const NONE: readonly never[] = []
 
 /** The filters of a node's clients. */
 export class Subscriptions<Reader> {
-  /** Grows with each new filter. */
+  /** The version of the tree of filters, which grows with each new filter. */
   version = 0
   readonly #tree = new TopicTree<Subscribers<Reader>>()
 
@@ -53,7 +53,7 @@ export class Subscriptions<Reader> {
     return subscribers
   }
 
-  /** Matches the message, unless it has been since the tree had that version. */
+  /** Returns the filters that match. An earlier result is reused unless it predates `version`. */
   match(message: LogMessage<Reader>, version: number): readonly Subscribers<Reader>[] {
     if (message.matchedAt < version) {
       message.matches = this.#tree.matching(message.topic)

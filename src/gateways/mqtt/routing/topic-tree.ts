@@ -6,22 +6,21 @@ interface Node<Value> {
   readonly parent: Node<Value> | undefined
   readonly level: string
   children: Map<string, Node<Value>> | undefined
-  /** The children by their levels, once a wildcard has needed them. */
+  /** The children sorted by their levels. They are sorted when a wildcard first needs them. */
   sorted?: Node<Value>[] | undefined
   value: Value | undefined
 }
 
-/** What a level takes in memory, roughly. */
 const LEVEL_BYTES = 128
 
-/** The memory for a path, if it shares few levels with others. */
+/** Estimates the memory of a topic or filter that shares few levels with others. */
 export function pathBytes(path: string): number {
   const levels = slashesIn(path) + 1
   // Beyond the usual depth, each level is likely to have a map of its own.
   return 2 * path.length + LEVEL_BYTES * (levels + 2 * Math.max(0, levels - 8))
 }
 
-/** Compares level by level. */
+/** True if `topic` sorts before `other`, compared level by level. */
 export function isBefore(topic: string, other: string): boolean {
   return topic.replaceAll('/', '\0') < other.replaceAll('/', '\0')
 }
@@ -79,7 +78,7 @@ export class TopicTree<Value> {
     }
   }
 
-  /** In a tree of filters: the values of those that match. The others cost nothing. */
+  /** In a tree of filters, returns the values of those that match. The others cost nothing. */
   matching(topic: string): Value[] {
     const found: Value[] = []
     const nodes = [this.#root]
@@ -112,8 +111,8 @@ export class TopicTree<Value> {
   }
 
   /**
-   * In a tree of topics: the values of those that match, in the order of `isBefore`. It yields
-   * undefined for a step without one, so that the caller can pause anywhere. The tree may change
+   * In a tree of topics, yields the values of those that match, in the order of `isBefore`. A step
+   * without a value yields undefined, so that the caller can pause anywhere. The tree may change
    * meanwhile.
    */
   *within(filter: string): Generator<Value | undefined, void> {

@@ -14,7 +14,7 @@ export const MAX_MESSAGE_BYTES = 8 * 1024 * 1024
 export const YIELD_MS = 25
 
 export interface Write extends MessageRecord {
-  /** Asked before each attempt to store the record. */
+  /** Called before each attempt to store the record, which is given up if this returns false. */
   readonly isWanted: () => boolean
   readonly timestampMs: number
   readonly done: (outcome: Published) => void
@@ -28,7 +28,7 @@ export class Writer {
   readonly #routed: readonly string[]
   readonly #ahead = new Set<Promise<unknown>>()
   readonly #creations = new Map<string, Promise<void>>()
-  /** The writes of the next call for each topic, in order. They also wait for its creation. */
+  /** The writes that wait, in order, for each topic's next call or for its creation. */
   readonly #waiting = new Map<string, Write[]>()
 
   constructor(
@@ -103,7 +103,7 @@ export class Writer {
       })
       .catch(async (error: Error) => {
         if (!isRouted || isRepeated || !isUnknownTopic(error)) throw error
-        // It was deleted.
+        // The topic was deleted, so it is created again.
         await this.#partitions.refresh()
         await this.create(kafkaTopic)
         this.#send(kafkaTopic, writes, true)

@@ -18,7 +18,7 @@ import type { StateLog } from './state-log.ts'
 
 /** What the sessions of a node share. */
 export interface StoreContext {
-  /** For expiry and delays. A test may move it. */
+  /** The broker's clock, for expiry and will delays. A test may move it. */
   readonly clock: Clock
   readonly machineClock: Clock
   readonly logger: Logger
@@ -57,12 +57,12 @@ export interface ConnectedSession {
   readonly isPresent: boolean
   /** False once the connection has ended. */
   readonly isOpen: boolean
-  /** Its state has changed, and may be stored later. */
+  /** Notes that the session's state has changed. It is stored at the next checkpoint. */
   touch(): void
-  /** Calls back when its state is stored, or it has ended: at once if it is not persistent. */
+  /** Calls back when the session is stored or has ended, or at once if it is not persistent. */
   save(done: () => void): void
-  /** Reports messages that its client does not get. */
+  /** Reports messages that the client does not get. */
   lose(reason: LossReason, count: number, fields: object): void
-  /** Disconnects it, since the cluster cannot serve it now. */
+  /** Disconnects the client, because the cluster cannot serve it now. */
   fail(error: unknown): void
 }

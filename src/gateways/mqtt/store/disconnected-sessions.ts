@@ -22,7 +22,7 @@ export interface DisconnectedSession {
   readonly offset: number
 }
 
-/** Does what is left to do for sessions whose connection has ended. */
+/** Sends the wills of sessions whose connection has ended, and stores or deletes the sessions. */
 export class DisconnectedSessions {
   readonly #context: StoreContext
 
@@ -31,9 +31,9 @@ export class DisconnectedSessions {
   }
 
   /**
-   * Takes a stored session whose holder, if it has one, is gone or given up. Finds its last
-   * publications, and sends its will if that is due or the session `isEnding`. The caller stores
-   * the result. Resolves to undefined if another node was faster.
+   * Takes over a stored session whose connection is gone. Searches the log for its last QoS 2
+   * messages, and sends its will if that is due or the session `isEnding`. The caller stores the
+   * result. Resolves to undefined if another node was faster.
    */
   async settle(name: string, isEnding: boolean): Promise<DisconnectedSession | undefined> {
     const { table, nodes } = this.#context
@@ -51,7 +51,7 @@ export class DisconnectedSessions {
     return { record: await this.#withoutWill(name, searched, isEnding), offset }
   }
 
-  /** Stores a session that this node holds as one that nobody does, or deletes it. */
+  /** Stores a session of this node as having no connection, or deletes it if it has expired. */
   async storeDisconnected(name: string, offset: number, held: SessionRecord): Promise<void> {
     const { logger, nodes } = this.#context
     const record = { ...held, holder: undefined }
@@ -62,7 +62,7 @@ export class DisconnectedSessions {
     await this.store(name, { record: rest, offset }, true)
   }
 
-  /** Resolves to false if another node was faster. */
+  /** Stores the session, or deletes it if it has expired. False means another node was faster. */
   async store(
     name: string,
     { record, offset }: DisconnectedSession,
@@ -97,7 +97,7 @@ export class DisconnectedSessions {
     return { ...record, holder: undefined, endedMs, will, outbound }
   }
 
-  /** `offset` is that of the last record that the run has written for the session. */
+  /** Notes in a will when its gateway last ran. `offset` is its last record of this session. */
   #late(will: StoredWill, run: string, offset: number): StoredWill {
     const last = Math.max(offset, this.#context.nodes.lastOffsetOf(run))
     return { ...will, lastAlive: { run, offset: last } }
@@ -123,7 +123,7 @@ export class DisconnectedSessions {
     let origin = originOf(clientIdOf(name))
     if (lastAlive !== undefined && message.retain) {
       await retainedSearch.catchUp()
-      // No node must find an earlier record again, and put it in place of the will.
+      // The search's progress is stored, or a node could retain an earlier record over the will.
       await retainedSearch.save()
       await log.catchUp()
       if (retained.isSetSince(message.topic, lastAlive, origin)) {

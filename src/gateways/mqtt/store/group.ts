@@ -22,9 +22,9 @@ export interface GroupContext {
 }
 
 /**
- * A node's part in a shared subscription. The nodes divide its lanes among them in one record,
- * which also says how far each lane has got. A node stops serving a lane before it gives it up in
- * the record, and begins only after the record names it.
+ * A node's part in a shared subscription. Its records are split by offset into lanes. One stored
+ * record says which node serves each lane, and how far the lane has got. A node stops serving a
+ * lane before it gives it up there, and begins only after the record names it.
  */
 export class Group implements DispatcherOwner {
   readonly filter: string
@@ -33,9 +33,9 @@ export class Group implements DispatcherOwner {
   readonly #stored: () => Stored
   readonly #onSaved: () => void
   readonly #keyWriter: KeyWriter
-  /** The last positions of lanes that it has given up, until they are stored. */
+  /** The last positions of the lanes that this node has given up, until they are stored. */
   readonly #givenUp = new Map<number, Positions>()
-  /** The pending messages of other nodes that a write in progress claims for this one. */
+  /** The unsettled messages of other nodes that the write in progress claims for this node. */
   readonly #claimed = new Set<string>()
   /** The ends of the log when a member last joined. */
   #ends: Positions | undefined
@@ -79,7 +79,7 @@ export class Group implements DispatcherOwner {
     this.save()
   }
 
-  /** The record has changed. */
+  /** Called when the stored record of the shared subscription has changed. */
   changed(): void {
     const { text } = this.#stored()
     if (text === this.#written || this.dispatcher.members.size === 0) return
@@ -116,7 +116,7 @@ export class Group implements DispatcherOwner {
 
   staysWith(place: Place, [name, id]: NonNullable<Pending['to']>): boolean {
     const session = this.#context.table.ownRecordOf(name)
-    // It may have been sent to a session that has ended, and must not be sent again (MQTT-4.8.2-5).
+    // A message may have been sent to an ended session, and is not sent again (MQTT-4.8.2-5).
     if (session?.id !== id || session.expirySeconds === 0) return true
     const key = placeKey(place)
     const taken = session.outbound?.taken ?? []
@@ -155,12 +155,12 @@ export class Group implements DispatcherOwner {
     this.#givenUp.clear()
   }
 
-  /** Returns the record with the present part of this node, and without nodes that are gone. */
+  /** Returns the next record: with this node's current state, and without nodes that are gone. */
   #next(before: GroupRecord | undefined): { record: GroupRecord | undefined; claims: Pending[] } {
     const { nodes, table } = this.#context
     const { run } = nodes
     const { dispatcher } = this
-    // Other nodes have taken this one for gone, and removed it from the record.
+    // Other nodes have taken this node for dead, and removed it from the record.
     if (before?.members[run] === undefined) this.#forgetAll()
     const members = Object.fromEntries(
       Object.entries(before?.members ?? {}).filter(([each]) => each !== run && !nodes.isGone(each)),

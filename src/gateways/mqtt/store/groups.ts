@@ -12,7 +12,7 @@ import { decode, Kind } from './topic.ts'
 const IDLE_ROUNDS = 10
 
 interface Row extends Stored {
-  /** The places of its messages that are promised to a session. Found when it is first asked. */
+  /** The places of the QoS 2 messages that are promised to a session, computed on first use. */
   promised?: ReadonlySet<string>
 }
 
@@ -35,13 +35,13 @@ export class Groups {
     context.table.onUnused = (filter) => this.#clearUp(filter)
   }
 
-  /** Call it when the state topic has been read. */
+  /** Begins to serve shared subscriptions. Call it when the state topic has been read. */
   start(): void {
     this.#isRunning = true
     this.nodesChanged()
   }
 
-  /** The feed must be open. */
+  /** Adds a member to a shared subscription. The feed must be open. */
   join(filter: string, member: Member, ends: Positions): void {
     if (this.#isRunning) this.#groupOf(filter).join(member, ends)
   }
@@ -50,7 +50,7 @@ export class Groups {
     this.#local.get(filter)?.leave(member)
   }
 
-  /** Resolves when the changes of its members are stored. */
+  /** Resolves when the changes to the members of a shared subscription are stored. */
   stored(filter: string): Promise<void> {
     const group = this.#local.get(filter)
     return new Promise((resolve) => (group === undefined ? resolve() : group.save(resolve)))
@@ -90,7 +90,7 @@ export class Groups {
     this.#local.clear()
   }
 
-  /** Frees the lanes of nodes that are gone, and deletes a group that nobody has. */
+  /** Frees the share of nodes that are gone, and deletes a group that no session subscribes to. */
   #clearUp(filter: string): void {
     const { nodes, table } = this.#context
     const record = this.#isRunning ? decode<GroupRecord>(this.#rows.get(filter)?.text) : undefined

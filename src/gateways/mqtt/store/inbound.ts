@@ -11,20 +11,20 @@ import type { InboundRecord } from './session-record.ts'
 /** A PUBLISH or a PUBREL that waits for its record, or for those before it. */
 interface Step {
   readonly kind: 'publish' | 'repeat' | 'release'
-  /** 0 unless it has QoS 2. */
+  /** The packet id with QoS 2, else 0. */
   readonly packetId: number
   readonly done: Done
-  /** Ends of the log from before its record. */
+  /** The ends of the log at some time before the step's record was stored. */
   readonly searchFrom: Positions | undefined
   isOver: boolean
   error: Error | undefined
   next: Step | undefined
 }
 
-/** A session that has published nothing of QoS 2 for so many checkpoints needs no search. */
+/** After so many checkpoints without QoS 2, a crash needs no search for the session's records. */
 const QUIET_ROUNDS = 2
 
-/** What a client publishes. */
+/** Stores the messages that a client publishes, and acknowledges them in order. */
 export class Inbound {
   readonly #session: ConnectedSession
   /** The packet ids of QoS 2 that are in use, as of the last packet. */
@@ -37,7 +37,7 @@ export class Inbound {
   #quietRounds = 0
   #first: Step | undefined
   #last: Step | undefined
-  /** How many steps are not over. */
+  /** How many PUBLISH and PUBREL packets are still in progress. */
   #open = 0
   #isInDoubt = false
   #whenIdle: (() => void)[] | undefined
@@ -55,12 +55,12 @@ export class Inbound {
     return this.#open === 0
   }
 
-  /** Whether `prepare` must come before this message. */
+  /** True if `prepare` must be awaited before this message is published. */
   needsPreparation({ qos }: Message): boolean {
     return qos === 2 && this.#session.isPersistent && this.#searchFrom === undefined
   }
 
-  /** Stores from where to search for the session's records if this node ends. */
+  /** Stores from where the log must be searched for the session's records if this node crashes. */
   async prepare(): Promise<void> {
     const { receipts } = this.#session.context
     this.#searchFrom = receipts.recentEnds ?? (await receipts.ends())
@@ -68,7 +68,7 @@ export class Inbound {
     await new Promise<void>((resolve) => this.#session.save(resolve))
   }
 
-  /** Counts a checkpoint. Returns whether it wants the next one too. */
+  /** Called at a checkpoint. Returns whether it should be called at the next one too. */
   tick(): boolean {
     if (this.#searchFrom === undefined) return false
     if (this.#first !== undefined || ++this.#quietRounds < QUIET_ROUNDS) return true
@@ -103,11 +103,11 @@ export class Inbound {
       this.#settle(step, refusal)
       return
     }
-    // The client repeats it on another node, and a late one would replace what it retains next.
+    // The client may repeat this message on another node, and a late write here must not win.
     const isRepeatedRetain = message.retain && message.qos > 0 && session.isPersistent
     const needsLease = origin.receipt !== undefined || isRepeatedRetain
     if (needsLease) lease.dependents++
-    // One that follows a failure would overtake it, since the client sends both again.
+    // No message is stored after one has failed: the client repeats both, and order must hold.
     const isWanted = () => !this.#isInDoubt && (!needsLease || lease.holds(session.name))
     const beforeRetaining = isRepeatedRetain ? () => confirmed(lease, isWanted) : undefined
     messageWriter.store(message, kafkaTopic, origin, { isWanted, beforeRetaining }, (error) => {
@@ -121,13 +121,13 @@ export class Inbound {
     this.#settle(this.#add('release', packetId, done), undefined)
   }
 
-  /** Calls back when all that it has published is stored, or has failed. */
+  /** Calls back when all messages of the client are stored, or have failed. */
   whenIdle(then: () => void): void {
     if (this.isIdle) then()
     else this.#whenIdle = [...(this.#whenIdle ?? []), then]
   }
 
-  /** With `isLast`, the session will publish nothing more. */
+  /** Returns the state to store. With `isLast`, the session will publish nothing more. */
   record(isLast: boolean): InboundRecord | undefined {
     if (this.#nextNumber === 0 && this.#searchFrom === undefined) return undefined
     let searchFrom = isLast && !this.#isInDoubt ? undefined : this.#searchFrom
@@ -168,7 +168,7 @@ export class Inbound {
     if (error instanceof Refusal) this.#inUse?.delete(step.packetId)
     for (let first = this.#first; first?.isOver && !this.#isInDoubt; first = this.#first) {
       if (first.error !== undefined && !(first.error instanceof Refusal)) {
-        // This one and all after it stay unanswered, and the client sends them again.
+        // This step and all later ones stay unanswered, and the client sends them again.
         this.#isInDoubt = true
         this.#session.fail(first.error)
         break

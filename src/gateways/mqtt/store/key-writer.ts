@@ -4,7 +4,7 @@ import type { Feed } from '../routing/feed.ts'
 import type { Nodes } from './nodes.ts'
 import { Kind } from './topic.ts'
 
-/** Writes one key: one record at a time, each for all changes until then. */
+/** Writes one key of the state topic, a record at a time. Each covers all changes until then. */
 export class KeyWriter {
   readonly #checkpoints: Checkpoints
   readonly #write: () => Promise<void>
@@ -19,14 +19,14 @@ export class KeyWriter {
     this.#write = write
   }
 
-  /** The state has changed, and is to be stored in a second or so. */
+  /** Notes a change of the state, which is stored in a second or so. */
   touch(): void {
     if (this.#isChanged || this.#last !== undefined) return
     this.#isChanged = true
     this.#checkpoints.add(this)
   }
 
-  /** Stores it at once. */
+  /** Stores the state at once, and then calls `done`. */
   save(done: () => void): void {
     if (this.#last !== undefined) {
       void this.#last.then(done)
@@ -38,7 +38,7 @@ export class KeyWriter {
     this.#running ??= this.#run()
   }
 
-  /** Writes nothing more. `last` runs after the write in progress, and stores what is left. */
+  /** Ends the writing. `last` runs after the write in progress, and stores what is left. */
   finish(last: () => Promise<void>): Promise<void> {
     this.touch()
     this.#last = (this.#running ?? Promise.resolve()).then(last).finally(() => {
@@ -63,19 +63,19 @@ export class KeyWriter {
 }
 
 const INTERVAL_MS = 1_000
-/** With more changed sessions, each is stored less often. */
+/** So many sessions are stored in each step. With more changed, each is stored less often. */
 const SESSIONS_PER_STEP = 100
 const STEP_MS = 50
 
 /**
- * Stores changed sessions in the background, and then how far the feed had read before. That one
- * record moves all sessions that had nothing to deliver, so an idle device costs no writes.
+ * Stores changed sessions in the background, and then how far the live feed had read before. That
+ * one record advances all sessions that had nothing to deliver, so idle devices cost no writes.
  */
 export class Checkpoints {
   readonly clock: Clock
   /** How many persistent sessions have subscriptions. */
   followers = 0
-  /** Called for each round. Returns whether it wants another. */
+  /** Called in each round of checkpoints. Returns whether another round is needed. */
   onRound: (() => boolean) | undefined
   readonly #feed: Feed
   readonly #nodes: Nodes

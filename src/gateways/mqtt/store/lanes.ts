@@ -1,22 +1,22 @@
 import type { Place, Positions } from '../routing/positions.ts'
 
 /**
- * A record belongs to the lane of its offset's remainder. A prime, since the offsets of a topic may
- * go in steps, as with transactions.
+ * A shared subscription is split into lanes: a record's lane is its offset modulo this number. It
+ * is a prime, because the offsets of a topic may go in steps, as with transactions.
  */
 export const LANES = 13
 
 export interface Lane {
-  /** The gateway that hands out its messages. */
+  /** The gateway that hands out the messages of this lane. */
   readonly run?: string | undefined
   readonly from: Positions
 }
 
-/** A message before the position of its lane that no member has settled. */
+/** A message that was handed out for a shared subscription, and is not acknowledged yet. */
 export interface Pending {
   readonly place: Place
   readonly run?: string | undefined
-  /** With QoS 2: the name and the id of the session that it was promised to. */
+  /** With QoS 2, the name and the id of the session to which the message is promised. */
   readonly to?: readonly [name: string, id: string] | undefined
 }
 
@@ -32,7 +32,7 @@ export function placeKey(place: Place): string {
   return place.join('/')
 }
 
-/** Which gateway should have each lane: in turn, by their members, and each at least one. */
+/** Assigns each lane to a gateway, in proportion to their members. Each gets at least one. */
 export function spread(members: GroupRecord['members']): (string | undefined)[] {
   const runs = Object.entries(members)
     .sort(([left], [right]) => (left < right ? -1 : 1))

@@ -3,19 +3,19 @@ import type { Nodes } from './nodes.ts'
 import type { SessionTable } from './session-table.ts'
 import type { StateLog } from './state-log.ts'
 
-/** For so long a node relies on what it has read of the holders. */
+/** For this long a node relies on what it has read about which node has each session. */
 export const LEASE_MS = 2_000
 export const PROBE_MS = 10_000
-/** One write may fail because the state topic gets another leader. */
+/** A probe is tried twice, because one write may fail when the state topic changes its leader. */
 const PROBE_ATTEMPTS = 2
 
 /**
- * Keeps a node that was frozen or cut off from storing for sessions that have moved on. It sends
- * their records only shortly after it has read the state topic to its end, and whoever takes a
- * session from it waits that long before looking for them.
+ * Keeps a node that was frozen or cut off from storing for sessions that other nodes have taken.
+ * The node sends their records only shortly after it has read the state topic to its end, and a
+ * node that takes a session over waits that long before it searches for them.
  */
 export class Lease {
-  /** How many records are on their way that may be stored only with the lease. */
+  /** How many records in progress may be stored only while the lease is valid. */
   dependents = 0
   readonly #clock: Clock
   readonly #log: StateLog
@@ -33,7 +33,7 @@ export class Lease {
     this.#nodes = nodes
   }
 
-  /** Whether this node has the session, as far as it has read. */
+  /** True if this node has the session, according to what it has read of the state topic. */
   holds(name: string): boolean {
     return this.#table.rows.get(name)?.holder?.run === this.#nodes.run
   }
@@ -43,7 +43,7 @@ export class Lease {
     while (this.#leftMs <= 0) await this.#renew()
   }
 
-  /** Returns what a produce request must wait for, if anything. */
+  /** Returns the renewal of the lease that a produce request must wait for, if there is one. */
   readonly beforeRequest = (): Promise<void> | undefined => {
     if (this.dependents === 0) return undefined
     const leftMs = this.#leftMs
@@ -76,9 +76,7 @@ export class Lease {
     return this.#untilMs - this.#clock.monotonicMs()
   }
 
-  /**
-   * Writes before it reads, since a leader that was replaced unawares would still answer a read.
-   */
+  /** Renews the lease. It writes first, since a deposed leader might still answer a read. */
   #renew(): Promise<void> {
     if (this.#isClosed)
       return Promise.reject(new NetworkError('ECANCELED', 'the gateway is closed'))

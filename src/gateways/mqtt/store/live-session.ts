@@ -24,7 +24,7 @@ import { isTooLarge } from './state-log.ts'
 /** How long a subscription waits for the feed, which an open transaction may hold up. */
 const FEED_WAIT_MS = 250
 
-/** A session whose record names the connection as its holder. */
+/** A stored session that a connection of this node has just taken over. */
 export interface Claim {
   readonly name: string
   readonly record: SessionRecord
@@ -34,11 +34,10 @@ export interface Claim {
   readonly ends: Positions | undefined
 }
 
-/** What a session needs of the registry. */
 export interface SessionOwner {
-  /** Calls `tick` at each checkpoint, until it returns false. */
+  /** Calls the session's `tick` at each checkpoint, until that returns false. */
   watch(session: LiveSession): void
-  /** The connection is gone. `finish` stores the session, with the help of `storeDisconnected`. */
+  /** Called when the connection is gone. `finish` stores the session with `storeDisconnected`. */
   ended(session: LiveSession, finish: () => Promise<void>): void
   storeDisconnected(name: string, offset: number, record: SessionRecord): Promise<void>
 }
@@ -61,12 +60,12 @@ export class LiveSession implements Session, ConnectedSession {
   readonly #inbound: Inbound
   readonly #outbound: Outbound
   readonly #keyWriter: KeyWriter
-  /** The offset of its last record. Undefined once another connection has the session. */
+  /** The offset of the session's last record. Undefined once another connection has taken it. */
   #offset: number | undefined
   /** The calls that wait for an earlier one to end. Undefined if no call is in progress. */
   #waiting: (() => void)[] | undefined
   #whenQuiet: (() => void) | undefined
-  /** Its subscriptions and its messages in flight, as they were when the connection ended. */
+  /** The subscriptions and the messages in flight, as they were when the connection ended. */
   #frozen: SessionRecord['outbound']
 
   constructor(
@@ -156,7 +155,7 @@ export class LiveSession implements Session, ConnectedSession {
     const will = withWill ? this.#base.will : undefined
     const ending = { endedMs, will, expirySeconds: Math.min(wanted, limits.maxExpirySeconds) }
     this.#owner.ended(this, async () => {
-      // A client need not wait for SUBACK before it leaves.
+      // Waiting calls finish first, because a client need not wait for SUBACK before it leaves.
       if (this.#waiting !== undefined) await new Promise<void>((then) => (this.#whenQuiet = then))
       if (this.isPersistent) this.#frozen = { ...this.#outbound.record(), keepsUp: false }
       this.touch()
@@ -174,14 +173,14 @@ export class LiveSession implements Session, ConnectedSession {
     })
   }
 
-  /** Ends it for another connection, or because the gateway cannot go on. */
+  /** Ends the connection, because of a takeover or because the gateway cannot go on. */
   disconnect(reason: number, text: string): void {
     if (!this.isOpen) return
     this.end({ withWill: true })
     this.link.disconnect(reason, text)
   }
 
-  /** Another node has taken the session, with its will. */
+  /** Disconnects without storing, because another node has taken the session with its will. */
   fence(reason: number = Reason.sessionTakenOver, text = TAKEN_OVER): void {
     this.#offset = undefined
     this.disconnect(reason, text)
@@ -208,7 +207,7 @@ export class LiveSession implements Session, ConnectedSession {
     return this.isOpen && (this.#waiting !== undefined || this.#inbound.tick())
   }
 
-  /** Whether a change of its subscriptions can still matter. */
+  /** True while a change of the session's subscriptions can still matter. */
   get #lasts(): boolean {
     return this.isOpen || (this.isPersistent && this.#offset !== undefined)
   }
@@ -243,7 +242,8 @@ export class LiveSession implements Session, ConnectedSession {
       const publish = () => {
         this.#owner.watch(this)
         if (this.#offset !== undefined) inbound.publish(message, packetId, done)
-        // Those behind it would overtake it, and no later holder would search for their records.
+        // Waiting calls are dropped: they would overtake this one, and no node would find their
+        // records.
         else this.#waiting?.splice(0)
       }
       this.#holdUp(inbound.prepare().then(publish))
@@ -255,7 +255,7 @@ export class LiveSession implements Session, ConnectedSession {
     else this.#waiting.push(call)
   }
 
-  /** Later calls wait until the work is done. */
+  /** Makes later calls of the session wait until the work is done. */
   #holdUp(work: Promise<void>): void {
     const waiting: (() => void)[] = []
     this.#waiting = waiting
@@ -292,7 +292,7 @@ export class LiveSession implements Session, ConnectedSession {
     const topics = new Set(subscriptions.flatMap(({ filter }) => routes.kafkaTopicsOf(filter)))
     await Promise.all([...topics].map((topic) => writer.create(topic)))
     const ends = await feed.open()
-    // For the retained messages.
+    // The retained messages must be up to date before the subscriptions begin.
     await Promise.all([log.catchUp(), retainedSearch.catchUp(ends), feed.reach(ends, FEED_WAIT_MS)])
     if (!this.#lasts) return []
     this.#outbound.hold()

@@ -15,7 +15,7 @@ export class Losses {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #counts = { removed: 0, too_large: 0, not_retained: 0 }
-  /** Each message has a limit of its own, so that one hides no other. */
+  /** Each log message has a rate limit of its own, so that one hides no other. */
   readonly #limits = new Map<string, () => boolean>()
 
   constructor(clock: Clock, logger: Logger) {
@@ -29,7 +29,7 @@ export class Losses {
     this.#log({ count, ...fields }, WARNINGS[reason])
   }
 
-  /** Nobody knows how many unread records such a topic had, so none are counted. */
+  /** Warns of a lost topic. Nobody knows how many unread records it had, so none are counted. */
   topicIsGone(fields: object): void {
     this.#log(fields, 'a topic was deleted or lost its route while an MQTT subscriber was away')
   }

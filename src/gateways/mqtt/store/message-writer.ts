@@ -11,15 +11,15 @@ import type { Routes } from '../routing/routes.ts'
 import type { Write, Writer } from '../routing/writer.ts'
 import { NO_ROOM, type Retained } from './retained.ts'
 
-/** Gets nothing after a success, and a `Refusal` if the message is not stored and never will be. */
+/** Gets undefined after a success, and a `Refusal` if the message will never be stored. */
 export type Stored = (error: Error | undefined) => void
 
 export interface StoreOptions extends Pick<Write, 'isWanted'> {
-  /** Awaited between the record and its retained copy. If it rejects, the message has failed. */
+  /** Awaited between storing the record and retaining it. A rejection fails the message. */
   readonly beforeRetaining?: (() => Promise<void>) | undefined
 }
 
-/** Made once, since making an error takes longer than storing a message. */
+/** These errors are made once, since making an error takes longer than storing a message. */
 const NOT_AUTHORIZED = new Refusal(Reason.notAuthorized, 'not authorized for this topic')
 const NOT_UTF8 = new Refusal(
   Reason.payloadFormatInvalid,
@@ -38,7 +38,7 @@ export function refusalOf(
   return reason === Reason.payloadFormatInvalid ? NOT_UTF8 : NOT_AUTHORIZED
 }
 
-/** Stores messages: in the log, and then as retained ones. */
+/** Stores messages in the log, and then in the state topic if they are to be retained. */
 export class MessageWriter {
   count = 0
   readonly #routes: Routes

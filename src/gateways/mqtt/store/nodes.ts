@@ -9,7 +9,7 @@ import type { StateLog } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
 
 const LOOK_MS = 1_000
-/** A node is gone after so many failed checks. One may be chance, and its writes need time. */
+/** A node counts as gone after so many failed checks: one may be chance, and writes take time. */
 const MISSES = 2
 const KEPT_RUNS = 1_000
 /** The format of the stored data that this release reads. */
@@ -21,10 +21,10 @@ interface NodeRecord {
   readonly positions?: Positions
 }
 
-/** The gateways of the cluster. Each start of one is a run, named `NODE-RANDOM`. */
+/** Tracks the MQTT gateways of the cluster. Each start of one is a run, named `NODE-RANDOM`. */
 export class Nodes {
   readonly run: string
-  /** Called when a run may be gone. */
+  /** Called when another gateway may have ended or become unreachable. */
   onChange: (() => void) | undefined
   readonly #id: number
   readonly #client: KafkaClient
@@ -33,7 +33,7 @@ export class Nodes {
   /** The nodes whose gateway is of a release before `FORMAT`. */
   readonly #outdated = new Set<number>()
   readonly #progress = new Map<number, NodeRecord>()
-  /** The offset of each run's last record of `Kind.node`. */
+  /** The offset of the last record with which each start of a gateway has registered. */
   readonly #offsets = new Map<string, number>()
   readonly #misses = new Map<string, number>()
   #timer: Timer | undefined
@@ -79,35 +79,35 @@ export class Nodes {
     return this.#others().length > 0
   }
 
-  /** It has ended, or cannot be reached. */
+  /** True if this start of a gateway has ended, or cannot be reached. */
   isGone(run: string): boolean {
     return this.hasEnded(run) || (this.#misses.get(run) ?? 0) >= MISSES
   }
 
-  /** It has closed, or its node has started again. */
+  /** True if this start of a gateway has closed, or its node has started again. */
   hasEnded(run: string): boolean {
     if (run === this.run) return false
     const id = Number.parseInt(run, 10)
     return id === this.#id || this.#runs.get(id) !== run
   }
 
-  /** It is a run of this node: the present one, or an earlier. */
+  /** True for a start of this node's gateway, whether the present one or an earlier one. */
   isOwn(run: string): boolean {
     return Number.parseInt(run, 10) === this.#id
   }
 
-  /** The run was alive when the state topic had this offset. */
+  /** Returns the last offset of the state topic at which the gateway is known to have run. */
   lastOffsetOf(run: string): number {
     return this.#offsets.get(run) ?? 0
   }
 
-  /** Returns the positions that a run has stored. Its sessions that kept up had got so far. */
+  /** Returns how far a gateway had read. Its sessions that kept up had got just as far. */
   progressOf(run: string): Positions | undefined {
     const record = this.#progress.get(Number.parseInt(run, 10))
     return record?.run === run ? record.positions : undefined
   }
 
-  /** Must come before any record that names the run. */
+  /** Registers this start of the gateway. This must precede any record that names it. */
   async register(): Promise<void> {
     await this.write(Kind.node, { run: this.run, format: FORMAT })
   }
@@ -133,7 +133,7 @@ export class Nodes {
   #lookLater(): void {
     if (this.#timer !== undefined || this.#isClosed || !this.hasOthers) return
     this.#timer = this.#client.world.clock.after(LOOK_MS, async () => {
-      // Without metadata, nothing is known of anybody.
+      // If metadata cannot be fetched, no other node is judged.
       await this.#look().catch(this.#log.logFailure)
       this.#timer = undefined
       this.#lookLater()
@@ -150,7 +150,7 @@ export class Nodes {
     await Promise.all(this.#others().map(look))
   }
 
-  /** The controller has fenced it, or its process is gone, which shows much sooner. */
+  /** True if the controller has fenced the node, or, much sooner, if it refuses connections. */
   #isMissing(id: number): Promise<boolean> {
     const reaching = this.#client.broker(id).then(
       () => false,

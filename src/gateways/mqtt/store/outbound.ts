@@ -26,7 +26,7 @@ const GROUP_BYTES = 32 * 1024
 /** The subscriptions of a persistent session may all have to be stored in one batch. */
 const MAX_STORED_BYTES = 1024 * 1024
 const STORED_BYTES = 100
-/** A session takes so many steps through the retained messages in one turn. */
+/** A session takes so many steps through the tree of retained messages in one turn. */
 const TURN_STEPS = 256
 const NO_IDS: readonly number[] = []
 
@@ -36,11 +36,11 @@ interface RetainedScan {
   readonly messages: Iterator<RecordMessage | undefined, void>
   /** The next message, if the client had no room for it. */
   held?: RecordMessage | undefined
-  /** The topic of the last one that the client has taken, on this connection or an earlier one. */
+  /** The topic of the last retained message that the client has taken, on any connection. */
   last: string | undefined
 }
 
-/** A client's subscriptions, and what they bring. */
+/** Holds a client's subscriptions, and passes the messages that match to its outbox. */
 export class Outbound implements CursorListener, Member {
   readonly outbox: Outbox
   readonly #session: ConnectedSession
@@ -60,7 +60,7 @@ export class Outbound implements CursorListener, Member {
     this.outbox = new Outbox(session, window, stored, this.#wake)
   }
 
-  /** Takes up stored subscriptions. The feed must be open. */
+  /** Resumes the stored subscriptions. The feed must be open. */
   resume({ subscriptions, positions }: OutboundRecord, ends: Positions): void {
     this.#resumedAt = ends
     const start = withNewRoutes(positions ?? [], ends)
@@ -68,7 +68,7 @@ export class Outbound implements CursorListener, Member {
       this.#add(subscription, from, ends)
       if (!owesRetained) continue
       const unread = laterOf(start, from ?? [])
-      // Those of QoS 0 that came while it was away are skipped in the log.
+      // Retained messages that the log will deliver are left out. It skips missed ones of QoS 0.
       const isInLog = (message: RecordMessage) =>
         isFrom(message, ends) ||
         (subscription.qos > 0 && message.qos > 0 && isFrom(message, unread))
@@ -77,13 +77,13 @@ export class Outbound implements CursorListener, Member {
     this.#cursor?.seek(start)
   }
 
-  /** Returns the granted QoS, or a reason. The feed must be open. */
+  /** Subscribes, and returns the granted QoS or the reason of a refusal. The feed must be open. */
   subscribe(subscription: Subscription, ends: Positions): number {
     const { filter, retainHandling, qos } = subscription
     const known = this.#entries.get(filter)
     if (known === undefined && !this.#hasRoomFor(filter)) return Reason.quotaExceeded
     const now = laterOf(ends, this.#session.context.feed.positions)
-    // One that is replaced goes on without a gap (MQTT-3.8.4-4).
+    // A subscription that is replaced goes on without a gap (MQTT-3.8.4-4).
     this.#add(subscription, known ? known.from : hasReached(ends, now) ? ends : now, ends)
     const wantsRetained = retainHandling === 0 || (retainHandling === 1 && known === undefined)
     if (wantsRetained && !isShared(filter)) {
@@ -130,7 +130,7 @@ export class Outbound implements CursorListener, Member {
     return [...this.#entries.keys()]
   }
 
-  /** It has only the subscriptions of these filters. */
+  /** Returns the state to store, with only the subscriptions of these filters. */
   record(filters = this.#entries.keys()): OutboundRecord {
     const positions = this.#cursor?.positions
     const subscriptions: StoredSubscription[] = []
@@ -148,13 +148,13 @@ export class Outbound implements CursorListener, Member {
     return { subscriptions, positions, keepsUp, ...this.outbox.record() }
   }
 
-  /** See `Outbox.close`. */
+  /** Ends all subscriptions. Returns a function to call when the session has been stored. */
   close(): () => void {
     const afterwards = this.outbox.close()
     const leave = (filters: Iterable<string>) => {
       for (const filter of [...filters]) this.unsubscribe(filter)
     }
-    // Other nodes must not ask the stored session about a shared message before it is stored.
+    // Shared subscriptions end later, or other nodes would consult an outdated stored session.
     leave([...this.#entries.keys()].filter((filter) => !afterwards || !isShared(filter)))
     return () => {
       afterwards?.()
@@ -251,7 +251,7 @@ export class Outbound implements CursorListener, Member {
     this.#cursor.set(filter, entry)
   }
 
-  /** See `Retained.matching`. */
+  /** Begins to send the retained messages for a subscription. See `Retained.matching`. */
   #scan(
     subscription: Subscription,
     version: number,

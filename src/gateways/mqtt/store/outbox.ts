@@ -16,30 +16,30 @@ export interface DeliveryOptions {
 
 interface InFlight extends StoredInFlight {
   isReleased: boolean
-  /** It may have been sent on an earlier connection. */
+  /** True if the message may have been sent on an earlier connection. */
   readonly dup: boolean
   isSent: boolean
-  /** All that must be stored before it is sent has been. */
+  /** True once all state is stored that must be stored before the message is sent. */
   isReady: boolean
-  /** Dropped when it is sent, or while the client does not read. The log still has it. */
+  /** The message is dropped from memory once sent, or while the client does not read. */
   message: RecordMessage | undefined
-  /** Set while the group of a shared subscription stores the message, and the session does not. */
+  /** Set while the message is stored in the record of a shared subscription, not of the session. */
   share: SharedMessage | undefined
 }
 
 const MAX_PACKET_ID = 65_535
-/** No more is taken while so much waits for its turn. */
+/** The outbox takes no further message while so many bytes or messages wait to be sent. */
 const MAX_UNSENT_BYTES = 1024 * 1024
 const MAX_UNSENT = 1_000
 
 /** The messages on their way to a client. */
 export class Outbox {
-  /** It takes nothing new while this is set. */
+  /** The outbox takes no new message while this is set. */
   isHeld = false
   readonly #session: ConnectedSession
   readonly #window: number
   readonly #onRoom: () => void
-  /** By packet id, in the order in which they were taken. */
+  /** The messages in flight by packet id, in the order in which they were added. */
   readonly #flights = new Map<number, InFlight>()
   #unsent: InFlight[] = []
   #unsentBytes = 0
@@ -130,7 +130,7 @@ export class Outbox {
     return true
   }
 
-  /** Sends what has waited. */
+  /** Sends the waiting messages, as far as the client has room for them. */
   readonly flush = (): void => {
     const session = this.#session
     if (!this.#isStarted || !session.isOpen) return
@@ -185,7 +185,7 @@ export class Outbox {
     return { flights, lastPacketId: this.#lastPacketId, taken: this.#taken }
   }
 
-  /** Gives shared messages back. May return what to call when the session has been stored. */
+  /** Gives shared messages back. It may return a function to call once the session is stored. */
   close(): (() => void) | undefined {
     this.#throttle?.cancel()
     for (const { share } of this.#flights.values()) share?.returned()
@@ -220,7 +220,7 @@ export class Outbox {
     return this.#lastPacketId
   }
 
-  /** Stores who gets a shared message, and then the packet id, before the client sees either. */
+  /** Prepares QoS 2: stores who gets a shared message, and then the packet id, before sending. */
   #prepare(flight: InFlight): void {
     const session = this.#session
     const { share } = flight
@@ -264,7 +264,7 @@ export class Outbox {
     const { access, context } = this.#session
     const { dup, qos, packetId } = flight
     flight.message = undefined
-    // The user may have lost rights since, and only a message whose delivery has not begun expires.
+    // A repeated message needs the user's current rights. Only one not yet sent can expire.
     const isWanted =
       message !== null &&
       (dup
@@ -272,10 +272,10 @@ export class Outbox {
         : !message.isExpired(context.clock))
     const isSent = isWanted && this.#publish(message, flight, packetId, dup)
     if (isSent && qos > 0) this.#markSent(flight)
-    // The client may know the packet id.
+    // The client may know the packet id from an earlier connection, so it gets a PUBREL.
     else if (dup && qos === 2) this.#release(flight)
     else this.#forget(flight)
-    // No other member may get it now (MQTT-4.8.2-5).
+    // No other member may get a message of QoS 2 once its delivery has begun (MQTT-4.8.2-5).
     if (qos === 2) {
       flight.share?.settled()
       flight.share = undefined

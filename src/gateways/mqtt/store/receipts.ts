@@ -24,14 +24,14 @@ interface Search {
 }
 
 /**
- * A record of QoS 2 names its session and packet id in a header, so both are stored at once. If a
- * node ends before it has noted them in the session, they are found here.
+ * Finds the QoS 2 messages that a crashed node had stored but not yet noted in their session. Each
+ * such record names its session and packet id in a header.
  */
 export class Receipts {
   readonly #client: KafkaClient
   readonly #partitions: Partitions
   readonly #logFailure: (error: unknown) => void
-  /** By session id. One pass through the log serves all. */
+  /** The waiting searches by session id. One pass through the log serves them all. */
   #waiting = new Map<string, Search>()
   readonly #search = coalesced(() => this.#searchAll())
   #ends: { readonly positions: Positions; readonly atMs: number } | undefined
@@ -43,7 +43,7 @@ export class Receipts {
     this.#partitions = partitions
   }
 
-  /** Ends of the log of a moment ago; undefined if none are known. */
+  /** The ends of the log as of a moment ago, or undefined if none are known. */
   get recentEnds(): Positions | undefined {
     const ageMs = this.#client.world.clock.monotonicMs() - (this.#ends?.atMs ?? -Infinity)
     if (ageMs > RECENT_MS && !this.#isAsking) this.ends().catch(this.#logFailure)
@@ -61,7 +61,7 @@ export class Receipts {
     }
   }
 
-  /** Adds the publications that only the log knows of. */
+  /** Returns a session's QoS 2 state, completed by the messages that are found only in the log. */
   async complete(sessionId: string, inbound: InboundRecord): Promise<InboundRecord> {
     const { nextNumber, unreleased } = inbound
     const search: Search = { inbound, unreleased: new Set(unreleased), nextNumber }
@@ -101,7 +101,7 @@ export class Receipts {
     return this.#client.withRetries(async () => {
       const ends = await this.#partitions.ends()
       if (hasReached(ends, appended)) return ends
-      // A new leader may have less.
+      // A new leader may have a shorter log.
       const [before, now] = [appended, await this.#partitions.appendedEnds()]
       appended = this.#partitions.positions((each) =>
         Math.min(offsetIn(before, each), offsetIn(now, each)),

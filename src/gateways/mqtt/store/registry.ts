@@ -9,11 +9,11 @@ import { type Holder, type SessionRecord, sessionName, storedWill } from './sess
 import type { SessionRow } from './session-table.ts'
 import { decode, Kind } from './topic.ts'
 
-/** How often a connection tries while other nodes claim the same client id. */
+/** How often a connection tries to claim a client id that other nodes claim too. */
 const ATTEMPTS = 10
-/** How long it waits for a node that seems to run and does not give the session up. */
+/** How long a connection waits for a node that seems to run but keeps the session. */
 const HANDOVER_MS = 3_000
-/** The wait if that node may be storing QoS 2. It is longer than the node tries to store one. */
+/** The wait for a node that may be storing a QoS 2 message. It outlasts that node's retries. */
 const LONG_HANDOVER_MS = 20_000
 const LOOK_MS = 250
 /** A client that has waited so long for its turn is likely to have connected elsewhere. */
@@ -32,7 +32,7 @@ export class Registry implements SessionOwner, Queues {
   readonly #queues = new Map<string, Promise<void>>()
   readonly #endings = new Map<string, Promise<void>>()
   readonly #watched = new Set<LiveSession>()
-  /** Those that wait for a change of a session. */
+  /** The callbacks of connections that wait for a session to change, by the session's name. */
   readonly #waiting = new Map<string, () => void>()
   #connections = 0
 
@@ -94,14 +94,14 @@ export class Registry implements SessionOwner, Queues {
   ended(session: LiveSession, finish: () => Promise<void>): void {
     this.live.delete(session.name)
     this.#watched.delete(session)
-    // This starts outside the queue, since a connection that waits for it may be first in there.
+    // The ending starts outside the queue, whose head may be a connection that waits for it.
     const ending = finish().finally(() => this.#endings.delete(session.name))
     this.#endings.set(session.name, ending)
     this.enqueue(session.name, () => ending)
   }
 
   storeDisconnected(name: string, offset: number, record: SessionRecord): Promise<void> {
-    // It fails only when the gateway has closed, and then counts as a session of a lost node.
+    // Storing fails only after the gateway has closed. Other nodes then treat it as a crash.
     return this.#disconnected
       .storeDisconnected(name, offset, record)
       .catch(this.#context.log.logFailure)
@@ -178,8 +178,8 @@ export class Registry implements SessionOwner, Queues {
   }
 
   /**
-   * Asks the node that holds the session to store it, with all that it knows. Resolves to false if
-   * another holder has come meanwhile.
+   * Asks the node that has the session to store its full state, and waits for that. Resolves to
+   * false if yet another connection has taken the session meanwhile.
    */
   async #awaitHandover(name: string): Promise<boolean> {
     const { table, nodes, machineClock } = this.#context
@@ -189,7 +189,7 @@ export class Registry implements SessionOwner, Queues {
     }
     const holder = holderNow()
     const record = holder && table.ownRecordOf(name)
-    // Of a clean session without a will, nothing has to be saved.
+    // A clean session without a will has nothing that must be stored.
     if (!holder || (record?.expirySeconds === 0 && record.will === undefined)) return true
     await nodes.write(Kind.handover, { name, ...holder })
     const startMs = machineClock.monotonicMs()

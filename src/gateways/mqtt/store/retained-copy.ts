@@ -6,7 +6,7 @@ import { type MessageRecord, RecordMessage } from '../routing/records.ts'
 import { pathBytes } from '../routing/topic-tree.ts'
 import { decode, encode } from './topic.ts'
 
-/** The first header of a stored message says which record it is the copy of. */
+/** The first header of a retained message in the state topic names the record that it copies. */
 const SOURCE_HEADER = 'mqtt.source'
 const MESSAGE_BYTES = 600
 const HEADER_BYTES = 150
@@ -14,7 +14,7 @@ const HEADER_BYTES = 150
 interface Author {
   /** The gateway that has made the copy. Formats before 8 lack it. */
   readonly run?: string | undefined
-  /** For a conditional write: the offset of the last copy, of any topic, that it had read. */
+  /** In a conditional write, the offset of the last retained message that the gateway had read. */
   readonly after?: number | undefined
 }
 
@@ -54,7 +54,7 @@ export function recordOfCopy(
   }
 }
 
-/** Copies the bytes, which would keep all that was fetched with them. */
+/** Parses a stored retained message. Its bytes are copied, so that they do not pin the fetch. */
 export function copyIn({ offset, value, headers, timestampMs }: ReceivedRecord): Copy | undefined {
   const [first] = headers
   const source = first?.key === SOURCE_HEADER ? decode<Source>(first.value?.toString()) : undefined
@@ -89,7 +89,7 @@ export function isSamePartition({ record }: RecordMessage, other: RecordMessage)
   )
 }
 
-/** The timestamps count too, since the offsets begin again if a topic is deleted. */
+/** True if `message` is later in the same partition, also by time, as offsets can restart. */
 export function isAfter(message: RecordMessage, other: RecordMessage): boolean {
   const [one, two] = [message.record, other.record]
   return (
@@ -106,7 +106,7 @@ export function isSame(message: RecordMessage, other: RecordMessage): boolean {
   )
 }
 
-/** Whether `copy` was overtaken by `before` on its way to the state topic, and must not count. */
+/** True if `copy` is older than `before` though stored after it, and must be ignored. */
 export function isOvertaken(copy: Copy, before: Copy): boolean {
   if (copy.after === undefined) {
     return !before.message.isLateWill && isAfter(before.message, copy.message)

@@ -27,9 +27,9 @@ import type { StateLog } from './state-log.ts'
 import { decode, encode, Kind } from './topic.ts'
 
 const ROUND_MS = 1_000
-/** Each node with a lower id makes the pause so much longer, and so does most of the work. */
+/** A node pauses this much longer for each node with a lower id, so the lowest does most work. */
 const RANK_MS = 10_000
-/** Nobody waits for a round that has taken longer. */
+/** No client waits for a round of the search that has taken longer than this. */
 const PATIENCE_MS = 5_000
 const FETCH = { isolation: 'read_committed', maxWaitMs: 0, maxBytes: 1024 * 1024 } as const
 /** After so many bytes, the messages that were found in them are stored. */
@@ -48,19 +48,19 @@ interface SearchContext {
 interface Round {
   readonly from: Positions
   readonly ends: Positions
-  /** The `version` of the retained messages from before it has asked for the ends. */
+  /** The `version` of the retained messages before the round asked for the ends of the log. */
   readonly version: number
-  /** How far it has read. */
+  /** The offset up to which the round has read each partition. */
   readonly offsets: Map<Partition, number>
-  /** The last message of each topic name. */
+  /** The last message with RETAIN that was found for each MQTT topic. */
   readonly found: NameMap<RecordMessage>
   readonly budget: TimeBudget
   heldBytes: number
 }
 
 /**
- * Searches the routed topics for records with RETAIN that have no copy: those of producers, and of
- * gateways that died in between. Any number of nodes may do so at once.
+ * Searches the routed topics for records with RETAIN that the state topic lacks: those of Kafka
+ * producers, and of gateways that died in between. Any number of nodes may do so at once.
  */
 export class RetainedSearch {
   readonly #context: SearchContext
@@ -68,10 +68,10 @@ export class RetainedSearch {
   readonly #clock: Clock
   readonly #failure: LastingFailure
   readonly #round = coalesced(() => this.#tryRound())
-  /** Stores how far it has got. */
+  /** Stores how far the search has got. */
   readonly save = coalesced(() => this.#save())
   #stored: Positions = []
-  /** An earlier release has made the copies of its clients, and forgotten which it has deleted. */
+  /** True after an upgrade: the old release retained for its clients, but kept no deletions. */
   #isUpgrade = false
   #beganMs: number | undefined
   #timer: Timer | undefined
@@ -89,13 +89,13 @@ export class RetainedSearch {
     })
   }
 
-  /** Call it when the state topic has been read. */
+  /** Starts the search. Call it when the state topic has been read. */
   start(): void {
     this.#isUpgrade = this.#stored.length === 0 && this.#context.retained.hasOldFormat
     void this.#repeat()
   }
 
-  /** Waits until the records before `ends`, or all, are retained, unless that fails or takes long. */
+  /** Waits until all records, or those before `ends`, are retained; gives up if that is slow. */
   async catchUp(ends?: Positions): Promise<void> {
     if (ends !== undefined && hasReached(this.#context.retained.copied, ends)) return
     const takenMs = this.#beganMs === undefined ? 0 : this.#clock.monotonicMs() - this.#beganMs
@@ -136,7 +136,7 @@ export class RetainedSearch {
     const { partitions, retained } = this.#context
     const { version, copied } = retained
     const ends = await partitions.ends()
-    // A log that has lost its end gives those offsets to new records.
+    // The search goes back if a log was truncated, because new records reuse those offsets.
     const from = partitions.positions((each) =>
       offsetIn(offsetIn(copied, each) > offsetIn(ends, each) ? ends : retained.copied, each),
     )
@@ -175,13 +175,13 @@ export class RetainedSearch {
           offset,
           reason: 'they were removed before they were read',
         }
-        // A topic may have had any history before it got its route.
+        // Records removed before a topic got its route are no loss, so offset 0 is not counted.
         if (offset > 0)
           this.#context.losses.add('not_retained', fetched.startOffset - offset, fields)
         round.offsets.set(source, fetched.startOffset)
       }
       const next = round.offsets.get(source) ?? offset
-      // The rest is behind an open transaction, or on its way from the bucket.
+      // The remaining records are behind an open transaction, or still loading from tiered storage.
       if (next === offset) return
       offset = next
     }
@@ -192,7 +192,7 @@ export class RetainedSearch {
     const { found, budget, offsets } = round
     const bytes = batch.records?.[0]
     if (bytes === undefined) return
-    // Looking for the name in the bytes costs next to nothing, beside parsing them.
+    // Searching the bytes for the header's name costs far less than parsing the records.
     const mayRetain = codecOf(bytes, 0) !== 0 || bytes.includes(RETAIN_HEADER)
     const unreadable = (each: UnreadableBatch) =>
       losses.add('not_retained', each.lastOffset + 1 - each.offset, each)
@@ -219,7 +219,8 @@ export class RetainedSearch {
     const isDue = (message: RecordMessage) => this.#isDue(message, round, read)
     const due = [...round.found.values()].filter(isDue)
     if (due.length > 0) {
-      // Most are those of clients, whose copies are on their way.
+      // Most of these messages are from MQTT clients, and their gateways are already retaining
+      // them.
       await log.catchUp()
       await eachInChunks(this.#clock, due, (message) => this.#copy(message, () => isDue(message)))
       await log.catchUp()
@@ -229,10 +230,10 @@ export class RetainedSearch {
     round.heldBytes = 0
   }
 
-  /** Whether the message, which is the last of its name before `read`, needs a copy. */
+  /** True if the message, the last of its topic before `read`, still has to be retained. */
   #isDue(message: RecordMessage, { from, ends, version }: Round, read: Positions): boolean {
     const { retained } = this.#context
-    // Another node was faster.
+    // Another node has already searched past this message.
     if (!isFrom(message, retained.copied)) return false
     if (this.#isUpgrade && message.hasOrigin && message.payload.length > 0) return false
     const latest = retained.latest(message.topic)
@@ -263,7 +264,7 @@ export class RetainedSearch {
   }
 }
 
-/** Partitions have no order among each other, so the timestamps decide. */
+/** True if `message` is in another partition than `other`, and has a later timestamp. */
 function isNewerElsewhere(message: RecordMessage, other: RecordMessage): boolean {
   return !isSamePartition(message, other) && message.record.timestampMs > other.record.timestampMs
 }

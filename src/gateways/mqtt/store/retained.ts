@@ -38,17 +38,17 @@ interface Early {
 }
 
 /**
- * The retained messages of the cluster. One is stored after its record, and a subscription that
- * begins in between must not miss it: so those that the feed has read count at once.
+ * The retained messages of the cluster. Each is copied to the state topic after its record is
+ * stored. Those that the feed has read count at once, so that no new subscription misses one.
  */
 export class Retained {
   count = 0
   sizeBytes = 0
   /** The offset of the last change in the state topic. */
   version = -1
-  /** The records before these positions need no more copies. */
+  /** All records with RETAIN before these positions have been copied to the state topic. */
   copied: Positions = []
-  /** Whether a release before format 8 has written copies. */
+  /** True if a release before format 8 has stored retained messages. */
   hasOldFormat = false
   readonly #log: StateLog
   readonly #run: string
@@ -59,7 +59,7 @@ export class Retained {
   readonly #expiring = new Set<Copy>()
   readonly #tombstones = new RecentValues<Copy>(Number.POSITIVE_INFINITY, MAX_TOMBSTONE_BYTES)
   readonly #early = new Map<string, Early>()
-  /** The room for the messages that are on their way to the state topic. */
+  /** The bytes that are reserved for messages on their way to the state topic. */
   #reservedBytes = 0
   #sweptMs = Number.NEGATIVE_INFINITY
 
@@ -76,7 +76,7 @@ export class Retained {
     return this.count === 0 && this.#early.size === 0
   }
 
-  /** Returns what to call when it is stored or has failed. Undefined if there is no room. */
+  /** Reserves room for a message, and returns a function that frees it; undefined if full. */
   reserve(topic: string, record: MessageRecord): (() => void) | undefined {
     const replaced = this.#tree.get(topic)?.sizeBytes ?? 0
     const growth = record.value === null ? 0 : Math.max(0, bytesOf(topic, record) - replaced)
@@ -89,13 +89,13 @@ export class Retained {
     }
   }
 
-  /** Stores the copy of a record that is in the log. An empty one deletes. */
+  /** Copies a record of the log to the state topic. An empty payload deletes the message. */
   async put(message: RecordMessage): Promise<void> {
     this.seen(message)
     await this.#append(message.topic, recordOfCopy(message, { run: this.#run }))
   }
 
-  /** The same, as long as `isWanted` holds with all that is stored for its topic. */
+  /** Like `put`, but as a conditional write that is retried as long as `isWanted` holds. */
   async putWhile(message: RecordMessage, isWanted: () => boolean, run = this.#run): Promise<void> {
     const { topic } = message
     for (let told: number | undefined; isWanted(); ) {
@@ -114,13 +114,13 @@ export class Retained {
     }
   }
 
-  /** Stores the copy of a late will, unless that of another client has come since `willAfter`. */
+  /** Retains a will sent after a crash, unless another client has set its topic meanwhile. */
   putLateWill(will: RecordMessage): Promise<void> {
     this.seen(will)
     return this.putWhile(will, () => this.#newerThan(will)?.hasOriginOf(will) ?? true)
   }
 
-  /** Whether it is a late will, and a newer message of its topic has reached the log before it. */
+  /** True for a will sent after a crash, if a newer message of its topic precedes it in the log. */
   isStaleWill(will: RecordMessage): boolean {
     if (!will.isLateWill) return false
     this.#dropLate()
@@ -130,19 +130,19 @@ export class Retained {
     })
   }
 
-  /** Whether another client, or a producer, may have set the topic after the crash of a run. */
+  /** True if another client or a producer may have set the topic after a gateway's crash. */
   isSetSince(topic: string, { run, offset }: SignOfLife, origin: Origin): boolean {
     const copy = this.latest(topic)
     if (copy?.run === undefined || copy.run === run || copy.offset < offset) return false
     return !copy.message.isLateWill && !copy.message.isFrom(origin)
   }
 
-  /** The last copy for the topic, which may be a recent tombstone. */
+  /** Returns the last stored message of the topic, which may be a recent tombstone. */
   latest(topic: string): Copy | undefined {
     return this.#tree.get(topic) ?? this.#tombstones.get(hashable(topic))
   }
 
-  /** The message is in the log, and will be in the state topic soon. */
+  /** Notes a message that is in the log, and will be in the state topic soon. */
   seen(message: RecordMessage): void {
     const known = [this.latest(message.topic), this.#early.get(message.topic)]
     const isKnown = ({ message: other }: Copy | Early) =>
@@ -156,15 +156,15 @@ export class Retained {
     keepNewest(this.#early, Math.min(MAX_EARLY, MAX_EARLY_BYTES / sizeBytes))
   }
 
-  /** Undefined if it has been replaced or deleted, which subscribers learn from the log. */
+  /** Returns a retained message, or undefined if it has been replaced or deleted since. */
   get({ topic, offset }: RetainedSource): RecordMessage | undefined {
     const known = [this.#tree.get(topic)?.message, this.#early.get(topic)?.message]
     return known.find((message) => message?.record.offset === offset)
   }
 
   /**
-   * The messages for a subscription, in the order of their topics, with undefined for steps without
-   * one. It leaves out those that are stored after `version` and for which `isInLog` holds.
+   * Iterates the retained messages for a filter in the order of their topics, with undefined for
+   * steps without one. Those stored after `version` are left out if `isInLog` holds for them.
    */
   matching(
     filter: string,
@@ -195,7 +195,7 @@ export class Retained {
     if (this.sizeBytes + this.#reservedBytes > this.#maxBytes / 2) await this.#log.catchUp()
   }
 
-  /** Writes a copy again, since compaction would keep the one that has come too late. */
+  /** Writes a message again, or compaction would keep an older one that was stored after it. */
   async #restore(copy: Copy): Promise<void> {
     await this.#log.catchUp()
     await this.putWhile(copy.message, () => this.latest(copy.message.topic) === copy, copy.run)
@@ -218,7 +218,7 @@ export class Retained {
       if (!message.isExpired(this.#clock)) continue
       this.#remove(message.topic)
       const tombstone = { value: null, headers: [expectedOffsetHeader(offset)] }
-      // If it fails, the message was replaced, or is deleted after the next start.
+      // If this fails, the message was replaced, or is deleted after the next start.
       this.#log.append(Kind.retained, message.topic, tombstone).catch(this.#log.logFailure)
     }
   }

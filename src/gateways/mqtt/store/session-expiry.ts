@@ -3,7 +3,7 @@ import type { Timer } from '../../../env/env.ts'
 import type { StoreContext } from './context.ts'
 import type { DisconnectedSessions } from './disconnected-sessions.ts'
 
-/** Each node leaves a due session to those with lower ids for so long. */
+/** A node waits this long for each node with a lower id before it handles a due session. */
 const RANK_MS = 1_500
 const RETRY_MS = 1_000
 
@@ -14,7 +14,7 @@ export interface Queues {
   enqueue(name: string, work: () => Promise<void>): void
 }
 
-/** Sends wills and deletes sessions when they are due, and takes those of nodes that are gone. */
+/** Sends wills and deletes sessions when they are due, also for nodes that are gone. */
 export class SessionExpiry {
   readonly #context: StoreContext
   readonly #disconnected: DisconnectedSessions
@@ -29,7 +29,7 @@ export class SessionExpiry {
     this.#queues = queues
   }
 
-  /** Call it when the state topic has been read. */
+  /** Starts the timers. Call it when the state topic has been read. */
   start(): void {
     this.#isRunning = true
     for (const name of this.#context.table.rows.keys()) this.consider(name)
@@ -48,7 +48,7 @@ export class SessionExpiry {
     }
   }
 
-  /** Call it when the session has changed, or is no longer busy. */
+  /** Sets the session's timer anew. Call it when the session has changed or is no longer busy. */
   consider(name: string): void {
     const { clock, machineClock, nodes, table } = this.#context
     this.#timers.get(name)?.cancel()

@@ -10,11 +10,11 @@ import { decode, encode } from './topic.ts'
 
 const SUBSCRIPTION = 's/'
 const WILL = 'w'
-/** A record for each packet would cost more than it saves, since they come and go in runs. */
+/** Packets are stored in groups of these sizes, as a record each would cost more than it saves. */
 const FLIGHTS_OF_PART = 16
 const PACKET_IDS_OF_PART = 256
 
-/** It has one of these fields. */
+/** One record of a large session. It has exactly one of these fields. */
 interface Part {
   readonly subscription?: StoredSubscription
   readonly will?: StoredWill
@@ -22,10 +22,10 @@ interface Part {
   readonly unreleased?: readonly number[]
 }
 
-/** Without a text, the part is deleted. */
+/** The name of a part and its new text, or undefined if the part is deleted. */
 export type PartChange = readonly [name: string, text: string | undefined]
 
-/** The texts of the records that a large session has beside its own, by their names. */
+/** A large session is stored in several records, its parts. This holds their texts by name. */
 export class SessionParts {
   /** The subscriptions and the will, which are compared only if they may have changed. */
   readonly #lasting = new NameMap<string>()
@@ -35,7 +35,7 @@ export class SessionParts {
     return this.#lasting.size + this.#ofPackets.size === 0
   }
 
-  /** Returns the text that the part had before. */
+  /** Applies a change, and returns the text that the part had before. */
   apply([name, text]: PartChange): string | undefined {
     const texts = this.#textsOf(name)
     const before = texts.get(name)
@@ -45,8 +45,8 @@ export class SessionParts {
   }
 
   /**
-   * Returns what makes these the parts of `record`. With `filters`, the will and the subscriptions
-   * of other filters stay as they are.
+   * Returns the changes that turn these parts into those of `record`. With `filters`, the will and
+   * the subscriptions of other filters stay as they are.
    */
   changesTo(record: SessionRecord | undefined, filters?: readonly string[]): PartChange[] {
     const { will, inbound, outbound } = record ?? {}
@@ -70,7 +70,7 @@ export class SessionParts {
       .filter(([name, text]) => text !== this.#textsOf(name).get(name))
   }
 
-  /** The reverse of `withoutParts`. */
+  /** Joins a session's own record and its parts to the whole. This reverses `withoutParts`. */
   addedTo({ inbound, outbound, ...rest }: SessionRecord): SessionRecord {
     const texts = [...this.#lasting.values(), ...this.#ofPackets.values()]
     const parts = texts.flatMap((text) => decode<Part>(text) ?? [])
@@ -91,12 +91,12 @@ export class SessionParts {
   }
 }
 
-/** Undefined if the part is no subscription. */
+/** Returns the filter in a part's name, or undefined if the part is no subscription. */
 export function filterOfPart(name: string): string | undefined {
   return name.startsWith(SUBSCRIPTION) ? name.slice(SUBSCRIPTION.length) : undefined
 }
 
-/** What stays in the session's own record. The delay of the will says when the session is due. */
+/** Returns what stays in a large session's own record. The will's delay stays, for its timer. */
 export function withoutParts({ will, inbound, outbound, ...rest }: SessionRecord): object {
   return {
     will: will && { delaySeconds: will.delaySeconds },

@@ -1,19 +1,19 @@
 import { FOR_EVER, type Message, type Subscription, type Will } from '../model/sessions.ts'
 import type { Place, Positions } from '../routing/positions.ts'
 
-/** One connection on one run of a gateway. Connection 0 is the gateway itself. */
+/** Names the connection that has a session, and its gateway. Connection 0 is the gateway itself. */
 export interface Holder {
   readonly run: string
   readonly connection: number
 }
 
-/** What docs/formats/mqtt-format.md describes. */
+/** A stored session, as docs/formats/mqtt-format.md describes it. */
 export interface SessionRecord {
-  /** Changes with each clean start. */
+  /** The session's id, which changes with each clean start. */
   readonly id: string
   readonly holder?: Holder | undefined
   readonly expirySeconds: number
-  /** When its last connection has ended. */
+  /** The time at which the session's last connection ended. */
   readonly endedMs?: number | undefined
   readonly will?: StoredWill | undefined
   readonly inbound?: InboundRecord | undefined
@@ -24,15 +24,15 @@ export interface SessionRecord {
 export interface InboundRecord {
   /** The packet ids whose records are stored, and that are not released. */
   readonly unreleased: readonly number[]
-  /** Publications with a lower number are accounted for. */
+  /** The client's QoS 2 messages are numbered. Those below this number are accounted for. */
   readonly nextNumber: number
-  /** Set if later ones may be in the log: they are after these positions. */
+  /** Set if the log may have later QoS 2 messages of the client, all after these positions. */
   readonly searchFrom?: Positions | undefined
 }
 
 export interface StoredSubscription extends Subscription {
   readonly from?: Positions | undefined
-  /** Not all retained messages have been sent. */
+  /** True while some retained messages have yet to be sent for the subscription. */
   readonly owesRetained?: true | undefined
   /** The topic of the last retained message that was sent. */
   readonly lastRetained?: string | undefined
@@ -45,14 +45,14 @@ export interface RetainedSource {
 }
 
 export interface StoredInFlight {
-  /** Orders those of a session. Formats before 8 have only the order of the list. */
+  /** Orders the session's messages in flight. Formats before 8 have only the order of the list. */
   readonly number?: number | undefined
   readonly packetId: number
   readonly qos: 0 | 1 | 2
   readonly source: Place | RetainedSource
   readonly retain: boolean
   readonly subscriptionIds: readonly number[]
-  /** PUBREC has come. */
+  /** True once the client's PUBREC has arrived. */
   readonly isReleased: boolean
 }
 
@@ -62,7 +62,7 @@ export type Taken = readonly [filter: string, place: Place]
 export interface OutboundRecord {
   readonly subscriptions: readonly StoredSubscription[]
   readonly positions?: Positions | undefined
-  /** Whether it kept up with the feed, so that the stored progress of its node applies to it. */
+  /** True if the session kept up with the live feed, so that its node's stored progress applies. */
   readonly keepsUp: boolean
   readonly flights: readonly StoredInFlight[]
   readonly lastPacketId: number
@@ -71,14 +71,14 @@ export interface OutboundRecord {
 
 type Base64 = string
 
-/** A record in the state topic that a run has written. */
+/** A record in the state topic, which proves that a gateway still ran at that offset. */
 export interface SignOfLife {
   readonly run: string
   readonly offset: number
 }
 
 export interface StoredWill {
-  /** Set if it has outlasted the gateway of its connection: when that was last known to run. */
+  /** Set if the gateway of the will's connection has died. It says when that last ran. */
   readonly lastAlive?: SignOfLife | undefined
   readonly delaySeconds: number
   readonly message: Omit<Message, 'payload' | 'correlationData' | 'record'>
@@ -132,7 +132,7 @@ export function expiresAtMs({ endedMs, expirySeconds }: SessionRecord): number {
   return expirySeconds === 0 ? 0 : endedMs + 1_000 * expirySeconds
 }
 
-/** After its delay, or when the session ends (MQTT-3.1.2-8). */
+/** Returns when the will is due: after its delay, or when the session ends (MQTT-3.1.2-8). */
 export function willAtMs(record: SessionRecord): number {
   const { endedMs, will } = record
   if (endedMs === undefined || will === undefined) return Number.POSITIVE_INFINITY
@@ -140,7 +140,7 @@ export function willAtMs(record: SessionRecord): number {
   return Math.min(endedMs + 1_000 * will.delaySeconds, expiresAtMs(record))
 }
 
-/** The key of a session, without its kind. */
+/** Returns a session's key in the state topic, without the prefix for its kind. */
 export function sessionName(owner: string, clientId: string): string {
   return JSON.stringify([owner, clientId])
 }

@@ -10,10 +10,10 @@ import { decode, encode, Kind } from './topic.ts'
 /** A stored session, with what every node must know of it without parsing it again. */
 export interface SessionRow extends Stored {
   readonly holder: Holder | undefined
-  /** When something has to be done, unless it has a holder. */
+  /** When the session expires or its will is due. It applies only while no connection has it. */
   readonly dueMs: number
   readonly hasParts: boolean
-  /** Without those in parts. */
+  /** The session's shared subscriptions, except those that are stored in separate records. */
   readonly sharedFilters: readonly string[]
 }
 
@@ -21,7 +21,7 @@ const ROW_BYTES = 300
 const PART_BYTES = 100
 /** A longer session is stored in parts, so that a change writes only those that it touches. */
 const MAX_WHOLE_LENGTH = 4 * 1024
-/** An earlier release must not take such a record for the whole session. */
+/** The version of a session that is split up, so that older releases do not take it for whole. */
 const VERSION_WITH_PARTS = 2
 const DIGEST_LENGTH = 22
 const NONE: readonly string[] = []
@@ -36,9 +36,9 @@ export class SessionTable {
   readonly #log: StateLog
   readonly #uses = new Map<string, number>()
   readonly #mayUseParts: () => boolean
-  /** By the digest of the session's name. */
+  /** The further records of large sessions, by the hash of the session's name. */
   readonly #parts = new Map<string, SessionParts>()
-  /** The same for changes that take effect with the record of their session, which follows them. */
+  /** Changes of those records, by the same hash. They apply with the session's next own record. */
   readonly #pending = new Map<string, PartChange[]>()
 
   constructor(log: StateLog, mayUseParts = () => true) {
@@ -57,7 +57,7 @@ export class SessionTable {
     return own && parts ? parts.addedTo(own) : own
   }
 
-  /** It lacks what a large session has in parts. */
+  /** Returns the session's own record, without what a large session stores in further records. */
   ownRecordOf(name: string): SessionRecord | undefined {
     const { text, hasParts } = this.rows.get(name) ?? {}
     return decode<SessionRecord>(text, hasParts ? VERSION_WITH_PARTS : undefined)
@@ -73,8 +73,8 @@ export class SessionTable {
   }
 
   /**
-   * See `StateLog.replace`. For a session that has parts, `filters` may say which subscriptions have
-   * changed. The record then needs no others.
+   * Stores a session as `StateLog.replace` does. For a session stored in parts, `filters` may say
+   * which subscriptions have changed, and `record` then needs no others.
    */
   replace(
     name: string,
@@ -139,7 +139,7 @@ export class SessionTable {
   }
 }
 
-/** It stands for the name in the keys of parts, since a client id may be long. */
+/** Hashes a session's name for the keys of its further records, as a client id may be long. */
 function digestOf(name: string): string {
   return createHash('sha256').update(name).digest('base64url').slice(0, DIGEST_LENGTH)
 }

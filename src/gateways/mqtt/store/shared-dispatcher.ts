@@ -19,11 +19,11 @@ interface MemberLoad {
   count: number
 }
 
-/** The group for which a dispatcher works. */
+/** The shared subscription for which a dispatcher works. */
 export interface DispatcherOwner {
   readonly filter: string
   touch(): void
-  /** So many records were removed, from this place on. */
+  /** Reports that `count` records from this place on were removed before their delivery. */
   lose(count: number, place: Place): void
   save(done: () => void): void
   /** Whether a message that was promised to this session must not go to another. */
@@ -50,7 +50,7 @@ export class SharedMessage {
     return [this.#dispatcher.owner.filter, this.place]
   }
 
-  /** Stores which session gets the message. Calls back with false if another node has taken it. */
+  /** Stores which session gets the message. Calls back with false if another node has it. */
   assignTo(
     { name, id }: { readonly name: string; readonly id: string },
     then: (isAssigned: boolean) => void,
@@ -59,18 +59,18 @@ export class SharedMessage {
     this.#dispatcher.owner.save(() => then(this.#dispatcher.pending.has(this)))
   }
 
-  /** The message is done with, and no other member gets it. */
+  /** Marks the message as done, so that no other member gets it. */
   settled(): void {
     this.#dispatcher.forget(this)
   }
 
-  /** The message goes to another member. */
+  /** Gives the message back, so that it goes to another member. */
   returned(): void {
     this.to = undefined
     this.#dispatcher.dispatchAgain(this)
   }
 
-  /** Its member is gone. The stored session decides whether the message stays with it. */
+  /** Called when the member is gone. Its stored session decides whether it keeps the message. */
   abandoned(): void {
     if (this.to !== undefined && this.#dispatcher.owner.staysWith(this.place, this.to))
       this.settled()
@@ -78,10 +78,10 @@ export class SharedMessage {
   }
 }
 
-/** Hands the messages of a node's lanes to its members of a shared subscription, in turn. */
+/** Hands this node's part of a shared subscription to the members on this node, in turn. */
 export class SharedDispatcher implements CursorListener {
   readonly owner: DispatcherOwner
-  /** In the order in which they get their next message. */
+  /** The members, in the order in which they get their next message. */
   readonly members = new Map<Member, MemberLoad>()
   readonly pending = new Set<SharedMessage>()
   /** Messages of QoS 0 before these positions came while this node had no member. */
@@ -99,7 +99,7 @@ export class SharedDispatcher implements CursorListener {
     this.#clock = clock
   }
 
-  /** How far each lane has got; undefined for those that it does not serve. */
+  /** How far each lane has got, or undefined for a lane that this node does not serve. */
   get positions(): (Positions | undefined)[] {
     const now = this.#cursor?.positions ?? []
     return this.#from.map((from) => from && laterOf(from, now))
@@ -158,7 +158,7 @@ export class SharedDispatcher implements CursorListener {
     this.wake()
   }
 
-  /** A member may be able to take more. */
+  /** Goes on handing out messages. Call it when a member may have room again. */
   readonly wake = (): void => {
     if (this.#returned.size > 0) this.#feed.turns.add(this.#dispatchReturned)
     else this.#cursor?.wake()
@@ -182,7 +182,7 @@ export class SharedDispatcher implements CursorListener {
     this.owner.touch()
   }
 
-  /** Each node counts the records of its own lanes. */
+  /** Reports removed offsets. Each node counts only those that it would have delivered. */
   lost(source: Partition, offset: number, to: number): void {
     let count = 0
     for (const [lane, from] of this.#from.entries()) {
@@ -193,7 +193,7 @@ export class SharedDispatcher implements CursorListener {
     this.owner.lose(count, [source.topicId, source.partition, offset])
   }
 
-  /** Returns false if the message has to wait. One that no member may receive is dropped. */
+  /** Gives a message to a member, or drops it if none may get it. False means that it must wait. */
   #dispatch(message: LogMessage | null, share: SharedMessage): boolean {
     let isWanted = this.members.size === 0
     if (message !== null && !message.isExpired(this.#clock)) {

@@ -25,24 +25,24 @@ export interface Stored {
 
 export const NOT_STORED: Stored = { offset: NO_RECORD, text: undefined }
 
-/** Gets the key without its kind. */
+/** Applies a record of the state topic. `name` is its key without the prefix for the kind. */
 export type Apply = (name: string, record: ReceivedRecord) => void
 
 export interface Replacement {
   readonly kind: Kind
   readonly name: string
   readonly expectedOffset: number
-  /** Undefined deletes the key. */
+  /** The new value, or undefined to delete the key. */
   readonly text: string | undefined
-  /** Records of `Kind.part`, which are stored with it, all or none. */
+  /** Records of `Kind.part`, which are stored atomically with this one. */
   readonly parts?: readonly PartChange[]
   /** Whether to try again after each failure, until it is known whether the record is stored. */
   readonly keepsTrying: boolean
 }
 
-/** The state topic, by the kinds of its keys. */
+/** Reads and writes the state topic, and passes each record to the handler of its kind of key. */
 export class StateLog {
-  /** Applies all that was stored before the call. */
+  /** Applies all records that were stored before the call. */
   readonly catchUp = (): Promise<void> => this.#topic.catchUp()
   readonly #client: KafkaClient
   readonly #env: Pick<Env, 'clock' | 'logger'>
@@ -73,7 +73,7 @@ export class StateLog {
     this.#appliers.set(kind, apply)
   }
 
-  /** For `catch`, where the work is repeated later or the gateway has closed. */
+  /** Logs the failure of work that is repeated later, or that the gateway's closing has ended. */
   readonly logFailure = (error: unknown): undefined => {
     this.#env.logger.debug({ error: errorText(error) }, 'work on the state of MQTT has failed')
     return undefined
@@ -92,14 +92,14 @@ export class StateLog {
     this.#isOpen = true
   }
 
-  /** Stores a record whatever its key has. */
+  /** Stores a record unconditionally. */
   async append(kind: Kind, name: string, record: Omit<RecordToPublish, 'key'>): Promise<void> {
     await this.#topic.append({ key: keyOf(kind, name), ...record })
   }
 
   /**
-   * Resolves to the offset that the key has now, or to undefined if another node has written it
-   * first. Either way this node has applied the result.
+   * Stores a record if its key is at `expectedOffset`. Resolves to the key's new offset, or to
+   * undefined if another node was faster. Either way this node has applied the result.
    */
   async replace(change: Replacement): Promise<number | undefined> {
     const { kind, name, expectedOffset, text, parts, keepsTrying } = change
@@ -116,7 +116,7 @@ export class StateLog {
     return text === undefined ? NO_RECORD : offset
   }
 
-  /** For a conflict with a record that cannot be read yet. Trying again at once would spin. */
+  /** Waits briefly after a conflict with a record that is not replicated yet, to avoid spinning. */
   pauseForReplicas(): Promise<void> {
     return pause(this.#client.world.clock, REPLICAS_MS)
   }
@@ -134,7 +134,7 @@ export class StateLog {
     return pause(this.#client.world.clock, isUsual ? PAUSE_MS : 20 * PAUSE_MS)
   }
 
-  /** A consumer may have created the topic with several partitions before the first client came. */
+  /** Deletes an empty state topic that a consumer has auto-created with several partitions. */
   async #deleteIfEmpty(topicId: string, length: number): Promise<void> {
     const [client, topic, time] = [this.#client, STATE_TOPIC, OffsetTime.latest]
     const questions = Array.from({ length }, (_, partition) => ({ topic, partition, time }))

@@ -29,11 +29,11 @@ import { StateLog } from './state-log.ts'
 
 /** How often a node without clients looks whether another has created the state topic. */
 const LOOK_MS = 2_000
-/** How long the first clients wait for the wills of the last run. */
+/** How long the first clients wait for the wills that the node's previous start has left. */
 const WILLS_MS = 5_000
 const CLOSE_MS = 5_000
 
-/** All that a node knows of MQTT's state. It is replaced if the data of the cluster is. */
+/** All of a node's MQTT state. It is replaced when the data of the cluster is replaced. */
 export class Store {
   readonly context: StoreContext
   readonly #client: KafkaClient
@@ -75,7 +75,7 @@ export class Store {
     }
   }
 
-  /** It creates no topic. */
+  /** Lists the sessions, and creates no topic. */
   readonly list: List<MqttClientRow> = async (user, selection) => {
     const { log } = this.context
     if (this.#isLoaded) await log.catchUp()
@@ -83,7 +83,7 @@ export class Store {
     return listSessions(this.context, this.#registry, user, selection)
   }
 
-  /** Stores what is left, as far as the cluster lets it. */
+  /** Closes the store after saving the remaining state, as far as the cluster allows. */
   async close(): Promise<void> {
     const { nodes, groups, lease, machineClock } = this.context
     const registry = this.#registry
@@ -105,7 +105,7 @@ export class Store {
     this.abandon()
   }
 
-  /** Ends at once, and stores nothing. */
+  /** Closes the store at once, and saves nothing. */
   abandon(): void {
     const { nodes, lease, log, feed, checkpoints, groups } = this.context
     this.#isClosed = true
@@ -124,7 +124,7 @@ export class Store {
     }
   }
 
-  /** A node must send wills, and retain the records of producers, before any client has come. */
+  /** Loads the state once there is any, as wills and producers' retained records need no client. */
   async #look(): Promise<void> {
     const { log, feed } = this.context
     const hasRecords = async () => !hasReached([], await feed.partitions.ends())

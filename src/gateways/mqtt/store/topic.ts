@@ -1,9 +1,9 @@
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 
-/** Has the sessions, wills, shared subscriptions and retained messages. */
+/** The topic that stores the sessions, wills, shared subscriptions and retained messages. */
 export const STATE_TOPIC = OWN_TOPICS.mqtt.name
 
-/** The first letter of a key, before `/`. */
+/** The kinds of keys in the state topic. A key begins with the letter of its kind and `/`. */
 export const Kind = {
   session: 's',
   part: 'e',
@@ -19,11 +19,11 @@ export type Kind = (typeof Kind)[keyof typeof Kind]
 const VERSION = 1
 
 export function encode(value: object, version = VERSION): string {
-  // A value that was decoded has a version, which may be another.
+  // The version comes first in the text, and replaces the one that a decoded value may have.
   return JSON.stringify(Object.assign({ version }, value, { version }))
 }
 
-/** Undefined for a tombstone, and for what no node of this version has written. */
+/** Parses a stored value. Returns undefined for a tombstone, and for another version. */
 export function decode<Value extends object>(
   text: string | undefined,
   version = VERSION,

@@ -6,7 +6,7 @@ import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { bagOf, textHeader } from '../devices/properties.ts'
 
 export interface Command {
-  /** The properties, for the end of the topic. */
+  /** The URL-encoded properties, which are appended to the MQTT topic. */
   readonly bag: string
   readonly payload: Buffer
 }
@@ -24,7 +24,7 @@ interface Part {
 /** The size of each of the two generations of the cache, `#recent` and `#older`. */
 const GENERATION_BYTES = 8 * 1024 * 1024
 const OVERHEAD_BYTES = 256
-/** The devices of the next commands will ask for theirs, too. */
+/** So many offsets are read ahead, because their devices will soon ask for those commands. */
 const READ_AHEAD = 500
 const MAX_SCANNED = 2_000
 
@@ -37,7 +37,7 @@ export class CommandCache {
   #recent = new Map<string, Command>()
   #older = new Map<string, Command>()
   #recentBytes = 0
-  /** One read at a time, since it may bring what the next one wants. */
+  /** The log is read once at a time, because one read may bring what the next one wants. */
   #reading: Promise<unknown> = Promise.resolve()
 
   constructor(client: KafkaClient, topic: string) {
@@ -47,7 +47,7 @@ export class CommandCache {
 
   keep(record: ReceivedRecord): Command {
     const to = textHeader('$.to', `/devices/${record.key}/messages/deviceBound`)
-    // A copy, which does not keep the whole response alive.
+    // The payload is copied, so that it does not keep the whole fetch response in memory.
     const payload = Buffer.from(record.value ?? [])
     const command = { bag: bagOf([to, ...record.headers]), payload }
     if (this.#recentBytes > GENERATION_BYTES) {
@@ -73,7 +73,7 @@ export class CommandCache {
     })
   }
 
-  /** Resolves to the next few records from a place on, whoever they are for. */
+  /** Resolves to the next few records from a position on, whichever devices they are for. */
   scan(place: Place, endOffset: number): Promise<Part> {
     return this.#inTurn(() => this.#fetch(place, Math.min(endOffset, place.offset + MAX_SCANNED)))
   }

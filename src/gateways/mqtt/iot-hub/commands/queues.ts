@@ -12,7 +12,7 @@ import { EXPIRY_HEADER } from '../devices/properties.ts'
 import type { Store } from '../state/store.ts'
 import { type Command, CommandCache } from './cache.ts'
 
-/** Where a command is that waits for its device. */
+/** The position in the log of a command that waits for its device. */
 export interface Waiting {
   readonly topicId: string
   readonly partition: number
@@ -20,13 +20,13 @@ export interface Waiting {
   readonly expiresAtMs: number
 }
 
-/** The commands of a device in one partition that have no place in memory, up to `offset`. */
+/** A device's commands in one partition, up to `offset`, whose positions are not in memory. */
 export interface Backlog extends Waiting {
   offset: number
-  /** The latest expiry of its commands. */
+  /** The latest expiry among the commands of the backlog. */
   expiresAtMs: number
   fromOffset: number
-  /** How many have yet to be found. Undefined once another node has delivered some. */
+  /** How many commands are yet to be found. Undefined once another node has delivered some. */
   unread: number | undefined
   count: number
 }
@@ -37,7 +37,7 @@ export function isBacklog(waiting: Waiting): waiting is Backlog {
 
 /** IoT Hub's longest time to live. */
 const MAX_TTL_MS = 2 * DAY_MS
-/** Limits on the places in memory. A Kafka producer cannot be refused, so the rest is a backlog. */
+/** Limits on the positions in memory. Producers cannot be refused, so the rest is a `Backlog`. */
 const MAX_OF_DEVICE = 10_000
 const MAX_OF_ALL = 1_000_000
 const CONFIGS = new Map([
@@ -46,10 +46,10 @@ const CONFIGS = new Map([
   ['message.timestamp.type', 'LogAppendTime'],
 ])
 
-/** The commands that wait, by device. Every node follows the topic, and keeps only their places. */
+/** The waiting commands by device. Every node follows the topic, and keeps only positions. */
 export class CommandQueues {
   readonly topic: string
-  /** Commands that were too large for their device, or were removed from the log. */
+  /** How many commands were too large for their device, or were removed from the log. */
   dropped = 0
   readonly #context: ServiceContext
   readonly #store: Store
@@ -111,7 +111,7 @@ export class CommandQueues {
     return queue[0]
   }
 
-  /** Other nodes learn of it from the session. */
+  /** Removes a completed command. Other nodes learn of that from the stored session. */
   complete(deviceId: string, command: Waiting): void {
     if (this.#queues.get(deviceId)?.[0] === command) this.#remove(deviceId, 1)
   }
@@ -129,8 +129,8 @@ export class CommandQueues {
   }
 
   /**
-   * Reads on in the log, and puts the commands that it finds in front of the backlog. At its end,
-   * resolves to the number of those that the log no longer had.
+   * Reads more of a backlog from the log, and queues the commands found in front of it. When the
+   * backlog ends, resolves to the number of its commands that the log no longer had.
    */
   async refill(deviceId: string, backlog: Backlog): Promise<number> {
     const { topicId, partition, fromOffset } = backlog

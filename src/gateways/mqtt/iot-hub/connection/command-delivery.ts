@@ -16,8 +16,8 @@ export interface Receiver {
 }
 
 /**
- * The SDKs acknowledge a command even if the program has no handler yet, and subscribe when it gets
- * one. So a resumed session waits this long for that.
+ * A resumed session waits this long for a SUBSCRIBE before it is sent commands. The SDKs
+ * acknowledge commands even without a handler, and subscribe when the program sets one.
  */
 const RESUME_MS = 1_000
 const RETRY_MS = 1_000
@@ -146,7 +146,7 @@ export class CommandDelivery {
     this.wake()
   }
 
-  /** One write covers all that is completed until it begins. */
+  /** Stores which commands are completed. One write covers all completions until it begins. */
   #store(): void {
     if (this.#isStoreDue) return
     this.#isStoreDue = true

@@ -43,7 +43,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
   readonly #commands: CommandDelivery
   readonly #acks = new OrderedAcks()
   #inner: Session | undefined
-  /** Subscriptions and twin requests take effect in their order. */
+  /** The chain of promises by which subscriptions and twin requests take effect in order. */
   #work: Promise<void> = Promise.resolve()
   #isEnded = false
 
@@ -60,7 +60,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
     this.#commands = new CommandDelivery(hub, deviceId, this.#state, request.access, this)
   }
 
-  /** Rejects with `Refusal`, and with the errors of the cluster. */
+  /** Opens a device's session. Rejects with `Refusal`, or with an error of the cluster. */
   static async open(hub: Hub, identity: Identity, request: OpenRequest, link: Link) {
     const connection = new DeviceConnection(hub, identity, request, link)
     const will = request.will && {
@@ -246,7 +246,7 @@ export class DeviceConnection implements Session, ConnectedDevice {
     })
   }
 
-  /** IoT Hub closes the connection. What was published before is still stored. */
+  /** Refuses a message by disconnecting, as IoT Hub does. Earlier messages are still stored. */
   #refuse(reason: number, text: string): void {
     this.#inOrder(async () => this.disconnect(reason, text))
   }

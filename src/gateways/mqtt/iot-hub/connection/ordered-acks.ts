@@ -5,11 +5,11 @@ interface Slot {
   outcome: Parameters<Done> | undefined
 }
 
-/** Telemetry and twin requests end in any order, but MQTT acknowledges in that of their arrival. */
+/** Acknowledges in the order of arrival, as MQTT demands, though requests end in any order. */
 export class OrderedAcks {
   #slots: Slot[] = []
 
-  /** Returns what to call in place of `done`. */
+  /** Returns a callback to use in place of `done`, which calls `done` in its turn. */
   add(done: Done): Done {
     const slot: Slot = { done, outcome: undefined }
     this.#slots.push(slot)
@@ -22,7 +22,7 @@ export class OrderedAcks {
     }
   }
 
-  /** None of those that wait is called any more. */
+  /** Drops the waiting acknowledgements without calling them. */
   clear(): void {
     this.#slots = []
   }

@@ -63,8 +63,8 @@ export class SessionState {
   }
 
   /**
-   * Stores which commands are completed, even if another connection has the session by now.
-   * `cursor` is called just before the write.
+   * Stores which commands are completed, even if another connection has taken the session. `cursor`
+   * is called just before the write.
    */
   storeCompleted(cursor: () => Cursor): Promise<unknown> {
     const { deviceId, device } = this.#identity
@@ -80,7 +80,6 @@ export class SessionState {
     })
   }
 
-  /** Adds to the number of commands that were dropped. */
   storeDropped(count: number): Promise<unknown> {
     const { deviceId, device } = this.#identity
     return this.#hub.store.change('session', deviceId, (session) =>

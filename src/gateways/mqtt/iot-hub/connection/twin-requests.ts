@@ -8,7 +8,7 @@ import { checkedPatch } from '../operations/patches.ts'
 import { readTwin, report } from '../operations/twins.ts'
 import type { Device, TwinSection } from '../state/stored.ts'
 
-/** Resolves to the response, also for an error. A device sees neither tags nor metadata. */
+/** Resolves to the response to a twin request, also for an error. It has no tags or metadata. */
 export async function answerTwinRequest(
   hub: Hub,
   deviceId: string,

@@ -3,13 +3,13 @@ import type { Outgoing } from './outbox.ts'
 
 /** A device on this node, as the parts of the hub see it. */
 export interface ConnectedDevice {
-  /** Sends a message if the device has subscribed to it. Returns whether it has. */
+  /** Sends a message if the device has subscribed to its topic, and returns whether it has. */
   offer(outgoing: Outgoing): boolean
   commandArrived(): void
   twinChanged(twin: Twin): void
-  /** Disconnects it if it was deleted or disabled, or its key was replaced. */
+  /** Disconnects the device if it was deleted or disabled, or its key was replaced. */
   checkDevice(): void
-  /** Disconnects it if another connection has its session. */
+  /** Disconnects the device if another connection has its session. */
   checkSession(): void
   disconnect(reason: number, text: string): void
 }

@@ -4,18 +4,18 @@ import type { Link } from '../../model/sessions.ts'
 export interface Outgoing {
   readonly topic: string
   readonly payload: Buffer
-  /** With one, the QoS is 1. */
+  /** A message with a packet id is sent with QoS 1, and one without with QoS 0. */
   readonly packetId?: number
-  /** Called if the client takes no packet of this size. Without it, the connection ends. */
+  /** Called if the packet is too large for the client. By default, the connection then ends. */
   readonly tooLarge?: () => void
 }
 
 const TOO_LARGE = "a message exceeds the device's Maximum Packet Size"
 const MAX_WAITING_BYTES = 4 * 1024 * 1024
-/** Roughly what the objects of a waiting message take. */
+/** An estimate of the memory that a waiting message takes besides its topic and payload. */
 const OVERHEAD_BYTES = 256
 
-/** What waits for a device that reads slowly. */
+/** The queue of messages that wait for a device that reads slowly. */
 export class Outbox {
   readonly #link: Link
   readonly #waiting: Outgoing[] = []

@@ -3,7 +3,7 @@ import type { Header } from '../../model/sessions.ts'
 
 export const EXPIRY_HEADER = 'absolute-expiry-time'
 
-/** System properties by their names in MQTT, with those that they have in Event Hubs. */
+/** Maps the MQTT names of system properties to the names that they have in Event Hubs. */
 const SYSTEM_NAMES: ReadonlyMap<string, string> = new Map([
   ['$.mid', 'message-id'],
   ['$.cid', 'correlation-id'],
@@ -16,14 +16,14 @@ const SYSTEM_NAMES: ReadonlyMap<string, string> = new Map([
   ['$.ifid', 'iothub-interface-id'],
   ['$.sub', 'dt-subject'],
 ])
-/** Those that the device SDKs know in a command. */
+/** Maps header names back to the system properties that the device SDKs know in a command. */
 const MQTT_NAMES = new Map(
   [...SYSTEM_NAMES]
     .filter(([name]) => /^\$\.(mid|cid|uid|ct|ce|exp)$/.test(name))
     .map(([name, header]) => [header, name]),
 )
 
-/** A name without `=` has the value null. A `%` that begins no escape stands for itself. */
+/** Parses URL-encoded properties. A name without `=` has the value null; a stray `%` is kept. */
 export function headersIn(bag: string): Header[] {
   return bag
     .replace(/^\?/, '')
@@ -59,7 +59,7 @@ function unescaped(text: string): Buffer {
   return Buffer.from(bytes.replace(/%([\da-f]{2})/gi, byteOf), 'latin1')
 }
 
-/** The SDK for Node.js throws at an escape that is not UTF-8, so such bytes become U+FFFD. */
+/** URL-encodes bytes. Invalid UTF-8 becomes U+FFFD, since the SDK for Node.js throws at it. */
 function escaped(bytes: Buffer): string {
   return encodeURIComponent(bytes.toString())
 }

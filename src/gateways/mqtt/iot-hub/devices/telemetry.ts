@@ -4,7 +4,7 @@ import { headersIn, textHeader } from './properties.ts'
 /** IoT Hub's limit for the body and the properties together. */
 export const MAX_MESSAGE_BYTES = 256 * 1024
 
-/** No device can set these, so back ends may rely on them. The broker obeys those of `ottla-`. */
+/** Headers that no device may set: back ends rely on them, and the broker obeys `ottla-` ones. */
 const RESERVED =
   /^(iothub-(connection-|enqueuedtime$|message-source$)|dt-dataschema$|ottla-|mqtt\.)/i
 const SAME_FOR_ALL = [
@@ -30,7 +30,10 @@ export class Telemetry {
     ]
   }
 
-  /** Undefined if the message is too large. IoT Hub retains nothing, but passes the flag on. */
+  /**
+   * Adds the shape of its record to a message, or returns undefined if it is too large. As in IoT
+   * Hub, nothing is retained, but the RETAIN flag becomes a header.
+   */
   shaped(message: Message, bag: string, more: Header): Message | undefined {
     const { topic, payload, qos, retain, contentType, userProperties = [] } = message
     const given = [

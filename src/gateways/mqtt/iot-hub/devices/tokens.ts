@@ -4,28 +4,27 @@ import type { Device } from '../state/stored.ts'
 
 /** A shared access signature. */
 export interface Token {
-  /** As it was signed: usually URL-encoded. */
+  /** The resource exactly as it was signed, which is usually URL-encoded. */
   readonly resource: string
   readonly signature: Buffer
-  /** Seconds since 1970, as they were signed. */
+  /** The expiry in seconds since 1970, exactly as it was signed. */
   readonly expiry: string
 }
 
-/** Who has logged in. */
+/** A device that has logged in, with its token. */
 export interface Identity {
   readonly deviceId: string
   readonly device: Device
   readonly token: Token
-  /** For how long the token is still valid. */
   readonly validMs: number
   readonly modelId: string
 }
 
 const SIGNATURE_BYTES = 32
-/** Stands in for the keys of an unknown device, whose refusal then takes as long as any other. */
+/** Stand-ins for the keys of an unknown device, so that its refusal takes as long as others. */
 const NO_KEYS = ['AAAA', 'AAAA']
 
-/** Undefined if it is malformed, or signed with the key of a policy and not that of a device. */
+/** Returns undefined if the token is malformed, or signed by a policy instead of a device. */
 export function parseToken(password: string): Token | undefined {
   const fields = new Map(
     password
@@ -45,7 +44,7 @@ export function signedIdOf({ resource }: Token): string | undefined {
   return /^[^/]*\/devices\/(.*)$/s.exec(unescaped(resource))?.[1]
 }
 
-/** Some SDKs sign the id in lower case, or encode it twice. */
+/** True if the token names this device. Some SDKs sign the id in lower case or encoded twice. */
 export function isForDevice(token: Token, deviceId: string): boolean {
   const spellings = [deviceId, encodeURIComponent(deviceId), deviceId.toLowerCase()]
   return spellings.some((id) => id === signedIdOf(token))
@@ -57,7 +56,7 @@ export function admits(device: Device | undefined, token: Token): device is Devi
   return isSignedWith(token, keys) && device?.status === 'enabled'
 }
 
-/** Takes the same time whichever key fits, and however much of the signature. Keys are Base64. */
+/** True if one of the Base64 keys has signed the token. The check takes constant time. */
 function isSignedWith(token: Token, keys: readonly string[]): boolean {
   const fits = keys.map((key) => {
     const hmac = createHmac('sha256', Buffer.from(key, 'base64'))

@@ -8,7 +8,7 @@ export type Request =
   | { readonly kind: 'report'; readonly requestId: string; readonly version: string | undefined }
   | { readonly kind: 'answer'; readonly requestId: string; readonly status: number }
 
-/** Undefined for a topic to which the device may not publish. */
+/** Parses the topic of a PUBLISH. Returns undefined if the device may not publish to it. */
 export function requestIn(topic: string, deviceId: string): Request | undefined {
   const [, id, bag = ''] = /^devices\/([^/]+)\/messages\/events(?:\/(.*))?$/s.exec(topic) ?? []
   if (id !== undefined) return isSpelling(id, deviceId) ? { kind: 'telemetry', bag } : undefined
@@ -62,7 +62,7 @@ export function isSubscribed(
   return [...subscriptions].some(([filter]) => covers(filter.split('/'), levels))
 }
 
-/** SDKs differ in whether they URL-encode the id. */
+/** True if the text is the device id. Some SDKs URL-encode the id, and others do not. */
 function isSpelling(text: string, deviceId: string): boolean {
   return text === deviceId || text === encodeURIComponent(deviceId)
 }

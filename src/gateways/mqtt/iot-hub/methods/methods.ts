@@ -15,7 +15,6 @@ export const MAX_PAYLOAD_BYTES = 128 * 1024
 const MAX_CALLS = 10_000
 const MAX_CALLS_OF_DEVICE = 100
 
-/** What methods need of the hub. */
 interface MethodsContext {
   readonly context: ServiceContext
   readonly client: KafkaClient
@@ -28,7 +27,7 @@ interface MethodsContext {
 }
 
 interface Expected {
-  /** Who may answer: a device, or a node. */
+  /** Names the device or the node that may answer. */
   readonly from: string
   readonly settle: (result: MethodResult) => void
 }
@@ -36,7 +35,7 @@ interface Expected {
 /** Direct methods. A call for a device on another node goes there, and its result comes back. */
 export class Methods {
   readonly #hub: MethodsContext
-  /** By request id. */
+  /** The calls that wait for a result, by request id. */
   readonly #expected = new Map<string, Expected>()
   /** The calls in progress on this node, by device. Each is woken when the session changes. */
   readonly #calls = new Map<string, Set<{ wake?: () => void }>>()
@@ -46,7 +45,7 @@ export class Methods {
     this.#hub = hub
   }
 
-  /** Waits up to `connectMs` for the device to be online, unless the caller has left. */
+  /** Calls a method. It waits up to `connectMs` for the device to connect, unless `hasLeft`. */
   async invoke(call: MethodCall, connectMs: number, hasLeft: () => boolean): Promise<MethodResult> {
     const { deviceId } = call
     const hub = this.#hub
@@ -83,12 +82,12 @@ export class Methods {
     }
   }
 
-  /** The device may be online now. */
+  /** Wakes the calls that wait for this device, which may be online now. */
   sessionChanged(deviceId: string): void {
     for (const { wake } of this.#calls.get(deviceId) ?? []) wake?.()
   }
 
-  /** A device's response. One that nobody waits for is ignored. */
+  /** Handles a device's response to a method. One that nobody waits for is ignored. */
   answered(deviceId: string, requestId: string, status: number, bytes: Buffer): void {
     const expected = this.#expected.get(requestId)
     if (expected?.from !== `device/${deviceId}`) return
@@ -98,7 +97,7 @@ export class Methods {
     expected.settle(isValid ? { status, payload } : { error: 'BadDeviceResponse', message })
   }
 
-  /** A message of another node. */
+  /** Handles a call or a result from another node. */
   received(message: MethodMessage, from: string): void {
     const { id } = message
     if (message.kind === 'result') {
@@ -136,7 +135,7 @@ export class Methods {
 
   async #callHere(call: MethodCall): Promise<MethodResult> {
     const { deviceId, name, payload } = call
-    // Its session is stored a moment before it can be sent anything.
+    // A device's session is stored a moment before its connection can be sent anything.
     const { client, connections } = this.#hub
     if (!connections.has(deviceId)) await othersTurn(client.world.clock)
     return this.#expect(`device/${deviceId}`, call, (id, settle) => {

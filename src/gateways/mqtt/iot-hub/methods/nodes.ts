@@ -11,12 +11,12 @@ import { decoded, encoded, type Holder } from '../state/stored.ts'
 export interface MethodCall {
   readonly deviceId: string
   readonly name: string
-  /** JSON. */
+  /** The payload as JSON text. */
   readonly payload: string
   readonly timeoutMs: number
 }
 
-/** The device's status with its JSON, or why there is none. */
+/** The status and JSON payload that the device has answered, or the error of the call. */
 export type MethodResult =
   | { readonly status: number; readonly payload: string }
   | { readonly error: ErrorName; readonly message: string }
@@ -40,13 +40,13 @@ const KNOWN_MS = 500
 
 /** Messages between the hubs of the nodes, through a topic. The key names the receiver. */
 export class Nodes {
-  /** Resolves when this node gets the messages for it. */
+  /** Resolves once this node receives the messages that are sent to it. */
   readonly listen: () => Promise<unknown>
   readonly #client: KafkaClient
   readonly #publisher: Publisher
   readonly #own: Holder
   readonly #follower: Follower
-  /** By incarnation. */
+  /** The current and recent pings, by the incarnation of the hub that was asked. */
   readonly #probes = new Map<string, Probe>()
 
   constructor(
@@ -86,7 +86,7 @@ export class Nodes {
     if (outcome instanceof Error) throw outcome
   }
 
-  /** A killed node leaves its devices stored as connected, so it is asked. */
+  /** Pings a hub, because the devices of a killed node stay stored as connected. */
   async isAlive({ nodeId, incarnation }: Holder): Promise<boolean> {
     if (nodeId === this.#own.nodeId) return incarnation === this.#own.incarnation
     return (this.#probes.get(incarnation) ?? this.#ping(incarnation)).isAlive

@@ -7,7 +7,7 @@ const MAX_KEY_BYTES = 1024
 const MAX_STRING_BYTES = 4096
 const MAX_INTEGER = 2 ** 52 - 1
 const CONTROLS = /\p{Cc}/gu
-/** A back end may send back what it has read. */
+/** These members of a patch are ignored, because a back end may send back what it has read. */
 const READ_ONLY = new Set(['$version', '$metadata', '$etag'])
 
 /** Returns the patch without read-only members. Throws `HubError`. */
@@ -37,15 +37,15 @@ function check(json: Json, path: string, depth: number): void {
   }
 }
 
-/** From 1e21 on, JSON writes a number with an exponent, so it is no integer there. */
+/** Checks the range of integers. From 1e21 on, JSON uses an exponent, so those are floats. */
 function isInRange(number: number): boolean {
   if (Math.abs(number) >= 1e21) return Number.isFinite(number)
   return number >= -MAX_INTEGER - 1 && number <= MAX_INTEGER
 }
 
-/** Null removes a member, objects are merged, and all else replaces what was there. */
+/** Applies a patch: null removes a member, objects are merged, and other values replace. */
 export function merged(values: Json | undefined, patch: JsonObject): JsonObject {
-  // A map, since a key may be `__proto__`.
+  // The members are kept in a map, because a key may be `__proto__`.
   const members = new Map(isObject(values) ? Object.entries(values) : [])
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) members.delete(key)
@@ -54,7 +54,7 @@ export function merged(values: Json | undefined, patch: JsonObject): JsonObject 
   return Object.fromEntries(members)
 }
 
-/** Returns the metadata after a patch: `stamp` is on all that it sets, and on all above that. */
+/** Returns the metadata after a patch, with `stamp` on each member that it sets and its parents. */
 export function stamped(metadata: Json | undefined, patch: Json, stamp: JsonObject): JsonObject {
   if (!isObject(patch)) return stamp
   const members = new Map(Object.entries({ ...(isObject(metadata) && metadata), ...stamp }))

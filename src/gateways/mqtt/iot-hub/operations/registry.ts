@@ -3,7 +3,7 @@ import type { Hub } from '../hub.ts'
 import { checkEtag, HubError, invalid, noSuchDevice } from '../hub-error.ts'
 import type { Device } from '../state/stored.ts'
 
-/** What a back end may set. The rest is made up, or stays as it is. */
+/** The fields of a device that a back end may set. An absent one is generated or left as it is. */
 export interface DeviceChanges {
   readonly status?: Device['status'] | undefined
   readonly statusReason?: string | null | undefined
@@ -14,7 +14,6 @@ export interface DeviceChanges {
 const MAX_DEVICES = 200_000
 const KEY_BYTES = 32
 
-/** Throws `HubError`. */
 export function deviceNamed({ store }: Hub, deviceId: string): Device {
   const device = store.device(deviceId)
   if (device === undefined) throw noSuchDevice(deviceId)
@@ -103,7 +102,7 @@ export async function deleteDevice(
     generationId = current.generationId
     return null
   })
-  // What a crash leaves here is of another generation than the next device with this id.
+  // If a crash leaves the twin or session, a new device with this id ignores them by generation.
   const remove = (current: { readonly generationId: string } | undefined) =>
     current?.generationId === generationId ? null : undefined
   await Promise.all([

@@ -6,18 +6,18 @@ import type { Device, Twin, TwinSection } from '../state/stored.ts'
 import { isoTime } from '../times.ts'
 import { checkSize, merged, stamped } from './patches.ts'
 
-/** What a back end changes. Both are checked patches. */
+/** A back end's change of a twin. `tags` and `desired` are results of `checkedPatch`. */
 export interface TwinChange {
   readonly tags: JsonObject | undefined
   readonly desired: JsonObject | undefined
-  /** Whether they take the place of what is there. */
+  /** True if the patches replace the tags and desired properties instead of being merged. */
   readonly replaces: boolean
   readonly ifMatch: string | undefined
 }
 
 const MAX_TAGS_BYTES = 8 * KIB
 const MAX_PROPERTIES_BYTES = 32 * KIB
-/** IoT Hub's count leaves out metadata, control characters and empty objects. */
+/** A limit on the stored twin, as IoT Hub's omit metadata, control characters and empty objects. */
 const MAX_STORED_LENGTH = 1024 * KIB
 
 export async function readTwin(hub: Hub, deviceId: string, device: Device): Promise<Twin> {
@@ -47,7 +47,7 @@ export function changeTwin(
   })
 }
 
-/** With `version`, only if the reported properties still have it. */
+/** Patches the reported properties. If `version` is given, they must still have that version. */
 export function report(
   hub: Hub,
   deviceId: string,
@@ -65,7 +65,7 @@ export function report(
   })
 }
 
-/** As IoT Hub writes it: eight bytes in Base64. */
+/** Returns the twin's etag as IoT Hub writes it: eight bytes in Base64. */
 export function etagOf({ etag }: Twin): string {
   const bytes = Buffer.alloc(8)
   bytes.writeBigUInt64BE(BigInt(etag))
@@ -100,7 +100,7 @@ function patched(section: TwinSection, patch: JsonObject, stamp: JsonObject): Tw
   }
 }
 
-/** A twin is stored with its first change. */
+/** Returns the device's stored twin, or an empty one, as a twin is stored only when changed. */
 function twinOf({ generationId, createdAtMs }: Device, stored: Twin | undefined): Twin {
   if (stored?.generationId === generationId) return stored
   const metadata = { $lastUpdated: isoTime(createdAtMs) }

@@ -13,13 +13,13 @@ export interface Call {
   readonly hub: Hub
   readonly request: HttpRequest
   readonly user: EndUser
-  /** Empty if the route has none. */
+  /** The device id in the path, or the empty string if the route has none. */
   readonly deviceId: string
 }
 
 export type RestHandler = (call: Call) => Promise<HttpResponse>
 
-/** Seeing the keys of devices, or making some, gives the rights of their creators. */
+/** `manage` shows and sets keys, so it gives all the rights of the devices' creators. */
 export type Right = 'manage' | 'list' | 'read' | 'send'
 
 const MAX_BODY_BYTES = 1024 * 1024
@@ -43,7 +43,7 @@ export async function admit(call: Call, right: Right): Promise<void> {
   await call.hub.store.catchUp()
 }
 
-/** IoT Hub answers with 401 also if a right is missing. */
+/** Throws unless the user has the ACL. As in IoT Hub, a missing right gives the status 401. */
 export function demand(
   user: EndUser,
   operation: keyof typeof Operation,
@@ -74,7 +74,7 @@ export async function textBody(call: Call): Promise<string> {
   return text
 }
 
-/** An empty body counts as an empty object. */
+/** Parses a body as a JSON object. An empty body counts as an empty object. */
 export function objectIn(body: string): JsonObject {
   const json = body.trim() === '' ? {} : jsonOfBody(body)
   if (!isObject(json)) throw invalid('the body must be a JSON object')

@@ -10,7 +10,7 @@ import { admit, charge, NO_CONTENT, type RestHandler } from './call.ts'
 /** IoT Hub's limits. The first is for the body and the properties together. */
 const MAX_COMMAND_BYTES = 64 * 1024
 const MAX_QUEUE_DEPTH = 50
-/** Each byte may take three in the topic of the message. */
+/** Properties have a lower limit, because URL-encoding in the MQTT topic may triple them. */
 const MAX_PROPERTY_BYTES = 8 * 1024
 const APPLICATION_PREFIX = 'iothub-app-'
 /** The headers of IoT Hub's HTTP API for devices, with their names in a record. */
@@ -23,7 +23,7 @@ const SYSTEM_HEADERS: ReadonlyMap<string, string> = new Map([
   ['iothub-expiry', EXPIRY_HEADER],
 ])
 
-/** The body is the message, as it is. */
+/** Queues a command for a device. The request's body is its payload, unchanged. */
 export const sendCommand: RestHandler = async (call) => {
   const { hub, deviceId, request } = call
   const { commands, publisher, context } = hub

@@ -62,7 +62,7 @@ export const putDevice: RestHandler = async (call) => {
   await admit(call, 'manage')
   const changes = changesIn(await jsonBody(call), deviceId)
   const ifMatch = request.header('if-match')
-  // The SDK for Node.js sends `*` also to create one.
+  // The SDK for Node.js sends `If-Match: *` also to create a device.
   const isNew = ifMatch === undefined || (/^"?\*"?$/.test(ifMatch) && !hub.store.device(deviceId))
   const device = await (isNew
     ? createDevice(hub, deviceId, changes, ownerOf(call))
@@ -77,7 +77,7 @@ export const adoptDevice: RestHandler = async (call) => {
   return taggedResponse(await viewOf(hub, deviceId, device, true))
 }
 
-/** Throws unless the user has the rights with which a device acts. */
+/** Returns the user as a device's owner. Throws unless it has the rights that a device needs. */
 function ownerOf({ hub, request, user }: Call): Device['creator'] {
   demand(user, 'WRITE', ResourceType.TOPIC, hub.telemetryTopic)
   demand(user, 'READ', ResourceType.TOPIC, hub.commands.topic)
@@ -91,7 +91,7 @@ export const removeDevice: RestHandler = async (call) => {
   return NO_CONTENT
 }
 
-/** What both a device and its twin show. */
+/** Returns the fields that the views of a device and of its twin have in common. */
 export async function stateOf({ store, nodes, commands }: Hub, deviceId: string, device: Device) {
   const session = store.session(deviceId)
   const isConnected = session?.connection && (await nodes.isAlive(session.connection))
@@ -106,7 +106,7 @@ export async function stateOf({ store, nodes, commands }: Hub, deviceId: string,
   }
 }
 
-/** Resolves to whether the user may also see keys. */
+/** Throws unless the user may see devices, and resolves to whether it may also see their keys. */
 async function admitToSee(call: Call): Promise<boolean> {
   const mayManage = may(call, 'manage')
   await admit(call, mayManage ? 'manage' : 'list')

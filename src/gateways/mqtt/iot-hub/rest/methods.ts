@@ -9,18 +9,18 @@ import { admit, objectIn, type RestHandler, textBody } from './call.ts'
 const MAX_SECONDS = 300
 const USUAL_SECONDS = 30
 
-/** The status of the response is 200 whatever that of the device is. */
+/** Calls a direct method. The HTTP status is 200, whichever status the device answers. */
 export const invokeMethod: RestHandler = async (call) => {
   const { hub, deviceId, request } = call
   await admit(call, 'send')
   deviceNamed(hub, deviceId)
   const body = await textBody(call)
   const { methodName: name, responseTimeoutInSeconds, connectTimeoutInSeconds } = objectIn(body)
-  // It becomes one level of an MQTT topic.
+  // The name becomes one level of an MQTT topic.
   if (typeof name !== 'string' || !/^[^/+#?\p{Cc}\p{Cs}]{1,128}$/u.test(name)) {
     throw invalid('methodName must have 1 to 128 characters, and none of / + # ?')
   }
-  // The caller's own text, in which large integers stay exact.
+  // The payload is cut from the request's text, so that large integers stay exact.
   const payload = withoutLayout(membersOf(body)?.get('payload') ?? 'null')
   if (Buffer.byteLength(payload) > MAX_PAYLOAD_BYTES) {
     throw new HubError('MessageTooLarge', `a payload has at most ${MAX_PAYLOAD_BYTES} bytes`)

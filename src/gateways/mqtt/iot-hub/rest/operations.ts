@@ -1,6 +1,6 @@
 import type { Method } from '../../../../http/router.ts'
 
-/** The routes for back ends, shaped like those of IoT Hub's service API, by their handlers. */
+/** The routes for back ends, as in IoT Hub's service API, each with the name of its handler. */
 export const OPERATIONS = [
   ['GET', '/devices', 'listDevices'],
   ['GET', '/devices/:id', 'getDevice'],
@@ -20,7 +20,7 @@ export type OperationName = (typeof OPERATIONS)[number][2]
 
 /** The answer to `GET /hub`: what a device needs besides its key. */
 export interface HubDescription {
-  /** In PEM. Null if the listener has TLS, and with it a certificate of its own. */
+  /** The CA's certificate in PEM. Null if the listener has TLS with a certificate of its own. */
   readonly ca: string | null
   /** The hosts for which `ca` has signed. */
   readonly certificateNames: readonly string[] | null

@@ -40,7 +40,7 @@ async function responseWith(call: Call, device: Device, twin: Twin) {
   const { hub, deviceId } = call
   const { version, tags, desired, reported } = twin
   await hub.commands.catchUp()
-  // What a device reports is like its telemetry: the right to write does not show it.
+  // Reported properties need the same right as telemetry; the right to write is not enough.
   const ofDevice = may(call, 'read') ? { reported: shown(reported) } : {}
   const view = {
     deviceId,

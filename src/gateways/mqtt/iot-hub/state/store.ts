@@ -16,11 +16,11 @@ import {
   type Twin,
 } from './stored.ts'
 
-/** Is told of changes by any node, in the order of the log. */
+/** A listener that is told of the changes made by any node, in the order of the log. */
 export interface StoreListener {
   deviceChanged(deviceId: string): void
   sessionChanged(deviceId: string): void
-  /** A twin is large, and only parsed for those who ask. */
+  /** The twin is passed as a function, because it is large and parsed only when needed. */
   twinChanged(deviceId: string, twin: () => Twin | undefined): void
 }
 
@@ -61,7 +61,7 @@ export class Store {
     })
   }
 
-  /** Comes before any other call. Afterwards the memory has all changes made so far. */
+  /** Reads all changes made so far into memory. It must be called before any other method. */
   catchUp(): Promise<void> {
     return this.#topic.catchUp()
   }
@@ -70,7 +70,7 @@ export class Store {
     return this.#devices.size
   }
 
-  /** In the order of their code units. */
+  /** The ids of all devices, sorted by their UTF-16 code units. */
   get deviceIds(): readonly string[] {
     this.#sortedIds ??= [...this.#devices.keys()].sort()
     return this.#sortedIds
@@ -85,7 +85,7 @@ export class Store {
     return session?.generationId === this.device(deviceId)?.generationId ? session : undefined
   }
 
-  /** Asks the leader. */
+  /** Reads the current value of a key from the partition's leader, not from memory. */
   async read<Of extends Kind>(kind: Of, id: string): Promise<StoredValues[Of] | undefined> {
     const { records } = await this.#topic.latest(Buffer.from(`${kind}/${id}`))
     return decoded(records[0]?.value)

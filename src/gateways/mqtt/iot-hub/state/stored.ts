@@ -3,26 +3,26 @@ import type { JsonObject } from '../../../../base/json/json.ts'
 import type { Principal } from '../../../../security/principal.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
 
-/** Of stored values and of calls between nodes. A node ignores those of another. */
+/** The version of stored values and of calls between nodes. A node ignores other versions. */
 const FORMAT_VERSION = 1
 
 export interface Device {
-  /** Tells it from a deleted device with the same id, whose twin and session are not its own. */
+  /** Tells the device from a deleted one with the same id, whose twin and session may remain. */
   readonly generationId: string
   readonly etag: string
   readonly status: 'enabled' | 'disabled'
   readonly statusReason: string | null
   readonly createdAtMs: number
-  /** In Base64. */
+  /** Both keys are in Base64. */
   readonly primaryKey: string
   readonly secondaryKey: string
-  /** Its owner, with whose ACLs and quotas it acts. */
+  /** The device's owner, with whose ACLs and quotas the device acts. */
   readonly creator: Principal & { readonly address: string }
-  /** Earlier commands were not meant for it. */
+  /** The end of the command topic when the device was created. Earlier commands are ignored. */
   readonly commandsFrom: Cursor
 }
 
-/** One run of the hub on a node. */
+/** Identifies the hub of one node, from one start to its end. */
 export interface Holder {
   readonly nodeId: number
   readonly incarnation: string
@@ -30,15 +30,15 @@ export interface Holder {
 
 export interface DeviceSession {
   readonly generationId: string
-  /** Remains if its node is killed. */
+  /** The device's current connection. It stays stored if its node is killed. */
   readonly connection: (Holder & { readonly id: number }) | null
   readonly changedAtMs: number
   /** Whether the subscriptions outlive the connection. */
   readonly isPersistent: boolean
   readonly subscriptions: readonly (readonly [filter: string, qos: 0 | 1])[]
-  /** The commands before it are completed. */
+  /** The commands before this position are completed. */
   readonly completed: Cursor | null
-  /** How many of them could not be delivered. */
+  /** How many commands could not be delivered. */
   readonly dropped?: number | undefined
   /** The model of IoT Plug and Play that the device has announced. */
   readonly modelId: string
@@ -52,20 +52,20 @@ export interface TwinSection {
 
 export interface Twin {
   readonly generationId: string
-  /** Counts all changes. */
+  /** The version counts all changes of the twin. */
   readonly version: number
-  /** Counts the changes by back ends. */
+  /** The etag counts only the changes by back ends. */
   readonly etag: number
   readonly tags: JsonObject
   readonly desired: TwinSection
   readonly reported: TwinSection
-  /** What the device is told of this change, if it has changed desired properties. */
+  /** The patch to send the device, or null if the last change left desired properties alone. */
   readonly notification: JsonObject | null
 }
 
-/** The CA that devices trust, whose key nobody has, and what it has signed. */
+/** The CA that devices trust, whose key is thrown away, and the certificate that it has signed. */
 export interface Authority {
-  /** These three are PEM. */
+  /** The two certificates and the key are in PEM. */
   readonly certificate: string
   readonly serverCertificate: string
   readonly serverKey: string
@@ -73,7 +73,7 @@ export interface Authority {
   readonly names: readonly string[]
 }
 
-/** By the first part of the key. */
+/** The type of the stored value for each kind of key. The kind is the key's first part. */
 export interface StoredValues {
   readonly device: Device
   readonly session: DeviceSession
@@ -85,7 +85,7 @@ export function encoded(value: object): Buffer {
   return Buffer.from(JSON.stringify({ formatVersion: FORMAT_VERSION, ...value }))
 }
 
-/** Undefined for a tombstone, and for what no node of this version has written. */
+/** Parses a stored value. Returns undefined for a tombstone, and for another format version. */
 export function decoded<Value>(bytes: Buffer | null | undefined): Value | undefined {
   if (!bytes) return undefined
   try {
