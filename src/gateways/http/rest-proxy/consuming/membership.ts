@@ -88,7 +88,7 @@ export class Membership {
   #lookAgainLater(): void {
     this.#timer = this.#client.world.clock.after(LOOK_AGAIN_MS, async () => {
       // A failure is repeated by the next poll, which reports it.
-      await this.update(this.#topics).catch(() => undefined)
+      await Promise.allSettled([this.update(this.#topics)])
       if (!this.#hasLeft && !this.#client.isClosed) this.#lookAgainLater()
     })
   }
