@@ -83,6 +83,7 @@ export function makeBrokerContext(
       new TransactionService({ clock, transactions, local: localMarkers }),
       shareCoordinator,
       leaseManager,
+      node.replicas,
       backlogs,
       positions,
       topicClients,

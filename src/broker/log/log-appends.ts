@@ -23,6 +23,7 @@ import type { IndexLifecycle } from './keys/index-lifecycle.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LogState } from './log-state.ts'
 import { dropFindings, findingsOf } from './plain-records.ts'
+import { StoreTimes } from './store-times.ts'
 
 /** Checks batches by the rules of their origin, and accepts them. See `Log.append`. */
 export class LogAppends {
@@ -32,6 +33,7 @@ export class LogAppends {
    * point.
    */
   firstOpenGap = Number.POSITIVE_INFINITY
+  readonly storeTimes: StoreTimes | undefined
   #gapCount = 0
   /** Reused for every append, so that the hot path allocates only its result. */
   readonly #rules: AppendRules
@@ -43,6 +45,7 @@ export class LogAppends {
     this.#log = log
     this.#parts = parts
     this.#keys = keys
+    this.storeTimes = parts.context.keepsStoreTimes ? new StoreTimes() : undefined
     const { decompressionLimits: limits, validatesCompressed } = parts.context
     this.#rules = { config: log.owner.config(), nowMs: 0, limits, validatesCompressed }
   }
@@ -200,6 +203,7 @@ export class LogAppends {
       context.producerIds.limit(producers)
     }
     reader.recent.add(baseOffset, context.env.clock.monotonicMs())
+    if (isOfClient) this.storeTimes?.add(baseOffset, nowMs)
     if (isFirstPending) {
       // A reader waiting at the end of the log continues here.
       reader.hint(segment, baseOffset, segment.sizeBytes - batch.length)

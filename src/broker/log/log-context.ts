@@ -30,6 +30,8 @@ export interface LogContext {
    * needs.
    */
   readonly validatesCompressed: boolean
+  /** Whether logs have `StoreTimes`, which only the gateway for Event Hubs asks for. */
+  readonly keepsStoreTimes: boolean
   readonly producerIds: ProducerIds
   readonly keyIndexes: KeyIndexResources
   /**
@@ -44,6 +46,7 @@ export interface ContextLimits {
   readonly maxIndexBytes?: number
   readonly decompression?: DecompressionLimits
   readonly validatesCompressed?: boolean
+  readonly keepsStoreTimes?: boolean
   readonly maxProducerIdsPerLog?: number
   readonly maxProducerIds?: number
   readonly onChecked?: (sizeBytes: number) => void
@@ -68,6 +71,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
     unwrittenBytes: 0,
     decompressionLimits: limits.decompression ?? DEFAULT_DECOMPRESSION_LIMITS,
     validatesCompressed: limits.validatesCompressed ?? true,
+    keepsStoreTimes: limits.keepsStoreTimes ?? false,
     producerIds: new ProducerIds(
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,

@@ -56,6 +56,7 @@ export class LogManager {
       maxProducerIds: config.get('ottla.producer.ids.max'),
       onChecked: (sizeBytes) => this.#loader.checked(sizeBytes),
       validatesCompressed: config.get('ottla.compression.validation.enable'),
+      keepsStoreTimes: config.get('ottla.eventhubs.port') !== null,
       decompression: {
         maxBytes: config.get('ottla.decompression.max.bytes'),
         maxRatio: config.get('ottla.decompression.max.ratio'),

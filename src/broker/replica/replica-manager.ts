@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError } from '#protocol'
+import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
 import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { Scrubber } from '../log/scrubber.ts'
@@ -128,6 +128,16 @@ export class ReplicaManager {
   stop(): void {
     this.remoteLogs?.stop()
     this.#topics.stop()
+  }
+
+  /** Answers `StoredSinceRequest`. Returns undefined for any other message. */
+  receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
+    if (request.request !== 'storedSince') return undefined
+    const { topic, partition, timeMs } = request.storedSince
+    const { storeTimes } = this.leaderOf(topic ?? '', partition ?? 0).log.appends
+    return Promise.resolve({
+      storedSince: { offset: storeTimes?.firstOffsetFrom(timeMs ?? 0) ?? -1 },
+    })
   }
 
   /** Returns this broker's open replica of a partition, or undefined; `absence` tells why. */

@@ -1,6 +1,9 @@
 // These functions find where a receiver starts and where a partition ends. The offset of a record
 // is both the offset and the sequence number of its event.
+import { ErrorCode } from '#protocol'
+import { hasCode } from '../../client/broker-error.ts'
 import { fetchedBatches, recordsOfBatch } from '../../client/fetched-batches.ts'
+import { leaseRoutes, sendToLeader } from '../../client/lease-requests.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { AmqpError, notServed } from './amqp/amqp-error.ts'
@@ -57,11 +60,50 @@ export async function startOf(
 }
 
 /**
- * Finds the first event that may have been stored at `timeMs` or later. A log keeps only the
- * producers' timestamps, which may be older than that. So the start lies right behind the event
- * with the highest timestamp before the time, and delayed events that follow it are delivered.
+ * Finds the first event that was stored at `timeMs` or later. The leader knows that of the events
+ * that it has stored itself. For others, only the producers' timestamps can tell.
  */
 export async function startAtTime(
+  caller: Caller,
+  place: HubPartition,
+  timeMs: number,
+): Promise<Start> {
+  const start = await startByTimestamps(caller, place, timeMs)
+  const offset = await storedSince(caller, place, timeMs)
+  if (offset < 0 || offset > start.offset) return start
+  return { offset: Math.max(offset, await offsetAt(caller, place, OffsetTime.earliest)) }
+}
+
+/** Resolves to the first offset that the leader knows it has stored since `timeMs`, or to -1. */
+function storedSince(
+  { gateway: { client } }: Caller,
+  { topic, partition }: HubPartition,
+  timeMs: number,
+) {
+  return client.withRetries(async () => {
+    const routes = await leaseRoutes(client, topic)
+    const request = { storedSince: { topic, partition, timeMs } }
+    try {
+      const response = await sendToLeader(
+        client,
+        routes,
+        routes.leaders.get(partition) ?? -1,
+        request,
+      )
+      return response.storedSince?.offset ?? -1
+    } catch (error) {
+      // A leader of an earlier release does not know the request.
+      if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return -1
+      throw error
+    }
+  })
+}
+
+/**
+ * Starts right behind the event with the highest timestamp before the time, so that the delayed
+ * events that follow it are delivered.
+ */
+async function startByTimestamps(
   caller: Caller,
   place: HubPartition,
   timeMs: number,

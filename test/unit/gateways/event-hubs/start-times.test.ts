@@ -14,9 +14,9 @@ beforeAll(async () => {
 afterAll(() => gateway.close())
 
 /** How far the timestamp of each record lies before the time at which it is stored. */
-const lags = fc.array(fc.constantFrom(0, 0, 30, 60_000, 86_400_000), { maxLength: 5 })
+const lags = fc.array(fc.constantFrom(0, 1, 30, 60_000, 86_400_000), { maxLength: 5 })
 const story = fc.record({
-  punctual: fc.array(fc.nat(3), { minLength: 1, maxLength: 4 }),
+  punctual: fc.array(fc.nat(3), { maxLength: 4 }),
   after: lags,
   attachesAt: fc.nat(10),
 })
