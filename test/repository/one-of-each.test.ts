@@ -42,3 +42,18 @@ it('commands and converters send their requests to a Schema Registry through one
     .filter(({ text }) => text.includes('vnd.schemaregistry'))
   expect(senders.map(({ path }) => path)).toEqual(['src/services/schemas/registry-request.ts'])
 })
+
+const sources = sourcesBelow('src')
+
+/** Returns the files of `src` whose code matches `pattern`. */
+function filesWith(pattern: RegExp): string[] {
+  return sources
+    .filter(({ text }) => pattern.test(text) && pattern.test(withoutComments(text)))
+    .map(({ path }) => path)
+    .sort()
+}
+
+it("one class reads the numbers of Avro's binary encoding", () => {
+  const readers = filesWith(/& (127|0x7f)\b/).filter((path) => path.includes('avro'))
+  expect(readers).toEqual(['src/services/schemas/formats/avro-reader.ts'])
+})

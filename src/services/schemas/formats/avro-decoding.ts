@@ -1,5 +1,6 @@
 import { MAX_NESTED } from '../../../base/json/json.ts'
 import { decimalTypeOf } from './avro-logical-types.ts'
+import { AvroReader } from './avro-reader.ts'
 import { type AvroType, typeName } from './avro-types.ts'
 import type { JsonForm } from './format.ts'
 
@@ -16,6 +17,7 @@ const MAX_VALUES = 5_000_000
 const MAX_CHARACTERS = 64 * 1024 * 1024
 /** Longer decimals are shown as bytes: their digits take more than linear time. */
 const MAX_DECIMAL_BYTES = 512
+const REFUSALS = { errorClass: RangeError, earlyEnd: 'the data ends too early' }
 
 /** Writes the JSON of the types that may have a logical type. */
 export interface AvroScalars {
@@ -40,25 +42,19 @@ export function avroToJson(
   return text
 }
 
-class Decoding {
-  readonly #bytes: Buffer
+class Decoding extends AvroReader {
   readonly #form: JsonForm
   readonly #scalars: AvroScalars
-  #at = 0
   #depth = 0
   #values = 0
   #characters = 0
   readonly #maxValues: number
 
   constructor(bytes: Buffer, form: JsonForm, scalars: AvroScalars) {
+    super(bytes, REFUSALS)
     this.#form = form
     this.#scalars = scalars
-    this.#bytes = bytes
     this.#maxValues = Math.min(MAX_VALUES, FREE_VALUES + VALUES_PER_BYTE * bytes.length)
-  }
-
-  get rest(): number {
-    return this.#bytes.length - this.#at
   }
 
   value(type: AvroType): string {
@@ -71,7 +67,7 @@ class Decoding {
         return String(this.#take(1)[0] === 1)
       case 'int':
       case 'long':
-        return this.#scalars.integer(this.#long(), type)
+        return this.#scalars.integer(this.long(), type)
       case 'float':
         return numberText(this.#take(4).readFloatLE())
       case 'double':
@@ -83,9 +79,9 @@ class Decoding {
       case 'string':
         return JSON.stringify(this.#sized().toString('utf8'))
       case 'enum':
-        return this.#counted(JSON.stringify(chosen(type.symbols, this.#long())))
+        return this.#counted(JSON.stringify(chosen(type.symbols, this.long())))
       case 'union':
-        return this.#branch(chosen(type.branches, this.#long()))
+        return this.#branch(chosen(type.branches, this.long()))
       case 'array':
         return `[${this.#blocks(() => this.value(type.items))}]`
       case 'map':
@@ -111,8 +107,8 @@ class Decoding {
   #blocks(item: () => string): string {
     return this.#inside(() => {
       const items: string[] = []
-      for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
-        if (count < 0) this.#long()
+      for (let count = Number(this.long()); count !== 0; count = Number(this.long())) {
+        if (count < 0) this.long()
         for (let left = Math.abs(count); left > 0; left--) {
           items.push(item())
         }
@@ -136,34 +132,12 @@ class Decoding {
     return items.join()
   }
 
-  /** Reads a zigzag varint. */
-  #long(): bigint | number {
-    // Seven bytes fit a number, which is many times faster.
-    for (let at = this.#at, bits = 0, factor = 1; at < this.#at + 7; factor *= 128) {
-      const byte = this.#bytes[at++]
-      if (byte === undefined) break
-      bits += (byte & 0x7f) * factor
-      if (byte >= 0x80) continue
-      this.#at = at
-      return bits % 2 === 0 ? bits / 2 : -(bits + 1) / 2
-    }
-    let bits = 0n
-    for (let shift = 0n; shift < 70n; shift += 7n) {
-      const byte = this.#take(1)[0] ?? 0
-      bits |= BigInt(byte & 0x7f) << shift
-      if (byte < 0x80) return BigInt.asIntN(64, (bits >> 1n) ^ -(bits & 1n))
-    }
-    throw new RangeError('a number has more than 10 bytes')
-  }
-
   #sized(): Buffer {
-    return this.#take(Number(this.#long()))
+    return this.#take(Number(this.long()))
   }
 
   #take(length: number): Buffer {
-    if (length < 0 || length > this.rest) throw new RangeError('the data ends too early')
-    this.#at += length
-    return this.#bytes.subarray(this.#at - length, this.#at)
+    return this.bytes.subarray(this.skip(length), this.at)
   }
 }
 

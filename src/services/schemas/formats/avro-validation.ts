@@ -1,4 +1,5 @@
 import { MAX_NESTED } from '../../../base/json/json.ts'
+import { AvroReader } from './avro-reader.ts'
 import type { AvroType } from './avro-types.ts'
 import {
   MismatchError,
@@ -12,6 +13,11 @@ import {
 const FREE_VALUES = 100_000
 const VALUES_PER_BYTE = 16
 const STRING: AvroType = { kind: 'string', properties: [] }
+const REFUSALS = {
+  errorClass: MismatchError,
+  earlyEnd: 'the data ends too early',
+  negativeLength: 'its length is negative',
+}
 
 /**
  * Checks data in Avro's binary encoding. It is stricter than `avroToJson`, which shows what it can:
@@ -38,21 +44,15 @@ export function avroMismatch(
   }
 }
 
-class AvroCheck {
+class AvroCheck extends AvroReader<Uint8Array> {
   /** The path to the current value. Map entries appear by number, as their keys are user data. */
   readonly path: (string | number)[] = []
   values = 0
-  readonly #bytes: Uint8Array
   readonly #maxValues: number
-  #at = 0
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = bytes
+    super(bytes, REFUSALS)
     this.#maxValues = FREE_VALUES + VALUES_PER_BYTE * bytes.length
-  }
-
-  get rest(): number {
-    return this.#bytes.length - this.#at
   }
 
   value(type: AvroType): void {
@@ -63,33 +63,32 @@ class AvroCheck {
       case 'null':
         break
       case 'boolean':
-        if (this.#bytes[this.#skip(1)]! > 1)
-          throw new MismatchError('the boolean is neither 0 nor 1')
+        if (this.bytes[this.skip(1)]! > 1) throw new MismatchError('the boolean is neither 0 nor 1')
         break
       case 'int':
-        this.#number(32)
+        this.number(32)
         break
       case 'long':
-        this.#number(64)
+        this.number(64)
         break
       case 'float':
       case 'double':
-        this.#skip(type.kind === 'float' ? 4 : 8)
+        this.skip(type.kind === 'float' ? 4 : 8)
         break
       case 'fixed':
-        this.#skip(type.sizeBytes)
+        this.skip(type.sizeBytes)
         break
       case 'bytes':
-        this.#skip(this.#number(64))
+        this.skip(this.number(64))
         break
       case 'string':
-        requireUtf8(this.#bytes, this.#skip(this.#number(64)), this.#at)
+        requireUtf8(this.bytes, this.skip(this.number(64)), this.at)
         break
       case 'enum':
-        if (type.symbols[this.#number(32)] !== undefined) break
+        if (type.symbols[this.number(32)] !== undefined) break
         throw new MismatchError(`it is none of the ${type.symbols.length} symbols of ${type.name}`)
       case 'union': {
-        const branch = type.branches[this.#number(64)]
+        const branch = type.branches[this.number(64)]
         if (branch === undefined) {
           throw new MismatchError(`it is none of the ${type.branches.length} types of the union`)
         }
@@ -118,35 +117,13 @@ class AvroCheck {
   /** Checks an array's or a map's blocks. A negative count is followed by the block's size. */
   #blocks(key: AvroType | undefined, item: AvroType): void {
     let index = 0
-    for (let count = this.#number(64); count !== 0; count = this.#number(64)) {
-      const end = count < 0 ? this.#number(64) + this.#at : undefined
+    for (let count = this.number(64); count !== 0; count = this.number(64)) {
+      const end = count < 0 ? this.number(64) + this.at : undefined
       for (let left = Math.abs(count); left > 0; left--, index++) {
         if (key !== undefined) this.#inside(index, key)
         this.#inside(index, item)
       }
-      if (end !== undefined && end !== this.#at) throw new MismatchError('a block has a wrong size')
+      if (end !== undefined && end !== this.at) throw new MismatchError('a block has a wrong size')
     }
-  }
-
-  /** Reads a zigzag varint, exactly up to 2^52, which is beyond any length or index. */
-  #number(bits: 32 | 64): number {
-    const first = this.#bytes[this.#skip(1)]!
-    let value = first & 127
-    for (let shift = 7, factor = 128, byte = first; byte >= 128; shift += 7, factor *= 128) {
-      byte = this.#bytes[this.#skip(1)]!
-      if (bits - shift < 7 && byte >> (bits - shift) !== 0) {
-        throw new MismatchError(`a number has more than ${bits} bits`)
-      }
-      value += (byte & 127) * factor
-    }
-    return (first & 1) === 0 ? value / 2 : -(value + 1) / 2
-  }
-
-  /** Returns where the skipped bytes begin. */
-  #skip(length: number): number {
-    if (length < 0) throw new MismatchError('its length is negative')
-    if (length > this.rest) throw new MismatchError('the data ends too early')
-    this.#at += length
-    return this.#at - length
   }
 }

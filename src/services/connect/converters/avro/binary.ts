@@ -1,4 +1,5 @@
 /** The primitives of Avro's binary encoding. */
+import { AvroReader } from '../../../schemas/formats/avro-reader.ts'
 import { int64Of } from '../../data/values.ts'
 import { DataError } from '../../errors.ts'
 
@@ -12,17 +13,16 @@ const FREE_FIELDS = 500_000
 const FIELDS_PER_BYTE = 16
 const FIRST_BYTES = 16 * 1024
 const MAX_KEPT_BYTES = 1024 * 1024
+const REFUSALS = { errorClass: DataError, earlyEnd: 'they end too early' }
 
-export class Input {
-  readonly bytes: Buffer
-  at = 0
+export class Input extends AvroReader {
   /** How deep the reader is within records that contain themselves. */
   depth = 0
   #itemsLeft: number
   #fieldsLeft: number
 
   constructor(bytes: Buffer) {
-    this.bytes = bytes
+    super(bytes, REFUSALS)
     this.#itemsLeft = FREE_ITEMS + bytes.length
     this.#fieldsLeft = FREE_FIELDS + FIELDS_PER_BYTE * bytes.length
   }
@@ -32,22 +32,9 @@ export class Input {
     if (this.#fieldsLeft < 0) throw new DataError('they have far more fields than bytes')
   }
 
-  /** Variable length, least significant bits first, with the sign in the last bit. */
-  long(): number | bigint {
-    const start = this.at
-    // Seven bytes fit a number.
-    for (let bits = 0, factor = 1; this.at < start + 7; factor *= 128) {
-      const byte = this.bytes[this.skip(1)] ?? 0
-      bits += (byte & 0x7f) * factor
-      if (byte < 0x80) return bits % 2 === 0 ? bits / 2 : -(bits + 1) / 2
-    }
-    this.at = start
-    for (let bits = 0n, shift = 0n; shift < 70n; shift += 7n) {
-      const byte = this.bytes[this.skip(1)] ?? 0
-      bits |= BigInt(byte & 0x7f) << shift
-      if (byte < 0x80) return int64Of(BigInt.asIntN(64, (bits >> 1n) ^ -(bits & 1n)))
-    }
-    throw new DataError('a number has more than 10 bytes')
+  int64(): number | bigint {
+    const value = this.long()
+    return typeof value === 'number' ? value : int64Of(value)
   }
 
   integer(bits: 8 | 16 | 32): number {
@@ -62,14 +49,6 @@ export class Input {
 
   string(): string {
     return this.bytes.toString('utf8', this.skip(this.integer(32)), this.at)
-  }
-
-  /** Skips bytes, and returns the position at which they begin. */
-  skip(length: number): number {
-    if (length < 0 || this.at + length > this.bytes.length)
-      throw new DataError('they end too early')
-    this.at += length
-    return this.at - length
   }
 
   /** The last block is empty. A negative count is followed by the size of its block. */

@@ -76,7 +76,7 @@ class Translation {
         if (connectType === 'int16') return scalar(type, 'int16', (input) => input.integer(16))
         return scalar(type, 'int32', (input) => input.integer(32))
       case 'long':
-        return scalar(type, 'int64', (input) => input.long())
+        return scalar(type, 'int64', (input) => input.int64())
       case 'float':
         return scalar(type, 'float32', (input) => input.bytes.readFloatLE(input.skip(4)))
       case 'double':
