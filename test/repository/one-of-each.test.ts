@@ -57,3 +57,10 @@ it("one class reads the numbers of Avro's binary encoding", () => {
   const readers = filesWith(/& (127|0x7f)\b/).filter((path) => path.includes('avro'))
   expect(readers).toEqual(['src/services/schemas/formats/avro-reader.ts'])
 })
+
+it('there is one WebSocket server for whole messages, and one for streams of bytes', () => {
+  expect(filesWith(/\bWebSocketServer\b|Sec-WebSocket-Accept/i)).toEqual([
+    'src/env/node/web-socket-bytes.ts',
+    'src/env/node/web-socket.ts',
+  ])
+})

@@ -1,3 +1,8 @@
+/**
+ * The WebSocket server for MQTT and AMQP, which are streams of bytes. It cannot use `ws`, which
+ * holds each message until it is whole. A message may have any number of packets, so no limit of
+ * its size fits, and its bytes would escape the memory limits that the gateways apply to a socket.
+ */
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { type Chunk, inMemory } from '#protocol'

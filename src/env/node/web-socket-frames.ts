@@ -1,17 +1,26 @@
 /** The opcodes of WebSocket frames (RFC 6455). */
-
 export const OPCODE = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const
-export const CLOSE_CODE = { normal: 1000, protocolError: 1002, unsupportedData: 1003 } as const
+export const CLOSE_CODE = {
+  normal: 1000,
+  goingAway: 1001,
+  protocolError: 1002,
+  unsupportedData: 1003,
+} as const
 
 const FINAL = 0x80
 const RESERVED = 0x70
 const MASKED = 0x80
 const MAX_CONTROL_BYTES = 125
-const MASK_BYTES = 4
+export const MASK_BYTES = 4
+
+/** Returns the size of a frame's header, without the mask that a client adds. */
+export function headerBytes(payloadBytes: number): number {
+  return payloadBytes < 126 ? 2 : payloadBytes < 65_536 ? 4 : 10
+}
 
 /** Builds the header of a frame that the server sends. Each such frame is a whole message. */
 export function frameHeader(opcode: number, length: number): Buffer {
-  const header = Buffer.allocUnsafe(length < 126 ? 2 : length < 65_536 ? 4 : 10)
+  const header = Buffer.allocUnsafe(headerBytes(length))
   header[0] = FINAL | opcode
   header[1] = length < 126 ? length : length < 65_536 ? 126 : 127
   if (header.length === 4) header.writeUInt16BE(length, 2)

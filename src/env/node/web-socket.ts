@@ -1,12 +1,15 @@
+/**
+ * The WebSocket server for whole messages. The library `ws` joins their fragments, limits their
+ * size and checks that text is UTF-8, none of which `web-socket-bytes.ts` does.
+ */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { WebSocket } from 'ws'
 import type { HttpWebSocket, WebSocketAcceptor, WebSocketListener } from '../env.ts'
 import { NodeStream } from './http-stream.ts'
+import { CLOSE_CODE, headerBytes, MASK_BYTES } from './web-socket-frames.ts'
 
 const MAX_SILENT_PINGS = 4
-const NORMAL_CLOSURE = 1000
-const GOING_AWAY = 1001
 const TEXT = { binary: false }
 
 /** Resolves to undefined if the handshake is invalid, which `ws` tells the client. */
@@ -30,11 +33,6 @@ export async function acceptWebSocket(
     accepted.open(acceptor)
   })
   return accepted
-}
-
-/** Returns the size of the header of a client's frame, including its mask. */
-function frameHeaderBytes(payloadBytes: number): number {
-  return payloadBytes < 126 ? 6 : payloadBytes < 65_536 ? 8 : 14
 }
 
 export class NodeWebSocket extends NodeStream implements HttpWebSocket {
@@ -70,7 +68,7 @@ export class NodeWebSocket extends NodeStream implements HttpWebSocket {
     let bytes = 0
     let chunkBytes = 0
     const ended = ({ length }: Buffer) => {
-      bytes = Math.max(0, bytes - length - frameHeaderBytes(length))
+      bytes = Math.max(0, bytes - length - headerBytes(length) - MASK_BYTES)
     }
     this.#socket.prependListener('data', ({ length }: Buffer) => {
       chunkBytes = length
@@ -103,11 +101,11 @@ export class NodeWebSocket extends NodeStream implements HttpWebSocket {
   }
 
   end(): void {
-    this.#webSocket.close(NORMAL_CLOSURE)
+    this.#webSocket.close(CLOSE_CODE.normal)
   }
 
   goAway(): void {
-    this.#webSocket.close(GOING_AWAY, 'the server stops')
+    this.#webSocket.close(CLOSE_CODE.goingAway, 'the server stops')
   }
 
   protected send(chunk: Buffer): void {
