@@ -374,7 +374,7 @@ async function stopParts(
   replicas.stop()
   context.checkPool?.stop()
   const isMetadataClean = await controller.stop()
-  peers.close()
+  for (const each of peers) each.close()
   parts.timeouts?.stop()
   await controllerServer?.stop(STOP_DEADLINE_MS)
   const brokerEpoch = metadata.current.brokers.get(context.brokerId)?.brokerEpoch

@@ -8,10 +8,11 @@ import {
 } from '../config/listeners.ts'
 import { hasRole, isAlone } from '../config/node-roles.ts'
 import { NodeLogin, type NodeLoginOptions } from '../security/node-login.ts'
-import { BrokerLifecycle } from './controller/broker-lifecycle.ts'
+import { BrokerLifecycle, type BrokerLifecycleOptions } from './controller/broker-lifecycle.ts'
 import { BrokerPresence } from './controller/broker-presence.ts'
 import { Controller } from './controller/controller.ts'
 import { ControllerChannel } from './controller/controller-channel.ts'
+import type { ControllerOptions } from './controller/controller-options.ts'
 import { registeredFeatures } from './controller/features.ts'
 import { DiskWatch } from './disk-watch.ts'
 import type { LogManager } from './log/log-manager.ts'
@@ -24,7 +25,7 @@ import { AdaptiveTimeouts } from './quorum/adaptive-timeouts.ts'
 import { readFirstRecords } from './quorum/first-records.ts'
 import { LastLeader } from './quorum/last-leader.ts'
 import { quorumPlace } from './quorum/quorum-config.ts'
-import { RaftDriver } from './quorum/raft-driver.ts'
+import { RaftDriver, type RaftDriverOptions } from './quorum/raft-driver.ts'
 import type { PartitionAlterations } from './replica/isr-changes.ts'
 import { PeerLeader } from './replica/peer-leader.ts'
 import { ReplicaManager } from './replica/replica-manager.ts'
@@ -36,6 +37,9 @@ export interface OpenListeners {
   readonly ofClients: OpenListener[]
 }
 
+/** What the steps of `makeNode` share. */
+type NodeContext = ReturnType<typeof makeContext>
+
 /**
  * Creates this node's part in the cluster: metadata, quorum, connections to other nodes, replicas
  * and controller.
@@ -46,54 +50,15 @@ export function makeNode(
   open: OpenListeners,
   failed: (error: Error) => void,
 ) {
-  const { env, config, clusterClock: clock = env.clock } = options
-  const { random, logger } = env
-  const brokerId = config.get('node.id')
-  const [first] = logs.directories
-  assert(first !== undefined, 'there is a log directory')
-  const metadata = new MetadataStore(logs.clusterId)
-  followBrokerConfigs(metadata, config, { brokerId, logger })
-  const { clusterId } = logs
-  const timeouts = isAlone(config)
-    ? undefined
-    : new AdaptiveTimeouts({
-        clock,
-        logger: logger.child({ room: 'controller' }),
-        config,
-        isController: () => metadataLog.isCaughtUp,
-        mayFail: options.mayFail,
-      })
-  const sessionMsOf = (id: number) =>
-    timeouts?.sessionMsOf(id) ?? config.get('broker.session.timeout.ms')
-  const peersOf = (login: NodeLogin | undefined) =>
-    new Peers({
-      clock,
-      awakeClock: timeouts?.awakeClock,
-      network: env.network,
-      logger: logger.child({ room: 'client' }),
-      config,
-      clusterId,
-      nodeId: brokerId,
-      login,
-    })
+  const node = makeContext(options, logs, () => metadataLog.isCaughtUp)
+  const { env, config, clock, brokerId, metadata, timeouts } = node
   const { toBrokers, toControllers } = nodeLogins(options)
-  const [brokers, controllers] = [peersOf(toBrokers), peersOf(toControllers)]
-  const { path: directory, directoryId, wasClean } = first
+  const [brokers, controllers] = [makePeers(node, toBrokers), makePeers(node, toControllers)]
   const lastLeader = new LastLeader(clock, () => controller.brokers.longestSessionMs)
-  const metadataLog: RaftDriver = new RaftDriver({
-    env: { ...env, clock },
-    config,
-    directory,
-    clusterId,
-    nodeId: brokerId,
-    directoryId,
-    wasClean,
-    place: () => quorumPlace(config, open.ofController, directoryId, options.hostname),
+  const metadataLog: RaftDriver = makeMetadataLog(node, open, {
     peers: controllers,
     lastLeader,
-    timeouts,
     failed,
-    onWaiting: options.onWaiting,
   })
   logs.tasks.metadataLog = () => metadataLog.log
   const channel = isAlone(config)
@@ -108,92 +73,29 @@ export function makeNode(
         requestTimeoutMs: () => config.get('controller.quorum.request.timeout.ms'),
       })
   metadata.subscribe(() => channel?.leaveFormerLeader())
+  const silentLeaders = () => replicas.silentLeaders
   const lifecycle =
-    channel === undefined || !hasRole(config, 'broker')
-      ? undefined
-      : new BrokerLifecycle({
-          clock,
-          logger: logger.child({ room: 'controller' }),
-          brokerId,
-          metadata,
-          channel,
-          registration: () => registration(options, logs, open),
-          // The controller treats a disk that hangs like one that is full.
-          lacksRoom: () => logs.lacksRoom || logs.directories.some(({ isHung }) => isHung),
-          isCordoned: () => logs.areAllCordoned,
-          silentLeaders: () => replicas.silentLeaders,
-          mayHaveController: () => metadataLog.mayHaveLeader(),
-          followedAtMs: () =>
-            metadataLog.raft.leaderState?.majorityFollowedAtMs(clock.monotonicMs()),
-          maySleepAlone: options.clusterClock === undefined,
-          awakeClock: timeouts?.awakeClock,
-          grownSessionMs: () => sessionMsOf(metadata.current.controllerId),
-          heartbeatMs: () => config.get('broker.heartbeat.interval.ms'),
-          pollMs: options.lifecyclePollMs,
-          registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
-          failed,
-        })
-  const { ofBrokers: betweenBrokers } = nodeListeners(config)
+    channel && makeLifecycle(node, open, metadataLog, { channel, silentLeaders, failed })
+  const listenerName = nodeListeners(config).ofBrokers?.name ?? ''
   const brokerAt = (id: number) =>
-    new MovingPeer(brokers, () =>
-      metadata.current.brokers.get(id)?.endpoints.get(betweenBrokers?.name ?? ''),
-    )
-  leaveFencedBrokers(metadata, brokers, betweenBrokers?.name ?? '')
-  const replicas: ReplicaManager = new ReplicaManager({
-    clock,
-    logger: logger.child({ room: 'replica' }),
-    config,
-    logs,
-    metadata,
-    brokerId,
-    alterations: channel ?? noFollowers,
-    isInTouch: () => lifecycle?.lease.isValid ?? true,
-    hasYielded: () => lifecycle?.lease.hasYielded ?? false,
-    lease: lifecycle?.lease,
-    followerReports: lifecycle && { sessionMsOf, unanswered: () => lifecycle.unansweredFollowers },
-    connect: (leaderId) => new PeerLeader(brokerAt(leaderId)),
-  })
+    new MovingPeer(brokers, () => metadata.current.brokers.get(id)?.endpoints.get(listenerName))
+  leaveFencedBrokers(metadata, brokers, listenerName)
+  const replicas: ReplicaManager = makeReplicas(node, channel, lifecycle, brokerAt)
   // The replicas must subscribe to the metadata before the coordinators, so that the log of a
   // partition is already being opened when a coordinator learns of it.
   replicas.start()
-  const presence =
-    channel === undefined || !hasRole(config, 'controller')
-      ? undefined
-      : new BrokerPresence({
-          clock,
-          network: env.network,
-          metadata,
-          brokerId,
-          listenerName: betweenBrokers?.name,
-        })
-  presence?.start()
-  const controller: Controller = new Controller({
-    clock,
-    random,
-    logger: logger.child({ room: 'controller' }),
-    config,
-    brokerId,
+  const controller: Controller = makeController(node, {
     metadataLog,
     lastLeader,
-    timeouts,
-    store: metadata,
     partitions: replicas,
     remote: channel,
-    presence,
-    ignoresCase: logs.directories.some(({ ignoresCase }) => ignoresCase),
-    firstRecords: () => readFirstRecords(env.disk, directory),
   })
   const sessionMs = () => {
     const givenMs = lifecycle?.lease.sessionMs ?? 0
-    return Math.max(sessionMsOf(brokerId), Number.isFinite(givenMs) ? givenMs : 0)
+    return Math.max(node.sessionMsOf(brokerId), Number.isFinite(givenMs) ? givenMs : 0)
   }
+  const { logger } = env
   const diskWatch = new DiskWatch({ clock, logger, logs, replicas, metadataLog, sessionMs })
-  const peers = {
-    close: () => {
-      brokers.close()
-      controllers.close()
-    },
-  }
   return {
     brokerId,
     metadata,
@@ -205,8 +107,142 @@ export function makeNode(
     brokerAt,
     diskWatch,
     timeouts,
-    peers,
+    peers: [brokers, controllers],
   }
+}
+
+function makeContext(options: BrokerOptions, logs: LogManager, isController: () => boolean) {
+  const { env, config, mayFail, clusterClock: clock = env.clock } = options
+  const brokerId = config.get('node.id')
+  const [firstDirectory] = logs.directories
+  assert(firstDirectory !== undefined, 'there is a log directory')
+  const metadata = new MetadataStore(logs.clusterId)
+  followBrokerConfigs(metadata, config, { brokerId, logger: env.logger })
+  const timeouts = isAlone(config)
+    ? undefined
+    : new AdaptiveTimeouts({
+        clock,
+        logger: env.logger.child({ room: 'controller' }),
+        config,
+        isController,
+        mayFail,
+      })
+  const sessionMsOf = (id: number) =>
+    timeouts?.sessionMsOf(id) ?? config.get('broker.session.timeout.ms')
+  return { ...options, clock, logs, firstDirectory, brokerId, metadata, timeouts, sessionMsOf }
+}
+
+function makePeers(node: NodeContext, login: NodeLogin | undefined): Peers {
+  const { env, config, clock } = node
+  return new Peers({
+    clock,
+    awakeClock: node.timeouts?.awakeClock,
+    network: env.network,
+    logger: env.logger.child({ room: 'client' }),
+    config,
+    clusterId: node.logs.clusterId,
+    nodeId: node.brokerId,
+    login,
+  })
+}
+
+function makeMetadataLog(
+  node: NodeContext,
+  open: OpenListeners,
+  parts: Pick<RaftDriverOptions, 'peers' | 'lastLeader' | 'failed'>,
+): RaftDriver {
+  const { env, config, clock, timeouts, onWaiting } = node
+  const { path: directory, directoryId, wasClean } = node.firstDirectory
+  return new RaftDriver({
+    env: { ...env, clock },
+    config,
+    directory,
+    clusterId: node.logs.clusterId,
+    nodeId: node.brokerId,
+    directoryId,
+    wasClean,
+    place: () => quorumPlace(config, open.ofController, directoryId, node.hostname),
+    timeouts,
+    onWaiting,
+    ...parts,
+  })
+}
+
+/** Returns undefined if this node is no broker. */
+function makeLifecycle(
+  node: NodeContext,
+  open: OpenListeners,
+  metadataLog: RaftDriver,
+  parts: Pick<BrokerLifecycleOptions, 'channel' | 'silentLeaders' | 'failed'>,
+): BrokerLifecycle | undefined {
+  const { config, clock, logs, brokerId, metadata } = node
+  if (!hasRole(config, 'broker')) return undefined
+  return new BrokerLifecycle({
+    clock,
+    logger: node.env.logger.child({ room: 'controller' }),
+    brokerId,
+    metadata,
+    registration: () => registration(node, logs, open),
+    // The controller treats a disk that hangs like one that is full.
+    lacksRoom: () => logs.lacksRoom || logs.directories.some(({ isHung }) => isHung),
+    isCordoned: () => logs.areAllCordoned,
+    mayHaveController: () => metadataLog.mayHaveLeader(),
+    followedAtMs: () => metadataLog.raft.leaderState?.majorityFollowedAtMs(clock.monotonicMs()),
+    maySleepAlone: node.clusterClock === undefined,
+    awakeClock: node.timeouts?.awakeClock,
+    grownSessionMs: () => node.sessionMsOf(metadata.current.controllerId),
+    heartbeatMs: () => config.get('broker.heartbeat.interval.ms'),
+    pollMs: node.lifecyclePollMs,
+    registrationTimeoutMs: config.get('initial.broker.registration.timeout.ms'),
+    ...parts,
+  })
+}
+
+function makeReplicas(
+  { env, config, clock, logs, brokerId, metadata, sessionMsOf }: NodeContext,
+  channel: ControllerChannel | undefined,
+  lifecycle: BrokerLifecycle | undefined,
+  brokerAt: (id: number) => MovingPeer,
+): ReplicaManager {
+  return new ReplicaManager({
+    clock,
+    logger: env.logger.child({ room: 'replica' }),
+    config,
+    logs,
+    metadata,
+    brokerId,
+    alterations: channel ?? noFollowers,
+    isInTouch: () => lifecycle?.lease.isValid ?? true,
+    hasYielded: () => lifecycle?.lease.hasYielded ?? false,
+    lease: lifecycle?.lease,
+    followerReports: lifecycle && { sessionMsOf, unanswered: () => lifecycle.unansweredFollowers },
+    connect: (leaderId) => new PeerLeader(brokerAt(leaderId)),
+  })
+}
+
+function makeController(
+  { env, config, clock, logs, firstDirectory, brokerId, metadata, timeouts }: NodeContext,
+  parts: Pick<ControllerOptions, 'metadataLog' | 'lastLeader' | 'partitions' | 'remote'>,
+): Controller {
+  const listenerName = nodeListeners(config).ofBrokers?.name
+  const presence =
+    parts.remote === undefined || !hasRole(config, 'controller')
+      ? undefined
+      : new BrokerPresence({ clock, network: env.network, metadata, brokerId, listenerName })
+  presence?.start()
+  return new Controller({
+    clock,
+    random: env.random,
+    logger: env.logger.child({ room: 'controller' }),
+    config,
+    brokerId,
+    timeouts,
+    store: metadata,
+    presence,
+    ignoresCase: logs.directories.some(({ ignoresCase }) => ignoresCase),
+    firstRecords: () => readFirstRecords(env.disk, firstDirectory.path),
+    ...parts,
+  })
 }
 
 /** Fails the requests to a broker when it is fenced, since it may hang. */
