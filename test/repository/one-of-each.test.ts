@@ -64,3 +64,9 @@ it('there is one WebSocket server for whole messages, and one for streams of byt
     'src/env/node/web-socket.ts',
   ])
 })
+
+it('one function puts a noun into the plural', () => {
+  expect(filesWith(/=== 1 \? '' : 's'|\}s`\): string \{\n.* === 1/)).toEqual([
+    'src/base/plural.ts',
+  ])
+})

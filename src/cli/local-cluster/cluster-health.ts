@@ -1,5 +1,5 @@
+import { countWithNoun } from '../../base/plural.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
-import { counted } from '../logs/words.ts'
 import type { NodeView } from './node-process.ts'
 import type { ClusterStatus, NodeState, NodeStatus } from './supervisor.ts'
 
@@ -58,12 +58,16 @@ export function healthOf(status: ClusterStatus): ClusterHealth {
   const { withoutLeader = 0, underReplicated = 0 } = partitions ?? {}
   const grave = [
     ...(hasController ? [] : [noQuorum ?? 'no controller: none has been elected yet']),
-    ...(withoutLeader === 0 ? [] : [`${counted(withoutLeader, 'partition')} without a leader`]),
+    ...(withoutLeader === 0
+      ? []
+      : [`${countWithNoun(withoutLeader, 'partition')} without a leader`]),
   ]
   const slight = [
     ...status.nodes.flatMap(whyNotInService),
     ...nodes.filter(({ state }) => state === 'fenced').map(({ id }) => `node ${id} is fenced`),
-    ...(underReplicated === 0 ? [] : [`${counted(underReplicated, 'partition')} under-replicated`]),
+    ...(underReplicated === 0
+      ? []
+      : [`${countWithNoun(underReplicated, 'partition')} under-replicated`]),
   ]
   const ifAvailable = slight.length === 0 ? 'healthy' : 'degraded'
   return {
@@ -84,7 +88,7 @@ function whyNoQuorum(status: ClusterStatus): string | undefined {
   const up = voters.filter((id) => isUp(status, id)).length
   const majority = Math.floor(voters.length / 2) + 1
   if (up >= majority) return undefined
-  return `no quorum: ${up} of ${counted(voters.length, 'controller')} up, ${majority} needed`
+  return `no quorum: ${up} of ${countWithNoun(voters.length, 'controller')} up, ${majority} needed`
 }
 
 /** Reports whether a node may take part in the quorum. An unsupervised one is assumed to be up. */

@@ -1,5 +1,6 @@
 import { escapeControls } from '../../base/escape-controls.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { countWithNoun } from '../../base/plural.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { hasRole } from '../../config/node-roles.ts'
 import {
@@ -11,7 +12,6 @@ import {
 } from '../../launch/access-rule.ts'
 import { enabledServices, SERVICES } from '../../launch/table.ts'
 import { connectionString, hostOf } from '../../launch/variables.ts'
-import { counted } from '../logs/words.ts'
 import type { Style } from '../style.ts'
 import type { ClusterHealth, NodeHealth } from './cluster-health.ts'
 
@@ -89,9 +89,9 @@ function coloured(paint: Paint, node: NodeHealth | undefined, text: string): str
 /** Returns the figures, the verdict, and a line for each of its reasons. */
 function summary({ health, reasons, brokers, topics, partitions }: ClusterHealth): string[] {
   const figures = [
-    `${brokers.inService} of ${counted(brokers.total, 'broker')} in service`,
-    ...(topics === null ? [] : [counted(topics, 'topic')]),
-    ...(partitions === null ? [] : [counted(partitions.total, 'partition')]),
+    `${brokers.inService} of ${countWithNoun(brokers.total, 'broker')} in service`,
+    ...(topics === null ? [] : [countWithNoun(topics, 'topic')]),
+    ...(partitions === null ? [] : [countWithNoun(partitions.total, 'partition')]),
   ]
   const verdict = [
     health,

@@ -1,4 +1,5 @@
 import { escapeControls } from '../../base/escape-controls.ts'
+import { countWithNoun } from '../../base/plural.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import {
   baseOffsetOf,
@@ -20,7 +21,6 @@ import { readMarker } from '../../records/transaction-marker.ts'
 import type { Style } from '../style.ts'
 import { withoutMirrorSecrets } from './mirror-secrets.ts'
 import type { Output } from './output.ts'
-import { counted } from './words.ts'
 
 /** A batch at index `at` of `bytes`, and at `position` of its file. */
 export interface PlacedBatch {
@@ -92,7 +92,7 @@ function batchText({ bytes, at, position, size }: PlacedBatch): string {
   const producerId = producerIdOf(bytes, at)
   return [
     `offsets ${baseOffsetOf(bytes, at)} to ${lastOffsetOf(bytes, at)}`,
-    counted(recordCountOf(bytes, at), 'record'),
+    countWithNoun(recordCountOf(bytes, at), 'record'),
     `${size} bytes at ${position}`,
     `leader epoch ${leaderEpochOf(bytes, at)}`,
     ...(codec === undefined ? [] : [codec]),

@@ -1,6 +1,7 @@
 import { basename, dirname, resolve } from 'node:path'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { countWithNoun } from '../../base/plural.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { Checkpoints } from '../../broker/log/checkpoints.ts'
 import { fileName } from '../../broker/log/file-names.ts'
@@ -29,7 +30,7 @@ import type { LogsCommand } from './options.ts'
 import { Output, type Write } from './output.ts'
 import { PartitionPage } from './partition-page.ts'
 import { WalPage } from './wal-page.ts'
-import { counted, sizeText } from './words.ts'
+import { sizeText } from './words.ts'
 
 export interface LogsWorld {
   readonly disk: Disk
@@ -129,12 +130,12 @@ class Sum {
 
   toString(): string {
     const { partitions, bytes, lostOffsets, rebuildable } = this
-    const read = `${counted(partitions, 'partition')} checked, ${sizeText(bytes)} read`
+    const read = `${countWithNoun(partitions, 'partition')} checked, ${sizeText(bytes)} read`
     const count = `${lostOffsets === 0 ? 'no' : lostOffsets} records`
     const lost = this.isWalDamaged
       ? `the write-ahead log is damaged, ${count} known to be lost`
       : `${count} lost${this.hasBucket ? ' on this disk' : ''}`
-    const files = rebuildable === 0 ? '' : `, ${counted(rebuildable, 'file')} to rebuild`
+    const files = rebuildable === 0 ? '' : `, ${countWithNoun(rebuildable, 'file')} to rebuild`
     return `${read}: ${lost}${files}`
   }
 }
@@ -237,8 +238,8 @@ async function repair(
     for (const lock of locks) lock.release()
   }
   const left = repairs.filter(({ isDone }) => !isDone).length
-  const summary = `${counted(repairs.length - left, 'repair')} done, ${left} left`
-  await out.line(`${counted(partitions, 'partition')} checked: ${summary}`)
+  const summary = `${countWithNoun(repairs.length - left, 'repair')} done, ${left} left`
+  await out.line(`${countWithNoun(partitions, 'partition')} checked: ${summary}`)
   return left === 0 ? 0 : 1
 }
 

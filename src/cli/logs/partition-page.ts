@@ -1,4 +1,5 @@
 import { basename } from 'node:path'
+import { countWithNoun } from '../../base/plural.ts'
 import { fileName } from '../../broker/log/file-names.ts'
 import { reportPartition } from '../../broker/log/inspection/partition-report.ts'
 import type { SegmentReport } from '../../broker/log/inspection/segment-report.ts'
@@ -8,7 +9,7 @@ import type { Disk } from '../../env/env.ts'
 import type { Style } from '../style.ts'
 import { type Detail, showBatch, timeText } from './batch-lines.ts'
 import type { Output } from './output.ts'
-import { counted, sizeText } from './words.ts'
+import { sizeText } from './words.ts'
 
 /** Prints a partition in readable form: its segments, and optionally batches and records. */
 export class PartitionPage {
@@ -27,7 +28,7 @@ export class PartitionPage {
     const { logStartOffset, logEndOffset, recoveryPoint, segments } = report
     const size = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     const offsets = `offsets ${logStartOffset} to ${logEndOffset} (durable up to ${recoveryPoint})`
-    const facts = `${offsets}, ${counted(segments.length, 'segment')}, ${sizeText(size)}`
+    const facts = `${offsets}, ${countWithNoun(segments.length, 'segment')}, ${sizeText(size)}`
     await this.#out.line(`${this.#style.bold(basename(folder))}  ${facts}`)
     for (const segment of segments) {
       await this.#out.line(`  ${this.#style.accent(segmentText(segment))}`)
@@ -51,7 +52,7 @@ function segmentText(segment: SegmentReport): string {
   const { baseOffset, endOffset, batches, records, sizeBytes } = segment
   const { minTimestampMs, maxTimestampMs } = segment
   const times = batches === 0 ? '' : `, ${timeText(minTimestampMs)} to ${timeText(maxTimestampMs)}`
-  const content = `${counted(records, 'record')} in ${counted(batches, 'batch', 'batches')}`
+  const content = `${countWithNoun(records, 'record')} in ${countWithNoun(batches, 'batch', 'batches')}`
   const offsets = endOffset === baseOffset ? 'empty' : `up to offset ${endOffset - 1}`
   const name = fileName(baseOffset, '.log')
   return `${name}  ${offsets}, ${content}, ${sizeText(sizeBytes)}${times}`

@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import { escapeControls } from '../../base/escape-controls.ts'
+import { countWithNoun } from '../../base/plural.ts'
 import { offsetsText } from '../../broker/log/inspection/finding.ts'
 import { foldersByKey, isWalOutdated, OUTDATED } from '../../broker/log/inspection/wal-report.ts'
 import { walkWal } from '../../broker/log/inspection/wal-walk.ts'
@@ -16,7 +17,7 @@ import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../records/batch.t
 import type { Style } from '../style.ts'
 import { type Detail, showBatch } from './batch-lines.ts'
 import type { Output } from './output.ts'
-import { counted, sizeText } from './words.ts'
+import { sizeText } from './words.ts'
 
 /** Prints a file of the write-ahead log: its frames and entries, and optionally their batches. */
 export class WalPage {
@@ -42,7 +43,7 @@ export class WalPage {
         await this.#out.line(`  ! ${sizeBytes} bytes at position ${position} cannot be read`)
         continue
       }
-      const content = `${counted(entries.length, 'entry', 'entries')}, ${sizeText(sizeBytes)}`
+      const content = `${countWithNoun(entries.length, 'entry', 'entries')}, ${sizeText(sizeBytes)}`
       await this.#out.line(`  ${this.#style.accent(`frame at ${position}  ${content}`)}`)
       let at = position + FRAME_HEADER_BYTES
       for (const entry of entries) {
@@ -76,6 +77,6 @@ function entryText(
   if (first === undefined || last === undefined) return `${name}  empty`
   const offsets = offsetsText(baseOffsetOf(first, 0), lastOffsetOf(last, 0) + 1)
   const records = all.reduce((sum, batch) => sum + recordCountOf(batch, 0), 0)
-  const content = `${counted(records, 'record')} in ${counted(all.length, 'batch', 'batches')}`
+  const content = `${countWithNoun(records, 'record')} in ${countWithNoun(all.length, 'batch', 'batches')}`
   return `${name}  ${offsets}, ${content}, ${sizeText(batches.length)}`
 }

@@ -1,10 +1,7 @@
-/** Returns `1 record`, `2 records` and so on. */
-export function counted(count: number, one: string, many = `${one}s`): string {
-  return `${count} ${count === 1 ? one : many}`
-}
+import { countWithNoun } from '../../base/plural.ts'
 
 export function sizeText(bytes: number): string {
-  if (bytes < 1024) return counted(bytes, 'byte')
+  if (bytes < 1024) return countWithNoun(bytes, 'byte')
   return bytes < 1024 * 1024
     ? `${(bytes / 1024).toFixed(1)} KiB`
     : `${(bytes / 1024 / 1024).toFixed(1)} MiB`

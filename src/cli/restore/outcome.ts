@@ -1,3 +1,4 @@
+import { countWithNoun } from '../../base/plural.ts'
 import { isInternalTopic, TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import type { MovedOffset } from './clamped-groups.ts'
@@ -122,24 +123,23 @@ function lackingOf(topic: PlannedTopic, partitions: readonly PartitionOutcome[])
   const count = partitions.reduce((sum, { lackingOffsets }) => sum + (lackingOffsets ?? 0), 0)
   if (source === 'none') {
     const why = isCompacted ? 'compacted, so it cannot be tiered' : 'not tiered'
-    const had = count === 0 ? '' : `; it had got ${counted(count, 'offset')}`
+    const had = count === 0 ? '' : `; it had got ${countWithNoun(count, 'offset')}`
     return [`${name}: all records, since it was ${why}${had}`]
   }
   const aborted = partitions.reduce((sum, { abortedFrom }) => sum + abortedFrom.length, 0)
   const strays = topic.partitions.flatMap(({ found }) => found?.strays ?? [])
   const lacking = strays.map((key) => `the records of ${key}, which was set aside earlier`)
-  if (count > 0) lacking.push(`at least ${counted(count, 'offset')} that had not been uploaded`)
+  if (count > 0)
+    lacking.push(`at least ${countWithNoun(count, 'offset')} that had not been uploaded`)
   else if (source === 'tiered' && partitions.some((each) => each.lackingOffsets === null)) {
     lacking.push('all that had not been uploaded; how much that was is unknown')
   }
   if (aborted > 0) {
-    lacking.push(`${counted(aborted, 'transaction')} whose end had not been uploaded, now aborted`)
+    lacking.push(
+      `${countWithNoun(aborted, 'transaction')} whose end had not been uploaded, now aborted`,
+    )
   }
   return lacking.map((what) => `${name}: ${what}`)
-}
-
-export function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 /** The latest time that a date can have. Producers choose the timestamps of records. */

@@ -1,6 +1,7 @@
+import { countWithNoun } from '../../base/plural.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import { type Output, table } from '../tools/ottla/output.ts'
-import { counted, type Outcome } from './outcome.ts'
+import type { Outcome } from './outcome.ts'
 
 /** What the command line adds to the outcome. */
 export interface Circumstances {
@@ -57,7 +58,7 @@ function summaryOf(outcome: Outcome, { isDryRun, to }: Circumstances): string[] 
     ACL: acls,
     quota: quotas,
   })
-  const content = counts.map(([noun, count]) => counted(count, noun)).join(', ')
+  const content = counts.map(([noun, count]) => countWithNoun(count, noun)).join(', ')
   return [
     `Cluster ${clusterId} ${isDryRun ? 'can be restored' : `is in ${to}`}: ${content}.`,
     ...(backupTime === null

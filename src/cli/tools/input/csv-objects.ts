@@ -1,10 +1,11 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import { fieldNamed } from '../../../services/input/key-field.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type CsvHints, csvLayout, SAMPLE_LINES, widthOf } from './csv-layout.ts'
 import { type CsvRow, csvRows } from './csv-rows.ts'
 import type { JsonValue } from './json-values.ts'
 import { peek } from './peek.ts'
-import { counted, inLine, lineBreaksIn, shown } from './text.ts'
+import { inLine, lineBreaksIn, shown } from './text.ts'
 
 export interface CsvOptions extends CsvHints {
   /** Columns whose fields become JSON numbers. All others are strings. */
@@ -100,7 +101,7 @@ class Table {
       note(`line ${this.#headerLine} is the header, and no row is below it`)
     }
     if (this.#repeatedHeaders > 0) {
-      note(`skipped ${counted(this.#repeatedHeaders, 'line')} with the header again`)
+      note(`skipped ${countWithNoun(this.#repeatedHeaders, 'line')} with the header again`)
     }
     if (
       this.#last !== undefined &&
@@ -142,7 +143,7 @@ class Table {
         ? `it begins with ${shown(cells[0] ?? '')}; --pad-rows takes missing fields as empty`
         : 'quote a field that contains the delimiter, or name another with --delimiter'
       throw new ToolFailure(
-        `line ${line} has ${counted(isShort ? cells.length : widthOf(row), 'field')}, but the header ` +
+        `line ${line} has ${countWithNoun(isShort ? cells.length : widthOf(row), 'field')}, but the header ` +
           `in line ${this.#headerLine} has ${columns.length}; ${fix}${this.#hint()}`,
       )
     }

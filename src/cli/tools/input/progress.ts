@@ -1,6 +1,6 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import type { Clock } from '../../../env/env.ts'
 import type { Terminal } from '../../../env/terminal.ts'
-import { counted } from './text.ts'
 
 type Screen = Pick<Terminal, 'isWatched' | 'complain'>
 
@@ -36,7 +36,7 @@ export class Progress {
     this.#isShown = true
     const total = this.#totalBytes
     const share = total ? `${Math.min(100, Math.floor((100 * this.#readBytes) / total))}%, ` : ''
-    this.#terminal.complain(`${CLEAR_LINE}${share}${counted(sent, 'record')} sent`)
+    this.#terminal.complain(`${CLEAR_LINE}${share}${countWithNoun(sent, 'record')} sent`)
   }
 
   /** Erases the progress line, to make room for other output. */

@@ -1,9 +1,9 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { Producer, type ProducerOptions } from '../../../client/producer.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { InputRecord } from './input-records.ts'
-import { counted } from './text.ts'
 
 export interface SenderOptions extends Pick<ProducerOptions, 'acks' | 'codec' | 'onHeld'> {
   readonly topic: string
@@ -69,7 +69,7 @@ export class Sender {
 
   /** A line for the user that says how many records have reached the topic. */
   get summary(): string {
-    const sent = `sent ${counted(this.count, 'record')} to ${this.#options.topic}`
+    const sent = `sent ${countWithNoun(this.count, 'record')} to ${this.#options.topic}`
     if (this.failure === undefined) return sent
     const isMixed = this.#lastSentLine > this.failure.line
     const last = isMixed ? `, the last from line ${this.#lastSentLine}` : ''

@@ -8,10 +8,6 @@ export function lineBreaksIn(text: string): number {
   return text.match(/\r\n?|\n/g)?.length ?? 0
 }
 
-export function counted(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`
-}
-
 /** Runs `read`, and turns its `InputError` into a `ToolFailure` that names the line. */
 export function inLine<Value>(line: number, read: () => Value): Value {
   try {

@@ -1,3 +1,4 @@
+import { nounFor } from '../../../base/plural.ts'
 import { describeCluster, isController } from '../../../client/cluster-info.ts'
 import { alterConfigs, type ConfigChange, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -91,13 +92,13 @@ export async function clearThrottles(
   const all = new Set([...listed, ...wanted.flatMap(({ replicas }) => replicas)])
   const brokers = await availableOf(client, [...all], context)
   brokers.sort((left, right) => left - right)
-  print(`Clearing broker-level throttles on broker${brokers.length === 1 ? '' : 's'} ${brokers}`)
+  print(`Clearing broker-level throttles on ${nounFor(brokers.length, 'broker')} ${brokers}`)
   for (const id of brokers) {
     const resource = { type: ResourceType.broker, name: String(id) }
     await alterConfigs(client, resource, [...REPLICATION_RATES, MOVE_RATE].map(deletion))
   }
   const topics = [...new Set(wanted.map(({ topic }) => topic))].sort()
-  print(`Clearing topic-level throttles on topic${topics.length === 1 ? '' : 's'} ${topics}`)
+  print(`Clearing topic-level throttles on ${nounFor(topics.length, 'topic')} ${topics}`)
   for (const name of topics) {
     const resource = { type: ResourceType.topic, name }
     await alterConfigs(client, resource, [LEADERS, FOLLOWERS].map(deletion))

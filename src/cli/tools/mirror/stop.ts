@@ -1,10 +1,11 @@
 import { ErrorCode, type MirrorDescription, type ProducerPace, type StopProgress } from '#protocol'
+import { countWithNoun } from '../../../base/plural.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ToolContext } from '../context.ts'
 import type { Output } from '../ottla/output.ts'
 import { ask } from './ask.ts'
-import { counted, lagText } from './views.ts'
+import { lagText } from './views.ts'
 import { seconds, Waiting } from './waiting.ts'
 
 export interface StopPlan {
@@ -117,7 +118,7 @@ function progressText(progress: StopProgress, isWritten: boolean, quiet: string)
     undecided,
     readingGroups: [group],
   } = progress
-  const lag = `lag ${counted(lagRecords ?? 0, 'record')}`
+  const lag = `lag ${countWithNoun(lagRecords ?? 0, 'record')}`
   if (isWritten) return `${lag}; producers still write at the source`
   if (undecided.length > 0) return `${lag}; a transaction is open at the source in ${undecided[0]}`
   if (group !== undefined) return `${lag}; stop the consumers at the source of the group ${group}`

@@ -1,16 +1,13 @@
 import type { CopyStatus, MirrorDescription } from '#protocol'
 import { groupBy } from '../../../base/group-by.ts'
+import { countWithNoun } from '../../../base/plural.ts'
 import { secondsText } from '../moves/amounts.ts'
 import { facts, type Output, table } from '../ottla/output.ts'
 
 const MAX_NAMES = 5
 
 export function lagText({ lagRecords, lagMs }: Pick<CopyStatus, 'lagRecords' | 'lagMs'>): string {
-  return lagRecords === null ? '' : `${counted(lagRecords, 'record')}, ${timeText(lagMs)}`
-}
-
-export function counted(count: number, thing: string): string {
-  return `${count} ${thing}${count === 1 ? '' : 's'}`
+  return lagRecords === null ? '' : `${countWithNoun(lagRecords, 'record')}, ${timeText(lagMs)}`
 }
 
 function timeText(ms: number | null): string {
@@ -34,7 +31,7 @@ export function listView(mirrors: readonly MirrorDescription[]): Output {
 export function mirrorView(mirror: MirrorDescription, nowMs: number, byPartition = false): Output {
   const { name, state, source, sourceClusterId, patterns, excludedPatterns, syncedAtMs } = mirror
   const isRunning = state === 'copying' || state === 'failing'
-  const counts = `${counted(mirror.groupCount, 'group')}, ${counted(mirror.aclCount, 'ACL')}`
+  const counts = `${countWithNoun(mirror.groupCount, 'group')}, ${countWithNoun(mirror.aclCount, 'ACL')}`
   const ago = syncedAtMs === null ? '' : `${timeText(Math.max(0, nowMs - syncedAtMs))} ago`
   const missed = mirror.topics.reduce((sum, { missedRecords }) => sum + missedRecords, 0)
   const head = facts(`mirror ${name}`, [
@@ -43,7 +40,7 @@ export function mirrorView(mirror: MirrorDescription, nowMs: number, byPartition
     ...(patterns.length > 0 ? [['patterns', patterns.join(' ')] as const] : []),
     ...(excludedPatterns.length > 0 ? [['excluded', excludedPatterns.join(' ')] as const] : []),
     ...(isRunning ? [['lag', lagText(mirror)] as const] : []),
-    ...(missed > 0 ? [['missed', counted(missed, 'record')] as const] : []),
+    ...(missed > 0 ? [['missed', countWithNoun(missed, 'record')] as const] : []),
     ...(isRunning ? [['synced', ago && `${counts}, ${ago}`] as const] : []),
   ])
   const rows = byPartition ? partitionTable(mirror) : topicTable(mirror)

@@ -1,10 +1,10 @@
 import { groupBy } from '../../../base/group-by.ts'
+import { countWithNoun } from '../../../base/plural.ts'
 import { CORDON_KEY, Cordon } from '../../../client/balance/cordon.ts'
 import { bytesOf, Mover } from '../../../client/balance/mover.ts'
 import type { Throttle } from '../../../client/balance/throttle.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ToolContext } from '../context.ts'
-import { counted } from '../input/text.ts'
 import { reasonOf } from '../ottla/run-command.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { bytesText } from './amounts.ts'
@@ -47,7 +47,7 @@ export async function carryOut(
     for (const id of [...plan.cordoned, ...cordon.nodeIds]) {
       context.complain(`Node ${id} stays cordoned. To end that: ${unsetting(id, [CORDON_KEY])}`)
     }
-    const done = `${mover.doneCount} of ${counted(moves.length, 'partition')} done`
+    const done = `${mover.doneCount} of ${countWithNoun(moves.length, 'partition')} done`
     throw new ToolFailure(`${explained(error)}: ${done}; ${state}`)
   }
   await removeThrottle(context, throttle).catch((error: unknown) => {
@@ -59,10 +59,10 @@ export async function carryOut(
   const unelected = await mover.elect([...elections, ...moves])
   if (unelected > 0) {
     context.complain(
-      `The preferred leader of ${counted(unelected, 'partition')} does not lead yet; ottla kafka-leader-election elects it once it is in sync.`,
+      `The preferred leader of ${countWithNoun(unelected, 'partition')} does not lead yet; ottla kafka-leader-election elects it once it is in sync.`,
     )
   }
-  const done = `Done: ${counted(moves.length, 'partition')} changed, ${bytesText(bytesOf(moves))} copied.`
+  const done = `Done: ${countWithNoun(moves.length, 'partition')} changed, ${bytesText(bytesOf(moves))} copied.`
   return [
     ...(moves.length + elections.length === 0 ? [] : [moves.length === 0 ? 'Done.' : done]),
     ...(isLeftOver ? ['The throttle of an earlier run is removed.'] : []),

@@ -1,10 +1,10 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { countWithNoun } from '../../../base/plural.ts'
 import type { PlannedMove } from '../../../client/balance/mover.ts'
 import { plan } from '../../../client/balance/planner.ts'
 import type { Survey, SurveyedPartition } from '../../../client/balance/survey.ts'
 import type { Throttle } from '../../../client/balance/throttle.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
-import { counted } from '../input/text.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { bytesText } from './amounts.ts'
 
@@ -92,7 +92,7 @@ function requireNoOtherMoves({ partitions }: Survey, throttle: Throttle): void {
   const [first] = others
   if (first === undefined) return
   throw new ToolFailure(
-    `another tool is moving ${counted(others.length, 'partition')}, such as ${partitionKey(first)}: ` +
+    `another tool is moving ${countWithNoun(others.length, 'partition')}, such as ${partitionKey(first)}: ` +
       'wait for that (ottla kafka-reassign-partitions --list), or cancel it',
   )
 }
@@ -129,7 +129,7 @@ function requireNodes({ nodes, partitions }: Survey, drained: readonly number[])
 function requireAllTopics({ hiddenTopicCount }: Survey): void {
   if (hiddenTopicCount === 0) return
   throw new ToolFailure(
-    `a drain must see all topics, and you may not describe ${counted(hiddenTopicCount, 'topic')}`,
+    `a drain must see all topics, and you may not describe ${countWithNoun(hiddenTopicCount, 'topic')}`,
   )
 }
 

@@ -1,8 +1,8 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import { bytesOf } from '../../../client/balance/mover.ts'
 import { addedBy } from '../../../client/balance/planner.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
 import { paragraph } from '../../columns.ts'
-import { counted } from '../input/text.ts'
 import { type Output, table } from '../ottla/output.ts'
 import { bytesText, secondsText } from './amounts.ts'
 import type { MovePlan } from './move-plan.ts'
@@ -76,10 +76,10 @@ function summaryOf({ nodes, moves, elections, toCordon }: MovePlan, rate: number
   const count = moves.reduce((sum, move) => sum + addedBy(move).length, 0)
   const most = Math.max(0, ...nodes.flatMap((node) => [node.sentBytes, node.fetchedBytes]))
   const time = `about ${secondsText(Math.max(1, most / rate))} at ${bytesText(rate)}/s per node`
-  const copies = `${counted(count, 'replica')} to move, with ${bytesText(bytesOf(moves))}: ${time}.`
+  const copies = `${countWithNoun(count, 'replica')} to move, with ${bytesText(bytesOf(moves))}: ${time}.`
   return [
     ...(count === 0 ? [] : [copies]),
-    ...(elections.length === 0 ? [] : [`${counted(elections.length, 'leader')} to change.`]),
+    ...(elections.length === 0 ? [] : [`${countWithNoun(elections.length, 'leader')} to change.`]),
     ...toCordon.map((id) => `Node ${id} will be cordoned, so that it gets no new partitions.`),
   ]
 }

@@ -1,3 +1,4 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import { type Survey, surveyCluster } from '../../../client/balance/survey.ts'
 import { Throttle } from '../../../client/balance/throttle.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -5,7 +6,6 @@ import { paragraph } from '../../columns.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { counted } from '../input/text.ts'
 import type { Output } from '../ottla/output.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { bytesText, rateOf } from './amounts.ts'
@@ -74,7 +74,8 @@ async function notesOn(
   const notes = nodes
     .filter(({ isCordoned }) => isCordoned)
     .map(({ id }) => `Node ${id} is cordoned, and gets no replicas.`)
-  if (started > 0) notes.push(`This takes over ${counted(started, 'move')} of an earlier run.`)
+  if (started > 0)
+    notes.push(`This takes over ${countWithNoun(started, 'move')} of an earlier run.`)
   for (const { node, key, bytesPerSecond } of await throttle.foreignRates(
     nodes.map(({ id }) => id),
   )) {
@@ -82,7 +83,7 @@ async function notesOn(
   }
   if (hiddenTopicCount > 0) {
     notes.push(
-      `The plan leaves out ${counted(hiddenTopicCount, 'topic')} that you may not describe.`,
+      `The plan leaves out ${countWithNoun(hiddenTopicCount, 'topic')} that you may not describe.`,
     )
   }
   return notes

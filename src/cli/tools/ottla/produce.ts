@@ -1,3 +1,4 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { ConflictError } from '../../../client/refused-records.ts'
 import { expectedOffsetOf } from '../../../records/expected-offset.ts'
@@ -10,7 +11,6 @@ import { type InputRecord, inputRecords, singleRecord } from '../input/input-rec
 import { openInput } from '../input/open-input.ts'
 import { Progress } from '../input/progress.ts'
 import { Sender } from '../input/sender.ts'
-import { counted } from '../input/text.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Noun } from './command.ts'
@@ -115,7 +115,7 @@ async function produce(
         throw withExitCode(error, error)
       })
       .finally(() => progress.clear())
-    const sent = `sent ${counted(stored.count, 'record')} to ${topic}`
+    const sent = `sent ${countWithNoun(stored.count, 'record')} to ${topic}`
     return done(`${sent}; the key is at offset ${stored.offset}`, { topic, ...stored })
   }
   let fault: unknown
@@ -133,7 +133,7 @@ async function produce(
   }
   if (sender.movedCount > 0) {
     note(
-      `${counted(sender.movedCount, 'record')} came from partitions that ${topic} does not have, and ` +
+      `${countWithNoun(sender.movedCount, 'record')} came from partitions that ${topic} does not have, and ` +
         'went to others; --repartition chooses by the key for all',
     )
   }

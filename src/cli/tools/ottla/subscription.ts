@@ -1,3 +1,4 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import { durationMs } from '../../../embed/duration.ts'
 import { GatewayRefusal } from '../../../embed/gateway-call.ts'
 import {
@@ -10,7 +11,6 @@ import { pause } from '../../../env/pause.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { counted } from '../input/text.ts'
 import { TIME_FORMS, timeOf } from '../moments.ts'
 import type { Command, Noun } from './command.ts'
 import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
@@ -186,7 +186,7 @@ async function redrive(...[subscriptions, name, options, context]: Parameters<Ru
   const begun = await subscriptions.redrive(name)
   const last = options.has('no-wait') ? begun : await afterRedrive(subscriptions, begun, context)
   const { total = 0, done: sent = 0, failed = 0 } = last.redrive ?? {}
-  const letters = counted(total, 'dead letter')
+  const letters = countWithNoun(total, 'dead letter')
   if (total === 0) return done(`${name} has no dead letters`, last)
   if (sent < total) {
     const rest = last.state === 'active' ? '' : `; it is ${last.state}, and they wait for resume`

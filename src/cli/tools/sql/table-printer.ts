@@ -1,9 +1,9 @@
 import { escapeControls } from '../../../base/escape-controls.ts'
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
+import { countWithNoun } from '../../../base/plural.ts'
 import type { Column } from '../../../services/sql/adhoc/session.ts'
 import { cellText } from '../../../services/sql/engine/values.ts'
 import type { Style } from '../../style.ts'
-import { counted } from '../input/text.ts'
 import type { Printer } from './printer.ts'
 
 const GAP = '  '
@@ -42,7 +42,7 @@ export class TablePrinter implements Printer {
     const lines = this.#lines()
     if (this.#terminalWidth === undefined) return lines
     const advice = this.#hasCut ? '; -o json shows what is cut' : ''
-    return `${lines}${this.#style.dim(counted(this.#count, 'row') + advice)}\n`
+    return `${lines}${this.#style.dim(countWithNoun(this.#count, 'row') + advice)}\n`
   }
 
   #lines(): string {

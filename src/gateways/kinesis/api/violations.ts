@@ -1,3 +1,4 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import { validationError } from './errors.ts'
 
 export interface Bounds {
@@ -50,7 +51,7 @@ export class Violations {
   throwIfAny(): void {
     const { length } = this.#messages
     if (length === 0) return
-    const count = `${length} validation error${length === 1 ? '' : 's'}`
+    const count = countWithNoun(length, 'validation error')
     throw validationError(`${count} detected: ${this.#messages.join('; ')}`)
   }
 }

@@ -6,7 +6,7 @@ import { type Loaded, useView } from './loading.ts'
 import { Notices } from './notices.tsx'
 import { type Place, placeOf, usePlace } from './place.ts'
 import { Session } from './service.tsx'
-import { counted } from './words.ts'
+import { formatCount } from './words.ts'
 
 type Page = FunctionComponent<Place>
 
@@ -103,10 +103,10 @@ function Health({ cluster: { data, problem } }: { readonly cluster: Loaded<Clust
   if (data === undefined) return null
   const { leaderless, underReplicated, brokers } = data
   if (leaderless > 0) {
-    return <span class="health bad">{counted(leaderless, 'partition')} without a leader</span>
+    return <span class="health bad">{formatCount(leaderless, 'partition')} without a leader</span>
   }
   if (underReplicated > 0) {
-    return <span class="health busy">{counted(underReplicated, 'partition')} not in sync</span>
+    return <span class="health busy">{formatCount(underReplicated, 'partition')} not in sync</span>
   }
-  return <span class="health good">{counted(brokers.length, 'broker')}</span>
+  return <span class="health good">{formatCount(brokers.length, 'broker')}</span>
 }

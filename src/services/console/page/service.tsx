@@ -6,7 +6,7 @@ import { MayWrite } from './dialog.tsx'
 import { Finder } from './inputs.tsx'
 import { useView } from './loading.ts'
 import { Pager, Table, type TableProps, WhenLoaded } from './parts.tsx'
-import { counted } from './words.ts'
+import { formatCount } from './words.ts'
 
 export const Session = createContext<SessionData | undefined>(undefined)
 
@@ -73,7 +73,7 @@ export function ServiceList<Row>({ path, noun, query, empty, ...table }: ListPro
     <>
       <div class="tools">
         <Finder label={`Find a ${noun}`} query={query} />
-        <span class="aside">{loaded.data && counted(total.current, noun)}</span>
+        <span class="aside">{loaded.data && formatCount(total.current, noun)}</span>
       </div>
       <WhenLoaded loaded={loaded}>
         {({ rows }) => (

@@ -1,3 +1,5 @@
+import { nounFor } from '../../../base/plural.ts'
+
 const integers = new Intl.NumberFormat('en')
 const UNITS = ['B', 'KB', 'MB', 'GB', 'TB']
 
@@ -6,9 +8,9 @@ export function count(value: number | null | undefined): string {
   return value === undefined || value === null ? '–' : integers.format(value)
 }
 
-/** Formats a count with its noun, as `3 topics` or `1 topic`. */
-export function counted(value: number, noun: string): string {
-  return `${count(value)} ${noun}${value === 1 ? '' : 's'}`
+/** Formats a count with its noun, as `1,234 topics` or `1 topic`. */
+export function formatCount(value: number, noun: string): string {
+  return `${count(value)} ${nounFor(value, noun)}`
 }
 
 /** Formats bytes as `1.2 MB`. */

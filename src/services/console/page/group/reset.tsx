@@ -7,7 +7,7 @@ import { change, request } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
 import { changed, pathOf } from '../place.ts'
-import { count, counted, sumOf } from '../words.ts'
+import { count, formatCount, sumOf } from '../words.ts'
 
 const DESTINATIONS: Options = [
   ['earliest', 'the oldest record'],
@@ -45,7 +45,7 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
   return (
     <Dialog
       title={`Reset the offsets of ${groupId}`}
-      action={plan === undefined ? 'Preview' : `Reset ${counted(plan.length, 'offset')}`}
+      action={plan === undefined ? 'Preview' : `Reset ${formatCount(plan.length, 'offset')}`}
       isDestructive={plan !== undefined}
       isDisabled={plan !== undefined && (plan.length === 0 || members.length > 0)}
       back={plan && (() => setPlan(undefined))}
@@ -53,7 +53,7 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
     >
       {members.length > 0 && (
         <p class="warning">
-          The group has {counted(members.length, 'member')}. Offsets can be reset once all have
+          The group has {formatCount(members.length, 'member')}. Offsets can be reset once all have
           stopped.
         </p>
       )}
@@ -89,7 +89,7 @@ function Preview({ plan }: { readonly plan: readonly OffsetChange[] }) {
   return (
     <>
       <p>
-        The group will read <strong>{counted(again, 'record')} again</strong> and{' '}
+        The group will read <strong>{formatCount(again, 'record')} again</strong> and{' '}
         <strong>skip {count(skipped)}</strong>.
       </p>
       <Table

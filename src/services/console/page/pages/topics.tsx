@@ -7,7 +7,7 @@ import { ask, changed, type Place, placeOf } from '../place.ts'
 import { CreateTopic } from '../topic/changes.tsx'
 import { RecordPage } from '../topic/record.tsx'
 import { Topic } from '../topic/topic.tsx'
-import { count, counted, size } from '../words.ts'
+import { count, formatCount, size } from '../words.ts'
 
 export function Page({ parts: [name, tab = 'records', partition, offset], query }: Place) {
   if (name === undefined) return <Topics query={query} />
@@ -36,7 +36,7 @@ function Topics({ query }: Pick<Place, 'query'>) {
       <div class="tools">
         <Finder label="Find a topic" query={query} />
         <Check label="internal" state={[showsInternal, showInternal]} />
-        <span class="aside">{loaded.data && counted(topics.length, 'topic')}</span>
+        <span class="aside">{loaded.data && formatCount(topics.length, 'topic')}</span>
       </div>
       <WhenLoaded loaded={loaded}>
         {() => <TopicTable topics={topics} search={query.get('search') ?? ''} />}

@@ -7,7 +7,7 @@ import { useView } from '../loading.ts'
 import { Facts, Heading, Trouble, WhenLoaded } from '../parts.tsx'
 import { type Place, pathOf, placeOf } from '../place.ts'
 import { ServiceList, Session, WithService } from '../service.tsx'
-import { count, counted, time } from '../words.ts'
+import { count, formatCount, time } from '../words.ts'
 
 const TAG_CLASSES = { active: 'good', paused: '', disabled: 'bad' }
 
@@ -134,7 +134,7 @@ function Buttons({ webhook }: { readonly webhook: WebhookRow }) {
           request={[`${path}/redrive`, {}]}
           done="The redrive has begun."
         >
-          This sends its {counted(deadLetters ?? 0, 'dead letter')} to the receiver again.
+          This sends its {formatCount(deadLetters ?? 0, 'dead letter')} to the receiver again.
         </Confirm>
       )}
       <Confirm

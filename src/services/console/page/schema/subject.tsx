@@ -10,7 +10,7 @@ import { useView } from '../loading.ts'
 import { Facts, Heading, Trouble, WhenLoaded } from '../parts.tsx'
 import { ask, changed, pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
-import { count, counted } from '../words.ts'
+import { count, formatCount } from '../words.ts'
 import { lineDiff } from './line-diff.ts'
 
 interface SubjectProps {
@@ -146,8 +146,9 @@ function Comparison({ before, after }: Readonly<Record<'before' | 'after', Schem
   return (
     <>
       <p role="status">
-        From version {before.version} to {after.version}: {counted(linesThatAre('added'), 'line')}{' '}
-        added, {count(linesThatAre('removed'))} removed.
+        From version {before.version} to {after.version}:{' '}
+        {formatCount(linesThatAre('added'), 'line')} added, {count(linesThatAre('removed'))}{' '}
+        removed.
       </p>
       <pre class="schema diff">
         {lines.map(({ text, change }) => {

@@ -1,6 +1,6 @@
 import type { Cell, ResultData } from '../../../sql/data.ts'
 import { Table } from '../parts.tsx'
-import { count, counted, duration } from '../words.ts'
+import { count, duration, formatCount } from '../words.ts'
 import { csvOf, isNumber, textOf } from './cells.ts'
 import { ResultChart } from './result-chart.tsx'
 
@@ -20,7 +20,7 @@ export function Result({
   return (
     <section class="result" aria-label="Result">
       <div class="tools">
-        <strong>{counted(rows.length, 'row')}</strong>
+        <strong>{formatCount(rows.length, 'row')}</strong>
         <span class="dim">in {duration(seconds)}</span>
         <button type="button" class="aside" onClick={() => download(result)}>
           Download CSV

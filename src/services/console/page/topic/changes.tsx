@@ -8,7 +8,7 @@ import { change, request } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
 import { changed, pathOf, placeOf } from '../place.ts'
-import { count, counted, sumOf } from '../words.ts'
+import { count, formatCount, sumOf } from '../words.ts'
 import { useShownTopic } from './shown-topic.ts'
 
 export interface TopicDialogProps extends Closing {
@@ -88,7 +88,7 @@ export function DeleteTopic({ topic, close }: TopicDialogProps) {
     >
       <p class="warning">
         This deletes the topic with its{' '}
-        {records === undefined ? 'records' : counted(records, 'record')}, and the offsets that
+        {records === undefined ? 'records' : formatCount(records, 'record')}, and the offsets that
         groups have in it. It cannot be undone.
       </p>
       <Text label="Type the name of the topic to confirm" state={typed} isRequired />
@@ -101,7 +101,7 @@ export function AddPartitions({ topic: { name, partitions }, close }: TopicDialo
   const shown = useShownTopic()
   const submit = async () => {
     await change(shown(pathOf('topics', name, 'partitions')), { partitions: Number(total[0]) })
-    notify(`${name} has ${counted(Number(total[0]), 'partition')} now.`)
+    notify(`${name} has ${formatCount(Number(total[0]), 'partition')} now.`)
     close()
   }
   return (
@@ -132,7 +132,7 @@ export function Trim({
   const partition = useState('')
   const [plan, setPlan] = useState<readonly OffsetChange[]>()
   const deleted = ({ offset, current = offset }: OffsetChange) => offset - current
-  const total = counted(sumOf(plan ?? [], deleted), 'record')
+  const total = formatCount(sumOf(plan ?? [], deleted), 'record')
   const submit = async () => {
     if (plan === undefined) {
       const query = changed(new URLSearchParams(), { to, partition: partition[0] })

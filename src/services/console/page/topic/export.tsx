@@ -5,7 +5,7 @@ import { Choice, type Options } from '../inputs.tsx'
 import { request, useView } from '../loading.ts'
 import { WhenLoaded } from '../parts.tsx'
 import { changed, pathOf } from '../place.ts'
-import { counted } from '../words.ts'
+import { formatCount } from '../words.ts'
 
 const FORMATS: Options = [
   ['jsonl', 'JSON Lines'],
@@ -46,8 +46,8 @@ export function Export({ topic, query, close }: ExportProps) {
       <WhenLoaded loaded={loaded}>
         {({ offsets }) => (
           <p>
-            {isFiltered ? 'All that the search finds in' : 'Up to'} {counted(offsets, 'record')},
-            the oldest first and one partition after the other.
+            {isFiltered ? 'All that the search finds in' : 'Up to'} {formatCount(offsets, 'record')}
+            , the oldest first and one partition after the other.
           </p>
         )}
       </WhenLoaded>

@@ -4,7 +4,7 @@ import { Opener } from '../dialog.tsx'
 import { Check, Committed, type Options, partitionOptions, Select } from '../inputs.tsx'
 import { Trouble } from '../parts.tsx'
 import { ask, changed } from '../place.ts'
-import { count, counted, localTime, time, zone } from '../words.ts'
+import { count, formatCount, localTime, time, zone } from '../words.ts'
 import { Export } from './export.tsx'
 import { AddCondition, Conditions } from './filter.tsx'
 import { keyOf, useRecords } from './reading.ts'
@@ -143,7 +143,7 @@ function Rest({
       {isSearch && (
         <span class="dim" role="status">
           {records.length === 0 ? 'Nothing found yet' : `${count(records.length)} found`} in{' '}
-          {counted(last.scanned, 'record')}; {count(last.left)} are left.
+          {formatCount(last.scanned, 'record')}; {count(last.left)} are left.
         </span>
       )}
     </div>

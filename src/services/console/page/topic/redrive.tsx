@@ -5,7 +5,7 @@ import { get, send } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table, Trouble } from '../parts.tsx'
 import { changed, pathOf } from '../place.ts'
-import { count, counted, sumOf } from '../words.ts'
+import { count, formatCount, sumOf } from '../words.ts'
 import { recordPlace } from './sending.tsx'
 import { useShownTopic } from './shown-topic.ts'
 
@@ -49,7 +49,7 @@ export function Redrive({ topic, query, close }: RedriveProps) {
       setDone(sum)
     }
     if (sum.failed.length > 0 && !hasLeft.current) return
-    notify(`Sent ${count(sum.sent)} of ${counted(total, 'record')} again.`)
+    notify(`Sent ${count(sum.sent)} of ${formatCount(total, 'record')} again.`)
     close()
   }
   const isReady = plan?.left === 0 && total > 0 && done?.step?.left !== 0
@@ -57,7 +57,11 @@ export function Redrive({ topic, query, close }: RedriveProps) {
     <Dialog
       title="Redrive dead letters"
       action={
-        isReady ? (done === undefined ? `Redrive ${counted(total, 'record')}` : 'Go on') : undefined
+        isReady
+          ? done === undefined
+            ? `Redrive ${formatCount(total, 'record')}`
+            : 'Go on'
+          : undefined
       }
       isDestructive
       {...{ submit, close }}
@@ -145,7 +149,7 @@ function Outcome({ topic, done: { sent, failed }, total }: OutcomeProps) {
     <>
       <progress aria-label="Records sent" max={total} value={sent + failed.length} />
       <p role="status">
-        Sent {count(sent)} of {counted(total, 'record')}
+        Sent {count(sent)} of {formatCount(total, 'record')}
         {failed.length > 0 && `; ${count(failed.length)} failed`}.
       </p>
       {failed.length > 0 && (
