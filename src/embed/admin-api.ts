@@ -1,4 +1,5 @@
 import { KafkaError } from '#protocol'
+import { isObject } from '../base/json/json.ts'
 import { didYouMean } from '../base/nearest.ts'
 import type { HttpRequest, HttpResponse } from '../env/env.ts'
 import { notReadyResponse } from '../http/health.ts'
@@ -107,9 +108,7 @@ async function bodyOf(request: HttpRequest): Promise<object> {
   if (text.trim() === '') return {}
   const value = jsonOfBody(text)
   if (value === undefined) throw new HttpError(400, 'the body is not JSON')
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new HttpError(400, 'the body is not a JSON object')
-  }
+  if (!isObject(value)) throw new HttpError(400, 'the body is not a JSON object')
   // Null fields are dropped, since many languages write null for a field that is not set.
   return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null))
 }

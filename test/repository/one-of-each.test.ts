@@ -70,3 +70,11 @@ it('one function puts a noun into the plural', () => {
     'src/base/plural.ts',
   ])
 })
+
+it('one function tells an object from an array and from null', () => {
+  expect(
+    filesWith(
+      /=== 'object' && \w+ !== null && !Array\.|!== 'object' \|\| \w+ === null \|\| Array\./,
+    ),
+  ).toEqual(['src/base/json/json.ts'])
+})

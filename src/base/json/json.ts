@@ -40,7 +40,8 @@ export function parseJsonString(quoted: string): string {
   return JSON.parse(quoted)
 }
 
-export function isObject(value: Json | undefined): value is JsonObject {
+/** Reports whether a value that was parsed from JSON is an object, and no array or null. */
+export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

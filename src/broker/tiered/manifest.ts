@@ -1,4 +1,6 @@
 /** The manifest of a partition and its pages: docs/formats/manifest-format.md. */
+
+import { isObject } from '../../base/json/json.ts'
 import { compareAndSwap, type ObjectStore } from '../../env/object-store.ts'
 import { crc32c } from '../../records/crc32c.ts'
 import type { EpochStart } from '../log/leader-epochs.ts'
@@ -180,10 +182,6 @@ function unseal(kind: string, key: string, bytes: Buffer): unknown {
 }
 
 type Fields = Readonly<Record<string, unknown>>
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null
-}
 
 function hasNumbers(value: unknown, names: readonly string[]): value is Fields {
   return isObject(value) && names.every((name) => Number.isFinite(value[name]))

@@ -1,4 +1,5 @@
 import { errorText } from '../../base/error-text.ts'
+import { isObject } from '../../base/json/json.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { fileText } from '../../config/file-text.ts'
 import type { ToolContext } from './context.ts'
@@ -56,11 +57,7 @@ function listInFile(
   } catch (error) {
     throw new ToolFailure(`${path}: ${errorText(error)}`)
   }
-  const list = isRecord(content) ? content[name] : undefined
-  if (Array.isArray(list) && list.every(isRecord)) return list
+  const list = isObject(content) ? content[name] : undefined
+  if (Array.isArray(list) && list.every(isObject)) return list
   throw new ToolFailure(`${path} has no list "${name}"`)
-}
-
-export function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

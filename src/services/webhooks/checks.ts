@@ -1,3 +1,4 @@
+import { isObject } from '../../base/json/json.ts'
 import { didYouMean } from '../../base/nearest.ts'
 import { invalid } from './subscription-error.ts'
 
@@ -93,7 +94,6 @@ function checksIn(checks: object): [string, Check<unknown>][] {
 }
 
 export function membersOf(value: unknown, name: string): ReadonlyMap<string, unknown> {
-  const isObject = typeof value === 'object' && value !== null && !Array.isArray(value)
-  if (!isObject) throw invalid(`${name} must be a JSON object`)
+  if (!isObject(value)) throw invalid(`${name} must be a JSON object`)
   return new Map(Object.entries(value))
 }

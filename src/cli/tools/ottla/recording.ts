@@ -1,4 +1,5 @@
 import { ApiKey, type ApiName } from '#protocol'
+import { isObject } from '../../../base/json/json.ts'
 import type { RecordedRequest } from '../../../client/replay/recorded-request.ts'
 import {
   baseSequenceOf,
@@ -12,7 +13,6 @@ import {
   producerIdOf,
 } from '../../../records/batch.ts'
 import { buildBatch } from '../../../records/build.ts'
-import { isRecord } from '../json-file.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 /** Parses the output of `broker.recorder.toJsonLines()`. Throws `ToolFailure`. */
@@ -32,14 +32,14 @@ function requestOf(line: string): RecordedRequest | undefined {
   } catch {
     return undefined
   }
-  if (!isRecord(value)) return undefined
+  if (!isObject(value)) return undefined
   const { startMs, durationMs, connectionId, clientId, api, apiVersion, request, response } = value
   const isWhole =
     typeof startMs === 'number' &&
     typeof connectionId === 'number' &&
     typeof apiVersion === 'number' &&
     isApi(api) &&
-    isRecord(request)
+    isObject(request)
   if (!isWhole) return undefined
   return {
     startMs,
@@ -65,7 +65,7 @@ function revived(name: string, value: unknown): unknown {
   if (name === 'records' && typeof value === 'string') {
     return Number.parseInt(value, 10) === 0 ? null : [Buffer.alloc(1)]
   }
-  if (!isRecord(value) || typeof value['base64'] !== 'string') return value
+  if (!isObject(value) || typeof value['base64'] !== 'string') return value
   const bytes = Buffer.from(value['base64'], 'base64')
   return name === 'records' && value['bytes'] !== undefined ? standIn(bytes) : bytes
 }

@@ -1,5 +1,5 @@
 import { errorText } from '../../../base/error-text.ts'
-import { JsonLimitError, parseJson } from '../../../base/json/json.ts'
+import { isObject, JsonLimitError, parseJson } from '../../../base/json/json.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { shown } from '../../../services/input/input-error.ts'
 import { refuse } from '../parameters.ts'
@@ -17,12 +17,8 @@ export function parseMessage(text: string, what: string): Message {
     if (error instanceof JsonLimitError) throw new HttpError(400, `${what} ${error.message}`)
     throw new HttpError(400, `${what} is not JSON: ${errorText(error)}`)
   }
-  if (isMessage(value)) return value
+  if (isObject(value)) return value
   throw new HttpError(400, `${what} is not a JSON object`)
-}
-
-function isMessage(value: unknown): value is Message {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** Refuses unknown fields, so that a misspelt option does not silently get its default. */

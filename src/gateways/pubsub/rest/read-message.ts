@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { isObject } from '../../../base/json/json.ts'
 import { didYouMean } from '../../../base/nearest.ts'
 import type { Field, Fields, MessageName, MessageType } from '../messages/types.ts'
 import { invalid, type StatusError } from '../status.ts'
@@ -21,10 +22,6 @@ export function fieldNamed(type: MessageType, name: string): Field | undefined {
       type.fields.flatMap((each) => [each.name, snakeCase(each.name)].map((key) => [key, each])),
     )
   return getOrMake(fieldsByName, type, byName).get(name)
-}
-
-export function isObject(json: unknown): json is Fields {
-  return typeof json === 'object' && json !== null && !Array.isArray(json)
 }
 
 /** Reads proto3's JSON into a whole message. `path` is for errors. Throws `StatusError`. */

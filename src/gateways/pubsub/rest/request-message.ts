@@ -1,6 +1,7 @@
+import { isObject } from '../../../base/json/json.ts'
 import type { Fields, MessageType } from '../messages/types.ts'
 import { invalidPayload } from './json-text.ts'
-import { fieldNamed, isObject, readField, readMessage } from './read-message.ts'
+import { fieldNamed, readField, readMessage } from './read-message.ts'
 import type { Match } from './rules.ts'
 
 /** Parameters that all of Google's APIs take, besides those that begin with `$`. */

@@ -1,3 +1,4 @@
+import { isObject } from '../../../base/json/json.ts'
 import type { Database } from './database.ts'
 import type { SqlText } from './sql-text.ts'
 
@@ -50,12 +51,12 @@ export async function printExpression(database: Database, node: SyntaxNode): Pro
 
 export function childOf(node: SyntaxNode | undefined, key: string): SyntaxNode | undefined {
   const child = node?.[key]
-  return isNode(child) ? child : undefined
+  return isObject(child) ? child : undefined
 }
 
 export function childrenOf(node: SyntaxNode | undefined, key: string): SyntaxNode[] {
   const children = node?.[key]
-  return Array.isArray(children) ? children.filter(isNode) : []
+  return Array.isArray(children) ? children.filter(isObject) : []
 }
 
 /** Such as `column_names`. */
@@ -66,13 +67,9 @@ export function textsOf(node: SyntaxNode | undefined, key: string): string[] {
 
 /** All nodes of a tree, each before those inside it. */
 export function nodesIn(tree: unknown, found: SyntaxNode[] = []): SyntaxNode[] {
-  if (isNode(tree)) found.push(tree)
+  if (isObject(tree)) found.push(tree)
   if (typeof tree === 'object' && tree !== null) {
     for (const child of Object.values(tree)) nodesIn(child, found)
   }
   return found
-}
-
-function isNode(value: unknown): value is SyntaxNode {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
