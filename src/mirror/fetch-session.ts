@@ -1,5 +1,6 @@
 import { ErrorCode, type FetchRequestDraft, type FetchResponse } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
+import { keyOfPartition } from '../base/partition-key.ts'
 import { accepted } from '../client/broker-error.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
@@ -60,7 +61,7 @@ export class FetchSession {
 
   #keyOf(one: Pick<TrackedCopy, 'topic' | 'sourceTopicId' | 'partition'>): string {
     const topic = this.version >= FIRST_VERSION_WITH_IDS ? one.sourceTopicId : one.topic
-    return `${topic}/${one.partition}`
+    return keyOfPartition(topic, one.partition)
   }
 
   /**

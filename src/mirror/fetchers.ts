@@ -1,5 +1,6 @@
 import { type CopyStatus, ErrorCode, errorName, type MetadataResponse } from '#protocol'
 import { inChunks } from '../base/in-chunks.ts'
+import { keyOfPartition } from '../base/partition-key.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import type { Copy } from '../broker/mirror/copy.ts'
 import type { KafkaClient, Node } from '../client/kafka-client.ts'
@@ -131,14 +132,14 @@ export class Fetchers implements FetcherOwner {
     const byName = new Map(topics.map((topic) => [topic.name, topic]))
     const partitions = new Map(
       topics.flatMap(({ name, partitions: own }) =>
-        own.map((one) => [`${name}/${one.partitionIndex}`, one]),
+        own.map((one) => [keyOfPartition(name ?? '', one.partitionIndex), one]),
       ),
     )
     for (const tracked of copies) {
       if (tracked.isDropped || tracked.resumeMs === NEVER) continue
       const topic = byName.get(tracked.topic)
       const { leaderId, leaderEpoch = -1 } =
-        partitions.get(`${tracked.topic}/${tracked.partition}`) ?? {}
+        partitions.get(keyOfPartition(tracked.topic, tracked.partition)) ?? {}
       const leader = brokers.find(({ nodeId }) => nodeId === leaderId)
       const knownEpoch = Math.max(tracked.sourceEpoch, tracked.copy.lastEpoch)
       if (topic?.errorCode !== ErrorCode.NONE) tracked.backOff(topicProblem(topic?.errorCode))

@@ -78,3 +78,17 @@ it('one function tells an object from an array and from null', () => {
     ),
   ).toEqual(['src/base/json/json.ts'])
 })
+
+it('one function builds the key of a partition in a map', () => {
+  const byHand =
+    /`\$\{[\w.]*(topic|topicId|topicName|name)\}[:/ ]\$\{[\w.]*(partition|partitionIndex|index)\}`/
+  expect(filesWith(byHand)).toEqual([
+    'src/base/partition-key.ts',
+    // Its keys are built from the texts of a config.
+    'src/client/balance/throttle.ts',
+    // Its keys are those of the rows of a table on a page.
+    'src/services/console/page/group/group.tsx',
+    'src/services/console/page/group/history.ts',
+    'src/services/console/page/group/reset.tsx',
+  ])
+})

@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -29,7 +30,7 @@ export function decideAlterPartition(
   const records: MetadataRecord[] = []
   const seen = new Set<string>()
   const response = request.partitions.map((alteration): PartitionAltered => {
-    const key = `${alteration.topicId}/${alteration.index}`
+    const key = keyOfPartition(alteration.topicId, alteration.index)
     const topic = image.topicsById.get(alteration.topicId)
     const partition = topic?.partitions[alteration.index]
     if (topic === undefined) return refused(ErrorCode.UNKNOWN_TOPIC_ID)

@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -57,7 +58,7 @@ export function decideElectLeaders(
     if (topic === undefined || partition === undefined) {
       return { topic: name, partitionIndex, error: NO_SUCH_PARTITION }
     }
-    const key = `${partitionIndex}/${name}`
+    const key = keyOfPartition(name, partitionIndex)
     const outcome = seen.has(key)
       ? NEEDLESS
       : elected({ topic, partition }, partitionIndex, rules, electionType)

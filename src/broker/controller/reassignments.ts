@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError, type MetadataRecord, type PartitionChangeRecord } from '#protocol'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ClusterImage, PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
@@ -52,7 +53,7 @@ export function decideReassignments(
         record = started(topic, partitionIndex, rules, replicas)
       }
       if (record === undefined) return undefined
-      const key = `${topic.topicId}/${partitionIndex}`
+      const key = keyOfPartition(topic.topicId, partitionIndex)
       if (moved.has(key)) {
         throw new KafkaError(
           ErrorCode.INVALID_REQUEST,

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { type DirectoryLock, type Disk, DiskError, type DiskSpace } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
@@ -24,7 +25,6 @@ import {
   markSyncFailure,
   placeMarker,
 } from './sync-failure-marker.ts'
-import { walKey } from './wal/format.ts'
 import { recoverWal, removeOutdatedWal } from './wal/replay.ts'
 import { WriteAheadLog } from './wal/write-ahead-log.ts'
 
@@ -288,7 +288,7 @@ export class LogDirectory implements LogHome {
     const folder = folderName(topic, partition)
     if (this.#writer.gone.has(folder)) await this.#writer.write()
     this.#checkpoints.summaries.delete(folder)
-    if (topicId !== undefined) await this.wal?.forget(walKey(topicId, partition))
+    if (topicId !== undefined) await this.wal?.forget(keyOfPartition(topicId, partition))
   }
 
   // LogHome.

@@ -1,5 +1,6 @@
 import type { FetchRequestForgottenTopic, FetchRequestTopic } from '#protocol'
 import { ErrorCode } from '#protocol'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import type { PartitionFetched } from './fetch-response-builder.ts'
 import { PartitionFetch } from './partition-fetch.ts'
 
@@ -67,7 +68,8 @@ export class FetchSession {
     this.privileged = privileged
     this.createdMs = nowMs
     this.lastUsedMs = nowMs
-    for (const target of targets) this.#targets.set(keyOf(target.topic, target.index), target)
+    for (const target of targets)
+      this.#targets.set(keyOfPartition(target.topic, target.index), target)
   }
 
   get size(): number {
@@ -90,7 +92,7 @@ export class FetchSession {
     for (const topic of topics) {
       const name = this.byId ? topic.topicId : topic.topic
       for (const position of topic.partitions) {
-        const key = keyOf(name, position.partition)
+        const key = keyOfPartition(name, position.partition)
         const target = this.#targets.get(key)
         if (target === undefined) {
           this.#targets.set(key, new PartitionFetch(name, this.byId, position))
@@ -101,7 +103,7 @@ export class FetchSession {
     }
     for (const topic of forgotten) {
       const name = this.byId ? topic.topicId : topic.topic
-      for (const index of topic.partitions) this.#targets.delete(keyOf(name, index))
+      for (const index of topic.partitions) this.#targets.delete(keyOfPartition(name, index))
     }
     return this.#targets.size - before
   }
@@ -122,7 +124,7 @@ export class FetchSession {
       target.sentLogStartOffset = logStartOffset
       target.sentCleanedOffset = cleanedOffset
       if (records.length === 0) continue
-      const key = keyOf(target.topic, target.index)
+      const key = keyOfPartition(target.topic, target.index)
       // A later request of the session has forgotten or replaced the partition while this one was
       // waiting.
       if (this.#targets.get(key) !== target) continue
@@ -137,7 +139,3 @@ export class FetchSession {
 }
 
 const MAX_EPOCH = 2_147_483_647
-
-function keyOf(topic: string, index: number): string {
-  return `${index}:${topic}`
-}

@@ -7,13 +7,14 @@ import {
   KafkaError,
 } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { DiskError, NetworkError, type Timer } from '../../env/env.ts'
 import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { heal, isAboutDamage } from './follower-healing.ts'
-import { FollowerSession, keyOf } from './follower-session.ts'
+import { FollowerSession } from './follower-session.ts'
 import { startOver, type TruncationOptions, truncateToLeader } from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
@@ -90,7 +91,7 @@ export class FollowerFetcher {
   }
 
   follow(partition: Partition): void {
-    const key = keyOf(partition.topicId, partition.index)
+    const key = keyOfPartition(partition.topicId, partition.index)
     const before = this.#followed.get(key)
     if (before?.partition === partition && before.isCurrent) return
     const followed = new FollowedPartition(partition)
@@ -103,7 +104,7 @@ export class FollowerFetcher {
   }
 
   unfollow(partition: Partition): void {
-    const key = keyOf(partition.topicId, partition.index)
+    const key = keyOfPartition(partition.topicId, partition.index)
     const followed = this.#followed.get(key)
     if (followed?.partition !== partition) return
     this.#followed.delete(key)
@@ -278,7 +279,7 @@ export class FollowerFetcher {
           workEnd = codecWork() + CODEC_WORK_PER_TURN
           if (this.#stopped) return
         }
-        const followed = this.#followed.get(keyOf(topicId, fetched.partitionIndex))
+        const followed = this.#followed.get(keyOfPartition(topicId, fetched.partitionIndex))
         // Skip answers to requests from before this partition's role changed.
         if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
         if (followed.isLost) {

@@ -1,3 +1,4 @@
+import { keyOfPartition } from '../../base/partition-key.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
 const NO_SESSION = 0
@@ -69,7 +70,7 @@ export class FollowerSession {
    */
   #putLast(told: readonly FollowedPartition[]): void {
     for (const followed of told) {
-      const key = keyOf(followed.partition.topicId, followed.partition.index)
+      const key = keyOfPartition(followed.partition.topicId, followed.partition.index)
       this.#followed.delete(key)
       this.#followed.set(key, followed)
     }
@@ -77,7 +78,7 @@ export class FollowerSession {
 
   /** Reports whether a forgotten partition has been added again before the leader was told. */
   #holds({ partition: { topicId, index } }: FollowedPartition): boolean {
-    return this.#followed.get(keyOf(topicId, index))?.told !== undefined
+    return this.#followed.get(keyOfPartition(topicId, index))?.told !== undefined
   }
 
   continue(sessionId: number): void {
@@ -110,8 +111,4 @@ function byTopic<T>(
     else partitions.push(partitionOf(one))
   }
   return [...topics].map(([topicId, partitions]) => ({ topicId, partitions }))
-}
-
-export function keyOf(topicId: string, index: number): string {
-  return `${topicId}:${index}`
 }

@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import { escapeControls } from '../../base/escape-controls.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { offsetsText } from '../../broker/log/inspection/finding.ts'
 import { foldersByKey, isWalOutdated, OUTDATED } from '../../broker/log/inspection/wal-report.ts'
@@ -9,7 +10,6 @@ import {
   ENTRY_HEADER_BYTES,
   FRAME_HEADER_BYTES,
   type WalEntry,
-  walKey,
 } from '../../broker/log/wal/format.ts'
 import type { FoundWalFile } from '../../broker/log/wal/reader.ts'
 import type { Disk } from '../../env/env.ts'
@@ -70,7 +70,7 @@ function entryText(
   folders: ReadonlyMap<string, string>,
 ): string {
   const name =
-    folders.get(walKey(topicId, partition)) ??
+    folders.get(keyOfPartition(topicId, partition)) ??
     `partition ${partition} of topic id ${escapeControls(topicId)}`
   const all = [...batchesOf(batches)]
   const [first, last] = [all[0], all.at(-1)]

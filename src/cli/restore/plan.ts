@@ -1,3 +1,4 @@
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
@@ -17,7 +18,7 @@ import { type ChosenTopic, chooseTopics } from './chosen-topics.ts'
 import { ClampedGroups } from './clamped-groups.ts'
 import { ClampedQueries, isQueryState } from './clamped-queries.ts'
 import { Damage } from './damage.ts'
-import { type Backup, type KnownEnd, partitionKey, readBackup } from './read-backup.ts'
+import { type Backup, type KnownEnd, readBackup } from './read-backup.ts'
 import { type FoundPartition, readManifests } from './read-manifests.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
 
@@ -130,7 +131,7 @@ function planTopic(
   const effective = config.topicConfig(configs)
   const before = image.topicsById.get(topicId)?.partitions ?? []
   const partitions = Array.from({ length: topic.partitionCount }, (_, index) => {
-    const key = partitionKey(topicId, index)
+    const key = keyOfPartition(topicId, index)
     const found = manifests.get(key)
     const epochs = [before[index]?.leaderEpoch, found?.lastEpoch, logs.get(key)?.content.epoch]
     const leaderEpoch = Math.max(...epochs.map((epoch) => epoch ?? 0)) + EPOCH_JUMP
@@ -138,7 +139,7 @@ function planTopic(
   })
   const isCopied =
     isInBackup({ name, configs }, config) ||
-    partitions.some(({ index }) => logs.has(partitionKey(topicId, index)))
+    partitions.some(({ index }) => logs.has(keyOfPartition(topicId, index)))
   const source = effective['remote.storage.enable'] ? 'tiered' : isCopied ? 'backup' : 'none'
   const isCompacted = effective['cleanup.policy'].includes('compact')
   const retentionMs = effective['cleanup.policy'].includes('delete')
@@ -177,7 +178,7 @@ async function copyLogs(
     change: (records: KeyedRecord[]) => Iterable<KeyedRecord>,
   ) => {
     for (const partition of partitions) {
-      const content = logs.get(partitionKey(topicId, partition.index))?.content
+      const content = logs.get(keyOfPartition(topicId, partition.index))?.content
       if (content === undefined) continue
       const records = [...change(content.batches.flatMap((batch) => [...keyedRecords(batch)]))]
       const batches = await packed(`${name}-${partition.index}`, records, budget)

@@ -1,3 +1,4 @@
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { endsIn, isKeepingKey } from '../../broker/backup/broker-part.ts'
 import { decodeContent, type Pairs, type StoredContent } from '../../broker/backup/format.ts'
@@ -34,13 +35,9 @@ export interface Backup {
   readonly settings: Pairs
   /** The names of the mirrors that were copying. */
   readonly mirrors: readonly string[]
-  /** These two maps are keyed by `partitionKey`. */
+  /** These two maps are keyed by `keyOfPartition`. */
   readonly ends: ReadonlyMap<string, KnownEnd>
   readonly logs: ReadonlyMap<string, BackedUpLog>
-}
-
-export function partitionKey(topicId: string, partition: number): string {
-  return `${topicId}/${partition}`
 }
 
 const WITHOUT_METADATA =
@@ -81,7 +78,7 @@ export async function readBackup(
   const logs = new Map<string, BackedUpLog>()
   for (const [key, content] of inOrder) {
     const place = keys.partitionOf(key)
-    if (place) logs.set(partitionKey(place.topicId, place.partition), { content, ...place })
+    if (place) logs.set(keyOfPartition(place.topicId, place.partition), { content, ...place })
   }
   return {
     lastGeneration: generations.at(-1) ?? 0,
@@ -156,7 +153,7 @@ function endsOf(brokers: readonly StoredContent[]): Map<string, KnownEnd> {
   for (const content of brokers) {
     for (const [topicId, ofTopic] of endsIn(content)) {
       for (const [partition, offset] of ofTopic) {
-        const key = partitionKey(topicId, partition)
+        const key = keyOfPartition(topicId, partition)
         // The highest offset wins, since a replaced leader may have reported an older one later.
         if (offset >= (ends.get(key)?.offset ?? 0))
           ends.set(key, { offset, atMs: content.writtenMs })

@@ -1,3 +1,4 @@
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { epochAt } from '../../broker/tiered/divergence.ts'
@@ -28,7 +29,6 @@ import {
 } from '../../broker/tiered/segment-listing.ts'
 import { type ListedObject, type ObjectStore, pagesOf } from '../../env/object-store.ts'
 import { Damage, unlessDamaged } from './damage.ts'
-import { partitionKey } from './read-backup.ts'
 import { AT_ONCE, type RestoreOptions } from './restore-options.ts'
 
 /** A range of offsets: `from` is included, and `to` is not. */
@@ -57,7 +57,7 @@ export interface FoundPartition extends PartitionPlace {
 /** A running cluster may delete objects, so a partition is examined again if it has changed. */
 const MAX_ATTEMPTS = 3
 
-/** Reads all manifests, by `partitionKey`, and checks that the objects they name exist. */
+/** Reads all manifests, by `keyOfPartition`, and checks that the objects they name exist. */
 export async function readManifests(
   { store, onProgress }: RestoreOptions,
   clusterId: string,
@@ -76,7 +76,7 @@ export async function readManifests(
       if ((await store.read(manifestKey(place)))?.etag === partition.etag) break
       partition = await examine(store, place)
     }
-    found.set(partitionKey(place.topicId, place.partition), partition)
+    found.set(keyOfPartition(place.topicId, place.partition), partition)
     onProgress('partitions checked', found.size, places.length)
   })
   return found

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { gathered } from '../../../base/gathered.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import { isInternalTopic } from '../../../config/internal-topics.ts'
 import type { ClusterImage } from '../../metadata/image.ts'
 import { eachElement } from '../each-partition.ts'
@@ -87,9 +88,12 @@ async function verify(context: RequestContext, transaction: Transaction): Promis
   )
   const codes = await context.broker.transactions.verify(transaction, partitions)
   const byPartition = new Map(
-    partitions.map(({ topic, partition }, index) => [`${topic}/${partition}`, codes[index]!]),
+    partitions.map(({ topic, partition }, index) => [
+      keyOfPartition(topic, partition),
+      codes[index]!,
+    ]),
   )
-  return (topic, partition) => byPartition.get(`${topic}/${partition}`) ?? ErrorCode.NONE
+  return (topic, partition) => byPartition.get(keyOfPartition(topic, partition)) ?? ErrorCode.NONE
 }
 
 /** Returns why the partition cannot be part of a transaction, or undefined if it can. */

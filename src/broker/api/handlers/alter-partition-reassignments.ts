@@ -1,4 +1,5 @@
 import { ErrorCode, type KafkaError } from '#protocol'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
@@ -15,7 +16,7 @@ export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'>
   const { allowReplicationFactorChange } = request
   const reassignments = request.topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex, replicas }) => {
-      const key = `${name}/${partitionIndex}`
+      const key = keyOfPartition(name, partitionIndex)
       return { key, size: 1, topic: name, partitionIndex, replicas }
     }),
   )

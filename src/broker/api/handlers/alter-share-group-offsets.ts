@@ -4,6 +4,7 @@ import {
   KafkaError,
   ZERO_UUID,
 } from '#protocol'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { ShareStart } from '../../group/share/share-requests.ts'
 import { clientHostOf } from '../client-host.ts'
 import type { Handler } from '../request-context.ts'
@@ -31,9 +32,11 @@ export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = async (
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'An offset cannot be negative.')
     }
     const failures = await groups.shares.move(groupId, starts, clientHostOf(context.caller))
-    const indexes = new Map(starts.map((start, index) => [keyOf(start), index]))
+    const indexes = new Map(
+      starts.map((start, index) => [keyOfPartition(start.topicName, start.partition), index]),
+    )
     const failureOf = (topicName: string, partition: number) => {
-      const index = indexes.get(keyOf({ topicName, partition }))
+      const index = indexes.get(keyOfPartition(topicName, partition))
       return index === undefined
         ? new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'There is no such partition.')
         : failures[index]
@@ -54,8 +57,4 @@ export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = async (
     if (!(error instanceof KafkaError)) throw error
     return { throttleTimeMs: 0, ...errorFields(error), responses: [] }
   }
-}
-
-function keyOf({ topicName, partition }: Pick<ShareStart, 'topicName' | 'partition'>): string {
-  return `${topicName}/${partition}`
 }

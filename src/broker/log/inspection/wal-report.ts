@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
 import { parseOffsets } from '../checkpoint-files.ts'
@@ -9,7 +10,7 @@ import { CLEAN_SHUTDOWN } from '../log-directory.ts'
 import { holdsLog } from '../own-files.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../partition-metadata.ts'
 import { hasSyncFailure } from '../sync-failure-marker.ts'
-import { batchesOf, WAL_FILES, walKey } from '../wal/format.ts'
+import { batchesOf, WAL_FILES } from '../wal/format.ts'
 import { type FoundWalFile, findWalFiles } from '../wal/reader.ts'
 import type { Finding, OffsetRange } from './finding.ts'
 import { walkWal } from './wal-walk.ts'
@@ -34,7 +35,7 @@ export class WalReport {
   readonly findings: Finding[] = []
   readBytes = 0
   readonly #runs = new Map<string, OffsetRange[]>()
-  /** The `walKey` of each partition that has entries, by the path of its folder. */
+  /** The `keyOfPartition` of each partition that has entries, by the path of its folder. */
   readonly #keys = new Map<string, string>()
 
   static async of(disk: Disk, directory: string): Promise<WalReport> {
@@ -70,7 +71,7 @@ export class WalReport {
         this.#found('lost', file.path, text)
       }
       for (const { topicId, partition, batches } of entries ?? []) {
-        const runs = getOrMake(this.#runs, walKey(topicId, partition), () => [])
+        const runs = getOrMake(this.#runs, keyOfPartition(topicId, partition), () => [])
         for (const batch of batchesOf(batches)) extend(runs, batch)
       }
     }
@@ -119,7 +120,7 @@ export function isWalOutdated(disk: Disk, directory: string): boolean {
   )
 }
 
-/** Returns the names of the partitions' folders by their `walKey`. */
+/** Returns the names of the partitions' folders by their `keyOfPartition`. */
 export function foldersByKey(disk: Disk, directory: string): Map<string, string> {
   const folders = new Map<string, string>()
   for (const { name, isDirectory } of disk.list(directory)) {
@@ -127,7 +128,7 @@ export function foldersByKey(disk: Disk, directory: string): Map<string, string>
     if (partition === undefined || !holdsLog(disk, `${directory}/${name}`)) continue
     const metadata = disk.readWhole(`${directory}/${name}/${PARTITION_METADATA}`)
     const topicId = parsePartitionMetadata(metadata)
-    if (topicId !== undefined) folders.set(walKey(topicId, partition), name)
+    if (topicId !== undefined) folders.set(keyOfPartition(topicId, partition), name)
   }
   return folders
 }

@@ -1,8 +1,9 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
 import { fileName } from '../file-names.ts'
-import { batchesOf, walKey } from '../wal/format.ts'
+import { batchesOf } from '../wal/format.ts'
 import { walFrames } from '../wal/reader.ts'
 import type { FilePart } from './copy-parts.ts'
 import { type OffsetRange, rangesText } from './finding.ts'
@@ -153,7 +154,7 @@ async function fill(
   for (const file of wal.files) {
     for await (const { entries, sizeBytes } of walFrames(disk, file)) {
       for (const { topicId, partition, batches } of entries ?? []) {
-        const fillings = byKey.get(walKey(topicId, partition)) ?? []
+        const fillings = byKey.get(keyOfPartition(topicId, partition)) ?? []
         for (const batch of batchesOf(batches)) {
           const filling = fillingFor(fillings, baseOffsetOf(batch, 0))
           if (filling?.take(batch)) pending.add(filling)

@@ -1,4 +1,5 @@
-import { entryPrefix, walKey } from './format.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
+import { entryPrefix } from './format.ts'
 import type { WalClient } from './frame.ts'
 import type { WriteAheadLog } from './write-ahead-log.ts'
 
@@ -30,7 +31,7 @@ export class LogWalClient implements WalClient {
   constructor(wal: WriteAheadLog, topicId: string, partition: number, host: WalClientHost) {
     this.#wal = wal
     this.#host = host
-    this.key = walKey(topicId, partition)
+    this.key = keyOfPartition(topicId, partition)
     this.prefix = entryPrefix(topicId, partition)
   }
 

@@ -20,7 +20,7 @@ let zeros: Buffer | undefined
  */
 export class WalFile {
   readonly path: string
-  /** The logs that may have entries in this file, by topic id and partition (`walKey`). */
+  /** The logs that may have entries in this file, by topic id and partition (`keyOfPartition`). */
   readonly logs = new Map<string, { readonly log: SyncedLog; sizeBytes: number }>()
   /** The most bytes that one log has in this file. */
   mostBytesOfLog = 0

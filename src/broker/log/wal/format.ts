@@ -46,11 +46,6 @@ export interface WalEntry {
   readonly batches: Buffer
 }
 
-/** Identifies a partition in maps. Topics of the same name differ in their ids. */
-export function walKey(topicId: string, partition: number): string {
-  return `${topicId}:${partition}`
-}
-
 export function wholePages(sizeBytes: number): number {
   return Math.ceil(sizeBytes / PAGE_BYTES) * PAGE_BYTES
 }

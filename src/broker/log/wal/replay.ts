@@ -1,7 +1,8 @@
 import { KafkaError } from '#protocol'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
-import { batchesOf, walKey } from './format.ts'
+import { batchesOf } from './format.ts'
 import type { SyncedLog } from './frame.ts'
 import { type FoundWalFile, findWalFiles, walFrames } from './reader.ts'
 import type { WriteAheadLog } from './write-ahead-log.ts'
@@ -70,7 +71,7 @@ async function replay(
 ): Promise<Replayed> {
   const byKey = new Map<string, Log>()
   for (const log of recovered) {
-    if (log.topicId !== undefined) byKey.set(walKey(log.topicId, log.partition), log)
+    if (log.topicId !== undefined) byKey.set(keyOfPartition(log.topicId, log.partition), log)
   }
   const keys = new Set<string>()
   const appended = new Set<Log>()
@@ -80,7 +81,7 @@ async function replay(
   for await (const { entries, sizeBytes } of walFrames(context.env.disk, file)) {
     if (entries === undefined) damagedBytes += sizeBytes
     for (const { topicId, partition, batches } of entries ?? []) {
-      const key = walKey(topicId, partition)
+      const key = keyOfPartition(topicId, partition)
       keys.add(key)
       const log = byKey.get(key)
       if (log === undefined) continue

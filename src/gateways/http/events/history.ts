@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Clock, Timer } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
@@ -195,5 +196,5 @@ function bytesPinnedBy({ records }: Page, counted: Set<ArrayBufferLike>): number
 }
 
 function keyOf({ layout }: Feed, partition: number): string {
-  return `${layout.topicId} ${partition}`
+  return keyOfPartition(layout.topicId, partition)
 }
