@@ -1,4 +1,5 @@
 import { type ApiName, ErrorCode, type RequestDrafts, type Responses } from '#protocol'
+import { Backoff } from '../base/backoff.ts'
 import type { Endpoint } from '../base/host-port.ts'
 import { NetworkError, TlsError } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
@@ -20,9 +21,6 @@ export interface Node extends Endpoint {
   readonly id: number
   readonly rack: string | null
 }
-
-const FIRST_PAUSE_MS = 50
-const MAX_PAUSE_MS = 1_000
 
 /** Key types of FindCoordinator. */
 const GROUP = 0
@@ -195,10 +193,12 @@ export class KafkaClient {
   async withRetries<Value>(run: () => Promise<Value>): Promise<Value> {
     const { clock } = this.world
     const endMs = clock.monotonicMs() + this.settings.timeoutMs
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)) {
+    const backoff = new Backoff({ firstMs: 50, longestMs: 1_000 })
+    for (;;) {
       try {
         return await run()
       } catch (error) {
+        const pauseMs = backoff.next()
         const passes = error instanceof Error && isRetriable(error)
         if (!passes || this.#isClosed || clock.monotonicMs() + pauseMs > endMs) throw error
         this.#options.waiting?.(error)

@@ -1,4 +1,5 @@
 import { type controlWire, ErrorCode } from '#protocol'
+import { Backoff } from '../base/backoff.ts'
 import { groupBy } from '../base/group-by.ts'
 import type { Timer } from '../env/env.ts'
 import { BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
@@ -36,8 +37,6 @@ const MAX_WAIT_MS = 60_000
 const WAIT_GROWTH = 8
 const SESSION_PER_HEARTBEAT = 0.8
 const STEP_MS = 4_000
-const FIRST_PAUSE_MS = 50
-const MAX_PAUSE_MS = 2_000
 
 /**
  * Keeps a request for leases waiting at each leader of a topic while records are wanted. The
@@ -66,7 +65,7 @@ export class LeaseFetcher {
    */
   #first: { readonly topicId: string; readonly count: number } | undefined
   #retry: Timer | undefined
-  #pauseMs = FIRST_PAUSE_MS
+  readonly #backoff = new Backoff({ firstMs: 50, longestMs: 2_000 })
   #isClosed = false
 
   constructor(client: KafkaClient, options: LeaseFetcherOptions) {
@@ -225,7 +224,7 @@ export class LeaseFetcher {
         else this.#options.onLeased(leased)
       }
       if (this.#prepared.size === routes.leaders.size) {
-        this.#pauseMs = FIRST_PAUSE_MS
+        this.#backoff.reset()
         this.#options.onReady()
       }
     } catch (error) {
@@ -245,16 +244,16 @@ export class LeaseFetcher {
 
   #retryAfter(error: unknown): void {
     if (this.#isClosed || this.#retry !== undefined) return
-    this.#retry = this.#client.world.clock.after(this.#pauseMs, () => {
+    const persists = this.#backoff.isLongest
+    this.#retry = this.#client.world.clock.after(this.#backoff.next(), () => {
       this.#retry = undefined
       if (this.#routes !== undefined) void this.#beat()
       void this.#route()
     })
     // Temporary errors are reported only if they persist: at first, a leader is usually moving.
     const isRetriable = error instanceof BrokerError && error.isRetriable
-    if (error instanceof Error && (!isRetriable || this.#pauseMs === MAX_PAUSE_MS)) {
+    if (error instanceof Error && (!isRetriable || persists)) {
       this.#options.onError(error)
     }
-    this.#pauseMs = Math.min(MAX_PAUSE_MS, this.#pauseMs * 2)
   }
 }

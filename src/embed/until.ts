@@ -1,9 +1,8 @@
+import { Backoff } from '../base/backoff.ts'
 import type { Clock } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
-const FIRST_PAUSE_MS = 1
-const MAX_PAUSE_MS = 20
 
 /** What a probe returns while its condition does not hold. */
 export class NotYet {
@@ -24,13 +23,14 @@ export async function poll<Value>(
   probe: Probe<Value>,
 ): Promise<Value | NotYet> {
   const deadlineMs = clock.monotonicMs() + timeoutMs
-  for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS)) {
+  const backoff = new Backoff({ firstMs: 1, longestMs: 20 })
+  for (;;) {
     const beganMs = clock.monotonicMs()
     const found = await probe()
     const nowMs = clock.monotonicMs()
     if (!(found instanceof NotYet) || nowMs >= deadlineMs) return found
     // Pause at least as long as the probe took, to leave time to the broker and the tested code.
-    await pause(clock, Math.min(Math.max(pauseMs, nowMs - beganMs), deadlineMs - nowMs))
+    await pause(clock, Math.min(Math.max(backoff.next(), nowMs - beganMs), deadlineMs - nowMs))
   }
 }
 

@@ -1,4 +1,5 @@
 import { type CopyStatus, ErrorCode, errorName, type MetadataResponse } from '#protocol'
+import { Backoff } from '../base/backoff.ts'
 import { inChunks } from '../base/in-chunks.ts'
 import { keyOfPartition } from '../base/partition-key.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
@@ -31,7 +32,6 @@ export type AllFetchers = Set<Fetcher>
 /** This limit keeps requests small: without a session, each names all partitions of its fetcher. */
 const PARTITIONS_PER_FETCHER = 2_000
 const MAX_RESPONSE_BYTES = 8 * 1024 * 1024
-const FIRST_PAUSE_MS = 25
 const MAX_PAUSE_MS = 1_000
 const NEVER = Number.POSITIVE_INFINITY
 
@@ -112,7 +112,8 @@ export class Fetchers implements FetcherOwner {
     if (this.#isRouting) return
     this.#isRouting = true
     const { clock } = this.#cluster.host
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)) {
+    const backoff = new Backoff({ firstMs: 25, longestMs: MAX_PAUSE_MS })
+    for (;;) {
       const waiting = [...this.#tracked.values()].filter(({ isRouted }) => !isRouted)
       if (waiting.length === 0) break
       try {
@@ -123,7 +124,7 @@ export class Fetchers implements FetcherOwner {
         const problem = problemOf(error)
         for (const tracked of waiting) tracked.backOff(problem)
       }
-      await pause(clock, pauseMs)
+      await pause(clock, backoff.next())
     }
     this.#isRouting = false
   }

@@ -92,3 +92,9 @@ it('one function builds the key of a partition in a map', () => {
     'src/services/console/page/group/reset.tsx',
   ])
 })
+
+it('one class doubles the pause between attempts up to a fixed limit', () => {
+  const loop = /for \(\s*let \w+Ms = .*\n?.*(\*= 2|\* 2\b|\b2 \*)/
+  const step = /Ms = Math\.min\((2 \* [\w.#]+, MAX_|MAX_\w+, (2 \* [\w.#]+|[\w.#]+ \* 2)\))/
+  expect([...filesWith(loop), ...filesWith(step)]).toEqual([])
+})

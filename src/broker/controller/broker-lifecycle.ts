@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import { NetworkError, type Timer } from '../../env/env.ts'
 import { pause, within } from '../../env/pause.ts'
 import { BrokerLease, type BrokerLeaseOptions } from './broker-lease.ts'
@@ -39,8 +40,6 @@ export interface BrokerLifecycleOptions extends BrokerLeaseOptions {
   readonly failed: (error: Error) => void
 }
 
-const FIRST_RETRY_MS = 50
-const MAX_RETRY_MS = 1_000
 const POLLING_MS = 5_000
 /**
  * Minimum number of heartbeats per session, so that one or two may be lost, even if a longer
@@ -116,7 +115,8 @@ export class BrokerLifecycle {
     const pollingEndMs = clock.monotonicMs() + POLLING_MS
     const registration = this.#options.registration()
     let reported = ''
-    for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)) {
+    const backoff = new Backoff({ firstMs: 50, longestMs: 1_000 })
+    for (;;) {
       const isPolling = pollMs !== undefined && clock.monotonicMs() < pollingEndMs
       try {
         this.#brokerEpoch = await this.#options.channel.registerBroker(registration)
@@ -126,11 +126,12 @@ export class BrokerLifecycle {
           throw error instanceof KafkaError ? new RegistrationRefused(brokerId, error) : error
         }
         const { message: reason } = error
-        if (!isPolling && retryMs === MAX_RETRY_MS && reason !== reported) {
+        if (!isPolling && backoff.isLongest && reason !== reported) {
           reported = reason
           logger.warn({ reason }, 'waiting for the registration of this broker')
         }
       }
+      const retryMs = backoff.next()
       await pause(clock, isPolling ? pollMs : retryMs)
     }
     logger.info({ brokerEpoch: this.#brokerEpoch }, 'registered')

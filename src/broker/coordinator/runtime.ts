@@ -1,14 +1,11 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { responseForFailedAppend } from './append-error.ts'
 import { CoordinatorContext, type ShardOptions } from './coordinator-context.ts'
 import type { CoordinatorShard, Decision } from './coordinator-shard.ts'
 import type { MarkerToAppend, TransactionalProducer } from './partition-store.ts'
 import { ReloadLog } from './reload-log.ts'
-
-/** The delay before a failed load is retried. It doubles up to `MAX_RELOAD_DELAY_MS`. */
-const FIRST_RELOAD_DELAY_MS = 10
-const MAX_RELOAD_DELAY_MS = 1_000
 
 export interface RuntimeOptions<M extends CoordinatorShard<R>, R> extends ShardOptions<M, R> {
   readonly logger: Logger
@@ -22,7 +19,8 @@ interface ShardState<M extends CoordinatorShard<R>, R> {
   /** The loading or active shard, or undefined if this broker does not lead the partition. */
   context: CoordinatorContext<M, R> | undefined
   retry: Timer | undefined
-  retryDelayMs: number
+  /** The delays before a failed load is retried. */
+  readonly backoff: Backoff
   /** True if the shard replaces one that has failed in this leader epoch. */
   isReplacement: boolean
 }
@@ -174,7 +172,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
         context: undefined,
         isReplacement: false,
         retry: undefined,
-        retryDelayMs: FIRST_RELOAD_DELAY_MS,
+        backoff: new Backoff({ firstMs: 10, longestMs: 1_000 }),
       }
       this.#shardStates.set(partition, shardState)
       return shardState
@@ -187,7 +185,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
   #unload(shardState: ShardState<M, R>, code: ErrorCode): void {
     shardState.retry?.cancel()
     shardState.retry = undefined
-    shardState.retryDelayMs = FIRST_RELOAD_DELAY_MS
+    shardState.backoff.reset()
     shardState.isReplacement = false
     const { context } = shardState
     shardState.context = undefined
@@ -215,7 +213,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     context.load().then(
       (unreadable) => {
         if (context.isDropped) return
-        shardState.retryDelayMs = FIRST_RELOAD_DELAY_MS
+        shardState.backoff.reset()
         const tookMs = Math.round(clock.monotonicMs() - startMs)
         logger.debug({ partition, leaderEpoch, tookMs }, 'coordinator state loaded')
         this.#reloads.loaded(partition)
@@ -231,8 +229,7 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       },
       (error: unknown) => {
         if (context.isDropped) return
-        const delayMs = shardState.retryDelayMs
-        shardState.retryDelayMs = Math.min(2 * delayMs, MAX_RELOAD_DELAY_MS)
+        const delayMs = shardState.backoff.next()
         this.#reloads.failed(partition, error)
         shardState.retry = this.#retryClock.after(delayMs, () =>
           this.#replace(partition, shardState, context, error),

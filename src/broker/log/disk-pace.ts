@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts'
 import type { Clock, Disk } from '../../env/env.ts'
 
 /** A call that takes longer than this has reached the device, or the process was preempted. */
@@ -8,8 +9,6 @@ const SLOW_CALLS = 3
 const SLOW_CALLS_WITHIN_MS = 5_000
 /** A single call that takes this long shows that the device is slow. */
 const VERY_SLOW_MS = 500
-const FIRST_BACK_OFF_MS = 1_000
-const MAX_BACK_OFF_MS = 32_000
 
 type PacedDisk = Pick<Disk, 'isSlow' | 'whenWritable'>
 
@@ -25,7 +24,7 @@ class Pace {
   readonly #slowMs: number
   readonly #slowCallsMs: number[] = []
   #asyncUntilMs = Number.NEGATIVE_INFINITY
-  #backOffMs = FIRST_BACK_OFF_MS
+  readonly #backoff = new Backoff({ firstMs: 1_000, longestMs: 32_000 })
   #onTrial = false
 
   constructor(clock: Clock, disk: PacedDisk, slowMs: number) {
@@ -53,7 +52,7 @@ class Pace {
   #acquit(): void {
     this.#onTrial = false
     this.#asyncUntilMs = Number.NEGATIVE_INFINITY
-    this.#backOffMs = FIRST_BACK_OFF_MS
+    this.#backoff.reset()
   }
 
   #observeSlow(nowMs: number): void {
@@ -64,8 +63,7 @@ class Pace {
     if (!isMany && !this.#onTrial) return
     this.#onTrial = true
     this.#slowCallsMs.length = 0
-    this.#asyncUntilMs = nowMs + this.#backOffMs
-    this.#backOffMs = Math.min(2 * this.#backOffMs, MAX_BACK_OFF_MS)
+    this.#asyncUntilMs = nowMs + this.#backoff.next()
   }
 }
 

@@ -1,4 +1,5 @@
 import { KafkaError } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type {
@@ -37,8 +38,6 @@ interface Change {
   readonly onResponse: (altered: PartitionAltered) => void
 }
 
-const FIRST_RETRY_MS = 50
-const MAX_RETRY_MS = 1_000
 /** Limit on the partitions in one request: the failure of a broker may affect all of them. */
 const MAX_PARTITIONS_PER_REQUEST = 2_000
 
@@ -69,21 +68,20 @@ export class IsrChanges {
   }
 
   async #run(): Promise<void> {
-    let retryMs = FIRST_RETRY_MS
+    const backoff = new Backoff({ firstMs: 50, longestMs: 1_000 })
     while (this.#waiting.length > 0) {
       const changes = this.#waiting
         .splice(0, MAX_PARTITIONS_PER_REQUEST)
         .filter(({ isWanted }) => isWanted())
       if (changes.length === 0) continue
-      const altered = await this.#send(changes, retryMs === FIRST_RETRY_MS)
+      const altered = await this.#send(changes, backoff.isFirst)
       if (this.#stopped) return
       if (altered === undefined) {
         this.#waiting = [...changes, ...this.#waiting]
-        await pause(this.#options.clock, retryMs)
-        retryMs = Math.min(2 * retryMs, MAX_RETRY_MS)
+        await pause(this.#options.clock, backoff.next())
         continue
       }
-      retryMs = FIRST_RETRY_MS
+      backoff.reset()
       for (const [index, { onResponse }] of changes.entries()) {
         const response = altered[index]
         if (response !== undefined) onResponse(response)

@@ -1,4 +1,5 @@
 import { ErrorCode, isRetriable, KafkaError } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { errorText } from '../../base/error-text.ts'
 import { pushAll } from '../../base/push-all.ts'
@@ -56,8 +57,6 @@ export interface DeadLetterFailure {
 /** Whether a dead letter has the key, value and headers of its record, or else why not. */
 type Copying = 'copied' | 'unwanted' | 'too large'
 
-const FIRST_RETRY_PAUSE_MS = 50
-const MAX_RETRY_PAUSE_MS = 5_000
 /** Maximum number of records per write, and of bytes read from the log for it. */
 const RECORDS_PER_BATCH = 100
 const READ_BYTES = 1024 * 1024
@@ -109,11 +108,8 @@ export class DeadLetters {
     const { clock, sink } = this.#options
     const { source, ranges, onAttempt } = dead
     let isTooLargeToCopy = false
-    for (
-      let pauseMs = FIRST_RETRY_PAUSE_MS;
-      !isAbandoned() && this.isWanted(config());
-      pauseMs *= 2
-    ) {
+    const backoff = new Backoff({ firstMs: 50, longestMs: 5_000 })
+    while (!isAbandoned() && this.isWanted(config())) {
       const topic = config()['errors.deadletterqueue.topic.name']
       const wanted = config()['errors.deadletterqueue.copy.record.enable'] ? 'copied' : 'unwanted'
       const copying: Copying = isTooLargeToCopy ? 'too large' : wanted
@@ -156,7 +152,7 @@ export class DeadLetters {
           isRetriable: isTransient(error),
         })
       }
-      await pause(clock, Math.min(pauseMs, MAX_RETRY_PAUSE_MS))
+      await pause(clock, backoff.next())
     }
     onAttempt(undefined)
     return []

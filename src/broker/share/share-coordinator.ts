@@ -6,6 +6,7 @@ import {
   KafkaError,
   requireAccepted,
 } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
 import { NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
@@ -28,8 +29,6 @@ export interface ShareCoordinatorOptions extends CoordinatorOptions {
  * broker.
  */
 const RETRY_FOR_MS = 10_000
-const FIRST_RETRY_PAUSE_MS = 10
-const MAX_RETRY_PAUSE_MS = 500
 const REQUEST_TIMEOUT_MS = 5_000
 
 /**
@@ -99,7 +98,8 @@ export class ShareCoordinator {
   async #carryOut(key: ShareKey, action: StateAction): Promise<ShareState> {
     const clock = this.#options.retryClock ?? this.#options.clock
     const giveUpMs = clock.monotonicMs() + RETRY_FOR_MS
-    for (let pauseMs = FIRST_RETRY_PAUSE_MS; ; pauseMs *= 2) {
+    const backoff = new Backoff({ firstMs: 10, longestMs: 500 })
+    for (;;) {
       try {
         return await this.#carryOutOnce(key, action)
       } catch (error) {
@@ -109,7 +109,7 @@ export class ShareCoordinator {
         }
         if (isOver || !isTemporary(error)) throw error
       }
-      await pause(clock, Math.min(pauseMs, MAX_RETRY_PAUSE_MS))
+      await pause(clock, backoff.next())
     }
   }
 

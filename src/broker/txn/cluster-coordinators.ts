@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import type { Clock } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { Coordinators, JoinRequest } from './add-partitions.ts'
@@ -48,7 +49,9 @@ export class ClusterCoordinators implements Coordinators {
   async #joinElsewhere(coordinatorId: number, request: JoinRequest): Promise<readonly ErrorCode[]> {
     const { clock, others } = this.#options
     const endMs = clock.monotonicMs() + COMPLETION_WAIT_MS
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs *= 2) {
+    const backoff = new Backoff({ firstMs: FIRST_PAUSE_MS, longestMs: Infinity })
+    for (;;) {
+      const pauseMs = backoff.next()
       const codes = await others.join(coordinatorId, request)
       const isBusy = !request.verifyOnly && codes.includes(ErrorCode.CONCURRENT_TRANSACTIONS)
       if (!isBusy || clock.monotonicMs() + pauseMs > endMs) return codes

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { MarkerToAppend } from '../coordinator/partition-store.ts'
@@ -36,10 +37,6 @@ export interface MarkerSenderOptions {
   readonly destination: MarkerDestination
 }
 
-/** The delay before a refused marker is sent again. It doubles up to `MAX_RETRY_DELAY_MS`. */
-const FIRST_RETRY_DELAY_MS = 10
-const MAX_RETRY_DELAY_MS = 1_000
-
 /** Sends the markers of a decided transaction to all its partitions, for as long as that takes. */
 export class MarkerSender {
   readonly #options: MarkerSenderOptions
@@ -55,7 +52,8 @@ export class MarkerSender {
   async send(prepared: PreparedTransaction): Promise<boolean> {
     const { transaction, isAbandoned } = prepared
     let partitions = partitionsOf(transaction)
-    for (let delayMs = FIRST_RETRY_DELAY_MS; ; delayMs *= 2) {
+    const backoff = new Backoff({ firstMs: 10, longestMs: 1_000 })
+    for (;;) {
       // A partition that has been deleted needs no marker.
       partitions = partitions.filter((partition) =>
         exists(this.#options.metadata.current, partition),
@@ -69,7 +67,7 @@ export class MarkerSender {
       }
       partitions = partitions.filter((_, index) => !this.#isDone(transaction, codes[index]!))
       if (partitions.length === 0) return true
-      await pause(this.#options.clock, Math.min(delayMs, MAX_RETRY_DELAY_MS))
+      await pause(this.#options.clock, backoff.next())
       if (isAbandoned()) return false
     }
   }

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { Backoff } from '../../base/backoff.ts'
 import { inChunks } from '../../base/in-chunks.ts'
 import { pause } from '../../env/pause.ts'
 import { BrokerError, hasCode } from '../broker-error.ts'
@@ -102,7 +103,8 @@ export class Mover {
     const { clock } = this.#client.world
     const wanted = new Set(partitions.map(partitionKey))
     const endMs = clock.monotonicMs() + SETTLE_MS
-    for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = Math.min(LOOK_MS, pauseMs * 2)) {
+    const backoff = new Backoff({ firstMs: FIRST_LOOK_MS, longestMs: LOOK_MS })
+    for (;;) {
       const left = (await ledPartitions(this.#client, topicsOf(partitions))).filter(
         (each) => each.leader !== each.replicas[0] && wanted.has(partitionKey(each)),
       )
@@ -110,7 +112,7 @@ export class Mover {
       for (const some of inChunks(left, PARTITIONS_PER_ELECTION)) {
         await electLeaders(this.#client, 'preferred', some)
       }
-      await pause(clock, pauseMs)
+      await pause(clock, backoff.next())
     }
   }
 
@@ -158,7 +160,8 @@ export class Mover {
   async #awaitWave(): Promise<void> {
     const { clock } = this.#client.world
     let listedMs = clock.monotonicMs()
-    for (let pauseMs = FIRST_LOOK_MS; ; pauseMs = Math.min(LOOK_MS, pauseMs * 2)) {
+    const backoff = new Backoff({ firstMs: FIRST_LOOK_MS, longestMs: LOOK_MS })
+    for (;;) {
       const unlisted = await this.#patiently(() => this.#look())
       if (this.#moving.length === 0 || this.#isStopped) return
       if (unlisted === undefined) listedMs = clock.monotonicMs()
@@ -166,7 +169,7 @@ export class Mover {
         const reason = `somebody else has cancelled or changed the move of ${partitionKey(unlisted)}`
         throw new BrokerError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, reason)
       }
-      await pause(clock, pauseMs)
+      await pause(clock, backoff.next())
     }
   }
 

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts'
+import { Backoff } from '../../base/backoff.ts'
 import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
@@ -17,9 +18,7 @@ import { BrokerLink, type CallsToServices } from './broker-link.ts'
 import { RELAY_LABEL_BYTES } from './contract.ts'
 import { WatchedProcess } from './watched-process.ts'
 
-const FIRST_PAUSE_MS = 100
-const MAX_PAUSE_MS = 10_000
-/** After a process has run for this long, the pause before a restart is `FIRST_PAUSE_MS` again. */
+/** After a process has run for this long, the pause before a restart is the shortest again. */
 const STABLE_MS = 60_000
 const METRICS_TIMEOUT_MS = 2_000
 const CLOSE_TIMEOUT_MS = 30_000
@@ -172,19 +171,19 @@ export class ServiceSupervisor {
 
   async #supervise(serving: Serving): Promise<void> {
     const { logger } = serving.node.env
-    let pauseMs = FIRST_PAUSE_MS
+    const backoff = new Backoff({ firstMs: 100, longestMs: 10_000 })
     for (;;) {
       const startMs = this.#clock.monotonicMs()
       const { reason, stderr } = await this.#child.ended
       if (this.#closed !== undefined) return
       serving.link.detach()
       this.#whyDown = `${reason}, and is started again`
-      if (this.#clock.monotonicMs() - startMs > STABLE_MS) pauseMs = FIRST_PAUSE_MS
+      if (this.#clock.monotonicMs() - startMs > STABLE_MS) backoff.reset()
+      const pauseMs = backoff.next()
       const fields = { reason, pauseMs, ...(stderr === '' ? {} : { stderr }) }
       logger.error(fields, 'the process of the services has ended, and is started again')
       await pause(this.#clock, pauseMs)
       if (this.#closed !== undefined) return
-      pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS)
       this.#restarts++
       this.#child = this.#spawn()
       await this.#startServices(serving).then(

@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts'
 import { errorText } from '../../base/error-text.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { reassignPartitions } from '../../client/reassignments.ts'
@@ -7,9 +8,6 @@ import type { Logger, Timer } from '../../env/env.ts'
 import { partitionRange } from './read-state.ts'
 import { SecretReview } from './secret-review.ts'
 import { correctSettings, usualReplicas } from './topics.ts'
-
-const FIRST_PAUSE_MS = 500
-const MAX_PAUSE_MS = 30_000
 
 /**
  * After the start of a node, gives the topics of services their settings, and as many replicas as
@@ -22,6 +20,7 @@ export class StateReview {
   readonly #logger: Logger
   readonly #told = new Set<string>()
   readonly #secrets: SecretReview
+  readonly #backoff = new Backoff({ firstMs: 500, longestMs: 30_000 })
   #timer: Timer | undefined
   #isClosed = false
 
@@ -34,7 +33,7 @@ export class StateReview {
   }
 
   start(): void {
-    void this.#run(FIRST_PAUSE_MS)
+    void this.#run()
     this.#secrets.start()
   }
 
@@ -45,16 +44,15 @@ export class StateReview {
     this.#client.close()
   }
 
-  async #run(pauseMs: number): Promise<void> {
+  async #run(): Promise<void> {
     const isDone = await this.#review().catch((error: unknown) => {
-      const level = pauseMs === MAX_PAUSE_MS && !this.#isClosed ? 'warn' : 'debug'
+      const level = this.#backoff.isLongest && !this.#isClosed ? 'warn' : 'debug'
       this.#logger[level]({ reason: errorText(error) }, 'the topics of services cannot be checked')
       return false
     })
     if (isDone) this.#client.close()
     if (isDone || this.#isClosed) return
-    const again = () => void this.#run(Math.min(2 * pauseMs, MAX_PAUSE_MS))
-    this.#timer = this.#client.world.clock.after(pauseMs, again)
+    this.#timer = this.#client.world.clock.after(this.#backoff.next(), () => void this.#run())
   }
 
   /** Resolves to false if it has to be repeated when there are more brokers. */

@@ -1,3 +1,4 @@
+import { Backoff } from '../../base/backoff.ts'
 import { pause } from '../../env/pause.ts'
 import type { Outcome } from '../push/post.ts'
 import type { Message } from './attempt.ts'
@@ -6,9 +7,6 @@ import { type DeadLetter, writeDeadLetter } from './dead-letters.ts'
 import { Reporter } from './reporter.ts'
 import { RequestQueue } from './request-queue.ts'
 import type { Subscription } from './subscription.ts'
-
-const FIRST_PAUSE_MS = 50
-const MAX_PAUSE_MS = 2_000
 
 /** Takes the records of a subscription, new or redriven, to its receiver or to its dead letters. */
 export class WebhookSender {
@@ -56,15 +54,16 @@ export class WebhookSender {
 
   /** Resolves to true when the dead letter is stored, and to false if stopped before that. */
   async giveUp(letter: DeadLetter): Promise<boolean> {
-    for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(MAX_PAUSE_MS, pauseMs * 2)) {
+    const backoff = new Backoff({ firstMs: 50, longestMs: 2_000 })
+    for (;;) {
       try {
         await writeDeadLetter(this.#context, this.#subscription, letter, () => this.#isStopped)
         return true
       } catch (error) {
         if (this.#isStopped) return false
-        if (pauseMs > FIRST_PAUSE_MS) this.reporter.problem('dead letters cannot be stored', error)
+        if (!backoff.isFirst) this.reporter.problem('dead letters cannot be stored', error)
       }
-      await pause(this.#context.client.world.clock, pauseMs)
+      await pause(this.#context.client.world.clock, backoff.next())
       if (this.#isStopped) return false
     }
   }

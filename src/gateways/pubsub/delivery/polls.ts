@@ -1,3 +1,4 @@
+import { Backoff } from '../../../base/backoff.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { isRetriable, type KafkaClient } from '../../../client/kafka-client.ts'
 import type { Timer } from '../../../env/env.ts'
@@ -27,8 +28,6 @@ interface Poll {
 
 /** A long poll ends before the request times out, and before a leader forgets an idle group. */
 const MAX_WAIT_MS = 20_000
-const FIRST_PAUSE_MS = 10
-const MAX_PAUSE_MS = 1_000
 
 /**
  * Keeps a long poll at each leader of a subscription's topic while subscribers have room. Leaders
@@ -49,7 +48,7 @@ export class Polls {
   #turn: number | undefined
   #routes: TopicRoutes | undefined
   #retry: Timer | undefined
-  #pauseMs = FIRST_PAUSE_MS
+  readonly #backoff = new Backoff({ firstMs: 10, longestMs: 1_000 })
   #hasAskedForRoutes = false
   #isClosed = false
 
@@ -159,7 +158,7 @@ export class Polls {
       const read = await readLeased(context, settings, leased)
       for (const { partition, error } of read.failures) this.#fail([partition], error)
       if (this.#failed.size === 0) {
-        this.#pauseMs = FIRST_PAUSE_MS
+        this.#backoff.reset()
         this.#failure.succeeded()
       }
       const hasRecords = read.messages.length + read.droppedCount > 0
@@ -179,8 +178,8 @@ export class Polls {
     if (this.#isClosed || this.#retry !== undefined) return
     const { machine, backlogs } = this.#context
     const isTemporary = error instanceof Error && isRetriable(error)
-    if (!isTemporary || this.#pauseMs === MAX_PAUSE_MS) this.#failure.failed(error)
-    this.#retry = machine.after(this.#pauseMs, async () => {
+    if (!isTemporary || this.#backoff.isLongest) this.#failure.failed(error)
+    this.#retry = machine.after(this.#backoff.next(), async () => {
       const subscription = this.#options.subscription()
       // The repair is not awaited, because it can hang for as long as a leader is away.
       if (error instanceof BrokerError)
@@ -188,6 +187,5 @@ export class Polls {
       this.#retry = undefined
       await this.#route()
     })
-    this.#pauseMs = Math.min(MAX_PAUSE_MS, 2 * this.#pauseMs)
   }
 }
