@@ -87,7 +87,7 @@ export class Keyring {
   warnIfPlain(whose: string): void {
     if (this.keyId !== NO_KEY || !this.#isFirstTime('')) return
     const advice = `set ${KEYS_FILE} or ${KEYS} to encrypt them`
-    this.#logger.warn({}, `the secrets of ${whose} are stored in plain text: ${advice}`)
+    this.#logger.warn({ whose }, `secrets are stored in plain text: ${advice}`)
   }
 
   /** Logs once for each topic that its secrets cannot be decrypted. */

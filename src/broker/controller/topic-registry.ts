@@ -130,7 +130,10 @@ export class TopicRegistry {
       this.#logger.warn({ topic }, SCHEMAS_LOST)
     } else if (own !== undefined && !topic.startsWith(QUERY_STATE_PREFIX)) {
       // The topics of queries are exempt, because a query deletes its own topic when it is removed.
-      this.#logger.warn({ topic }, `a topic with the state of ${own.owner} was deleted`)
+      this.#logger.warn(
+        { topic, owner: own.owner },
+        'a topic with the state of a service was deleted',
+      )
     }
   }
 

@@ -109,7 +109,7 @@ export class ListenerSasl implements SaslMechanisms {
     )
     for (const handler of new Set(handlers)) {
       if (handler === null || handler.startsWith(KAFKAS_OWN)) continue
-      logger.warn({ listener, handler }, `${key} names a Java class, which cannot be loaded`)
+      logger.warn({ listener, key, handler }, 'a key names a Java class, which cannot be loaded')
     }
   }
 

@@ -164,7 +164,7 @@ export class Runner {
     if (kind.permanentFailures?.includes(cause)) {
       if (cause === 'denied') this.#lacking = rights
       const awaited = cause === 'denied' ? 'the right' : 'a restart'
-      logger.warn(fields, `a worker has failed, and waits for ${awaited}`)
+      logger.warn({ awaited, ...fields }, 'a worker has failed, and waits')
       this.#set({ state: 'failed', lastError })
       return
     }

@@ -3,7 +3,7 @@ import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { Reader } from '../../client/reader.ts'
-import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
+import type { ReceivedRecord } from '../../client/received-records.ts'
 import { hasStateConfigs } from '../../config/own-topics.ts'
 import { type Logger, NetworkError, type Timer } from '../../env/env.ts'
 import { endOfTurn, within } from '../../env/pause.ts'
@@ -198,7 +198,7 @@ export class Follower {
         // A reset from offset 0 is no loss: reading begins at 0 wherever the log starts.
         if (offset > 0 && next > offset) this.#followed.onRemoved?.(partition, next - offset)
       },
-      onUnreadable: (batch) => this.#logger.warn({ topic }, describeUnreadable(batch)),
+      onUnreadable: (batch) => this.#logger.warn(batch, 'a batch of a state topic cannot be read'),
     })
     this.#reader = reader
     reader.assign(this.#offsets.map((offset, partition) => ({ topic, partition, offset })))

@@ -17,7 +17,10 @@ const OWN = ['_ottla_queries', '_ottla_query_state_a', '_ottla_subscriptions']
 /** Starts a broker with `orders`, the topics in `OWN` and one schema. */
 async function started(schemas = '_schemas') {
   const warnings: string[] = []
-  const write = (line: string) => void warnings.push(JSON.parse(line).msg)
+  const write = (line: string) => {
+    const { msg, owner } = JSON.parse(line)
+    warnings.push(owner === undefined ? msg : `${msg} (${owner})`)
+  }
   const broker = await startBroker({
     host: HOST,
     topics: ['orders'],
@@ -89,7 +92,7 @@ it('commands delete those that are named, and the log tells what is lost', async
   await ottla('topic delete _schemas')
   expect(await names()).toEqual(['_ottla_queries'])
   expect(warnings).toEqual([
-    'a topic with the state of webhooks was deleted',
+    'a topic with the state of a service was deleted (webhooks)',
     expect.stringContaining('ids will be given out again'),
   ])
 })

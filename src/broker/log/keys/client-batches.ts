@@ -58,7 +58,7 @@ export class ClientBatches {
     const { topic } = this.#host.log
     // The refusal is also logged, since librdkafka does not show its message.
     if (misplaced !== undefined && keyIndexes.isFirstWarning(`partitioner ${topic}`)) {
-      env.logger.warn({ topic }, `a producer is refused: ${misplaced}`)
+      env.logger.warn({ topic, reason: misplaced }, 'a producer is refused')
     }
     if (errors.length > 0) return refusalOf(batch, errors)
     if (ready === undefined) return expected === undefined ? undefined : notReady

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { fetchedBatches, recordsOfBatch } from '../../../client/fetched-batches.ts'
 import { type Fetched, type FetchedPartition, fetchFrom } from '../../../client/fetcher.ts'
-import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { authorize } from '../access.ts'
 import type { MayGrow } from '../api/body-memory.ts'
@@ -179,10 +179,7 @@ class PageReader {
     let hasExpired = false
     for (const batch of fetchedBatches(fetched)) {
       const records = recordsOfBatch(stream.name, batch, this.offset, (unreadable) =>
-        context.env.logger.warn(
-          {},
-          `Kinesis readers skip records: ${describeUnreadable(unreadable)}`,
-        ),
+        context.env.logger.warn(unreadable, 'Kinesis readers skip a batch that cannot be read'),
       )
       let step = records.next()
       for (; !step.done; step = records.next()) {

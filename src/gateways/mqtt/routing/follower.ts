@@ -4,7 +4,7 @@ import { hasBatches } from '../../../client/cleaned-tails.ts'
 import { type FetchedPartition, type FetchOptions, fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
-import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Logger, Timer } from '../../../env/env.ts'
 import { pause, within } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
@@ -153,7 +153,7 @@ export class Follower {
       fetched,
       { offset: partition.position, ...from },
       Number.POSITIVE_INFINITY,
-      (batch) => this.#logger.warn({}, `MQTT skips records: ${describeUnreadable(batch)}`),
+      (batch) => this.#logger.warn(batch, 'MQTT skips a batch that cannot be read'),
     )
     for (let part = packed.take(PART_BYTES); part.length > 0; part = packed.take(PART_BYTES)) {
       for (const record of part) {

@@ -3,7 +3,6 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { fetchFrom } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { PackedRecords } from '../../../client/packed-records.ts'
-import { describeUnreadable } from '../../../client/received-records.ts'
 import type { Logger, Timer } from '../../../env/env.ts'
 import { othersTurn, pause } from '../../../env/pause.ts'
 import { Digests, marksOf, signatureOf } from './digests.ts'
@@ -202,7 +201,7 @@ export class Pages<Reader> {
       return
     }
     const packed = new PackedRecords(fetched.data, from, Number.POSITIVE_INFINITY, (batch) =>
-      this.#logger.warn({}, `MQTT skips records: ${describeUnreadable(batch)}`),
+      this.#logger.warn(batch, 'MQTT skips a batch that cannot be read'),
     )
     let start = offset
     for (const record of packed.take(MAX_LOADED_BYTES)) {

@@ -5,7 +5,7 @@ import { acquiredRecordsFrom } from '../../../client/acquired-records.ts'
 import { type BrokerError, errorOfLeader } from '../../../client/broker-error.ts'
 import type { LeasedPartition } from '../../../client/lease-fetcher.ts'
 import type { Lease } from '../../../client/leases.ts'
-import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Filter } from '../../../services/push/filter.ts'
 import { attributesOf } from '../records.ts'
 import type { StoredSubscription } from '../stored.ts'
@@ -103,7 +103,7 @@ function recordsIn(
   const records = leased.records ? [asBuffer(leased.records)] : []
   const fetched = { partitionIndex: leased.partitionIndex ?? 0, records, acquiredRecords }
   return acquiredRecordsFrom(topic.kafkaTopic, fetched, (batch) =>
-    env.logger.warn({ subscription: name }, `${describeUnreadable(batch)}, and is skipped`),
+    env.logger.warn({ subscription: name, ...batch }, 'Pub/Sub skips a batch that cannot be read'),
   )
 }
 

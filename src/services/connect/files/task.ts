@@ -279,8 +279,8 @@ function noteWaiting({ config, logger }: SinkContext): void {
   const size = Number(config['flush.size'])
   if (size === 1 || Number(config['rotate.schedule.interval.ms']) > 0) return
   logger.info(
-    {},
-    `the last records of a partition are in no file until there are ${size} (flush.size). To write them by the clock, set rotate.schedule.interval.ms.`,
+    { flushSize: size },
+    'the last records of a partition are in no file until there are flush.size of them. To write them by the clock, set rotate.schedule.interval.ms.',
   )
 }
 

@@ -219,8 +219,8 @@ export class Instance implements Source {
 
   #note(error: unknown, action: string): void {
     const { logger } = this.#gateway.context.env
-    const details = { err: error, groupId: this.settings.groupId }
-    logger.debug(details, `a consumer instance of the REST Proxy could not ${action}`)
+    const details = { err: error, groupId: this.settings.groupId, action }
+    logger.debug(details, 'an action of a consumer instance of the REST Proxy failed')
   }
 
   #mustBeOpen(): void {

@@ -98,7 +98,10 @@ class PostgresSource implements SourceTask {
       await last.endOthers(connection)
       await dropSlot(connection, settings)
     } catch (error) {
-      this.#context.logger.warn({}, `slot ${settings.slot} is not dropped: ${errorText(error)}`)
+      this.#context.logger.warn(
+        { slot: settings.slot, reason: errorText(error) },
+        'the slot is not dropped',
+      )
     } finally {
       await last.close()
     }
