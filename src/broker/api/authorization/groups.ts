@@ -9,6 +9,7 @@ import type { RequestContext } from '../request-context.ts'
 import {
   type Authorization,
   type AuthorizationFor,
+  type Authorizations,
   allowedOperations,
   allowedTopics,
   answered,
@@ -29,52 +30,253 @@ const TRANSACTION_KEY = 1
 const SHARE_KEY = 2
 const FIRST_FETCH_OF_GROUPS = 8
 
+const refused = { throttleTimeMs: 0, errorCode: groupRefused.errorCode }
+
+type Refusal = typeof groupRefused | typeof topicRefused
+
+const refusedHeartbeat = (refusal: Refusal) => ({
+  throttleTimeMs: 0,
+  memberEpoch: 0,
+  heartbeatIntervalMs: 0,
+  ...refusal,
+})
+
+interface DescribedGroup {
+  readonly groupId: string
+  readonly authorizedOperations?: number | undefined
+}
+
+type DescribeApi = 'ConsumerGroupDescribe' | 'ShareGroupDescribe' | 'StreamsGroupDescribe'
+
+interface TopologyTopics {
+  readonly sourceTopics: readonly string[]
+  readonly repartitionSinkTopics: readonly string[]
+  readonly repartitionSourceTopics: readonly { readonly name: string }[]
+  readonly stateChangelogTopics: readonly { readonly name: string }[]
+}
+
+export const groupAuthorizations = {
+  JoinGroup: memberAuthorization<'JoinGroup'>(({ apiVersion }) => ({
+    ...refused,
+    protocolName: apiVersion < 7 ? '' : null,
+    leader: '',
+    memberId: '',
+    members: [],
+  })),
+
+  SyncGroup: memberAuthorization<'SyncGroup'>(() => ({
+    ...refused,
+    assignment: Buffer.alloc(0),
+  })),
+
+  Heartbeat: memberAuthorization<'Heartbeat'>(() => refused),
+
+  LeaveGroup: memberAuthorization<'LeaveGroup'>(() => refused),
+
+  /** Requires Describe on the group or transactional id, or ClusterAction for share state. */
+  FindCoordinator(access, context, request, handle) {
+    const { isAllowed, refusal } = coordinatorRules(access, request.keyType)
+    const nowhere = { nodeId: -1, host: '', port: -1, ...refusal }
+    if (context.apiVersion < FIRST_FIND_OF_MANY) {
+      return isAllowed(request.key) ? handle(context, request) : { throttleTimeMs: 0, ...nowhere }
+    }
+    const keys = divided(request.coordinatorKeys, isAllowed)
+    if (keys.refused.length === 0) return handle(context, request)
+    const reply = handle(context, { ...request, coordinatorKeys: keys.allowed })
+    return answered(reply, (response) => ({
+      ...response,
+      coordinators: [
+        ...(response.coordinators ?? []),
+        ...keys.refused.map((key) => ({ key, ...nowhere })),
+      ],
+    }))
+  },
+
+  DescribeGroups(access, context, request, handle) {
+    const groups = divided(request.groups, (id) => access.may(Operation.DESCRIBE, GROUP, id))
+    const reply = handle(context, { ...request, groups: groups.allowed })
+    return answered(reply, (response) => ({
+      ...response,
+      groups: [
+        ...response.groups.map((group) => {
+          const { authorizedOperations: all = OPERATIONS_NOT_REQUESTED, groupId } = group
+          if (all === OPERATIONS_NOT_REQUESTED) return group
+          const operations = allowedOperations(access, GROUP, groupId, GROUP_OPERATIONS)
+          return { ...group, authorizedOperations: operations }
+        }),
+        ...groups.refused.map((groupId) => absent(groupId, '', groupRefused.errorCode, null)),
+      ],
+    }))
+  },
+
+  ConsumerGroupHeartbeat: subscriberAuthorization<'ConsumerGroupHeartbeat'>(refusedHeartbeat),
+
+  ShareGroupHeartbeat: subscriberAuthorization<'ShareGroupHeartbeat'>(refusedHeartbeat),
+
+  ConsumerGroupDescribe: describeAuthorization<'ConsumerGroupDescribe'>(({ members }) =>
+    members.flatMap(({ subscribedTopicNames, assignment, targetAssignment }) => [
+      ...subscribedTopicNames,
+      ...[assignment, targetAssignment].flatMap(topicsIn),
+    ]),
+  ),
+
+  ShareGroupDescribe: describeAuthorization<'ShareGroupDescribe'>(({ members }) =>
+    members.flatMap(({ subscribedTopicNames, assignment }) => [
+      ...subscribedTopicNames,
+      ...topicsIn(assignment),
+    ]),
+  ),
+
+  StreamsGroupDescribe: describeAuthorization<'StreamsGroupDescribe'>(({ topology }) =>
+    topologyTopics(topology),
+  ),
+
+  /**
+   * Requires Read on the group, and Describe on each topic of the application. The handler
+   * authorizes the creation of internal topics.
+   */
+  StreamsGroupHeartbeat(access, context, request, handle) {
+    const refused = {
+      ...{ throttleTimeMs: 0, memberId: '', memberEpoch: 0, heartbeatIntervalMs: 0, status: null },
+      ...{ acceptableRecoveryLag: 0, taskOffsetIntervalMs: 0, endpointInformationEpoch: 0 },
+    }
+    if (!access.may(Operation.READ, GROUP, request.groupId)) return { ...refused, ...groupRefused }
+    const topics = topologyTopics(request.topology)
+    const isAllowed = topics.every((name) => access.may(Operation.DESCRIBE, TOPIC, name))
+    return isAllowed ? handle(context, request) : { ...refused, ...topicRefused }
+  },
+
+  /** Shows all groups with Describe on the cluster, else those that the caller may describe. */
+  ListGroups(access, context, request, handle) {
+    if (access.mayOnCluster(Operation.DESCRIBE)) return handle(context, request)
+    return answered(handle(context, request), (response) => ({
+      ...response,
+      groups: response.groups.filter(({ groupId }) =>
+        access.may(Operation.DESCRIBE, GROUP, groupId),
+      ),
+    }))
+  },
+
+  DeleteGroups(access, context, request, handle) {
+    const groups = divided([...new Set(request.groupsNames)], (id) =>
+      access.may(Operation.DELETE, GROUP, id),
+    )
+    const reply = handle(context, { ...request, groupsNames: groups.allowed })
+    return answered(reply, (response) => ({
+      ...response,
+      results: [
+        ...response.results,
+        ...groups.refused.map((groupId) => ({ groupId, errorCode: groupRefused.errorCode })),
+      ],
+    }))
+  },
+
+  /** Requires Read on the group and on each topic. */
+  OffsetCommit(access, context, request, handle) {
+    const refuse = (topics: typeof request.topics, errorCode: ErrorCode) =>
+      topics.map(({ name, topicId, partitions }) => ({
+        name,
+        topicId,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
+      }))
+    if (!access.may(Operation.READ, GROUP, request.groupId)) {
+      return { throttleTimeMs: 0, topics: refuse(request.topics, groupRefused.errorCode) }
+    }
+    const mayRead = allowedTopics(access, context, Operation.READ, FIRST_COMMIT_BY_ID)
+    const topics = divided(request.topics, mayRead)
+    if (topics.refused.length === 0) return handle(context, request)
+    const reply = handle(context, { ...request, topics: topics.allowed })
+    return answered(reply, (response) => ({
+      ...response,
+      topics: [...response.topics, ...refuse(topics.refused, topicRefused.errorCode)],
+    }))
+  },
+
+  /** Requires Delete on the group and Read on each topic. */
+  OffsetDelete(access, context, request, handle) {
+    if (!access.may(Operation.DELETE, GROUP, request.groupId)) {
+      return { throttleTimeMs: 0, errorCode: groupRefused.errorCode, topics: [] }
+    }
+    const topics = divided(request.topics, ({ name }) => access.may(Operation.READ, TOPIC, name))
+    const reply = handle(context, { ...request, topics: topics.allowed })
+    return answered(reply, (response) => {
+      if (response.errorCode !== ErrorCode.NONE) return response
+      return {
+        ...response,
+        topics: [
+          ...response.topics,
+          ...topics.refused.map(({ name, partitions }) => ({
+            name,
+            partitions: partitions.map(({ partitionIndex }) => ({
+              partitionIndex,
+              errorCode: topicRefused.errorCode,
+            })),
+          })),
+        ],
+      }
+    })
+  },
+
+  /**
+   * Requires Describe on each group and topic. If all topics are requested, returns those that the
+   * caller may describe.
+   */
+  OffsetFetch(access, context, request, handle) {
+    const { apiVersion } = context
+    const maySeeGroup = (id: string) => access.may(Operation.DESCRIBE, GROUP, id)
+    const maySee = allowedTopics(access, context, Operation.DESCRIBE, FIRST_VERSION_WITH_TOPIC_IDS)
+    if (apiVersion < FIRST_FETCH_OF_GROUPS) {
+      const { topics } = request
+      if (!maySeeGroup(request.groupId)) {
+        return withoutGroup(request, groupRefused.errorCode, apiVersion)
+      }
+      const named = topics === null ? undefined : divided(topics, maySee)
+      const reply = handle(context, { ...request, topics: named?.allowed ?? null })
+      return answered(reply, (response) => ({
+        ...response,
+        topics: [
+          ...(response.topics ?? []).filter(maySee),
+          ...withoutOffsets(named?.refused ?? [], topicRefused.errorCode),
+        ],
+      }))
+    }
+    const groups = divided(request.groups, ({ groupId }) => maySeeGroup(groupId))
+    const refusedTopics = new Map<string, OffsetFetchRequestTopics[]>()
+    const allowed = groups.allowed.map((group) => {
+      if (group.topics === null) return group
+      const topics = divided(group.topics, maySee)
+      refusedTopics.set(group.groupId, topics.refused)
+      return { ...group, topics: topics.allowed }
+    })
+    const reply = handle(context, { ...request, groups: allowed })
+    return answered(reply, (response) => ({
+      ...response,
+      groups: [
+        ...(response.groups ?? []).map((group) => ({
+          ...group,
+          topics: [
+            ...(group.topics ?? []).filter(maySee),
+            ...(group.errorCode === ErrorCode.NONE
+              ? withoutOffsets(refusedTopics.get(group.groupId ?? '') ?? [], topicRefused.errorCode)
+              : []),
+          ],
+        })),
+        ...groups.refused.map(({ groupId }) => ({
+          groupId,
+          topics: [],
+          errorCode: groupRefused.errorCode,
+        })),
+      ],
+    }))
+  },
+} satisfies Partial<Authorizations>
+
 /** Requires Read on the group. */
 function memberAuthorization<Name extends 'JoinGroup' | 'SyncGroup' | 'Heartbeat' | 'LeaveGroup'>(
   refusal: (context: RequestContext) => ResponseDrafts[Name],
 ): Authorization<Name> {
   return (access, context, request, handle) =>
     access.may(Operation.READ, GROUP, request.groupId) ? handle(context, request) : refusal(context)
-}
-
-const refused = { throttleTimeMs: 0, errorCode: groupRefused.errorCode }
-
-export const joinGroupAuthorization = memberAuthorization<'JoinGroup'>(({ apiVersion }) => ({
-  ...refused,
-  protocolName: apiVersion < 7 ? '' : null,
-  leader: '',
-  memberId: '',
-  members: [],
-}))
-export const syncGroupAuthorization = memberAuthorization<'SyncGroup'>(() => ({
-  ...refused,
-  assignment: Buffer.alloc(0),
-}))
-export const heartbeatAuthorization = memberAuthorization<'Heartbeat'>(() => refused)
-export const leaveGroupAuthorization = memberAuthorization<'LeaveGroup'>(() => refused)
-
-/** Requires Describe on the group or transactional id, or ClusterAction for share state. */
-export const findCoordinatorAuthorization: Authorization<'FindCoordinator'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  const { isAllowed, refusal } = coordinatorRules(access, request.keyType)
-  const nowhere = { nodeId: -1, host: '', port: -1, ...refusal }
-  if (context.apiVersion < FIRST_FIND_OF_MANY) {
-    return isAllowed(request.key) ? handle(context, request) : { throttleTimeMs: 0, ...nowhere }
-  }
-  const keys = divided(request.coordinatorKeys, isAllowed)
-  if (keys.refused.length === 0) return handle(context, request)
-  const reply = handle(context, { ...request, coordinatorKeys: keys.allowed })
-  return answered(reply, (response) => ({
-    ...response,
-    coordinators: [
-      ...(response.coordinators ?? []),
-      ...keys.refused.map((key) => ({ key, ...nowhere })),
-    ],
-  }))
 }
 
 function coordinatorRules(access: Access, keyType: number) {
@@ -97,37 +299,6 @@ function coordinatorRules(access: Access, keyType: number) {
   }
 }
 
-export const describeGroupsAuthorization: Authorization<'DescribeGroups'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  const groups = divided(request.groups, (id) => access.may(Operation.DESCRIBE, GROUP, id))
-  const reply = handle(context, { ...request, groups: groups.allowed })
-  return answered(reply, (response) => ({
-    ...response,
-    groups: [
-      ...response.groups.map((group) => {
-        const { authorizedOperations: all = OPERATIONS_NOT_REQUESTED, groupId } = group
-        if (all === OPERATIONS_NOT_REQUESTED) return group
-        const operations = allowedOperations(access, GROUP, groupId, GROUP_OPERATIONS)
-        return { ...group, authorizedOperations: operations }
-      }),
-      ...groups.refused.map((groupId) => absent(groupId, '', groupRefused.errorCode, null)),
-    ],
-  }))
-}
-
-type Refusal = typeof groupRefused | typeof topicRefused
-
-const refusedHeartbeat = (refusal: Refusal) => ({
-  throttleTimeMs: 0,
-  memberEpoch: 0,
-  heartbeatIntervalMs: 0,
-  ...refusal,
-})
-
 /**
  * Requires Read on the group, and Describe on each topic subscribed by name. A regular expression
  * matches only topics that the caller may describe.
@@ -142,18 +313,6 @@ function subscriberAuthorization<Name extends 'ConsumerGroupHeartbeat' | 'ShareG
     return isAllowed ? handle(context, request) : refused(topicRefused)
   }
 }
-
-export const consumerGroupHeartbeatAuthorization =
-  subscriberAuthorization<'ConsumerGroupHeartbeat'>(refusedHeartbeat)
-export const shareGroupHeartbeatAuthorization =
-  subscriberAuthorization<'ShareGroupHeartbeat'>(refusedHeartbeat)
-
-interface DescribedGroup {
-  readonly groupId: string
-  readonly authorizedOperations?: number | undefined
-}
-
-type DescribeApi = 'ConsumerGroupDescribe' | 'ShareGroupDescribe' | 'StreamsGroupDescribe'
 
 /** Hides a group unless the caller has Describe on it and on each topic from `topicsOf`. */
 function describeAuthorization<
@@ -191,57 +350,10 @@ function unseen(groupId: string, { errorCode, errorMessage }: Refusal) {
   return undescribed(groupId, errorCode, errorMessage)
 }
 
-export const consumerGroupDescribeAuthorization = describeAuthorization<'ConsumerGroupDescribe'>(
-  ({ members }) =>
-    members.flatMap(({ subscribedTopicNames, assignment, targetAssignment }) => [
-      ...subscribedTopicNames,
-      ...[assignment, targetAssignment].flatMap(topicsIn),
-    ]),
-)
-
-export const shareGroupDescribeAuthorization = describeAuthorization<'ShareGroupDescribe'>(
-  ({ members }) =>
-    members.flatMap(({ subscribedTopicNames, assignment }) => [
-      ...subscribedTopicNames,
-      ...topicsIn(assignment),
-    ]),
-)
-
 function topicsIn(assignment: {
   readonly topicPartitions: readonly { readonly topicName: string }[]
 }): string[] {
   return assignment.topicPartitions.map(({ topicName: name }) => name)
-}
-
-export const streamsGroupDescribeAuthorization = describeAuthorization<'StreamsGroupDescribe'>(
-  ({ topology }) => topologyTopics(topology),
-)
-
-/**
- * Requires Read on the group, and Describe on each topic of the application. The handler authorizes
- * the creation of internal topics.
- */
-export const streamsGroupHeartbeatAuthorization: Authorization<'StreamsGroupHeartbeat'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  const refused = {
-    ...{ throttleTimeMs: 0, memberId: '', memberEpoch: 0, heartbeatIntervalMs: 0, status: null },
-    ...{ acceptableRecoveryLag: 0, taskOffsetIntervalMs: 0, endpointInformationEpoch: 0 },
-  }
-  if (!access.may(Operation.READ, GROUP, request.groupId)) return { ...refused, ...groupRefused }
-  const topics = topologyTopics(request.topology)
-  const isAllowed = topics.every((name) => access.may(Operation.DESCRIBE, TOPIC, name))
-  return isAllowed ? handle(context, request) : { ...refused, ...topicRefused }
-}
-
-interface TopologyTopics {
-  readonly sourceTopics: readonly string[]
-  readonly repartitionSinkTopics: readonly string[]
-  readonly repartitionSourceTopics: readonly { readonly name: string }[]
-  readonly stateChangelogTopics: readonly { readonly name: string }[]
 }
 
 function topologyTopics(
@@ -256,151 +368,4 @@ function topologyTopics(
     ...subtopology.repartitionSourceTopics.map(({ name }) => name),
     ...subtopology.stateChangelogTopics.map(({ name }) => name),
   ])
-}
-
-/** Shows all groups with Describe on the cluster, otherwise those that the caller may describe. */
-export const listGroupsAuthorization: Authorization<'ListGroups'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  if (access.mayOnCluster(Operation.DESCRIBE)) return handle(context, request)
-  return answered(handle(context, request), (response) => ({
-    ...response,
-    groups: response.groups.filter(({ groupId }) => access.may(Operation.DESCRIBE, GROUP, groupId)),
-  }))
-}
-
-export const deleteGroupsAuthorization: Authorization<'DeleteGroups'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  const groups = divided([...new Set(request.groupsNames)], (id) =>
-    access.may(Operation.DELETE, GROUP, id),
-  )
-  const reply = handle(context, { ...request, groupsNames: groups.allowed })
-  return answered(reply, (response) => ({
-    ...response,
-    results: [
-      ...response.results,
-      ...groups.refused.map((groupId) => ({ groupId, errorCode: groupRefused.errorCode })),
-    ],
-  }))
-}
-
-/** Requires Read on the group and on each topic. */
-export const offsetCommitAuthorization: Authorization<'OffsetCommit'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  const refuse = (topics: typeof request.topics, errorCode: ErrorCode) =>
-    topics.map(({ name, topicId, partitions }) => ({
-      name,
-      topicId,
-      partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
-    }))
-  if (!access.may(Operation.READ, GROUP, request.groupId)) {
-    return { throttleTimeMs: 0, topics: refuse(request.topics, groupRefused.errorCode) }
-  }
-  const mayRead = allowedTopics(access, context, Operation.READ, FIRST_COMMIT_BY_ID)
-  const topics = divided(request.topics, mayRead)
-  if (topics.refused.length === 0) return handle(context, request)
-  const reply = handle(context, { ...request, topics: topics.allowed })
-  return answered(reply, (response) => ({
-    ...response,
-    topics: [...response.topics, ...refuse(topics.refused, topicRefused.errorCode)],
-  }))
-}
-
-/** Requires Delete on the group and Read on each topic. */
-export const offsetDeleteAuthorization: Authorization<'OffsetDelete'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  if (!access.may(Operation.DELETE, GROUP, request.groupId)) {
-    return { throttleTimeMs: 0, errorCode: groupRefused.errorCode, topics: [] }
-  }
-  const topics = divided(request.topics, ({ name }) => access.may(Operation.READ, TOPIC, name))
-  const reply = handle(context, { ...request, topics: topics.allowed })
-  return answered(reply, (response) => {
-    if (response.errorCode !== ErrorCode.NONE) return response
-    return {
-      ...response,
-      topics: [
-        ...response.topics,
-        ...topics.refused.map(({ name, partitions }) => ({
-          name,
-          partitions: partitions.map(({ partitionIndex }) => ({
-            partitionIndex,
-            errorCode: topicRefused.errorCode,
-          })),
-        })),
-      ],
-    }
-  })
-}
-
-/**
- * Requires Describe on each group and topic. If all topics are requested, returns those that the
- * caller may describe.
- */
-export const offsetFetchAuthorization: Authorization<'OffsetFetch'> = (
-  access,
-  context,
-  request,
-  handle,
-) => {
-  const { apiVersion } = context
-  const maySeeGroup = (id: string) => access.may(Operation.DESCRIBE, GROUP, id)
-  const maySee = allowedTopics(access, context, Operation.DESCRIBE, FIRST_VERSION_WITH_TOPIC_IDS)
-  if (apiVersion < FIRST_FETCH_OF_GROUPS) {
-    const { topics } = request
-    if (!maySeeGroup(request.groupId)) {
-      return withoutGroup(request, groupRefused.errorCode, apiVersion)
-    }
-    const named = topics === null ? undefined : divided(topics, maySee)
-    const reply = handle(context, { ...request, topics: named?.allowed ?? null })
-    return answered(reply, (response) => ({
-      ...response,
-      topics: [
-        ...(response.topics ?? []).filter(maySee),
-        ...withoutOffsets(named?.refused ?? [], topicRefused.errorCode),
-      ],
-    }))
-  }
-  const groups = divided(request.groups, ({ groupId }) => maySeeGroup(groupId))
-  const refusedTopics = new Map<string, OffsetFetchRequestTopics[]>()
-  const allowed = groups.allowed.map((group) => {
-    if (group.topics === null) return group
-    const topics = divided(group.topics, maySee)
-    refusedTopics.set(group.groupId, topics.refused)
-    return { ...group, topics: topics.allowed }
-  })
-  const reply = handle(context, { ...request, groups: allowed })
-  return answered(reply, (response) => ({
-    ...response,
-    groups: [
-      ...(response.groups ?? []).map((group) => ({
-        ...group,
-        topics: [
-          ...(group.topics ?? []).filter(maySee),
-          ...(group.errorCode === ErrorCode.NONE
-            ? withoutOffsets(refusedTopics.get(group.groupId ?? '') ?? [], topicRefused.errorCode)
-            : []),
-        ],
-      })),
-      ...groups.refused.map(({ groupId }) => ({
-        groupId,
-        topics: [],
-        errorCode: groupRefused.errorCode,
-      })),
-    ],
-  }))
 }

@@ -1,96 +1,26 @@
 import { Operation } from '../../../security/acls/acl.ts'
 import { type Authorizations, clusterAuthorization, clusterRefused } from './authorization.ts'
 import { alterConfigsAuthorization, describeConfigsAuthorization } from './configs.ts'
-import {
-  consumerGroupDescribeAuthorization,
-  consumerGroupHeartbeatAuthorization,
-  deleteGroupsAuthorization,
-  describeGroupsAuthorization,
-  findCoordinatorAuthorization,
-  heartbeatAuthorization,
-  joinGroupAuthorization,
-  leaveGroupAuthorization,
-  listGroupsAuthorization,
-  offsetCommitAuthorization,
-  offsetDeleteAuthorization,
-  offsetFetchAuthorization,
-  shareGroupDescribeAuthorization,
-  shareGroupHeartbeatAuthorization,
-  streamsGroupDescribeAuthorization,
-  streamsGroupHeartbeatAuthorization,
-  syncGroupAuthorization,
-} from './groups.ts'
-import { ottlaMirrorAuthorization } from './mirrors.ts'
+import { groupAuthorizations } from './groups.ts'
 import { ottlaControlAuthorization } from './nodes.ts'
-import {
-  deleteRecordsAuthorization,
-  describeProducersAuthorization,
-  initProducerIdAuthorization,
-  listOffsetsAuthorization,
-  offsetForLeaderEpochAuthorization,
-  ottlaDescribeBacklogsAuthorization,
-  ottlaReadKeyAuthorization,
-  produceAuthorization,
-} from './records.ts'
-import {
-  alterShareGroupOffsetsAuthorization,
-  deleteShareGroupOffsetsAuthorization,
-  describeShareGroupOffsetsAuthorization,
-  shareAcknowledgeAuthorization,
-} from './shares.ts'
-import {
-  createPartitionsAuthorization,
-  createTopicsAuthorization,
-  deleteTopicsAuthorization,
-  describeClusterAuthorization,
-  describeTopicPartitionsAuthorization,
-  metadataAuthorization,
-} from './topics.ts'
-import {
-  addOffsetsToTxnAuthorization,
-  addPartitionsToTxnAuthorization,
-  describeTransactionsAuthorization,
-  endTxnAuthorization,
-  listTransactionsAuthorization,
-  txnOffsetCommitAuthorization,
-  writeTxnMarkersAuthorization,
-} from './transactions.ts'
+import { recordAuthorizations } from './records.ts'
+import { shareAuthorizations } from './shares.ts'
+import { topicAuthorizations } from './topics.ts'
+import { transactionAuthorizations } from './transactions.ts'
 
 const { errorCode } = clusterRefused
 const refusal = { throttleTimeMs: 0, ...clusterRefused }
 
 /**
  * The authorization of each API, with the same resources and operations as in Kafka. A new API does
- * not compile until it has an entry here.
+ * not compile until it has an entry here, or in one of the tables that this one includes.
  */
 export const authorizations: Authorizations = {
-  Produce: produceAuthorization,
   Fetch: 'inside',
-  ListOffsets: listOffsetsAuthorization,
-  Metadata: metadataAuthorization,
-  OffsetCommit: offsetCommitAuthorization,
-  OffsetFetch: offsetFetchAuthorization,
-  FindCoordinator: findCoordinatorAuthorization,
-  JoinGroup: joinGroupAuthorization,
-  Heartbeat: heartbeatAuthorization,
-  LeaveGroup: leaveGroupAuthorization,
-  SyncGroup: syncGroupAuthorization,
-  DescribeGroups: describeGroupsAuthorization,
-  ListGroups: listGroupsAuthorization,
   // These requests come before authentication.
   SaslHandshake: 'open',
   ApiVersions: 'open',
   SaslAuthenticate: 'open',
-  CreateTopics: createTopicsAuthorization,
-  DeleteTopics: deleteTopicsAuthorization,
-  DeleteRecords: deleteRecordsAuthorization,
-  InitProducerId: initProducerIdAuthorization,
-  AddPartitionsToTxn: addPartitionsToTxnAuthorization,
-  AddOffsetsToTxn: addOffsetsToTxnAuthorization,
-  EndTxn: endTxnAuthorization,
-  WriteTxnMarkers: writeTxnMarkersAuthorization,
-  TxnOffsetCommit: txnOffsetCommitAuthorization,
-  OffsetForLeaderEpoch: offsetForLeaderEpochAuthorization,
   DescribeAcls: clusterAuthorization(Operation.DESCRIBE, () => ({ ...refusal, resources: [] })),
   CreateAcls: clusterAuthorization(Operation.ALTER, ({ creations }) => ({
     throttleTimeMs: 0,
@@ -112,14 +42,12 @@ export const authorizations: Authorizations = {
     ),
   })),
   DescribeLogDirs: clusterAuthorization(Operation.DESCRIBE, () => ({ ...refusal, results: [] })),
-  CreatePartitions: createPartitionsAuthorization,
   // Authorization of delegation tokens also depends on how the caller authenticated, and on the
   // owner of the token.
   CreateDelegationToken: 'inside',
   RenewDelegationToken: 'inside',
   ExpireDelegationToken: 'inside',
   DescribeDelegationToken: 'inside',
-  DeleteGroups: deleteGroupsAuthorization,
   IncrementalAlterConfigs: alterConfigsAuthorization,
   AlterPartitionReassignments: clusterAuthorization(
     Operation.ALTER,
@@ -146,7 +74,6 @@ export const authorizations: Authorizations = {
   })),
   UpdateFeatures: clusterAuthorization(Operation.ALTER, () => ({ ...refusal, results: [] })),
   UnregisterBroker: clusterAuthorization(Operation.ALTER, () => refusal),
-  OffsetDelete: offsetDeleteAuthorization,
   DescribeClientQuotas: clusterAuthorization(Operation.DESCRIBE_CONFIGS, () => ({
     ...refusal,
     entries: null,
@@ -166,7 +93,6 @@ export const authorizations: Authorizations = {
       ...clusterRefused,
     })),
   })),
-  DescribeCluster: describeClusterAuthorization,
   DescribeQuorum: clusterAuthorization(Operation.DESCRIBE, () => ({
     errorCode,
     topics: [],
@@ -174,11 +100,6 @@ export const authorizations: Authorizations = {
   })),
   AddRaftVoter: clusterAuthorization(Operation.ALTER, () => refusal),
   RemoveRaftVoter: clusterAuthorization(Operation.ALTER, () => refusal),
-  ConsumerGroupHeartbeat: consumerGroupHeartbeatAuthorization,
-  ConsumerGroupDescribe: consumerGroupDescribeAuthorization,
-  DescribeProducers: describeProducersAuthorization,
-  DescribeTransactions: describeTransactionsAuthorization,
-  ListTransactions: listTransactionsAuthorization,
   // The telemetry APIs are open, as in Kafka: they reveal nothing about the cluster.
   GetTelemetrySubscriptions: 'open',
   PushTelemetry: 'open',
@@ -187,18 +108,21 @@ export const authorizations: Authorizations = {
     errorCode,
     configResources: [],
   })),
-  DescribeTopicPartitions: describeTopicPartitionsAuthorization,
-  ShareGroupHeartbeat: shareGroupHeartbeatAuthorization,
-  ShareGroupDescribe: shareGroupDescribeAuthorization,
   ShareFetch: 'inside',
-  ShareAcknowledge: shareAcknowledgeAuthorization,
-  StreamsGroupHeartbeat: streamsGroupHeartbeatAuthorization,
-  StreamsGroupDescribe: streamsGroupDescribeAuthorization,
-  DescribeShareGroupOffsets: describeShareGroupOffsetsAuthorization,
-  AlterShareGroupOffsets: alterShareGroupOffsetsAuthorization,
-  DeleteShareGroupOffsets: deleteShareGroupOffsetsAuthorization,
   OttlaControl: ottlaControlAuthorization,
-  OttlaMirror: ottlaMirrorAuthorization,
-  OttlaReadKey: ottlaReadKeyAuthorization,
-  OttlaDescribeBacklogs: ottlaDescribeBacklogsAuthorization,
+  /** Requires Alter on the cluster for changes: a mirror writes topics, ACLs and offsets. */
+  OttlaMirror(access, context, request, handle) {
+    const onlyReads = request.action === 'describe' || request.action === 'status'
+    if (access.mayOnCluster(onlyReads ? Operation.DESCRIBE : Operation.ALTER)) {
+      return handle(context, request)
+    }
+    const permission = onlyReads ? 'Describe' : 'Alter'
+    const errorMessage = `this needs the permission ${permission} on the cluster`
+    return { errorCode, errorMessage, details: Buffer.alloc(0) }
+  },
+  ...recordAuthorizations,
+  ...topicAuthorizations,
+  ...groupAuthorizations,
+  ...shareAuthorizations,
+  ...transactionAuthorizations,
 }
