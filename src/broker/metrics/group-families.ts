@@ -1,8 +1,9 @@
+import { errorName } from '#protocol'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { GroupListing } from '../group/group-listing.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
-import { type Family, gauge, type Sample } from './exposition.ts'
+import { counter, type Family, gauge, type Sample } from './exposition.ts'
 import { OffsetTable } from './offset-table.ts'
 
 /**
@@ -69,4 +70,29 @@ function describe(
     case 'streams':
       return groups.streams.describe(groupId)
   }
+}
+
+export function shareFamilies({ sharePartitionManager }: BrokerContext): Family[] {
+  const { lostCount, waitingDeadLetters } = sharePartitionManager.figures
+  return [
+    counter(
+      'ottla_share_records_lost_total',
+      'Records that were removed before a webhook, a subscription or a share group was done with them.',
+      [{ value: lostCount }],
+    ),
+    gauge(
+      'ottla_share_dead_letters_waiting',
+      'Records that a share group has given up, and whose dead letters cannot be written.',
+      waitingDeadLetters.map(({ groupId, topic, partition, count, failure }) => ({
+        value: count,
+        labels: {
+          consumergroup: groupId,
+          topic,
+          partition,
+          dead_letter_topic: failure.topic,
+          error: errorName(failure.code),
+        },
+      })),
+    ),
+  ]
 }

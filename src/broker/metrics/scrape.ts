@@ -1,20 +1,15 @@
+import { groupBy } from '../../base/group-by.ts'
 import type { ProcessFigures } from '../../env/process-figures.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { ClusterBackup } from '../backup/cluster-backup.ts'
-import { backupFamilies } from './backup-families.ts'
-import { clientFamilies } from './client-families.ts'
-import { clusterFamilies, partitionFamilies } from './cluster-families.ts'
-import { directoryFamilies } from './directory-families.ts'
+import { clusterFamilies, partitionFamilies, quorumFamilies } from './cluster-families.ts'
 import { counter, exposition, type Family, gauge } from './exposition.ts'
-import { groupFamilies } from './group-families.ts'
-import { keyIndexFamilies } from './key-index-families.ts'
+import { groupFamilies, shareFamilies } from './group-families.ts'
+import { directoryFamilies, keyIndexFamilies } from './log-families.ts'
 import { mirrorFamilies } from './mirror-families.ts'
 import { producerCheckFamilies } from './producer-check-families.ts'
-import { quorumFamilies } from './quorum-families.ts'
-import { remoteReadFamilies } from './remote-read-families.ts'
 import type { RequestTimes } from './request-times.ts'
-import { shareFamilies } from './share-families.ts'
-import { tieredFamilies } from './tiered-families.ts'
+import { backupFamilies, remoteReadFamilies, tieredFamilies } from './tiered-families.ts'
 
 export interface MeasuredBroker {
   readonly context: BrokerContext
@@ -85,4 +80,14 @@ function processFamilies(figures: ProcessFigures): readonly Family[] {
       { value: startSeconds },
     ]),
   ]
+}
+
+/** Metrics that clients push to this broker (KIP-714). */
+export function clientFamilies({ telemetry }: BrokerContext): readonly Family[] {
+  return [...groupBy(telemetry.series(), ({ name }) => name)].map(([name, series]) => ({
+    name,
+    type: series[0]?.isCounter ? 'counter' : 'gauge',
+    help: 'Pushed by clients.',
+    samples: series,
+  }))
 }

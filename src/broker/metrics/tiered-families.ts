@@ -1,4 +1,7 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerContext } from '../api/request-context.ts'
+import type { ClusterBackup } from '../backup/cluster-backup.ts'
+import type { RemoteReader } from '../tiered/reading/remote-reader.ts'
 import type { TieringTask } from '../tiered/tiering-task.ts'
 import { counter, type Family, gauge } from './exposition.ts'
 
@@ -64,5 +67,56 @@ export function tieredFamilies({ replicas: { remoteLogs } }: BrokerContext): rea
     total('remotecopyerrors', 'Failed attempts of leaders to update the bucket.', copyErrors),
     total('remotedeleterequests', 'Requests to delete objects.', deletes),
     total('remotedeleteerrors', 'Failed attempts to delete objects.', deleteErrors),
+  ]
+}
+
+/** Metrics of this broker's share of the backup in the bucket. */
+export function backupFamilies(backup: ClusterBackup | undefined): readonly Family[] {
+  if (backup === undefined) return []
+  return [
+    gauge('ottla_backup_age_seconds', 'Time since the bucket had all that this broker backs up.', [
+      { value: backup.ageMs / 1_000 },
+    ]),
+    counter('ottla_backup_failures_total', 'Attempts at the backup that failed.', [
+      { value: backup.failures },
+    ]),
+    counter('ottla_backup_uploaded_bytes_total', 'Bytes of the backup written to the bucket.', [
+      { value: backup.uploadedBytes },
+    ]),
+    gauge('ottla_backup_fenced', '1 while the bucket belongs to another cluster.', [
+      { value: backup.isFenced ? 1 : 0 },
+    ]),
+  ]
+}
+
+/** Metrics of reads from the bucket; none without one. */
+export function remoteReadFamilies({ replicas: { remoteLogs } }: BrokerContext): readonly Family[] {
+  if (remoteLogs === undefined) return []
+  const { reads } = remoteLogs
+  const readers = new Map<string, RemoteReader[]>()
+  for (const { remote } of remoteLogs.tasks()) {
+    getOrMake(readers, remote.partition.topic, () => []).push(remote.reader)
+  }
+  const ofTopics = (name: string, help: string, value: (reader: RemoteReader) => number) =>
+    counter(
+      `kafka_server_brokertopicmetrics_${name}_total`,
+      help,
+      [...readers].map(([topic, all]) => ({
+        value: all.reduce((sum, reader) => sum + value(reader), 0),
+        labels: { topic },
+      })),
+    )
+  return [
+    ofTopics('remotefetchbytes', 'Bytes read from the bucket.', ({ readBytes }) => readBytes),
+    ofTopics('remotefetchrequests', 'Ranges asked of the bucket.', ({ readCount }) => readCount),
+    ofTopics('remotefetcherrors', 'Failed reads from the bucket.', (reader) => reader.failedCount),
+    gauge(
+      'kafka_log_remote_remotestoragethreadpool_remotelogreadertaskqueuesize',
+      'Reads from the bucket that wait for their turn.',
+      [{ value: reads.waitingCount }],
+    ),
+    gauge('ottla_remote_fetch_cache_bytes', 'Memory for records from the bucket.', [
+      { value: reads.cache.usedBytes },
+    ]),
   ]
 }

@@ -1,8 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import type { BrokerContext } from '../../../../src/broker/api/request-context.ts'
-import { remoteReadFamilies } from '../../../../src/broker/metrics/remote-read-families.ts'
-import { tieredFamilies } from '../../../../src/broker/metrics/tiered-families.ts'
+import {
+  remoteReadFamilies,
+  tieredFamilies,
+} from '../../../../src/broker/metrics/tiered-families.ts'
 import { BATCH_BYTES, TieredCluster } from './tiered-cluster.ts'
 
 it('the metrics are those of the manual, and show how far uploads are behind', async () => {
