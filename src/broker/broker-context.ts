@@ -5,11 +5,12 @@ import type { BrokerContext } from './api/request-context.ts'
 import { TopicClients } from './api/topic-clients.ts'
 import { ControllerService } from './controller/controller-service.ts'
 import { makeCoordinators } from './coordinators.ts'
+import type { GroupCoordinator } from './group/group-coordinator.ts'
+import { GroupPositions } from './group/group-positions.ts'
 import { tlsProblem } from './listener-security.ts'
 import { CheckPool } from './log/checker/check-pool.ts'
 import { cordonedProblem } from './log/cordoned-directories.ts'
 import type { LogManager } from './log/log-manager.ts'
-import { makeProducerChecks } from './make-producer-checks.ts'
 import { Mirrors } from './mirror/mirrors.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
@@ -18,8 +19,12 @@ import { AutoJoin } from './quorum/auto-join.ts'
 import { QuorumAdministration } from './quorum/quorum-administration.ts'
 import { ClientQuotas } from './quota/client-quotas.ts'
 import { ConnectionRates } from './quota/connection-rates.ts'
+import { BackPressure } from './replica/back-pressure.ts'
 import { Backlogs } from './replica/backlogs.ts'
 import { FetchSessions } from './replica/fetch-sessions.ts'
+import { MisplacedKeys } from './replica/misplaced-keys.ts'
+import { ProducerChecks } from './replica/producer-checks.ts'
+import { SchemaChecks } from './replica/schema-checks.ts'
 import { servedApis } from './served-apis.ts'
 import { ForwardedRequests } from './server/forwarded-requests.ts'
 import { Forwarder } from './server/forwarder.ts'
@@ -136,4 +141,38 @@ function wantsVote(config: BrokerConfig): boolean {
   if (!hasRole(config, 'controller')) return false
   const isConfigured = config.get('controller.quorum.voters').length > 0
   return isConfigured || config.get('controller.quorum.auto.join.enable')
+}
+
+/** Creates the checks of producers: schema validation, misplaced keys, and back-pressure. */
+function makeProducerChecks(
+  { env, config, connectionClock: clock = env.clock, startSchemaValidator: start }: BrokerOptions,
+  { brokerId, metadata, replicas, brokerAt }: ReturnType<typeof makeNode>,
+  groups: GroupCoordinator,
+) {
+  const logger = env.logger.child({ room: 'replica' })
+  const coordinators = new BrokerPeers(brokerAt)
+  const peer = (id: number) => coordinators.to(id)
+  const positions = new GroupPositions({ clock, brokerId, metadata, groups, peer })
+  const leaders = new BrokerPeers(brokerAt)
+  const checks = new ProducerChecks(
+    new BackPressure({ clock, logger, findPosition: (...place) => positions.find(...place) }),
+    new SchemaChecks({
+      env,
+      config,
+      clock,
+      logger,
+      start,
+      incarnationId: () => metadata.current.brokers.get(brokerId)?.incarnationId,
+      find: (topic, index) => replicas.find(topic, false, index),
+    }),
+    new MisplacedKeys({
+      clock,
+      config,
+      brokerId,
+      metadata,
+      find: (topicId, index) => replicas.find(topicId, true, index),
+      peer: (id) => leaders.to(id),
+    }),
+  )
+  return { checks, positions }
 }

@@ -15,13 +15,12 @@ import { requireKeysOutside, secretKeysOf } from '../security/secret-keys.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { BrokerContext } from './api/request-context.ts'
 import { controllerApis } from './api/table.ts'
-import type { ClusterBackup } from './backup/cluster-backup.ts'
+import { ClusterBackup } from './backup/cluster-backup.ts'
 import { makeBrokerContext } from './broker-context.ts'
 import { leaveBucket } from './leave-bucket.ts'
 import { requireUsableListeners, saslOf } from './listener-security.ts'
 import { LogManager } from './log/log-manager.ts'
 import { NoDirectoryLeft } from './log/no-directory-left.ts'
-import { makeBackup } from './make-backup.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { MetadataLogError } from './quorum/metadata-log-error.ts'
@@ -379,4 +378,24 @@ async function stopParts(
   await controllerServer?.stop(STOP_DEADLINE_MS)
   const brokerEpoch = metadata.current.brokers.get(context.brokerId)?.brokerEpoch
   await logs.close(brokerEpoch, how !== 'before service', isMetadataClean)
+}
+
+/** Creates the backup, except without a bucket, in a rehearsal, or on a node that is no broker. */
+function makeBackup(
+  { env, config, clusterClock, connectionClock }: BrokerOptions,
+  { brokerId, metadata, replicas, lifecycle }: ReturnType<typeof makeNode>,
+): ClusterBackup | undefined {
+  const { remoteLogs } = replicas
+  if (remoteLogs === undefined || remoteLogs.isRehearsal) return undefined
+  return new ClusterBackup({
+    clock: clusterClock ?? connectionClock ?? env.clock,
+    wallClock: env.clock,
+    logger: env.logger.child({ room: 'backup' }),
+    config,
+    brokerId,
+    metadata,
+    replicas,
+    isInTouch: () => lifecycle?.lease.isValid ?? true,
+    writer: remoteLogs.writer,
+  })
 }

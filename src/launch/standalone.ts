@@ -1,3 +1,4 @@
+import { createHash, timingSafeEqual } from 'node:crypto'
 import type { ClientSettings } from '../client/client-settings.ts'
 import type { KafkaClientOptions } from '../client/kafka-client.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
@@ -10,12 +11,13 @@ import { nodeHttp } from '../env/node/http.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
-import { ANYBODY, withoutSecurity } from '../http/listener-security.ts'
+import { ANYBODY, type ListenerSecurity, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
+import { user } from '../security/principal.ts'
+import { credentialsIn } from '../security/sasl/http-login.ts'
 import { clusterReadiness } from '../services/cluster-readiness.ts'
 import type { ServiceContext } from '../services/service.ts'
 import { checkAccessRuleAlone, warnOfOpenPorts } from './access-rule.ts'
-import { loginAmong } from './standalone-users.ts'
 import type { Service } from './table.ts'
 
 /** A service in a process of its own, for a cluster of Ottla or of Apache Kafka. */
@@ -76,5 +78,17 @@ export function standaloneContext(
     },
     userOf: () => ANYBODY,
     clients,
+  }
+}
+
+/** Basic authentication for a port without a broker, and so without ACLs. */
+function loginAmong(passwords: ReadonlyMap<string, string>): ListenerSecurity['logIn'] {
+  const digest = (text: string) => createHash('sha256').update(text).digest()
+  return async ({ authorization }) => {
+    const [given] = credentialsIn(authorization ?? '')
+    if (given === undefined || given.mechanism === 'OAUTHBEARER') return undefined
+    const expected = passwords.get(given.username)
+    const isRight = timingSafeEqual(digest(given.password), digest(expected ?? ''))
+    return isRight && expected ? { ...ANYBODY, principal: user(given.username) } : undefined
   }
 }

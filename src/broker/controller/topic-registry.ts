@@ -19,7 +19,6 @@ import {
 } from './create-topics.ts'
 import type { ChargePartitions, Outcome } from './decision.ts'
 import { type DeletedTopic, decideDeleteTopics, type TopicToDelete } from './delete-topics.ts'
-import { DeletedNames } from './deleted-names.ts'
 import { FormerEpochs } from './former-epochs.ts'
 import { configuredSize, internalTopic, type TopicSize } from './internal-topic-settings.ts'
 import { logChanges, MAX_LINES } from './log-changes.ts'
@@ -343,4 +342,29 @@ const timedOut: Outcome<never> = {
     ErrorCode.REQUEST_TIMED_OUT,
     'done, but the partitions were not available before the timeout of the request',
   ),
+}
+
+const MAX_NAMES = 1_000
+
+/**
+ * The names of topics that clients have deleted through this broker, and that nobody has requested
+ * since. The first Metadata request for such a name does not create the topic, so that a client
+ * that checks a deletion finds it gone, as in Kafka, which creates topics after it responds.
+ */
+class DeletedNames {
+  readonly #names = new Set<string>()
+
+  add(name: string): void {
+    this.#names.add(name)
+    keepNewest(this.#names, MAX_NAMES)
+  }
+
+  /** Forgets a name, and returns true if it was remembered as deleted. */
+  take(name: string): boolean {
+    return this.#names.delete(name)
+  }
+
+  clear(): void {
+    this.#names.clear()
+  }
 }

@@ -1,4 +1,4 @@
-import { ApiKey, type ApiName, type Chunk, type ResponseDrafts } from '#protocol'
+import { ApiKey, type ApiName, type Chunk, type ResponseDrafts, Writer } from '#protocol'
 import {
   beginResponse,
   endResponse,
@@ -6,7 +6,6 @@ import {
 } from '../../wire/response-frame.ts'
 import { CLOSE_CONNECTION, type HandlerResult, NO_RESPONSE } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
-import { encodedOnce } from './repeated-responses.ts'
 
 /** A response encoded by the active controller, without the response header. */
 export class EncodedResponse {
@@ -61,4 +60,31 @@ export function throttled(
   throttleTimeMs: number,
 ): ResponseDrafts[ApiName] {
   return throttleTimeMs === 0 ? response : { ...response, throttleTimeMs }
+}
+
+interface Encoded {
+  readonly version: number
+  readonly body: Buffer
+}
+
+/** Latest encoding of each response, for as long as its handler keeps the response. */
+const known = new WeakMap<ResponseDrafts[ApiName], Encoded>()
+
+/**
+ * Returns the encoding of a response without its header. Hundreds of clients may get the same
+ * response in one turn, and one about thousands of topics takes milliseconds to encode. Only the
+ * latest version is kept, since clients of a cluster vary little.
+ */
+export function encodedOnce(
+  entry: Pick<ApiEntry, 'writeResponse'>,
+  response: ResponseDrafts[ApiName],
+  version: number,
+): Buffer {
+  const encoded = known.get(response)
+  if (encoded?.version === version) return encoded.body
+  const writer = new Writer()
+  entry.writeResponse(writer, response, version)
+  const body = Buffer.concat(writer.finish())
+  known.set(response, { version, body })
+  return body
 }

@@ -1,9 +1,12 @@
 import {
+  type ClientMetrics,
   decodeClientMetrics,
   ErrorCode,
   KafkaError,
+  type otlpWire,
   ProtocolError,
   randomUuid,
+  toNumber,
   ZERO_UUID,
 } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -15,7 +18,6 @@ import {
 } from '../../records/codecs/codec.ts'
 import { codecById } from '../../records/codecs/codecs.ts'
 import type { MetadataView } from '../metadata/image.ts'
-import { type PushedSeries, pushedSeries } from './pushed-series.ts'
 import { type Subscription, Subscriptions, type TelemetryClient } from './subscriptions.ts'
 
 /** The most characters that the name and labels of a series may have. Longer ones are dropped. */
@@ -177,4 +179,58 @@ function decoded(bytes: Buffer) {
       throw new KafkaError(ErrorCode.INVALID_RECORD, error.message)
     throw error
   }
+}
+
+/** One value pushed by a client, named according to Prometheus' rules. */
+interface PushedSeries {
+  readonly name: string
+  readonly labels: Readonly<Record<string, string>>
+  readonly isCounter: boolean
+  /** True if the value counts from the previous push, false if from the start of the client. */
+  readonly isDelta: boolean
+  readonly value: number
+}
+
+type Attributes = readonly otlpWire.otlp.KeyValue.$Shape[] | null | undefined
+
+const DELTA = 1
+
+/** Yields all gauges and sums; clients push no other types. */
+function* pushedSeries(data: ClientMetrics): Generator<PushedSeries, undefined> {
+  for (const { resource, scopeMetrics } of data.resourceMetrics ?? []) {
+    const common = labelsOf(resource?.attributes)
+    for (const { metrics } of scopeMetrics ?? []) {
+      for (const { name, gauge, sum } of metrics ?? []) {
+        const facts = {
+          name: familyName(name ?? ''),
+          isCounter: sum?.isMonotonic === true,
+          isDelta: sum?.aggregationTemporality === DELTA,
+        }
+        for (const { attributes, asDouble, asInt } of (sum ?? gauge)?.dataPoints ?? []) {
+          const labels = { ...common, ...labelsOf(attributes) }
+          yield { ...facts, labels, value: asDouble ?? toNumber(asInt ?? 0) }
+        }
+      }
+    }
+  }
+}
+
+/** Returns the Prometheus name of a metric, with a prefix that the broker's own metrics lack. */
+function familyName(name: string): string {
+  return `kafka_client_${name.replace(/^org\.apache\.kafka\./, '').replace(/\W/g, '_')}`
+}
+
+function labelsOf(attributes: Attributes): Record<string, string> {
+  const entries = (attributes ?? []).map(({ key, value }) => {
+    const { stringValue, boolValue, intValue, doubleValue } = value ?? {}
+    const text = stringValue ?? boolValue ?? doubleValue ?? toNumber(intValue ?? 0)
+    return [labelName(key ?? ''), String(text)]
+  })
+  return Object.fromEntries(entries)
+}
+
+/** Returns a valid Prometheus label name. Those that start with two underscores are reserved. */
+function labelName(key: string): string {
+  const name = key.replace(/\W/g, '_').replace(/^_+/, '')
+  return /^[a-z]/i.test(name) ? name : `_${name}`
 }

@@ -1,10 +1,10 @@
+import { createPublicKey, type JsonWebKey } from 'node:crypto'
 import { assert } from '../../base/assert.ts'
 import { errorText } from '../../base/error-text.ts'
 import { JsonLimitError, parseJson } from '../../base/json/json.ts'
 import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { ReadFile } from '../listener-tls.ts'
-import { whyUnusable } from './unusable-key.ts'
 
 /**
  * Resolves to the body of a GET response. Rejects on a timeout, if the body is too long, or if the
@@ -176,4 +176,19 @@ function parseKeySet(content: Buffer): PublishedKeys {
     throw new KeySetError('does not contain a JSON Web Key Set')
   }
   return { keys }
+}
+
+/** RFC 7518 requires this key size in its sections 3.3 and 3.5. */
+const MIN_RSA_BITS = 2048
+
+/** Returns why a JSON Web Key cannot verify tokens, or undefined if nothing speaks against it. */
+function whyUnusable(jwk: object): string | undefined {
+  try {
+    const key = createPublicKey({ key: jwk as JsonWebKey, format: 'jwk' })
+    const bits = key.asymmetricKeyDetails?.modulusLength
+    if (bits === undefined || bits >= MIN_RSA_BITS) return undefined
+    return `an RSA key needs at least ${MIN_RSA_BITS} bits, not ${bits}`
+  } catch (error) {
+    return errorText(error)
+  }
 }

@@ -4,6 +4,9 @@ import type { Disk } from '../../../env/env.ts'
 import { Checkpoints } from '../checkpoints.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../damaged-offsets.ts'
 import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
+import { DamagedRun, readSample, readSummary } from '../keys/run-format.ts'
+import { runNamesIn } from '../keys/run-names.ts'
+import { RunScanner } from '../keys/run-scanner.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { CLEAN_SHUTDOWN } from '../log-directory.ts'
 import { endsBatch, logStartOf } from '../log-start.ts'
@@ -18,7 +21,6 @@ import { swapsIn } from '../segment-swap.ts'
 import { TransactionIndex } from '../transaction-index.ts'
 import { type Finding, type OffsetRange, offsetsText, rangesText } from './finding.ts'
 import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
-import { checkKeyIndex } from './key-index-report.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
 import { type LoggedOffsets, NOTHING_LOGGED } from './wal-report.ts'
 
@@ -375,4 +377,24 @@ function checkSummary(disk: Disk, path: string, hints: LogHints, epochs?: Leader
   if (actual !== (summary.epochs ?? actual)) files.push(LEADER_EPOCH_CHECKPOINT)
   const text = 'the file is not what the broker has left; it is rebuilt from the batches'
   return files.map((file) => ({ kind: 'note', file, text }))
+}
+
+/** Reads the files of a partition's key index completely, and returns the damaged ones. */
+async function checkKeyIndex(disk: Disk, path: string): Promise<Finding[]> {
+  const findings: Finding[] = []
+  for (const { name } of runNamesIn(disk.list(path))) {
+    const file = disk.open(`${path}/${name}`, 'read')
+    try {
+      const summary = await readSummary(file)
+      readSample(file, summary)
+      for (const scanner = new RunScanner(file, summary); await scanner.next(); );
+    } catch (error) {
+      if (!(error instanceof DamagedRun)) throw error
+      const text = `the file of the key index is unusable: ${error.reason}`
+      findings.push({ kind: 'rebuildable', file: name, text })
+    } finally {
+      file.close()
+    }
+  }
+  return findings
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { type MetadataResponseDraft, readMetadataResponse } from '#protocol'
 import { apis } from '../../../../src/broker/api/table.ts'
 import { apiEntries } from '../../../../src/broker/server/api-entries.ts'
-import { encodedOnce } from '../../../../src/broker/server/repeated-responses.ts'
+import { encodedOnce } from '../../../../src/broker/server/response-encoding.ts'
 
 it('an answer that many clients get is encoded once per version', () => {
   const entry = apiEntries(apis, true).find((each) => each?.name === 'Metadata')!

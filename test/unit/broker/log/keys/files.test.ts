@@ -1,7 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { IndexMaintenance } from '../../../../../src/broker/log/keys/index-maintenance.ts'
-import { runsToMerge } from '../../../../../src/broker/log/keys/merge-policy.ts'
+import {
+  IndexMaintenance,
+  runsToMerge,
+} from '../../../../../src/broker/log/keys/index-maintenance.ts'
 import { stampOffset } from '../../../../../src/records/batch.ts'
 import { conflictMessage } from '../../../../../src/records/expected-offset.ts'
 import { SeededRandom } from '../../../../sim/seeded-random.ts'
