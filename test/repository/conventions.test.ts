@@ -1,6 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
+import { parse } from '@babel/parser'
+import { isFunction, type Node, traverseFast } from '@babel/types'
 import { describe, expect, it } from 'vitest'
 import { root, type SourceFile, sourcesBelow, withoutComments, withoutStrings } from './sources.ts'
 
@@ -16,6 +18,28 @@ function offences(
         pattern.test(line) ? [`${source.path}:${index + 1}: ${line.trim()}`] : [],
       ),
   )
+}
+
+const MAX_FUNCTION_LINES = 70
+
+/** Returns the functions and methods above the cap, each named by its file and its own name. */
+function longFunctionsIn({ path, text }: SourceFile): { name: string; lines: number }[] {
+  if (text.split('\n').length <= MAX_FUNCTION_LINES) return []
+  const found: { name: string; lines: number }[] = []
+  const names = new Map<Node | null | undefined, Node | null | undefined>()
+  const plugins = path.endsWith('x') ? (['typescript', 'jsx'] as const) : (['typescript'] as const)
+  const file = parse(text, { sourceType: 'module', attachComment: false, plugins: [...plugins] })
+  traverseFast(file, (node) => {
+    if (node.type === 'VariableDeclarator') names.set(node.init, node.id)
+    else if ('key' in node) names.set('value' in node ? node.value : node, node.key)
+    if (!isFunction(node)) return
+    const lines = node.loc!.end.line - node.loc!.start.line + 1
+    if (lines <= MAX_FUNCTION_LINES) return
+    const id = names.get(node) ?? ('id' in node ? node.id : undefined)
+    const name = id ? text.slice(id.start!, id.end!) : '(anonymous)'
+    found.push({ name: `${basename(path)} ${name}`, lines })
+  })
+  return found
 }
 
 const codeOnly = (text: string) => withoutStrings(withoutComments(text))
@@ -98,6 +122,36 @@ describe('conventions', () => {
     }
     const long = sourcesBelow('src').filter(({ text }) => text.trimEnd().split('\n').length > 600)
     expect(long.map(({ path }) => path).sort()).toEqual(Object.keys(exceptions))
+  })
+
+  it('no function has more than 70 lines, except those listed, which may only shrink', () => {
+    const exceptions: Record<string, number> = {
+      'alerts.ts serviceAlerts': 80,
+      'batch-walk.ts walk': 79,
+      'broker-context.ts makeBrokerContext': 100,
+      'calls.ts compileCall': 73,
+      'cluster-families.ts partitionFamilies': 127,
+      'coordinators.ts makeCoordinators': 91,
+      'editor.tsx Editor': 79,
+      'fan-out.ts startFanOut': 79,
+      'metadata-delta.ts replay': 99,
+      'overview.tsx Page': 79,
+      'plan.ts planScript': 82,
+      'produce.ts produce': 71,
+      'reading.ts useRecords': 87,
+      'record-parser.ts #insertSql': 75,
+      'serve-parent.ts serveParent': 71,
+      'sink.ts sinkOf': 79,
+      'snapshots.ts snapshotHandlers': 85,
+      'start.ts start': 119,
+      'streaming-pull.ts streamingPullOf': 92,
+      'subject.tsx Versions': 83,
+      'topic-clients.ts topicClients': 122,
+      'webhook.tsx WebhookForm': 112,
+    }
+    const long = sourcesBelow('src').flatMap(longFunctionsIn)
+    expect(long.filter(({ name, lines }) => lines > (exceptions[name] ?? 0))).toEqual([])
+    expect(long.map(({ name }) => name).sort()).toEqual(Object.keys(exceptions).sort())
   })
 
   it('files are kebab-case', () => {

@@ -66,9 +66,7 @@ it('there is one WebSocket server for whole messages, and one for streams of byt
 })
 
 it('one function puts a noun into the plural', () => {
-  expect(filesWith(/=== 1 \? '' : 's'|\}s`\): string \{\n.* === 1/)).toEqual([
-    'src/base/plural.ts',
-  ])
+  expect(filesWith(/=== 1 \? '' : 's'|\}s`\): string \{\n.* === 1/)).toEqual(['src/base/plural.ts'])
 })
 
 it('one function tells an object from an array and from null', () => {
