@@ -98,14 +98,11 @@ it('waiting records outlive a restart, and are dropped when the group names no t
 it('the coordinator asks the leader of each partition what it waits for', async () => {
   await using cluster = await startCluster({ topics: ['orders'] })
   const side = await Side.at(cluster.bootstrapServers)
-  const { port: coordinator } = (await side.client.coordinator('billing')).endpoint
-  await cluster.moveLeader(
-    'orders',
-    0,
-    cluster.nodes.find(({ port }) => port === coordinator),
-  )
-  const other = cluster.nodes.find(({ port }) => port !== coordinator)!
-  const member = await rejectThree(side, coordinator)
+  const { port } = (await side.client.coordinator('billing')).endpoint
+  const coordinator = cluster.nodes.find((node) => node.bootstrapServers.endsWith(`:${port}`))!
+  await cluster.moveLeader('orders', 0, coordinator.id)
+  const other = cluster.nodes.find((node) => node !== coordinator)!
+  const member = await rejectThree(side, port)
   await cluster.moveLeader('orders', 0, other)
   await expect.poll(() => statusOf(side)).toContain('3 records wait')
   expect(await member.progress()).toEqual([0, 3])
