@@ -7,8 +7,8 @@
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { encodeProducers } from '../src/broker/log/producer-snapshot.ts'
-import { ProducerState } from '../src/broker/log/producer-state.ts'
+import { encodeProducers } from '../src/broker/log/producers/producer-snapshot.ts'
+import { ProducerState } from '../src/broker/log/producers/producer-state.ts'
 import { fold } from '../src/broker/tiered/entry-tree.ts'
 import {
   decodeManifest,

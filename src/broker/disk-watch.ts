@@ -1,6 +1,6 @@
 import type { ControlRequest, ControlResponseBody } from '#protocol'
 import type { Clock, Logger, Timer } from '../env/env.ts'
-import type { LogDirectory } from './log/log-directory.ts'
+import type { LogDirectory } from './log/directories/log-directory.ts'
 import type { LogManager } from './log/log-manager.ts'
 import type { RaftDriver } from './quorum/raft-driver.ts'
 import type { ReplicaManager } from './replica/replica-manager.ts'

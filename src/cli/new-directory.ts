@@ -2,11 +2,16 @@
 import { basename, dirname } from 'node:path'
 import type { MetadataRecord } from '#protocol'
 import { initialFeatureLevels, supportedFeatures } from '../broker/controller/features.ts'
-import { partitionOfFolder } from '../broker/log/file-names.ts'
+import { resetLog } from '../broker/log/deletion/reset-log.ts'
+import { writeMetaProperties } from '../broker/log/directories/meta-properties.ts'
+import {
+  holdsLog,
+  isDirectoryFile,
+  isLogFile,
+  removeLogFolder,
+} from '../broker/log/directories/own-files.ts'
 import type { LogEnv } from '../broker/log/log-context.ts'
-import { writeMetaProperties } from '../broker/log/meta-properties.ts'
-import { holdsLog, isDirectoryFile, isLogFile, removeLogFolder } from '../broker/log/own-files.ts'
-import { resetLog } from '../broker/log/reset-log.ts'
+import { partitionOfFolder } from '../broker/log/segments/file-names.ts'
 import { LogOrigin } from '../broker/quorum/log-origin.ts'
 import type { SnapshotId } from '../broker/quorum/log-shape.ts'
 import {

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { randomUuid } from '#protocol'
 import { hostPort } from '../base/host-port.ts'
-import { readMetaProperties } from '../broker/log/meta-properties.ts'
+import { readMetaProperties } from '../broker/log/directories/meta-properties.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import { type ClusterPlan, clusterNodes, clusterSettings } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'

@@ -1,4 +1,4 @@
-import { readMetaProperties } from '../broker/log/meta-properties.ts'
+import { readMetaProperties } from '../broker/log/directories/meta-properties.ts'
 import type { Disk } from '../env/env.ts'
 
 export interface OtherSize {

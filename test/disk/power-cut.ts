@@ -1,9 +1,9 @@
 import { truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileName } from '../../src/broker/log/file-names.ts'
 import { reportPartition } from '../../src/broker/log/inspection/partition-report.ts'
 import { SegmentWalk } from '../../src/broker/log/inspection/segment-walk.ts'
 import { WalReport } from '../../src/broker/log/inspection/wal-report.ts'
+import { fileName } from '../../src/broker/log/segments/file-names.ts'
 import { NodeDisk } from '../../src/env/node/disk.ts'
 import { baseOffsetOf } from '../../src/records/batch.ts'
 

@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, it } from 'vitest'
 import { readGroupMetadataValue, readJoinGroupRequest, readRequestHeader, Writer } from '#protocol'
-import type { LogHints } from '../../src/broker/log/recovery-options.ts'
 import {
   type AbortedTransaction,
   TransactionIndex,
-} from '../../src/broker/log/transaction-index.ts'
+} from '../../src/broker/log/producers/transaction-index.ts'
+import type { LogHints } from '../../src/broker/log/recovery/recovery-options.ts'
 import { SnapshotFiles } from '../../src/broker/quorum/snapshot-files.ts'
 import { transactionRecordCodec } from '../../src/broker/txn/transaction-records.ts'
 import { MemoryDisk } from '../../src/env/memory/memory-disk.ts'

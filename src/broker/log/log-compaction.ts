@@ -2,9 +2,9 @@ import { DiskError } from '../../env/env.ts'
 import { isRetriable } from './disk-errors.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LogState } from './log-state.ts'
-import type { LastBatch } from './producer-state.ts'
-import type { Segment } from './segment.ts'
-import { swapSegments } from './segment-swap.ts'
+import type { LastBatch } from './producers/producer-state.ts'
+import type { Segment } from './segments/segment.ts'
+import { swapSegments } from './segments/segment-swap.ts'
 
 /** The result of a compaction. */
 export interface Replacement {

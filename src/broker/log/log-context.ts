@@ -4,12 +4,12 @@ import {
   DEFAULT_DECOMPRESSION_LIMITS,
   type DecompressionLimits,
 } from '../../records/codecs/codec.ts'
-import { BlockPool } from './block-pool.ts'
 import { DiskPace } from './disk-pace.ts'
 import { KeyIndexResources } from './keys/shared.ts'
-import { OpenFiles } from './open-files.ts'
-import { ProducerIds } from './producer-ids.ts'
+import { ProducerIds } from './producers/producer-ids.ts'
+import { OpenFiles } from './segments/open-files.ts'
 import { SerialQueue } from './serial-queue.ts'
+import { BlockPool } from './writing/block-pool.ts'
 
 export type LogEnv = Pick<Env, 'clock' | 'random' | 'disk' | 'logger'>
 

@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { StartThread } from '../../env/env.ts'
+import type { LogDirectory } from './directories/log-directory.ts'
 import type { LogEnv } from './log-context.ts'
-import type { LogDirectory } from './log-directory.ts'
 
 export interface LogManagerOptions {
   readonly env: LogEnv

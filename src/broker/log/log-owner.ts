@@ -1,8 +1,8 @@
 import type { TopicConfig } from '../../config/topic-config.ts'
+import type { LogHome } from './directories/log-home.ts'
 import type { KeySource } from './keys/indexed-log.ts'
 import type { LogContext } from './log-context.ts'
-import type { LogHome } from './log-home.ts'
-import type { LogHints } from './recovery-options.ts'
+import type { LogHints } from './recovery/recovery-options.ts'
 
 export type FlushPolicy = 'sync' | 'os'
 

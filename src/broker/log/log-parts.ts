@@ -1,13 +1,13 @@
-import type { DamagedOffsets } from './damaged-offsets.ts'
-import type { LeaderEpochs } from './leader-epochs.ts'
+import type { LeaderEpochs } from './checkpoints/leader-epochs.ts'
+import type { LogHome } from './directories/log-home.ts'
 import type { LogContext } from './log-context.ts'
-import type { LogFiles } from './log-files.ts'
-import type { LogHome } from './log-home.ts'
-import type { LogReader } from './log-reader.ts'
-import type { LogWriter } from './log-writer.ts'
-import type { ProducerState } from './producer-state.ts'
-import type { SegmentChanges } from './segment-changes.ts'
-import type { SegmentList } from './segment-list.ts'
+import type { ProducerState } from './producers/producer-state.ts'
+import type { LogReader } from './reading/log-reader.ts'
+import type { DamagedOffsets } from './scrub/damaged-offsets.ts'
+import type { LogFiles } from './segments/log-files.ts'
+import type { SegmentChanges } from './segments/segment-changes.ts'
+import type { SegmentList } from './segments/segment-list.ts'
+import type { LogWriter } from './writing/log-writer.ts'
 
 /** The parts of a log that must agree about the offsets it contains. */
 export interface LogParts {

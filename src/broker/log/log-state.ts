@@ -1,9 +1,9 @@
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { DiskError } from '../../env/env.ts'
-import type { OffsetRange } from './damaged-offsets.ts'
+import type { CheckpointedLog } from './directories/log-home.ts'
 import type { KeyIndex } from './keys/key-index.ts'
-import type { CheckpointedLog } from './log-home.ts'
 import type { OwnerOf } from './log-owner.ts'
+import type { OffsetRange } from './scrub/damaged-offsets.ts'
 
 /** A log as its parts see it. `Log` explains the members. */
 export interface LogState extends CheckpointedLog {

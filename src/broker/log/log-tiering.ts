@@ -1,11 +1,11 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { LogTrimmer } from './deletion/log-trimmer.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LogState } from './log-state.ts'
-import type { LogTrimmer } from './log-trimmer.ts'
-import { encodeProducers } from './producer-snapshot.ts'
+import { encodeProducers } from './producers/producer-snapshot.ts'
 import type { RemotePart } from './remote-part.ts'
 import { producersAt, type SealedRange, sealedRange } from './sealed-range.ts'
-import type { Segment } from './segment.ts'
+import type { Segment } from './segments/segment.ts'
 
 export class LogTiering {
   readonly #log: LogState

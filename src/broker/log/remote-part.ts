@@ -1,6 +1,6 @@
 import { crc32c } from '../../records/crc32c.ts'
-import { formatCheckpoint, parsePairs } from './checkpoint-files.ts'
-import type { EpochStart } from './leader-epochs.ts'
+import { formatCheckpoint, parsePairs } from './checkpoints/checkpoint-files.ts'
+import type { EpochStart } from './checkpoints/leader-epochs.ts'
 
 /**
  * The file in the folder of a tiered log that does not begin at offset 0 on the disk. Its first

@@ -1,8 +1,8 @@
 import { lastOffsetOf } from '../../records/batch.ts'
 import type { LogParts } from './log-parts.ts'
-import { encodeProducers } from './producer-snapshot.ts'
-import { type EndedTransaction, ProducerState } from './producer-state.ts'
-import { forEachBatchOf } from './segment-batches.ts'
+import { encodeProducers } from './producers/producer-snapshot.ts'
+import { type EndedTransaction, ProducerState } from './producers/producer-state.ts'
+import { forEachBatchOf } from './segments/segment-batches.ts'
 
 /** What a copy of the offsets [baseOffset, endOffset) needs besides their batches. */
 export interface SealedRange {

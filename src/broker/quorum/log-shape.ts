@@ -1,4 +1,4 @@
-import { LeaderEpochs } from '../log/leader-epochs.ts'
+import { LeaderEpochs } from '../log/checkpoints/leader-epochs.ts'
 
 export interface OffsetAndEpoch {
   readonly endOffset: number

@@ -1,8 +1,8 @@
 import { ErrorCode } from '#protocol'
 import type { Clock, Timer } from '../../env/env.ts'
 import { MAX_RECORD_ERRORS } from '../../records/validate.ts'
-import type { Admission } from '../log/append-check.ts'
-import type { AppendResult } from '../log/append-result.ts'
+import type { Admission } from '../log/writing/append-check.ts'
+import type { AppendResult } from '../log/writing/append-result.ts'
 import { ACKS_ALL, ACKS_NONE, type Partition } from './partition.ts'
 import { PendingAppend } from './pending-appends.ts'
 

@@ -3,7 +3,7 @@ import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
-import { type AppendResult, refused } from '../log/append-result.ts'
+import { type AppendResult, refused } from '../log/writing/append-result.ts'
 import { type CheckedBatch, NO_CONNECTION, type Sender } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 import {

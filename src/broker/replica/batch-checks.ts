@@ -1,12 +1,12 @@
 import { ErrorCode } from '#protocol'
-import { type Admission, admitIfQuick, isLarge, mayNeedCodec } from '../log/append-check.ts'
 import type { Check, CheckPool, Connection } from '../log/checker/check-pool.ts'
+import { type Admission, admitIfQuick, isLarge, mayNeedCodec } from '../log/writing/append-check.ts'
 import type { Partition } from './partition.ts'
 
 // Decides where a producer's batch is checked: by the log, here, or on a thread of the pool.
 
-export type { Admission } from '../log/append-check.ts'
 export { Check, type CheckPool } from '../log/checker/check-pool.ts'
+export type { Admission } from '../log/writing/append-check.ts'
 
 /** Batches up to this size may be in memory that is overwritten once the handler has returned. */
 const BORROWED_BYTES = 64 * 1024

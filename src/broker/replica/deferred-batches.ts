@@ -5,8 +5,8 @@ import {
   producerEpochOf,
   producerIdOf,
 } from '../../records/batch.ts'
-import type { Admission } from '../log/append-check.ts'
-import type { AppendResult } from '../log/append-result.ts'
+import type { Admission } from '../log/writing/append-check.ts'
+import type { AppendResult } from '../log/writing/append-result.ts'
 import type { AppendRequest, PartitionAppend } from './append-request.ts'
 import type { Partition } from './partition.ts'
 import type { RetryOrder } from './retry-order.ts'

@@ -1,5 +1,5 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
-import type { DamagedBatch } from '../log/log-scrub.ts'
+import type { DamagedBatch } from '../log/scrub/log-scrub.ts'
 import type { Partition } from './partition.ts'
 
 const FIRST_RETRY_MS = 20

@@ -1,5 +1,5 @@
 import { ErrorCode, type FetchResponsePartitionData } from '#protocol'
-import type { DamagedBatch } from '../log/log-scrub.ts'
+import type { DamagedBatch } from '../log/scrub/log-scrub.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import { refetchDamaged, type TruncationOptions } from './follower-truncation.ts'
 

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { type AppendResult, refused } from '../log/append-result.ts'
+import { type AppendResult, refused } from '../log/writing/append-result.ts'
 import type { MirroredTopicImage } from '../metadata/image.ts'
 
 interface MaybeMirrored {

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
-import { folderName } from '../log/file-names.ts'
+import { folderName } from '../log/segments/file-names.ts'
 
 /** A summary is written once nothing has been added to it for this long. */
 const QUIET_MS = 1_000

@@ -1,7 +1,7 @@
 import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
 import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
-import type { Scrubber } from '../log/scrubber.ts'
+import type { Scrubber } from '../log/scrub/scrubber.ts'
 import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
 import { FetchMemory } from './fetch-memory.ts'
 import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'

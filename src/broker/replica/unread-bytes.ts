@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
-import type { Segment } from '../log/segment.ts'
+import type { Segment } from '../log/segments/segment.ts'
 import type { Partition } from './partition.ts'
 import { searchUnread } from './unread-times.ts'
 

@@ -4,7 +4,7 @@ import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { Log } from '../log/log.ts'
-import type { BatchTime } from '../log/timestamp-lookup.ts'
+import type { BatchTime } from '../log/reading/timestamp-lookup.ts'
 import { readerOf, remotePart } from '../tiered/reading/whole-log.ts'
 import type { Partition } from './partition.ts'
 

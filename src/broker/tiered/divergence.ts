@@ -1,4 +1,4 @@
-import type { EpochStart } from '../log/leader-epochs.ts'
+import type { EpochStart } from '../log/checkpoints/leader-epochs.ts'
 
 interface History {
   readonly logStartOffset: number

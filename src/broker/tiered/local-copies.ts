@@ -1,4 +1,4 @@
-import { localRetentionOf, segmentsToDelete } from '../log/retention.ts'
+import { localRetentionOf, segmentsToDelete } from '../log/deletion/retention.ts'
 import type { Entry } from './manifest.ts'
 import { UnreadableObject } from './owner.ts'
 import { withSecondTry } from './reading/blocks.ts'

@@ -3,7 +3,7 @@
 import { isObject } from '../../base/json/json.ts'
 import { compareAndSwap, type ObjectStore } from '../../env/object-store.ts'
 import { crc32c } from '../../records/crc32c.ts'
-import type { EpochStart } from '../log/leader-epochs.ts'
+import type { EpochStart } from '../log/checkpoints/leader-epochs.ts'
 import type { RemotePart } from '../log/remote-part.ts'
 import { manifestKey, OBJECT_ID, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'

@@ -2,7 +2,7 @@
 import type { ObjectStore } from '../../env/object-store.ts'
 import { int64At, putInt64 } from '../../records/batch.ts'
 import { crc32c } from '../../records/crc32c.ts'
-import { decodeProducers } from '../log/producer-snapshot.ts'
+import { decodeProducers } from '../log/producers/producer-snapshot.ts'
 import type { RemoteSegment, RestoreAbort } from './manifest.ts'
 import { type ObjectName, objectKey, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'

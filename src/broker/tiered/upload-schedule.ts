@@ -2,7 +2,7 @@
 import { localRetention } from '../../config/tiering.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Log } from '../log/log.ts'
-import type { Segment } from '../log/segment.ts'
+import type { Segment } from '../log/segments/segment.ts'
 
 /** What the bucket lacks of a partition. */
 export interface UploadLag {

@@ -1,7 +1,7 @@
 import { lookup } from 'node:dns/promises'
 import { networkInterfaces } from 'node:os'
 import { isAllInterfaces } from '../../base/host-port.ts'
-import { readMetaProperties } from '../../broker/log/meta-properties.ts'
+import { readMetaProperties } from '../../broker/log/directories/meta-properties.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Env } from '../../env/env.ts'
 import { readConfigFile } from '../../env/node/config-file.ts'

@@ -1,5 +1,5 @@
 import { isLoopback } from '../../base/loopback.ts'
-import type { MetaProperties } from '../../broker/log/meta-properties.ts'
+import type { MetaProperties } from '../../broker/log/directories/meta-properties.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Variables } from '../../config/environment.ts'
 import { type ListenerConfig, listenersOf, printEndpoint } from '../../config/listeners.ts'

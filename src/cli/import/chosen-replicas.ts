@@ -1,4 +1,4 @@
-import { folderName } from '../../broker/log/file-names.ts'
+import { folderName } from '../../broker/log/segments/file-names.ts'
 import { ImportError } from './import-error.ts'
 import type { KafkaDirectory } from './kafka-directory.ts'
 import type { KafkaMetadata, KafkaPartition } from './kafka-metadata.ts'

@@ -1,5 +1,5 @@
 import { sep } from 'node:path'
-import { offsetOfName } from '../../broker/log/file-names.ts'
+import { offsetOfName } from '../../broker/log/segments/file-names.ts'
 import type { DirectoryEntry, Disk } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { HEADER_BYTES, MAGIC, magicOf } from '../../records/batch.ts'

@@ -2,12 +2,14 @@ import {
   type OffsetsByFolder,
   parseOffsets,
   parseProperties,
-} from '../../broker/log/checkpoint-files.ts'
-import { CHECKPOINTS } from '../../broker/log/checkpoints.ts'
-import { partitionOfFolder } from '../../broker/log/file-names.ts'
-import { CLEAN_SHUTDOWN } from '../../broker/log/log-directory.ts'
-import { clusterIdOf } from '../../broker/log/meta-properties.ts'
-import { PARTITION_METADATA, parsePartitionMetadata } from '../../broker/log/partition-metadata.ts'
+} from '../../broker/log/checkpoints/checkpoint-files.ts'
+import { CHECKPOINTS } from '../../broker/log/checkpoints/checkpoints.ts'
+import { clusterIdOf } from '../../broker/log/directories/meta-properties.ts'
+import { CLEAN_SHUTDOWN, partitionOfFolder } from '../../broker/log/segments/file-names.ts'
+import {
+  PARTITION_METADATA,
+  parsePartitionMetadata,
+} from '../../broker/log/segments/partition-metadata.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
 import { ImportError } from './import-error.ts'

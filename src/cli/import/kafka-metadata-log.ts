@@ -1,5 +1,5 @@
-import { scanBatches } from '../../broker/log/batch-scan.ts'
-import { offsetOfName } from '../../broker/log/file-names.ts'
+import { scanBatches } from '../../broker/log/reading/batch-scan.ts'
+import { offsetOfName } from '../../broker/log/segments/file-names.ts'
 import { SnapshotFiles } from '../../broker/quorum/snapshot-files.ts'
 import type { Clock, Disk, Logger } from '../../env/env.ts'
 import {

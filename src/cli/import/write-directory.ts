@@ -1,11 +1,14 @@
 import { randomUuid } from '#protocol'
 import { sideBySide } from '../../base/side-by-side.ts'
-import { formatCheckpoint } from '../../broker/log/checkpoint-files.ts'
-import { CHECKPOINTS } from '../../broker/log/checkpoints.ts'
-import { offsetOfName, partitionOfFolder } from '../../broker/log/file-names.ts'
-import { CLEAN_SHUTDOWN } from '../../broker/log/log-directory.ts'
-import type { MetaProperties } from '../../broker/log/meta-properties.ts'
-import { isLogFile } from '../../broker/log/own-files.ts'
+import { formatCheckpoint } from '../../broker/log/checkpoints/checkpoint-files.ts'
+import { CHECKPOINTS } from '../../broker/log/checkpoints/checkpoints.ts'
+import type { MetaProperties } from '../../broker/log/directories/meta-properties.ts'
+import { isLogFile } from '../../broker/log/directories/own-files.ts'
+import {
+  CLEAN_SHUTDOWN,
+  offsetOfName,
+  partitionOfFolder,
+} from '../../broker/log/segments/file-names.ts'
 import type { Disk } from '../../env/env.ts'
 import { finishDirectory, newOrigin } from '../new-directory.ts'
 import type { ChosenReplica } from './chosen-replicas.ts'

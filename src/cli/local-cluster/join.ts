@@ -1,7 +1,10 @@
 import { type ControlResponse, ErrorCode, errorName, ProtocolError } from '#protocol'
 import type { Endpoint } from '../../base/host-port.ts'
 import { hostPort } from '../../base/host-port.ts'
-import { type MetaProperties, readMetaProperties } from '../../broker/log/meta-properties.ts'
+import {
+  type MetaProperties,
+  readMetaProperties,
+} from '../../broker/log/directories/meta-properties.ts'
 import { Peers } from '../../broker/peer/peers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'

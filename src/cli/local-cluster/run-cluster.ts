@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { randomUuid } from '#protocol'
 import { hostPort } from '../../base/host-port.ts'
-import { mayBeTorn } from '../../broker/log/own-files.ts'
+import { mayBeTorn } from '../../broker/log/directories/own-files.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import {
   type ClusterPlan,

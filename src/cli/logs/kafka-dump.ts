@@ -1,11 +1,11 @@
 import { basename } from 'node:path'
 import { decodeMetadataRecord, UnreadableMetadataRecord } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
-import { offsetOfName } from '../../broker/log/file-names.ts'
 import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
-import { decodeProducers } from '../../broker/log/producer-snapshot.ts'
-import type { ProducerEntry } from '../../broker/log/producer-state.ts'
-import { TransactionIndex } from '../../broker/log/transaction-index.ts'
+import { decodeProducers } from '../../broker/log/producers/producer-snapshot.ts'
+import type { ProducerEntry } from '../../broker/log/producers/producer-state.ts'
+import { TransactionIndex } from '../../broker/log/producers/transaction-index.ts'
+import { offsetOfName } from '../../broker/log/segments/file-names.ts'
 import type { Disk } from '../../env/env.ts'
 import {
   baseOffsetOf,

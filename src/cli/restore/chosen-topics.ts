@@ -1,5 +1,5 @@
 import type { TopicFacts } from '../../broker/backup/format.ts'
-import { folderName, partitionOfFolder } from '../../broker/log/file-names.ts'
+import { folderName, partitionOfFolder } from '../../broker/log/segments/file-names.ts'
 import type { Backup } from './read-backup.ts'
 import type { FoundPartition } from './read-manifests.ts'
 import { RestoreError } from './restore-error.ts'

@@ -1,8 +1,11 @@
 import { type MetadataRecord, randomUuid } from '#protocol'
 import { sideBySide } from '../../base/side-by-side.ts'
-import { fileName, folderName } from '../../broker/log/file-names.ts'
-import { removeLogFolder } from '../../broker/log/own-files.ts'
-import { formatPartitionMetadata, PARTITION_METADATA } from '../../broker/log/partition-metadata.ts'
+import { removeLogFolder } from '../../broker/log/directories/own-files.ts'
+import { fileName, folderName } from '../../broker/log/segments/file-names.ts'
+import {
+  formatPartitionMetadata,
+  PARTITION_METADATA,
+} from '../../broker/log/segments/partition-metadata.ts'
 import { firstOffsetOf } from '../../broker/tiered/owner.ts'
 import { writeRestoredPartition } from '../../broker/tiered/restored-partition.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'

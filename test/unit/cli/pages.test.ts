@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ForeignDirectory } from '../../../src/broker/log/meta-properties.ts'
+import { ForeignDirectory } from '../../../src/broker/log/directories/meta-properties.ts'
 import { MetadataLogError } from '../../../src/broker/quorum/metadata-log-error.ts'
 import { ListenerError } from '../../../src/broker/server/server-options.ts'
 import { banner } from '../../../src/cli/banner.ts'

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '#protocol'
-import { ProducerState } from '../../../src/broker/log/producer-state.ts'
+import { ProducerState } from '../../../src/broker/log/producers/producer-state.ts'
 import { imageRecords } from '../../../src/broker/metadata/image-records.ts'
 import { emptyImage } from '../../../src/broker/metadata/metadata-image.ts'
 import { applied } from '../../../src/broker/metadata/metadata-store.ts'

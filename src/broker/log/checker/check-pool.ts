@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { Clock, Logger, StartThread } from '../../../env/env.ts'
-import type { Admission, AppendRules } from '../append-check.ts'
-import { noteFindings } from '../plain-records.ts'
+import type { Admission, AppendRules } from '../writing/append-check.ts'
+import { noteFindings } from '../writing/plain-records.ts'
 import { CheckThread } from './check-thread.ts'
 import type { FromThread, Verdict } from './messages.ts'
 

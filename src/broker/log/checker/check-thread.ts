@@ -1,5 +1,5 @@
 import type { Clock, StartThread, Thread, Timer } from '../../../env/env.ts'
-import type { AppendRules } from '../append-check.ts'
+import type { AppendRules } from '../writing/append-check.ts'
 import { copyShared, type FromThread, type ToThread } from './messages.ts'
 
 /** An idle thread ends after this time, which frees its memory. */

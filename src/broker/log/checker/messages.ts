@@ -1,6 +1,6 @@
 import type { BatchDefect } from '../../../records/validate.ts'
-import type { AppendRules } from '../append-check.ts'
-import type { Findings } from '../plain-records.ts'
+import type { AppendRules } from '../writing/append-check.ts'
+import type { Findings } from '../writing/plain-records.ts'
 
 /** A batch to check. It stays at the start of the shared memory until the thread has replied. */
 export interface ToThread {

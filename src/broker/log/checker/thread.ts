@@ -2,8 +2,8 @@ import { bigBuffers } from '../../../base/big-buffers.ts'
 import { mainThread } from '../../../env/node/thread.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
 import { codecWork } from '../../../records/decompress.ts'
-import { type Admission, admit } from '../append-check.ts'
-import { dropFindings, findingsOf } from '../plain-records.ts'
+import { type Admission, admit } from '../writing/append-check.ts'
+import { dropFindings, findingsOf } from '../writing/plain-records.ts'
 import { copyShared, type FromThread, type ToThread, type Verdict } from './messages.ts'
 
 // The main script of a thread that checks batches.

@@ -19,8 +19,8 @@ import {
   withoutHorizon,
 } from '../../../records/filter-batch.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
-import { levelOf } from '../append-check.ts'
-import type { LastBatch } from '../producer-state.ts'
+import type { LastBatch } from '../producers/producer-state.ts'
+import { levelOf } from '../writing/append-check.ts'
 import type { Expiry, KeptTombstones } from './kept-tombstones.ts'
 import type { OffsetMap } from './offset-map.ts'
 import type { TransactionTraces } from './transaction-traces.ts'

@@ -6,8 +6,8 @@ import {
   lastOffsetOf,
   sizeOf,
 } from '../../../records/batch.ts'
-import { isPlausibleHeader } from '../batch-scan.ts'
-import type { Segment } from '../segment.ts'
+import { isPlausibleHeader } from '../reading/batch-scan.ts'
+import type { Segment } from '../segments/segment.ts'
 
 /** Thrown where a complete and valid batch is missing. */
 export class DamagedBatch extends Error {

@@ -1,5 +1,5 @@
 import type { TopicConfig } from '../../../config/topic-config.ts'
-import { MAX_OFFSETS, type Segment } from '../segment.ts'
+import { MAX_OFFSETS, type Segment } from '../segments/segment.ts'
 
 export interface CleanableInput {
   /**

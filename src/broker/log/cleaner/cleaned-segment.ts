@@ -1,7 +1,7 @@
 import type { Disk, DiskFile } from '../../../env/env.ts'
-import { CLEANED_SUFFIX } from '../file-names.ts'
-import type { EndedTransaction } from '../producer-state.ts'
-import { Segment } from '../segment.ts'
+import type { EndedTransaction } from '../producers/producer-state.ts'
+import { CLEANED_SUFFIX } from '../segments/file-names.ts'
+import { Segment } from '../segments/segment.ts'
 
 /** Writes the remaining batches of some segments into a new segment, which replaces them later. */
 export class CleanedSegment {

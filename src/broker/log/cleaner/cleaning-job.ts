@@ -8,9 +8,9 @@ import {
   sizeOf,
 } from '../../../records/batch.ts'
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
-import { CLEANED_SUFFIX } from '../file-names.ts'
-import type { EndedTransaction, LastBatch } from '../producer-state.ts'
-import { Segment } from '../segment.ts'
+import type { EndedTransaction, LastBatch } from '../producers/producer-state.ts'
+import { CLEANED_SUFFIX } from '../segments/file-names.ts'
+import { Segment } from '../segments/segment.ts'
 import { BatchFilter } from './batch-filter.ts'
 import { BatchWindows } from './batch-windows.ts'
 import { groupsOf } from './cleanable.ts'

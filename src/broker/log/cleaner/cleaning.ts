@@ -1,6 +1,6 @@
 import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
-import type { EndedTransaction } from '../producer-state.ts'
+import type { EndedTransaction } from '../producers/producer-state.ts'
 import type { Cleanable } from './cleanable.ts'
 import {
   type Cleaned,

@@ -5,7 +5,7 @@ import {
   recordCountOf,
 } from '../../../records/batch.ts'
 import { readMarker } from '../../../records/transaction-marker.ts'
-import type { EndedTransaction } from '../producer-state.ts'
+import type { EndedTransaction } from '../producers/producer-state.ts'
 
 /**
  * Tracks transactions during a pass over batches in offset order: tells which batches belong to

@@ -1,4 +1,4 @@
-import type { OffsetRange } from '../damaged-offsets.ts'
+import type { OffsetRange } from '../scrub/damaged-offsets.ts'
 
 /**
  * `lost`: stored records that cannot be read any more. `rebuildable`: a damaged file whose content

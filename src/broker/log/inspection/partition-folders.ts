@@ -1,9 +1,9 @@
 import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
-import { Checkpoints } from '../checkpoints.ts'
-import { offsetOfName, partitionOfFolder } from '../file-names.ts'
-import { lostFolders } from '../lost-folders.ts'
-import { isPartition } from '../own-files.ts'
+import { Checkpoints } from '../checkpoints/checkpoints.ts'
+import { isPartition } from '../directories/own-files.ts'
+import { lostFolders } from '../recovery/lost-folders.ts'
+import { offsetOfName, partitionOfFolder } from '../segments/file-names.ts'
 
 /**
  * Returns the partition folders at a path: the path itself, the folders in it, or the folder of the

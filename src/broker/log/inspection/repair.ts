@@ -1,16 +1,24 @@
 import { basename, dirname } from 'node:path'
 import type { Disk } from '../../../env/env.ts'
-import { formatCheckpoint } from '../checkpoint-files.ts'
-import { Checkpoints } from '../checkpoints.ts'
-import { DAMAGED_OFFSETS } from '../damaged-offsets.ts'
-import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../file-names.ts'
+import { formatCheckpoint } from '../checkpoints/checkpoint-files.ts'
+import { Checkpoints } from '../checkpoints/checkpoints.ts'
+import { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
+import { uncovered } from '../checkpoints/log-summary.ts'
+import {
+  formatOwnCheckpoint,
+  OWN_CHECKPOINT,
+  parseOwnCheckpoint,
+} from '../checkpoints/own-checkpoints.ts'
 import { removeRuns } from '../keys/load-runs.ts'
-import { LeaderEpochs } from '../leader-epochs.ts'
-import { CLEAN_SHUTDOWN } from '../log-directory.ts'
-import { uncovered } from '../log-summary.ts'
-import { formatOwnCheckpoint, OWN_CHECKPOINT, parseOwnCheckpoint } from '../own-checkpoints.ts'
-import { NO_CHECKSUM } from '../segment.ts'
-import { TransactionIndex } from '../transaction-index.ts'
+import { TransactionIndex } from '../producers/transaction-index.ts'
+import { DAMAGED_OFFSETS } from '../scrub/damaged-offsets.ts'
+import {
+  CLEAN_SHUTDOWN,
+  fileName,
+  LEADER_EPOCH_CHECKPOINT,
+  offsetOfName,
+} from '../segments/file-names.ts'
+import { NO_CHECKSUM } from '../segments/segment.ts'
 import { WAL_FILES } from '../wal/format.ts'
 import { copyParts, type FilePart } from './copy-parts.ts'
 import { type Finding, offsetsText, rangesText } from './finding.ts'

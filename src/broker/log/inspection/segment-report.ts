@@ -9,8 +9,13 @@ import {
 } from '../../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../records/codecs/codec.ts'
 import { recordsOrDefect } from '../../../records/decompress.ts'
-import { fileName } from '../file-names.ts'
-import { OFFSET_ENTRY_BYTES, OffsetIndex, TIME_ENTRY_BYTES, TimeIndex } from '../index-tables.ts'
+import { fileName } from '../segments/file-names.ts'
+import {
+  OFFSET_ENTRY_BYTES,
+  OffsetIndex,
+  TIME_ENTRY_BYTES,
+  TimeIndex,
+} from '../segments/index-tables.ts'
 import { SegmentWalk } from './segment-walk.ts'
 
 /**

@@ -1,6 +1,6 @@
 import type { Disk } from '../../../env/env.ts'
-import { CLEANED_SUFFIX, fileName, type SegmentSuffix } from '../file-names.ts'
-import { Segment } from '../segment.ts'
+import { CLEANED_SUFFIX, fileName, type SegmentSuffix } from '../segments/file-names.ts'
+import { Segment } from '../segments/segment.ts'
 import { copyParts, type FilePart } from './copy-parts.ts'
 
 export interface SegmentPlace {

@@ -1,6 +1,6 @@
 import type { DiskFile } from '../../../env/env.ts'
 import { baseOffsetOf, HEADER_BYTES, hasValidCrc, MAGIC, sizeOf } from '../../../records/batch.ts'
-import { isPlausibleHeader } from '../batch-scan.ts'
+import { isPlausibleHeader } from '../reading/batch-scan.ts'
 
 const WINDOW_BYTES = 1024 * 1024
 const MAGIC_AT = 16

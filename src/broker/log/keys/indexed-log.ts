@@ -3,7 +3,7 @@ import type { TopicConfig } from '../../../config/topic-config.ts'
 import type { DiskError } from '../../../env/env.ts'
 import type { TimeBudget } from '../../../env/time-budget.ts'
 import { sizeOf } from '../../../records/batch.ts'
-import type { LogSlice } from '../batch-reader.ts'
+import type { LogSlice } from '../reading/batch-reader.ts'
 
 export interface IndexedLog {
   readonly directory: string

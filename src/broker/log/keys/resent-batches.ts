@@ -7,7 +7,7 @@ import {
   producerEpochOf,
   producerIdOf,
 } from '../../../records/batch.ts'
-import { type AppendResult, refused } from '../append-result.ts'
+import { type AppendResult, refused } from '../writing/append-result.ts'
 
 /** Clients have at most five requests in flight. */
 const BATCHES_PER_PRODUCER = 5

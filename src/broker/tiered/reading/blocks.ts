@@ -1,7 +1,7 @@
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { HEADER_BYTES, hasValidCrc, sizeOf } from '../../../records/batch.ts'
 import { crc32c } from '../../../records/crc32c.ts'
-import { isPlausibleHeader } from '../../log/batch-scan.ts'
+import { isPlausibleHeader } from '../../log/reading/batch-scan.ts'
 import type { RemoteSegment } from '../manifest.ts'
 import { type ObjectName, objectKey } from '../object-keys.ts'
 import { UnreadableObject } from '../owner.ts'

@@ -7,7 +7,7 @@ import {
   type LookupRange,
   recordOfMaxTimestamp,
   type TimestampOffset,
-} from '../../log/timestamp-lookup.ts'
+} from '../../log/reading/timestamp-lookup.ts'
 import type { Entry, RemoteSegment } from '../manifest.ts'
 import type { RemoteSegments } from '../remote-segments.ts'
 import { type Block, readSegmentIndex, type SegmentIndex } from '../segment-index.ts'

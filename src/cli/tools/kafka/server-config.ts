@@ -4,7 +4,7 @@ import {
   type MetaProperties,
   readMetaProperties,
   requireClaimable,
-} from '../../../broker/log/meta-properties.ts'
+} from '../../../broker/log/directories/meta-properties.ts'
 import { BrokerConfig } from '../../../config/broker-config.ts'
 import { ConfigError } from '../../../config/config-error.ts'
 import { withProvidedValues } from '../../../config/config-providers.ts'

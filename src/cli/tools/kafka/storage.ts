@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { MetadataRecord } from '#protocol'
 import { randomUuid } from '#protocol'
-import { writeMetaProperties } from '../../../broker/log/meta-properties.ts'
+import { writeMetaProperties } from '../../../broker/log/directories/meta-properties.ts'
 import { writeFirstRecords, writeFirstVoters } from '../../../broker/quorum/first-records.ts'
 import { CONTROLLER_NAME, quorumPlace } from '../../../broker/quorum/quorum-config.ts'
 import { type Voter, VoterSet } from '../../../broker/quorum/voter-set.ts'

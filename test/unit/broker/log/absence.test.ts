@@ -1,16 +1,19 @@
 import { describe, expect, it } from 'vitest'
-import { formatCheckpoint, parseChecked } from '../../../../src/broker/log/checkpoint-files.ts'
+import {
+  formatCheckpoint,
+  parseChecked,
+} from '../../../../src/broker/log/checkpoints/checkpoint-files.ts'
 import {
   CHECKPOINTS,
   Checkpoints,
   LOG_STARTS,
   RECOVERY_POINTS,
   SUMMARIES,
-} from '../../../../src/broker/log/checkpoints.ts'
-import { fileName } from '../../../../src/broker/log/file-names.ts'
+} from '../../../../src/broker/log/checkpoints/checkpoints.ts'
 import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
-import { formatPartitionMetadata } from '../../../../src/broker/log/partition-metadata.ts'
+import { fileName } from '../../../../src/broker/log/segments/file-names.ts'
+import { formatPartitionMetadata } from '../../../../src/broker/log/segments/partition-metadata.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { NOW_MS } from '../../manual-clock.ts'

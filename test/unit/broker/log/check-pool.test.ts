@@ -1,7 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { type AppendRules, admit } from '../../../../src/broker/log/append-check.ts'
 import {
   CheckPool,
   MAX_CHECKED_AHEAD,
@@ -11,7 +10,8 @@ import {
   RETRY_MS,
 } from '../../../../src/broker/log/checker/check-pool.ts'
 import { IDLE_MS } from '../../../../src/broker/log/checker/check-thread.ts'
-import { findingsOf } from '../../../../src/broker/log/plain-records.ts'
+import { type AppendRules, admit } from '../../../../src/broker/log/writing/append-check.ts'
+import { findingsOf } from '../../../../src/broker/log/writing/plain-records.ts'
 import type { StartThread } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { stampCrc, stampMaxTimestamp } from '../../../../src/records/batch.ts'

@@ -1,9 +1,12 @@
 import { expect } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { formatCheckpoint, parseChecked } from '../../../../src/broker/log/checkpoint-files.ts'
+import {
+  formatCheckpoint,
+  parseChecked,
+} from '../../../../src/broker/log/checkpoints/checkpoint-files.ts'
+import { OwnCheckpoints } from '../../../../src/broker/log/checkpoints/own-checkpoints.ts'
 import { Log, type LogOptions } from '../../../../src/broker/log/log.ts'
 import { type LogEnv, makeContext } from '../../../../src/broker/log/log-context.ts'
-import { OwnCheckpoints } from '../../../../src/broker/log/own-checkpoints.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { TopicConfig } from '../../../../src/config/topic-config.ts'
 import type { Disk } from '../../../../src/env/env.ts'

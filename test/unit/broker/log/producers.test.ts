@@ -2,8 +2,11 @@ import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type { Log } from '../../../../src/broker/log/log.ts'
 import { makeContext } from '../../../../src/broker/log/log-context.ts'
-import { decodeProducers, encodeProducers } from '../../../../src/broker/log/producer-snapshot.ts'
-import { ProducerState } from '../../../../src/broker/log/producer-state.ts'
+import {
+  decodeProducers,
+  encodeProducers,
+} from '../../../../src/broker/log/producers/producer-snapshot.ts'
+import { ProducerState } from '../../../../src/broker/log/producers/producer-state.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { StoreTimes } from '../../../../src/broker/log/store-times.ts'
+import { StoreTimes } from '../../../../src/broker/log/writing/store-times.ts'
 
 it('finds no batch from before a time, and misses at most a few percent of those after it', () => {
   const [times, count] = [new StoreTimes(), 200_000]

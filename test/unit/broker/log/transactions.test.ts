@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { fileName } from '../../../../src/broker/log/file-names.ts'
 import type { AbortedTransaction, Log } from '../../../../src/broker/log/log.ts'
+import { fileName } from '../../../../src/broker/log/segments/file-names.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'

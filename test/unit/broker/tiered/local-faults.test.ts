@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { LOG_STARTS, RECOVERY_POINTS } from '../../../../src/broker/log/checkpoints.ts'
-import { fileName, LEADER_EPOCH_CHECKPOINT } from '../../../../src/broker/log/file-names.ts'
+import { LOG_STARTS, RECOVERY_POINTS } from '../../../../src/broker/log/checkpoints/checkpoints.ts'
 import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
-import { PARTITION_METADATA } from '../../../../src/broker/log/partition-metadata.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
+import {
+  fileName,
+  LEADER_EPOCH_CHECKPOINT,
+} from '../../../../src/broker/log/segments/file-names.ts'
+import { PARTITION_METADATA } from '../../../../src/broker/log/segments/partition-metadata.ts'
 import { BATCH_BYTES, INTERVAL_MS, TieredCluster } from './tiered-cluster.ts'
 
 /** Returns what becomes of a file, or undefined if it is gone. */

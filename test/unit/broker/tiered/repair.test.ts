@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { CHECKPOINTS, SUMMARIES } from '../../../../src/broker/log/checkpoints.ts'
+import { CHECKPOINTS, SUMMARIES } from '../../../../src/broker/log/checkpoints/checkpoints.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
 import { PAGE_ENTRIES } from '../../../../src/broker/tiered/entry-tree.ts'
 import { manifestKey } from '../../../../src/broker/tiered/object-keys.ts'

@@ -1,9 +1,12 @@
 import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { fileName, LEADER_EPOCH_CHECKPOINT } from '../../../../src/broker/log/file-names.ts'
 import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
 import { repairPartition } from '../../../../src/broker/log/inspection/repair.ts'
 import { REMOTE_PART } from '../../../../src/broker/log/remote-part.ts'
+import {
+  fileName,
+  LEADER_EPOCH_CHECKPOINT,
+} from '../../../../src/broker/log/segments/file-names.ts'
 import { PAGE_ENTRIES } from '../../../../src/broker/tiered/entry-tree.ts'
 import { encodeManifest } from '../../../../src/broker/tiered/manifest.ts'
 import { manifestKey } from '../../../../src/broker/tiered/object-keys.ts'

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { readMetaProperties } from '../../../../src/broker/log/meta-properties.ts'
+import { readMetaProperties } from '../../../../src/broker/log/directories/meta-properties.ts'
 import { LogOrigin } from '../../../../src/broker/quorum/log-origin.ts'
 import { SnapshotFiles } from '../../../../src/broker/quorum/snapshot-files.ts'
 import { importCluster } from '../../../../src/cli/import/import-cluster.ts'

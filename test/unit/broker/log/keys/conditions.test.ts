@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { admit } from '../../../../../src/broker/log/append-check.ts'
 import { Tables } from '../../../../../src/broker/log/keys/tables.ts'
+import { admit } from '../../../../../src/broker/log/writing/append-check.ts'
 import {
   conflictIn,
   conflictMessage,

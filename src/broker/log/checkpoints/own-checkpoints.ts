@@ -1,0 +1,129 @@
+import type { DiskError } from '../../../env/env.ts'
+import type { CheckpointedLog, LogHome } from '../directories/log-home.ts'
+import type { LogEnv } from '../log-context.ts'
+import type { LogHints } from '../recovery/recovery-options.ts'
+import {
+  clearSyncFailure,
+  hasSyncFailure,
+  markSyncFailure,
+} from '../recovery/sync-failure-marker.ts'
+import { SerialQueue } from '../serial-queue.ts'
+import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
+import type { LogBounds } from './log-summary.ts'
+
+/** File in the log's folder with the recovery point and the log start offset. */
+export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
+
+/** Formats the two offsets, and an entry with their checksum, which earlier releases ignore. */
+export function formatOwnCheckpoint({ logStartOffset, recoveryPoint }: LogBounds): Buffer {
+  const line = `${logStartOffset} ${recoveryPoint}`
+  return formatCheckpoint([line, `${checksumOf(line)} 0`])
+}
+
+/** Parses the two offsets. Returns undefined if the file is missing or damaged. */
+export function parseOwnCheckpoint(content: Buffer | undefined): LogBounds | undefined {
+  const [first, checksum] = parsePairs(content) ?? []
+  if (first === undefined || (checksum && checksum[0] !== checksumOf(first.join(' ')))) {
+    return undefined
+  }
+  return { logStartOffset: first[0], recoveryPoint: first[1] }
+}
+
+/**
+ * Bytes synced between two checkpoints of the recovery point, and thus the amount to check after a
+ * crash.
+ */
+const BYTES_BETWEEN_NOTES = 256 * 1024
+
+/**
+ * The home of a standalone log, such as the metadata log: keeps the checkpoint in the log's own
+ * folder. Without one, recovery could not tell damage, which must be reported, from an incomplete
+ * write, which is above the recovery point.
+ */
+export class OwnCheckpoints implements LogHome {
+  readonly #env: LogEnv
+  readonly #directory: string
+  readonly #path: string
+  #recoveryPoint = 0
+  #logStartOffset = 0
+  #notedBytes = 0
+  readonly #turns = new SerialQueue()
+  readonly #onFailure: (error: DiskError) => void
+
+  constructor(
+    env: LogEnv,
+    directory: string,
+    onFailure: (error: DiskError) => void = () => undefined,
+  ) {
+    this.#env = env
+    this.#directory = directory
+    this.#onFailure = onFailure
+    this.#path = `${directory}/${OWN_CHECKPOINT}`
+  }
+
+  /** Reads the checkpoint. `wasClean` means that the folder is as the closed log left it. */
+  read(wasClean = false): LogHints {
+    const bounds = parseOwnCheckpoint(this.#env.disk.readWhole(this.#path))
+    const { logStartOffset = 0, recoveryPoint = 0 } = bounds ?? {}
+    this.#recoveryPoint = recoveryPoint
+    this.#logStartOffset = logStartOffset
+    const syncFailed = hasSyncFailure(this.#env.disk, this.#directory)
+    return { recoveryPoint, logStartOffset, clean: wasClean && !syncFailed, syncFailed }
+  }
+
+  admits(): boolean {
+    return true
+  }
+
+  async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
+    this.#logStartOffset = Math.max(this.#logStartOffset, offset)
+    try {
+      await this.#write()
+    } catch (error) {
+      this.#logStartOffset = log.localLogStartOffset
+      throw error
+    }
+  }
+
+  async persistRecoveryPoint(_log: CheckpointedLog, offset: number): Promise<void> {
+    this.#recoveryPoint = offset
+    await this.#write()
+  }
+
+  async persistRestart(_log: CheckpointedLog, offset: number): Promise<void> {
+    this.#logStartOffset = offset
+    this.#recoveryPoint = offset
+    await this.#write()
+  }
+
+  synced(log: CheckpointedLog): void {
+    const { sizeBytes } = log
+    // The log shrinks when old segments are deleted.
+    this.#notedBytes = Math.min(this.#notedBytes, sizeBytes)
+    if (sizeBytes - this.#notedBytes < BYTES_BETWEEN_NOTES) return
+    this.#notedBytes = sizeBytes
+    void log.checkpoints.noteRecoveryPoint()
+  }
+
+  settled(): Promise<void> {
+    return clearSyncFailure(this.#env.disk, this.#directory)
+  }
+
+  closed(log: CheckpointedLog): Promise<void> {
+    return this.persistRecoveryPoint(log, log.recoveryPoint)
+  }
+
+  fail(error: DiskError): void {
+    markSyncFailure(this.#env.disk, this.#directory)
+    const fields = { reason: error.message, directory: this.#directory }
+    this.#env.logger.error(fields, 'the log failed')
+    this.#onFailure(error)
+  }
+
+  #write(): Promise<void> {
+    return this.#turns.run(() => {
+      const bounds = { logStartOffset: this.#logStartOffset, recoveryPoint: this.#recoveryPoint }
+      return this.#env.disk.replaceWhole(this.#path, formatOwnCheckpoint(bounds))
+    })
+  }
+}

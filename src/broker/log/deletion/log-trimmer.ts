@@ -1,0 +1,363 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import { isRetriable } from '../disk-errors.ts'
+import type { LogParts } from '../log-parts.ts'
+import type { LogState } from '../log-state.ts'
+import { replayProducers } from '../producers/producer-replay.ts'
+import { encodeProducers } from '../producers/producer-snapshot.ts'
+import type { RecoveredLog } from '../recovery/recovered-log.ts'
+import {
+  agreeBelow,
+  MISSING_REMOTE_PART,
+  REMOTE_PART,
+  type RemotePart,
+  UNKNOWN_REMOTE_PART,
+} from '../remote-part.ts'
+import type { Segment } from '../segments/segment.ts'
+import { localRetentionOf, segmentsToDelete } from './retention.ts'
+
+/**
+ * A fully deleted active segment is rolled only from this size on. A new segment takes files and
+ * syncs, and Kafka Streams deletes the records that it has read every 30 seconds.
+ */
+const WORTH_ROLLING_BYTES = 1024 * 1024
+
+/**
+ * Moves the start of a log, for retention, DeleteRecords and tiering, and deletes the segments
+ * below it. A crash at any point leaves a log that recovery accepts.
+ */
+export class LogTrimmer {
+  /** The local log start. */
+  startOffset: number
+  /** The content of the folder's `remote-part-checkpoint`, stored before the local start moves. */
+  remotePart: RemotePart | undefined
+  readonly #log: LogState
+  readonly #parts: LogParts
+
+  constructor(log: LogState, found: RecoveredLog, parts: LogParts) {
+    this.#log = log
+    this.startOffset = found.logStartOffset
+    this.remotePart = found.remotePart
+    this.#parts = parts
+  }
+
+  get totalStartOffset(): number {
+    const { remotePart, startOffset } = this
+    return remotePart === undefined ? startOffset : Math.min(remotePart.startOffset, startOffset)
+  }
+
+  // The start of the log.
+
+  async advanceStart(offset: number): Promise<void> {
+    const { writer, reader } = this.#parts
+    if (offset <= this.totalStartOffset) return
+    if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    // The segments are synced: replay of the write-ahead log would miss a batch that spans the
+    // start.
+    if (offset > writer.recoveryPoint) await writer.flush()
+    try {
+      await this.#moveStart(offset)
+      await this.#rollEmptied()
+      await this.#deleteBelowStart()
+    } catch (error) {
+      throw reader.translate(error)
+    }
+  }
+
+  /** Moves the log start. It takes turns with truncations, which could end the log below it. */
+  #moveStart(offset: number): Promise<void> {
+    return this.#parts.changes.run(async () => {
+      if (offset <= this.totalStartOffset) return
+      if (offset > this.#parts.writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+      if (this.remotePart !== undefined && offset < this.startOffset) {
+        await this.#noteRemote({ ...this.remotePart, startOffset: offset })
+      } else await this.#noteDeletedBelow(offset)
+      await this.#moveLocalStart(offset)
+    })
+  }
+
+  /** Returns a `RemotePart` which says that not even the bucket has records below `offset`. */
+  nothingBelow(offset: number): RemotePart | undefined {
+    const isNeeded = offset > 0 && this.#log.config['remote.storage.enable']
+    return isNeeded ? { ...UNKNOWN_REMOTE_PART, startOffset: offset } : undefined
+  }
+
+  async #noteDeletedBelow(offset: number): Promise<void> {
+    const part = this.nothingBelow(offset)
+    if (part === undefined && this.remotePart === undefined) return
+    try {
+      await this.#noteRemote(part)
+    } catch (error) {
+      if (!isRetriable(error)) throw error
+      // Retention must free a full disk. Without the file, the next start asks the bucket.
+      await this.#noteRemote(undefined)
+    }
+  }
+
+  /**
+   * Marks the start of a tiered log as unknown if its `remote-part-checkpoint` is missing: the
+   * records below the local start may be in the bucket.
+   */
+  doubtStart(): void {
+    if (this.remotePart !== undefined || this.nothingBelow(this.startOffset) === undefined) return
+    this.remotePart = MISSING_REMOTE_PART
+    const fields = { directory: this.#log.directory, file: REMOTE_PART }
+    const { logger } = this.#parts.context.env
+    logger.warn(fields, 'a file is missing: the log start is taken from the bucket')
+  }
+
+  /** Undoes `doubtStart`. Nothing is stored, since nobody has decided to delete anything. */
+  trustStart(): void {
+    if (this.remotePart !== MISSING_REMOTE_PART) return
+    this.remotePart = undefined
+    this.#log.progressed()
+  }
+
+  async #moveLocalStart(offset: number): Promise<void> {
+    const { files, home } = this.#parts
+    if (offset <= this.startOffset) return
+    // The snapshot comes first: recovery removes segments below the log start, and then only a
+    // snapshot has the state of their producers.
+    await files.writeFirstSnapshot(this.#firstBaseOffset(offset))
+    this.#requireFolder()
+    await home.persistLogStart(this.#log, offset)
+    this.#beginAt(offset)
+    await files.unmarkStart()
+  }
+
+  /** Throws if the log is closed, since its folder or the whole directory may be in use again. */
+  #requireFolder(): void {
+    if (!this.#log.isAbandoned && !this.#log.isClosed) return
+    throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  async #noteRemote(part: RemotePart | undefined): Promise<void> {
+    const { files, epochs } = this.#parts
+    this.#requireFolder()
+    await files.storeRemotePart(part)
+    this.remotePart = part
+    epochs.truncateFromStart(this.totalStartOffset)
+    this.#log.progressed()
+  }
+
+  /** Replaces what the log knows of the offsets below its local start. */
+  adoptRemotePart(part: RemotePart | undefined): Promise<void> {
+    const { files, epochs } = this.#parts
+    return this.#parts.changes.run(async () => {
+      const next = part ?? this.nothingBelow(this.startOffset)
+      if (next === this.remotePart) return
+      await files.prepareFolder()
+      await this.#noteRemote(next)
+      epochs.prepend(part?.epochs ?? [], this.startOffset)
+      epochs.truncateFromStart(this.totalStartOffset)
+    })
+  }
+
+  /** Rolls the active segment if all its records are deleted, so that its space can be freed. */
+  async #rollEmptied(): Promise<void> {
+    const { segments, writer } = this.#parts
+    const isEmptied = writer.endOffset === this.startOffset && this.#log.isOpen
+    if (!isEmptied || (segments.active?.sizeBytes ?? 0) < WORTH_ROLLING_BYTES) return
+    await writer.makeDurable(writer.roll(this.startOffset))
+  }
+
+  #beginAt(offset: number): void {
+    if (offset <= this.startOffset) return
+    const { files, writer, epochs, damaged } = this.#parts
+    this.startOffset = offset
+    files.areOutdated = true
+    writer.deletedBelow(offset)
+    epochs.truncateFromStart(this.totalStartOffset)
+    damaged.clip(offset, writer.endOffset)
+    this.#log.progressed()
+  }
+
+  #deleteBelowStart(): Promise<void> {
+    const { segments, files } = this.#parts
+    return this.#parts.changes.run(async () => {
+      if (segments.floorIndex(this.startOffset) === 0) return
+      const baseOffset = this.#firstBaseOffset(this.startOffset)
+      if (!files.snapshots.has(baseOffset)) await this.#makeSnapshot(baseOffset)
+      await files.writeFirstSnapshot(baseOffset)
+      const deleted = segments.shift(segments.floorIndex(baseOffset))
+      await this.#retireOldest(deleted, baseOffset)
+    })
+  }
+
+  /** Retires the oldest segments, and removes snapshots that a shutdown has left inside them. */
+  async #retireOldest(deleted: readonly Segment[], endOffset: number): Promise<void> {
+    const { files } = this.#parts
+    await files.retire(deleted, this.#log.config['file.delete.delay.ms'])
+    await files.removeSnapshots((offset) => offset < endOffset)
+  }
+
+  /** Rebuilds a snapshot that is missing because the process was killed before it was written. */
+  async #makeSnapshot(baseOffset: number): Promise<void> {
+    const { segments, files, context } = this.#parts
+    const below = segments.toArray().filter((segment) => segment.baseOffset < baseOffset)
+    const [start] = files.snapshots.upTo(baseOffset)
+    const producers = await replayProducers(below, start, context)
+    files.snapshots.add(baseOffset, encodeProducers(producers))
+  }
+
+  /** Returns the base offset of the first segment that a log with this start offset needs. */
+  #firstBaseOffset(startOffset: number): number {
+    const { segments } = this.#parts
+    return segments.at(segments.floorIndex(startOffset))?.baseOffset ?? startOffset
+  }
+
+  applyRetention(nowMs: number): Promise<number> {
+    return this.#deleteOldest(
+      () => this.#surplus(nowMs, this.#totalRetention(nowMs)),
+      (start) => this.#moveStart(start),
+      (start) => this.remotePart === undefined || this.remotePart.startOffset >= start,
+    )
+  }
+
+  /**
+   * Returns the config for retention, without the time limit while the bucket has unexpired
+   * records. Timestamps need not be in order, and an expired local segment must not take those with
+   * it.
+   */
+  #totalRetention(nowMs: number): TopicConfig {
+    const { config } = this.#log
+    if (this.remotePart === undefined || this.totalStartOffset === this.startOffset) return config
+    const isExpired = nowMs - this.remotePart.newestMs > config['retention.ms']
+    return isExpired ? config : { ...config, 'retention.ms': -1 }
+  }
+
+  /** Resolves to whether local retention would delete records if the bucket had all of them. */
+  async exceedsLocalRetention(nowMs: number): Promise<boolean> {
+    await this.#parts.reader.learnTimes()
+    const surplus = this.#surplus(nowMs, localRetentionOf(this.#log.config))
+    return this.#endOf(surplus) > this.startOffset
+  }
+
+  /** Like `applyRetention`, without moving the log start. The bucket has all below `tieredEnd`. */
+  applyLocalRetention(nowMs: number, tieredEnd: number): Promise<number> {
+    const { cutCount } = this.#parts.changes
+    return this.#deleteOldest(
+      () => this.#surplus(nowMs, localRetentionOf(this.#log.config), tieredEnd),
+      (start, surplus) => this.#offload(start, cutCount, () => this.#partWith(surplus, tieredEnd)),
+      (start) =>
+        this.remotePart !== undefined &&
+        agreeBelow(this.remotePart, this.#partWith([], tieredEnd), start),
+    )
+  }
+
+  /** Makes `offset` the local start, whatever the local retention. The bucket has all below it. */
+  async leaveToBucket(offset: number): Promise<void> {
+    // The times of lost records are unknown, so they count as new.
+    const lost = { newestMs: this.#parts.context.env.clock.now() }
+    await this.#offload(offset, this.#parts.changes.cutCount, () => this.#partWith([lost], offset))
+    await this.#deleteBelowStart()
+  }
+
+  #partWith(deleted: readonly Pick<Segment, 'newestMs'>[], tieredEnd: number): RemotePart {
+    const before = this.totalStartOffset < this.startOffset ? this.remotePart?.newestMs : 0
+    return {
+      startOffset: this.totalStartOffset,
+      newestMs: deleted.reduce((most, { newestMs }) => Math.max(most, newestMs), before ?? 0),
+      epochs: this.#parts.epochs.entries.filter(({ startOffset }) => startOffset < tieredEnd),
+    }
+  }
+
+  #offload(start: number, cutCount: number, part: () => RemotePart): Promise<void> {
+    return this.#parts.changes.run(async () => {
+      if (cutCount !== this.#parts.changes.cutCount)
+        throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      if (start <= this.startOffset) return
+      await this.#noteRemote(part())
+      await this.#moveLocalStart(start)
+    })
+  }
+
+  /**
+   * Deletes the segments that `choose` returns, after `moveStart` has recorded their end. If a full
+   * disk prevents that, `isRemotePartRight` says whether the stored `RemotePart` would still hold.
+   */
+  async #deleteOldest(
+    choose: () => Segment[],
+    moveStart: (start: number, surplus: readonly Segment[]) => Promise<void>,
+    isRemotePartRight: (start: number) => boolean,
+  ): Promise<number> {
+    const { segments, reader, writer } = this.#parts
+    // A log that waits for space is skipped, so that retention can free space in other logs.
+    if (!this.#log.isOpen || this.#parts.changes.isDelayed) return 0
+    try {
+      await reader.learnTimes()
+      let surplus = choose()
+      // Indexes can be wrong, so nothing is deleted before the timestamps of the batches confirm
+      // it.
+      if (await reader.countTimes(surplus)) surplus = choose()
+      if (surplus.length === 0) return 0
+      const sizeBytes = surplus.reduce((sum, next) => sum + next.sizeBytes, 0)
+      const start = this.#endOf(surplus)
+      // Segments below the start are left over from an earlier deletion, which has recorded it.
+      const isNew = start > this.startOffset
+      // The segments are synced, since replay skips what is below the log start. A failure is
+      // ignored: a full disk causes one after the sync, and must not keep retention from freeing
+      // space.
+      if (writer.recoveryPoint < Math.min(start, writer.durableOffset)) {
+        await Promise.allSettled([writer.syncWritten()])
+      }
+      try {
+        if (isNew) await moveStart(start, surplus)
+      } catch (error) {
+        if (!isRetriable(error) || !isRemotePartRight(start)) throw error
+        return await this.#deleteFirst(surplus)
+      }
+      // The whole log is deleted: an empty segment records the log end offset.
+      if (surplus.at(-1) === segments.active && writer.endOffset === start) {
+        await writer.makeDurable(writer.roll(start))
+      }
+      await this.#deleteBelowStart()
+      return sizeBytes
+    } catch (error) {
+      if (!(error instanceof KafkaError)) writer.tolerate(error)
+      return 0
+    }
+  }
+
+  /** Returns the offset after `oldest`, which are the first segments of the log. */
+  #endOf(oldest: readonly Segment[]): number {
+    const { segments, writer } = this.#parts
+    return segments.at(oldest.length)?.baseOffset ?? writer.endOffset
+  }
+
+  /** Returns the segments below `upperOffset` that exceed the retention of `config`. */
+  #surplus(nowMs: number, config: TopicConfig, upperOffset = Number.POSITIVE_INFINITY): Segment[] {
+    const { writer } = this.#parts
+    const segments = this.#parts.segments.toArray()
+    const count = segmentsToDelete({
+      segments,
+      config,
+      nowMs,
+      logStartOffset: this.startOffset,
+      // The written offset is a limit too, since on a follower the high watermark may be above it.
+      upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset, upperOffset),
+      logEndOffset: writer.endOffset,
+    })
+    return segments.slice(0, count)
+  }
+
+  /**
+   * Deletes the first segment without a checkpoint, which needs space that a full disk does not
+   * have. Then there is room to delete further segments as usual.
+   */
+  async #deleteFirst([first]: readonly Segment[]): Promise<number> {
+    const { segments, files } = this.#parts
+    let sizeBytes = 0
+    await this.#parts.changes.run(async () => {
+      const second = segments.at(1)
+      if (first === undefined || first !== segments.at(0) || second === undefined) return
+      sizeBytes = first.sizeBytes
+      // The marker is optional: retention must free even a disk that has no room for an empty file.
+      await this.#parts.writer.attempt(() => files.markStart(second.baseOffset))
+      this.#beginAt(second.baseOffset)
+      segments.shift(1)
+      await this.#retireOldest([first], second.baseOffset)
+    })
+    return sizeBytes
+  }
+}

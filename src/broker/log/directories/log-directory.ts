@@ -1,0 +1,597 @@
+import { assert } from '../../../base/assert.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
+import { type DirectoryLock, type Disk, DiskError, type DiskSpace } from '../../../env/env.ts'
+import { endOfTurn } from '../../../env/pause.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
+import { CheckpointWriter } from '../checkpoints/checkpoint-writer.ts'
+import { Checkpoints } from '../checkpoints/checkpoints.ts'
+import { OWN_CHECKPOINT, OwnCheckpoints } from '../checkpoints/own-checkpoints.ts'
+import { isRetriable } from '../disk-errors.ts'
+import type { FlushPolicy, Log } from '../log.ts'
+import type { LogContext, LogEnv } from '../log-context.ts'
+import { lostFolders, topicIdOf } from '../recovery/lost-folders.ts'
+import type { LogHints } from '../recovery/recovery-options.ts'
+import {
+  clearSyncFailure,
+  hasSyncFailure,
+  markSyncFailure,
+  placeMarker,
+} from '../recovery/sync-failure-marker.ts'
+import {
+  CLEAN_SHUTDOWN,
+  deletedFolderName,
+  folderName,
+  isDeletedFolder,
+  strayFolderName,
+  UNSYNCED,
+} from '../segments/file-names.ts'
+import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
+import { recoverWal, removeOutdatedWal } from '../wal/replay.ts'
+import { WriteAheadLog } from '../wal/write-ahead-log.ts'
+import { reserveBytesOf, type SpaceReserve } from '../writing/space-reserve.ts'
+import { FolderRemover } from './folder-remover.ts'
+import { LogFolders } from './log-folders.ts'
+import type { CheckpointedLog, LogHome } from './log-home.ts'
+import { makeLogDirectory } from './make-directory.ts'
+import { claimDirectory, ignoresCase } from './meta-properties.ts'
+
+/** Removed logs are collected for this many event loop turns, to share a checkpoint write. */
+const TURNS_PER_REMOVAL = 4
+
+/** The write-ahead log takes at most this share of a volume. */
+const WAL_MAX_SHARE = 1 / 16
+
+/**
+ * One log directory: its logs, their checkpoints, and the state of its device. After a failure the
+ * directory stays offline until the next start, because what the kernel reports about it can no
+ * longer be trusted.
+ */
+export class LogDirectory implements LogHome {
+  readonly path: string
+  /** The id from `meta.properties`, or empty if the directory could not be read at the start. */
+  directoryId = ''
+  ignoresCase = false
+  readonly logs = new Map<string, Log>()
+  readonly folders: LogFolders
+  wal: WriteAheadLog | undefined
+  offline: DiskError | undefined = undefined
+  /** True while `DiskWatch` finds that the disk does not respond. */
+  isHung = false
+  refusesProducers = false
+  /** The free space below which the directory refuses records from producers. */
+  reserveBytes = 0
+  /** The result of the last `checkSpace`. Undefined if that has failed. */
+  space: DiskSpace | undefined
+  /** The `checkSpace` that is waiting for the disk. */
+  spaceCheck: Promise<void> | undefined
+  expectedLogs = 0
+  /**
+   * Bytes that producers may write before free space is checked again: a small volume can fill up
+   * between two timers.
+   */
+  #allowanceBytes = Number.POSITIVE_INFINITY
+  #reserve: SpaceReserve | undefined
+  readonly #env: LogEnv
+  #lock: DirectoryLock | undefined
+  readonly #onFailure: (directory: LogDirectory) => void
+  /** The checkpoints, once `readState` has read them. */
+  #read: Checkpoints | undefined
+  /** Folders that had records and were missing at the start, with no sign of a deletion. */
+  lostFolders: readonly string[] = []
+  /** Folders of deleted logs that were found at the start. */
+  #leftOvers: readonly string[] = []
+  /** True if everything was on disk at the last shutdown. */
+  wasClean = false
+  /** True if the clean-shutdown marker was found at the start, even without recovery points. */
+  #wasMarked = false
+  /** True if records acknowledged before this start may be lost, because they were never synced. */
+  mayHaveLost = false
+  /** True if the device failed under the previous process; see `sync-failure-marker.ts`. */
+  #hasSyncFailure = false
+  readonly #writer: CheckpointWriter
+  /** The write of checkpoints that the latest removals share. */
+  #notingRemovals: Promise<void> | undefined
+  readonly #remover = new FolderRemover((name) => this.#removeFolder(name))
+  #isClosed = false
+
+  constructor(env: LogEnv, path: string, onFailure: (directory: LogDirectory) => void) {
+    this.#env = env
+    this.path = path
+    this.folders = new LogFolders(env, path)
+    this.#onFailure = onFailure
+    const isOffline = () => this.offline !== undefined
+    this.#writer = new CheckpointWriter(env.clock, this.logs, () => this.#checkpoints, isOffline)
+  }
+
+  get #disk(): Disk {
+    return this.#env.disk
+  }
+
+  get #checkpoints(): Checkpoints {
+    assert(this.#read !== undefined, 'the checkpoints have been read')
+    return this.#read
+  }
+
+  /** Creates the directory if it is missing, and locks it. */
+  async lock(): Promise<void> {
+    const wasInUse = this.#disk.readWhole(`${this.path}/${CLEAN_SHUTDOWN}`) !== undefined
+    if (!wasInUse) await makeLogDirectory(this.#disk, this.path)
+    this.#lock = await this.#disk.lockDirectory(this.path)
+  }
+
+  unlock(): void {
+    this.#lock?.release()
+  }
+
+  /** Rejects with `ForeignDirectory` if the directory belongs to another cluster or node. */
+  async claim(clusterId: string, nodeId: number): Promise<void> {
+    this.directoryId = await claimDirectory(this.#env, this.path, clusterId, nodeId)
+    this.ignoresCase = ignoresCase(this.#disk, this.path)
+  }
+
+  /**
+   * Reads the checkpoints, removes the clean-shutdown marker, and returns the names of the folders.
+   */
+  async readState(flushPolicy: FlushPolicy): Promise<string[]> {
+    const checkpoints = new Checkpoints(this.#disk, this.path)
+    this.#read = checkpoints
+    const { recoveryPoints, logStarts, highWatermarks, cleaned, summaries } = checkpoints
+    for (const file of checkpoints.damagedFiles) {
+      this.#env.logger.warn({ directory: this.path, file }, 'a damaged checkpoint is ignored')
+    }
+    const marker = `${this.path}/${CLEAN_SHUTDOWN}`
+    this.#wasMarked = this.#disk.readWhole(marker) !== undefined
+    this.wasClean = this.#wasMarked && checkpoints.hasRecoveryPoints
+    this.#hasSyncFailure = hasSyncFailure(this.#disk, this.path)
+    if (this.#hasSyncFailure) {
+      this.wasClean = false
+      checkpoints.distrustFiles()
+    }
+    if (this.wasClean) await removeOutdatedWal(this.#env, this.path)
+    await this.#disk.remove(marker)
+    await this.#noteFlushPolicy(flushPolicy)
+    await this.#disk.syncDirectory(this.path)
+    const entries = this.#disk.list(this.path)
+    const names = entries.filter(({ isDirectory }) => isDirectory).map(({ name }) => name)
+    const folders = names.filter((name) => !isDeletedFolder(name))
+    this.#leftOvers = names.filter(isDeletedFolder)
+    this.lostFolders = lostFolders(checkpoints, names)
+    const found = new Set(folders)
+    for (const offsets of [recoveryPoints, logStarts, highWatermarks, cleaned, summaries]) {
+      for (const folder of offsets.keys()) if (!found.has(folder)) this.#writer.gone.add(folder)
+    }
+    return folders
+  }
+
+  /** Returns the folders that hold logs, among those that are named like partitions. */
+  partitionsAmong(folders: readonly string[]): string[] {
+    return this.folders.partitionsAmong(folders, this.#checkpoints)
+  }
+
+  /** Creates a lost folder anew. Recovery then finds that it lacks the checkpointed offsets. */
+  recreate(folder: string): void {
+    this.#disk.makeDirectory(`${this.path}/${folder}`)
+    this.#writer.gone.delete(folder)
+    this.#checkpoints.recoveryPoints.set(folder, this.#checkpoints.knownEndOf(folder))
+  }
+
+  /** Returns the topic id of a folder that was found at the start. */
+  async identify(folder: string): Promise<string | undefined> {
+    const path = `${this.path}/${folder}`
+    const stored = parsePartitionMetadata(this.#disk.readWhole(`${path}/${PARTITION_METADATA}`))
+    const { topicId, isReplaced } = topicIdOf(this.#checkpoints, folder, stored)
+    if (!isReplaced) return topicId
+    const target = strayFolderName(folder, this.#env.random.bytes(16).toString('hex'))
+    const fields = { path: `${this.path}/${target}`, topicId: stored, expectedTopicId: topicId }
+    this.#env.logger.error(fields, 'a folder with the id of another topic was set aside')
+    this.folders.renameAway(folder, target)
+    this.recreate(folder)
+    await this.#disk.syncDirectory(this.path)
+    await this.folders.returnOtherFiles([target])
+    return topicId
+  }
+
+  /** Records the flush policy on disk, and sets `mayHaveLost` from that of the previous run. */
+  async #noteFlushPolicy(flushPolicy: FlushPolicy): Promise<void> {
+    const marker = `${this.path}/${UNSYNCED}`
+    const wasUnsynced = this.#disk.readWhole(marker) !== undefined
+    this.mayHaveLost = !this.wasClean && (wasUnsynced || flushPolicy === 'os')
+    if (flushPolicy === 'os' && !wasUnsynced) placeMarker(this.#disk, marker)
+    if (flushPolicy === 'sync' && wasUnsynced && this.wasClean) await this.#disk.remove(marker)
+  }
+
+  /** Creates the write-ahead log. Must be called before any log is opened. */
+  startWal(context: LogContext, maxBytes: number): void {
+    this.wal = new WriteAheadLog(context, {
+      path: this.path,
+      maxBytes: () => Math.min(maxBytes, (this.space?.totalBytes ?? Infinity) * WAL_MAX_SHARE),
+      mayGrow: () => !this.refusesProducers,
+      failed: (error) => this.fail(error),
+    })
+  }
+
+  /** Gives the recovered logs what only the write-ahead log has. */
+  async replayWal(context: LogContext): Promise<void> {
+    const { wal, path } = this
+    if (wal === undefined || this.wasClean) return
+    const { isDamaged } = await recoverWal(context, path, wal, [...this.logs.values()])
+    if (isDamaged) {
+      this.mayHaveLost = true
+      placeMarker(this.#disk, `${path}/${UNSYNCED}`)
+      await this.#disk.syncDirectory(path)
+    }
+    if (!this.mayHaveLost) this.#reportCutLogs()
+    await wal.tryCheckpoint()
+  }
+
+  /**
+   * Reports logs that end below their checkpointed high watermark. Recovery has cut damage there as
+   * if it were a torn write, but a torn write is never committed.
+   */
+  #reportCutLogs(): void {
+    // Checkpoints of earlier releases prove no loss: they may exceed what was durable.
+    if (!this.#checkpoints.hasSummaries) return
+    for (const [folder, { directory, logEndOffset }] of this.logs) {
+      const highWatermark = this.#checkpoints.highWatermarks.get(folder) ?? 0
+      if (logEndOffset >= highWatermark) continue
+      this.mayHaveLost = true
+      const fields = { directory, fromOffset: logEndOffset, toOffset: highWatermark }
+      this.#env.logger.error(fields, 'a damaged log has lost committed records at its end')
+    }
+  }
+
+  hintsFor(folder: string): LogHints {
+    const recoveryPoint = this.#checkpoints.recoveryPoints.get(folder)
+    const logStartOffset = this.#checkpoints.logStarts.get(folder) ?? 0
+    const noted = {
+      // Without a checkpoint it is 0, until the leader or the followers say what is committed.
+      highWatermark: this.#checkpoints.highWatermarks.get(folder) ?? 0,
+      cleanedOffset: this.#checkpoints.cleaned.get(folder),
+      syncFailed: this.#hasSyncFailure,
+      summary: this.#checkpoints.summaries.get(folder),
+    }
+    if (recoveryPoint !== undefined) {
+      return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
+    }
+    // The folder's own checkpoint is read: it may have come from another directory just before a
+    // crash. For a new log, this directory may have recorded only the start offset.
+    const own = new OwnCheckpoints(this.#env, `${this.path}/${folder}`).read()
+    const startOffset = Math.max(own.logStartOffset, logStartOffset)
+    // The next checkpoint lists the recovery point, so it must list the log start, too.
+    if (startOffset > 0) this.#checkpoints.logStarts.set(folder, startOffset)
+    // A clean shutdown has synced all that is committed, so none of it is a torn write.
+    const synced = Math.max(own.recoveryPoint, this.#wasMarked ? noted.highWatermark : 0)
+    return { ...own, ...noted, logStartOffset: startOffset, recoveryPoint: synced }
+  }
+
+  add(log: Log): void {
+    const folder = folderName(log.topic, log.partition)
+    this.logs.set(folder, log)
+    // Kafka does not checkpoint a log start that equals the base offset of the first segment.
+    const { localLogStartOffset } = log
+    if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
+    if (!this.#checkpoints.summaries.delete(folder)) this.#writer.hasUnlisted = true
+    // After a crash, it is unknown how far above the recovery point a damaged log went.
+    if (!this.wasClean && log.hasLostEnd) this.mayHaveLost = true
+  }
+
+  /**
+   * Resolves once nothing on disk refers to an earlier log of this partition. After a crash, its
+   * checkpointed offsets would hide records of a new log, and its entries in the write-ahead log
+   * would be appended. Rejects if the disk is full.
+   */
+  async forgetEarlier(
+    topic: string,
+    partition: number,
+    topicId: string | undefined,
+  ): Promise<void> {
+    const folder = folderName(topic, partition)
+    if (this.#writer.gone.has(folder)) await this.#writer.write()
+    this.#checkpoints.summaries.delete(folder)
+    if (topicId !== undefined) await this.wal?.forget(keyOfPartition(topicId, partition))
+  }
+
+  // LogHome.
+
+  async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.#checkpoints.logStarts.set(
+      folder,
+      Math.max(this.#checkpoints.logStarts.get(folder) ?? 0, offset),
+    )
+    try {
+      await this.#writer.write()
+    } catch (error) {
+      // The log's start has not moved, so the entry is reset. If a later checkpoint stored
+      // `offset`, it would hide records that are appended below it after a truncation.
+      if (this.logs.get(folder) === log)
+        this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
+      throw error
+    }
+  }
+
+  async persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.#checkpoints.recoveryPoints.set(folder, offset)
+    // The cleaned offset is lowered too: after a truncation, new records may replace clean ones.
+    if ((this.#checkpoints.cleaned.get(folder) ?? 0) > offset)
+      this.#checkpoints.cleaned.set(folder, offset)
+    await this.#writer.write()
+  }
+
+  /** Offset up to which the log has been compacted, or undefined. */
+  cleanedOffset(log: Log): number | undefined {
+    return this.#checkpoints.cleaned.get(folderName(log.topic, log.partition))
+  }
+
+  /** Resolves once a restart would continue compaction at `offset`. */
+  async noteCleaned(log: Log, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    if (this.logs.get(folder) !== log) return
+    this.#checkpoints.cleaned.set(folder, offset)
+    await this.#writer.write()
+  }
+
+  async persistRestart(log: CheckpointedLog, offset: number): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.#checkpoints.logStarts.set(folder, offset)
+    this.#checkpoints.recoveryPoints.set(folder, offset)
+    this.#checkpoints.cleaned.delete(folder)
+    await this.#writer.write()
+  }
+
+  /** Takes the directory offline until the next start. */
+  fail(error: DiskError): void {
+    if (this.offline !== undefined) return
+    this.offline = error
+    this.wal?.stop()
+    markSyncFailure(this.#disk, this.path)
+    const fields = { directory: this.path, logs: this.logs.size, reason: error.message }
+    this.#env.logger.error(fields, 'log directory failed and is offline until the next start')
+    for (const log of this.logs.values()) log.fail(error)
+    this.#onFailure(this)
+  }
+
+  /** Called when all logs are open and what recovery found is durable. */
+  async opened(): Promise<void> {
+    // After a clean shutdown, or if there are no logs, a checkpoint is usually not needed.
+    const isNew = (log: Log) => !this.wasClean || this.#writer.hasUnlisted || log.damage.length > 0
+    const isDue =
+      this.#writer.gone.size > 0 || this.#hasSyncFailure || [...this.logs.values()].some(isNew)
+    if (isDue) await this.checkpoint()
+    // Folders of deleted logs are removed only now: while the checkpoints list a log, its renamed
+    // folder is the proof that it was deleted, not lost.
+    for (const name of this.#leftOvers) this.#remover.remove(name)
+    if (!this.#hasSyncFailure || this.offline !== undefined) return
+    try {
+      await clearSyncFailure(this.#disk, this.path)
+      this.#hasSyncFailure = false
+    } catch (error) {
+      this.#tolerate(error, 'the marker of a failed sync could not be removed')
+    }
+  }
+
+  // Checkpoints.
+
+  /**
+   * Checkpoints all recovery points, after making index entries and epochs below them durable. A
+   * full disk is only logged, since the next checkpoint tries again.
+   */
+  async checkpoint(): Promise<void> {
+    if (this.offline !== undefined) return
+    await this.wal?.tryCheckpoint()
+    const budget = new TimeBudget(this.#env.clock)
+    for (const [folder, log] of [...this.logs]) {
+      if (budget.isOver()) await budget.pause()
+      const isNoted = this.#checkpoints.recoveryPoints.get(folder) === log.recoveryPoint
+      if (isNoted && !log.checkpoints.hasUnstoredIndexes) continue
+      const offset = await log.checkpoints.prepareCheckpoint()
+      if (offset !== undefined && this.logs.has(folder))
+        this.#checkpoints.recoveryPoints.set(folder, offset)
+    }
+    // A closed directory may belong to another broker by now.
+    if (this.#isClosed) return
+    try {
+      await this.#writer.write()
+    } catch (error) {
+      this.#tolerate(error, 'checkpoints not written')
+    }
+  }
+
+  async checkpointHighWatermarks(): Promise<void> {
+    if (this.#isClosed) return
+    try {
+      await this.#writer.writeHighWatermarks()
+    } catch (error) {
+      this.#tolerate(error, 'checkpoints not written')
+    }
+  }
+
+  #tolerate(error: unknown, message: string): void {
+    if (!(error instanceof DiskError)) {
+      if (this.offline === undefined) throw error
+      return
+    }
+    if (!isRetriable(error)) {
+      this.fail(error)
+      return
+    }
+    this.#env.logger.warn({ directory: this.path, reason: error.message }, message)
+  }
+
+  // Free space.
+
+  admits(sizeBytes: number): boolean {
+    this.#allowanceBytes -= sizeBytes
+    if (this.#allowanceBytes < 0 && !this.refusesProducers && this.#reserve !== undefined) {
+      void this.checkSpace(this.#reserve)
+    }
+    return !this.refusesProducers
+  }
+
+  /**
+   * Refuses records from producers while free space is below the reserve, which the broker itself
+   * needs to keep working. Calls during a check share it, so a disk that hangs takes one thread.
+   */
+  checkSpace(reserve: SpaceReserve): Promise<void> {
+    this.#reserve = reserve
+    this.spaceCheck ??= this.#checkSpace(reserve).finally(() => {
+      this.spaceCheck = undefined
+    })
+    return this.spaceCheck
+  }
+
+  async #checkSpace(reserve: SpaceReserve): Promise<void> {
+    if (this.offline !== undefined) return
+    try {
+      const space = this.#disk.space(this.path)
+      // A disk in memory is not awaited, so that no batch gets past its limit.
+      this.space = space instanceof Promise ? await space : space
+      const { freeBytes, totalBytes } = this.space
+      const reserveBytes = reserveBytesOf(reserve, totalBytes)
+      this.reserveBytes = reserveBytes
+      const isShort = freeBytes < reserveBytes
+      // Producers get half of the spare space, since accepted records may not be written yet.
+      this.#allowanceBytes = (freeBytes - reserveBytes) / 2
+      if (isShort === this.refusesProducers) return
+      this.refusesProducers = isShort
+      const fields = { directory: this.path, freeBytes, reserveBytes }
+      if (isShort)
+        this.#env.logger.error(fields, 'too little free space for logs: producers are refused')
+      else this.#env.logger.info(fields, 'enough free space for logs again: producers are accepted')
+    } catch (error) {
+      this.space = undefined
+      if (!this.#isClosed) this.#tolerate(error, 'the free disk space cannot be determined')
+    }
+  }
+
+  // Folders.
+
+  /**
+   * Renames the folder at once and removes it after `delayMs`, since its files may still be read.
+   */
+  async delete(log: Log, delayMs: number, onRenamed?: () => void): Promise<void> {
+    const unique = this.#env.random.bytes(16).toString('hex')
+    const folder = folderName(log.topic, log.partition)
+    const target = deletedFolderName(folder, unique)
+    await this.#moveAway(log, target, onRenamed)
+    if (this.offline !== undefined) return
+    this.#env.clock.after(delayMs, () => this.#remover.remove(target))
+  }
+
+  /** Renames the folder of a log that no replica of this node uses, and returns its new path. */
+  async setAside(log: Log, onRenamed?: () => void): Promise<string> {
+    const unique = this.#env.random.bytes(16).toString('hex')
+    const target = strayFolderName(folderName(log.topic, log.partition), unique)
+    await this.#moveAway(log, target, onRenamed)
+    return `${this.path}/${target}`
+  }
+
+  async #moveAway(log: Log, target: string, onRenamed?: () => void): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.logs.delete(folder)
+    this.#writer.gone.add(folder)
+    await log.abandon()
+    if (this.#disk.isSlow?.()) await this.#disk.whenWritable?.(this.path)
+    if (this.offline !== undefined) return
+    try {
+      this.folders.renameAway(folder, target)
+      onRenamed?.()
+      this.#notingRemovals ??= this.#noteRemovals()
+      await this.#notingRemovals
+      if (!this.#isClosed) await this.folders.returnOtherFiles([target])
+    } catch (error) {
+      this.#tolerate(error, 'checkpoints not written')
+    }
+  }
+
+  /**
+   * Makes renames durable and drops the logs from the checkpoints. Each write lists all logs, so
+   * thousands of removals must share a few syncs and writes. On an idle broker the turns that this
+   * takes are short.
+   */
+  async #noteRemovals(): Promise<void> {
+    for (let turn = 0; turn < TURNS_PER_REMOVAL; turn++) await endOfTurn(this.#env.clock)
+    this.#notingRemovals = undefined
+    // A closed directory has its last checkpoints, and may belong to another broker by now.
+    if (this.#isClosed) return
+    await this.#disk.syncDirectory(this.path)
+    await this.#writer.write()
+  }
+
+  async renameFolder(from: string, to: string): Promise<void> {
+    this.#disk.rename(`${this.path}/${from}`, `${this.path}/${to}`)
+    await this.#disk.syncDirectory(this.path)
+  }
+
+  /** Adds a log that was moved here from another directory, and checkpoints its offsets. */
+  async welcome(log: Log, cleanedOffset: number | undefined): Promise<void> {
+    const folder = folderName(log.topic, log.partition)
+    this.logs.set(folder, log)
+    this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
+    this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
+    if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)
+    try {
+      await this.#writer.write()
+      // The checkpoints of the directory supersede the log's own checkpoint file.
+      await this.#disk.remove(`${log.directory}/${OWN_CHECKPOINT}`)
+    } catch (error) {
+      this.logs.delete(folder)
+      throw error
+    }
+  }
+
+  async discardFolder(name: string): Promise<void> {
+    if (this.offline !== undefined) return
+    await this.#removeFolder(name, () => this.#disk.syncDirectory(this.path))
+  }
+
+  async #removeFolder(name: string, onRemoved?: () => Promise<void>): Promise<void> {
+    try {
+      await this.folders.remove(name)
+      await onRemoved?.()
+    } catch (error) {
+      this.#tolerate(error, 'a deleted partition could not be removed')
+    }
+  }
+
+  // Closing.
+
+  /** Closes all logs. With `marksClean` and if all succeeded, the next start needs no recovery. */
+  async close(brokerEpoch: number, marksClean: boolean): Promise<void> {
+    this.#isClosed = true
+    this.#remover.close()
+    const logs = [...this.logs]
+    this.wal?.stop()
+    await Promise.all(logs.map(([, log]) => log.close()))
+    await this.wal?.close()
+    if (this.offline === undefined) await this.#noteStop(logs, marksClean ? brokerEpoch : undefined)
+    this.unlock()
+  }
+
+  /**
+   * Writes the final checkpoints, and the clean-shutdown marker unless `brokerEpoch` is undefined.
+   */
+  async #noteStop(
+    logs: readonly (readonly [string, Log])[],
+    brokerEpoch: number | undefined,
+  ): Promise<void> {
+    for (const [folder, log] of logs) {
+      if (log.isClean) this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
+    }
+    try {
+      await this.#writer.write()
+      await this.folders.returnOtherFiles()
+      if (!logs.every(([, log]) => log.isClean)) return
+      await this.wal?.remove()
+      if (brokerEpoch === undefined) return
+      const marker = Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))
+      await this.#disk.replaceWhole(`${this.path}/${CLEAN_SHUTDOWN}`, marker)
+    } catch (error) {
+      this.#tolerate(
+        error,
+        'the clean shutdown could not be recorded: the next start checks all logs',
+      )
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import type { DiskError } from '../../../env/env.ts'
+import type { WriteAheadLog } from '../wal/write-ahead-log.ts'
+
+/** What the directory that checkpoints a log needs to know of it. */
+export interface CheckpointedLog {
+  readonly topic: string
+  readonly partition: number
+  readonly sizeBytes: number
+  readonly localLogStartOffset: number
+  readonly recoveryPoint: number
+  readonly checkpoints: { noteRecoveryPoint(): Promise<void> }
+}
+
+/** What a log needs from the directory that contains it. */
+export interface LogHome {
+  /** The write-ahead log. A standalone log has none, as no other log shares its syncs. */
+  readonly wal?: WriteAheadLog | undefined
+  /**
+   * Returns false if this many bytes from a producer would use space that is reserved for the
+   * broker itself.
+   */
+  admits(sizeBytes: number): boolean
+  /** Resolves once `offset` is durable as the local log start offset. */
+  persistLogStart(log: CheckpointedLog, offset: number): Promise<void>
+  /**
+   * Resolves once the recovery point is durable. After a restart, no batches are expected at or
+   * above it.
+   */
+  persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void>
+  /** Called when the recovered content of the log is durable. */
+  settled?(): Promise<void>
+  /** Resolves once a restart would find the log empty, starting and ending at `offset`. */
+  persistRestart(log: CheckpointedLog, offset: number): Promise<void>
+  /** Called when the recovery point has advanced. */
+  synced?(log: CheckpointedLog): void
+  /** Records the offsets of a closed log. A directory that records all at once lacks it. */
+  closed?(log: CheckpointedLog): Promise<void>
+  /**
+   * Called when the device has failed under a log. Reports it once for all logs, and takes the
+   * other logs on it offline.
+   */
+  fail(error: DiskError): void
+}

@@ -1,0 +1,113 @@
+import type { Timer } from '../../../env/env.ts'
+import { TimeBudget } from '../../../env/time-budget.ts'
+import type { Log } from '../log.ts'
+import type { LogManagerOptions } from '../log-manager-options.ts'
+import { Scrubber } from '../scrub/scrubber.ts'
+import type { LogDirectory } from './log-directory.ts'
+
+const SPACE_CHECK_MS = 2_000
+const MIN_INTERVAL_MS = 100
+/** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
+const DEFAULT_RESERVE_MAX_SHARE = 0.1
+
+/**
+ * The periodic tasks of all logs: free space, checkpoints, retention, the expiry of producers, and
+ * the scrub.
+ */
+export class LogTasks {
+  readonly scrubbers = new Map<LogDirectory, Scrubber>()
+  /** Returns the metadata log if it is open. It is scrubbed with the first directory's logs. */
+  metadataLog: () => Log | undefined = () => undefined
+  readonly #options: LogManagerOptions
+  readonly #directories: readonly LogDirectory[]
+  readonly #applyRetention: () => Promise<unknown>
+  readonly #timers = new Set<Timer>()
+  /** True if a directory refused producers at the last check. */
+  #lacksSpace = false
+  #closed = false
+  #unsubscribe: (() => void) | undefined
+
+  constructor(
+    options: LogManagerOptions,
+    directories: readonly LogDirectory[],
+    applyRetention: () => Promise<unknown>,
+  ) {
+    this.#options = options
+    this.#directories = directories
+    this.#applyRetention = applyRetention
+    for (const directory of directories) {
+      const logs = () => this.#logsOf(directory)
+      this.scrubbers.set(directory, new Scrubber(options.env, options.config, directory.path, logs))
+    }
+  }
+
+  #logsOf(directory: LogDirectory): Log[] {
+    const metadataLog = directory === this.#directories[0] ? this.metadataLog() : undefined
+    return [...directory.logs.values(), ...(metadataLog === undefined ? [] : [metadataLog])]
+  }
+
+  async start(): Promise<void> {
+    const { config } = this.#options
+    await Promise.all(this.#directories.map((directory) => this.#checkSpace(directory)))
+    // Each directory has its own timers, so that a disk that hangs does not keep the others
+    // waiting.
+    for (const directory of this.#directories) {
+      const spaceMs = () => SPACE_CHECK_MS
+      this.#every(spaceMs, () => this.#checkSpace(directory))
+      const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
+      this.#every(checkpointMs, () => directory.checkpoint())
+      const highWatermarkMs = () => config.get('replica.high.watermark.checkpoint.interval.ms')
+      this.#every(highWatermarkMs, () => directory.checkpointHighWatermarks())
+    }
+    const retentionMs = () => config.get('log.retention.check.interval.ms')
+    const firstMs = Math.min(config.get('log.initial.task.delay.ms'), retentionMs())
+    this.#every(retentionMs, () => this.#applyRetention(), firstMs)
+    const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
+    this.#every(expiryMs, () => this.#expireProducers())
+    for (const scrubber of this.scrubbers.values()) scrubber.start()
+    this.#unsubscribe = config.onChange(() => {
+      for (const scrubber of this.scrubbers.values()) scrubber.schedule()
+    })
+  }
+
+  #every(intervalMs: () => number, run: () => unknown, firstMs = intervalMs()): void {
+    if (this.#closed) return
+    const delayMs = Math.max(MIN_INTERVAL_MS, firstMs)
+    const timer = this.#options.env.clock.after(delayMs, async () => {
+      this.#timers.delete(timer)
+      await run()
+      this.#every(intervalMs, run)
+    })
+    this.#timers.add(timer)
+  }
+
+  async #checkSpace(directory: LogDirectory): Promise<void> {
+    const { config } = this.#options
+    await directory.checkSpace({
+      bytes: config.get('ottla.log.reserve.bytes'),
+      percent: config.get('ottla.log.reserve.percent'),
+      maxShare: config.isSet('ottla.log.reserve.bytes') ? 1 : DEFAULT_RESERVE_MAX_SHARE,
+    })
+    const lackedSpace = this.#lacksSpace
+    this.#lacksSpace = this.#directories.some((directory) => directory.refusesProducers)
+    // Retention runs at once: producers wait for space, and its next run may be minutes away.
+    if (this.#lacksSpace && !lackedSpace) void this.#applyRetention()
+  }
+
+  async #expireProducers(): Promise<void> {
+    const { config, env } = this.#options
+    const expirationMs = config.get('producer.id.expiration.ms')
+    const budget = new TimeBudget(env.clock)
+    for (const log of this.#directories.flatMap(({ logs }) => [...logs.values()])) {
+      log.expireProducers(env.clock.now(), expirationMs)
+      if (budget.isOver()) await budget.pause()
+    }
+  }
+
+  stop(): void {
+    this.#closed = true
+    for (const timer of this.#timers) timer.cancel()
+    for (const scrubber of this.scrubbers.values()) scrubber.stop()
+    this.#unsubscribe?.()
+  }
+}

@@ -1,0 +1,55 @@
+import type { Disk } from '../../../env/env.ts'
+import type { LogContext } from '../log-context.ts'
+import type { Segment } from '../segments/segment.ts'
+import { forEachBatchOf } from '../segments/segment-batches.ts'
+import { ProducerState } from './producer-state.ts'
+import { TransactionIndex } from './transaction-index.ts'
+
+/** The producer state after all batches below `offset`. */
+export interface ProducersAt {
+  readonly offset: number
+  readonly producers: ProducerState
+}
+
+/**
+ * Reports whether a replay can start at `offset`. It cannot if the transaction index of that
+ * segment is damaged, since the entries below `offset` would be lost.
+ */
+export function canReplayFrom(segments: readonly Segment[], offset: number, disk: Disk): boolean {
+  const segment = segments.findLast(({ baseOffset }) => baseOffset <= offset)
+  if (segment === undefined || segment.baseOffset === offset) return true
+  return segment.loadTransactionIndex(disk) !== undefined
+}
+
+/**
+ * Replays the batches of the segments from `start` on, or from the first batch. Returns the
+ * producer state, and rebuilds the transaction indexes of these segments; entries below `start` are
+ * kept (see `canReplayFrom`), and so are those below `keptUpTo`.
+ */
+export async function replayProducers(
+  segments: readonly Segment[],
+  start: ProducersAt | undefined,
+  context: LogContext,
+  keptUpTo = 0,
+): Promise<ProducerState> {
+  const producers = start?.producers ?? new ProducerState()
+  const from = start?.offset ?? 0
+  // Producers count as active now, since the timestamps of their batches can be arbitrary.
+  const nowMs = context.env.clock.now()
+  for (const [index, segment] of segments.entries()) {
+    const next = segments[index + 1]
+    if (!segment.exists || (next !== undefined && next.baseOffset <= from)) continue
+    // The new transaction index is built as a copy, since the old one may be in use.
+    const known = segment.loadTransactionIndex(context.env.disk)
+    const keptBelow = known === undefined ? from : Math.max(from, keptUpTo)
+    const transactions =
+      known?.copyBelow(keptBelow) ?? new TransactionIndex(segment.baseOffset, undefined, true)
+    await forEachBatchOf(segment, context, from, (bytes, at) => {
+      const ended = producers.update(bytes, at, nowMs)
+      if (ended?.committed === false && ended.lastOffset >= keptBelow) transactions.append(ended)
+    })
+    segment.transactionIndex = transactions
+    segment.isReplayed = true
+  }
+  return producers
+}

@@ -1,0 +1,190 @@
+import type { DiskFile } from '../../../env/env.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  leaderEpochOf,
+  maxTimestampOf,
+  producerIdOf,
+  recordCountOf,
+  recordTimestampOf,
+  sizeOf,
+} from '../../../records/batch.ts'
+import { CodecError, type DecompressionLimits } from '../../../records/codecs/codec.ts'
+import { recordsOf } from '../../../records/decompress.ts'
+import type { Segment } from '../segments/segment.ts'
+import { scanBatches, type VisitBatch } from './batch-scan.ts'
+
+export interface TimestampOffset {
+  readonly offset: number
+  readonly timestampMs: number
+  readonly leaderEpoch: number
+}
+
+/** What the header of a batch says about the time of its records. */
+export interface BatchTime {
+  readonly lastOffset: number
+  /** The largest timestamp in the batch. */
+  readonly timestampMs: number
+  /** The producer id if the batch is transactional, else undefined. */
+  readonly transactionOf: number | undefined
+}
+
+/** The part of a segment to search. Its file is open and its indexes are loaded. */
+export interface LookupRange {
+  readonly segment: Pick<Segment, 'writtenBytes' | 'timeIndex' | 'floorPosition'>
+  readonly file: Pick<DiskFile, 'read'>
+  /** The first offset to search. */
+  readonly fromOffset: number
+  /** The offset after the last one to search. */
+  readonly upperOffset: number
+  readonly limits: DecompressionLimits
+  /**
+   * Returns the error for a damaged batch at this position. Without it, only headers are read: the
+   * batches have been verified, or their damage is known.
+   */
+  readonly damageAt?: ((position: number) => Error) | undefined
+}
+
+const nothing: Buffer = Buffer.alloc(0)
+/** A read of this size usually reaches the header of a batch from the index entry before it. */
+const NEAR_BYTES = 8 * 1024
+
+/** Visits the batches from `start` on. Rejects at a damaged one, whose times mean nothing. */
+async function scanVerified(range: LookupRange, start: number, visit: VisitBatch): Promise<void> {
+  const { segment, file, damageAt } = range
+  const end = segment.writtenBytes
+  let goesOn = true
+  const reached = await scanBatches(file, start, end, damageAt !== undefined, (...batch) => {
+    goesOn = visit(...batch)
+    return goesOn
+  })
+  if (damageAt !== undefined && goesOn && reached < end) throw damageAt(reached)
+}
+
+/** Finds the first batch with records of a producer, by headers alone. */
+export async function firstBatchTime(range: LookupRange): Promise<BatchTime | undefined> {
+  const { segment, file, fromOffset, upperOffset } = range
+  let found: BatchTime | undefined
+  const visit: VisitBatch = (bytes, at) => {
+    if (baseOffsetOf(bytes, at) >= upperOffset) return false
+    const lastOffset = lastOffsetOf(bytes, at)
+    if (lastOffset < fromOffset || isControl(bytes, at) || recordCountOf(bytes, at) === 0)
+      return true
+    const transactionOf = isTransactional(bytes, at) ? producerIdOf(bytes, at) : undefined
+    found = { lastOffset, timestampMs: maxTimestampOf(bytes, at), transactionOf }
+    return false
+  }
+  const start = segment.floorPosition(fromOffset)
+  await scanBatches(file, start, segment.writtenBytes, false, visit, NEAR_BYTES)
+  return found
+}
+
+/** Finds the first record with a timestamp of at least `timestampMs`. */
+export async function firstRecordAtOrAfter(
+  range: LookupRange,
+  timestampMs: number,
+): Promise<TimestampOffset | undefined> {
+  const { segment, file, fromOffset, upperOffset } = range
+  let position = Math.max(positionBefore(segment, timestampMs), segment.floorPosition(fromOffset))
+  for (;;) {
+    let candidate = -1
+    let size = 0
+    let batch = nothing
+    await scanVerified(range, position, (bytes, at, found) => {
+      if (baseOffsetOf(bytes, at) >= upperOffset) return false
+      if (lastOffsetOf(bytes, at) < fromOffset || maxTimestampOf(bytes, at) < timestampMs)
+        return true
+      candidate = found
+      size = sizeOf(bytes, at)
+      batch = bytes.subarray(at, at + size)
+      return false
+    })
+    if (candidate < 0) return undefined
+    if (batch.length < size) {
+      batch = Buffer.allocUnsafe(size)
+      await file.read(batch, candidate)
+    }
+    const record = firstMatch(batch, range, timestampMs)
+    if (record !== undefined) return record
+    // The batch's matching records are below the log start, or its header was wrong.
+    position = candidate + size
+  }
+}
+
+/** Returns a position at or before the first batch with this timestamp or a later one. */
+function positionBefore(segment: LookupRange['segment'], timestampMs: number): number {
+  const { timeIndex } = segment
+  const earlier = timeIndex?.countEarlier(timestampMs) ?? 0
+  if (timeIndex === undefined || earlier === 0) return 0
+  // Up to the batch of this entry, no timestamp is larger than that of the entry.
+  return segment.floorPosition(timeIndex.offsetAt(earlier - 1))
+}
+
+function firstMatch(
+  batch: Buffer,
+  range: LookupRange,
+  timestampMs: number,
+): TimestampOffset | undefined {
+  const baseOffset = baseOffsetOf(batch, 0)
+  const leaderEpoch = leaderEpochOf(batch, 0)
+  try {
+    const cursor = recordsOf(batch, 0, range.limits)
+    while (cursor.next()) {
+      const offset = baseOffset + cursor.offsetDelta
+      const recordTimestampMs = recordTimestampOf(batch, 0, cursor.timestampDelta)
+      if (recordTimestampMs < timestampMs || offset < range.fromOffset) continue
+      if (offset >= range.upperOffset) return undefined
+      return { offset, timestampMs: recordTimestampMs, leaderEpoch }
+    }
+    return undefined
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error
+    // The records cannot be decompressed, so the start of the batch is the closest possible answer.
+    return {
+      offset: Math.max(baseOffset, range.fromOffset),
+      timestampMs: maxTimestampOf(batch, 0),
+      leaderEpoch,
+    }
+  }
+}
+
+/** Finds the first record with the largest timestamp in the range. */
+export async function recordOfMaxTimestamp(
+  range: LookupRange,
+): Promise<TimestampOffset | undefined> {
+  const { segment, file, fromOffset, upperOffset } = range
+  let maxTimestampMs = -1
+  let cutBatch: { position: number; size: number } | undefined
+  await scanVerified(range, segment.floorPosition(fromOffset), (bytes, at, position) => {
+    if (baseOffsetOf(bytes, at) >= upperOffset) return false
+    // Batches without records are skipped: after compaction they keep their old timestamp.
+    if (lastOffsetOf(bytes, at) < fromOffset || recordCountOf(bytes, at) === 0) return true
+    if (baseOffsetOf(bytes, at) < fromOffset) cutBatch = { position, size: sizeOf(bytes, at) }
+    else maxTimestampMs = Math.max(maxTimestampMs, maxTimestampOf(bytes, at))
+    return true
+  })
+  if (cutBatch !== undefined) {
+    const batch = Buffer.allocUnsafe(cutBatch.size)
+    await file.read(batch, cutBatch.position)
+    maxTimestampMs = Math.max(maxTimestampMs, maxTimestampFrom(batch, range))
+  }
+  return maxTimestampMs < 0 ? undefined : firstRecordAtOrAfter(range, maxTimestampMs)
+}
+
+/** Returns the largest timestamp among the records at or above the log start. */
+function maxTimestampFrom(batch: Buffer, range: LookupRange): number {
+  let maxTimestampMs = -1
+  try {
+    const cursor = recordsOf(batch, 0, range.limits)
+    while (cursor.next()) {
+      if (baseOffsetOf(batch, 0) + cursor.offsetDelta < range.fromOffset) continue
+      maxTimestampMs = Math.max(maxTimestampMs, recordTimestampOf(batch, 0, cursor.timestampDelta))
+    }
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error
+    return maxTimestampOf(batch, 0)
+  }
+  return maxTimestampMs
+}

@@ -1,0 +1,119 @@
+import { dirname } from 'node:path'
+import { assert } from '../../../base/assert.ts'
+import { formatProperties, parseProperties } from '../checkpoints/checkpoint-files.ts'
+import { storeIfRoom } from '../checkpoints/store-later.ts'
+import type { LogDirectory } from '../directories/log-directory.ts'
+import type { LogEnv } from '../log-context.ts'
+
+/**
+ * Tracks the logs that were not found at a start at which a log directory was offline or missing.
+ * Their records may be in that directory, so they are out of reach, not gone.
+ */
+export class MissingLogs {
+  readonly #env: LogEnv
+  readonly #directories: readonly LogDirectory[]
+  /**
+   * A configured directory is `offline`, or one of an earlier start is `missing` or empty.
+   * Undefined if all are there.
+   */
+  #lackedDirectory: 'offline' | 'missing' | undefined
+  #isStarting = true
+  /** The topic id of each log that may be in an offline or missing directory, by folder name. */
+  readonly #outOfReach = new Map<string, string>()
+
+  constructor(env: LogEnv, directories: readonly LogDirectory[]) {
+    this.#env = env
+    this.#directories = directories
+  }
+
+  /** Finds out whether a log directory is offline or missing. Must precede `isOutOfReach`. */
+  async lookForDirectories(): Promise<void> {
+    if (this.#directories.some(({ offline }) => offline !== undefined)) {
+      this.#lackedDirectory = 'offline'
+      return
+    }
+    const missing = await findMissingDirectories(this.#env, this.#directories)
+    if (missing.length === 0) return
+    this.#lackedDirectory = 'missing'
+    const reason = 'log directories of earlier starts are missing; their disks may not be mounted'
+    this.#env.logger.error({ directories: missing }, reason)
+  }
+
+  /**
+   * Reports whether a log that does not exist may be in a lacking directory. A later topic of the
+   * same name cannot have records there. `mayBeLost`: as in `LogManager.create`.
+   */
+  isOutOfReach(folder: string, topicId: string, mayBeLost: boolean): boolean {
+    const lacked = this.#lackedDirectory
+    if (lacked === undefined || (lacked === 'missing' && mayBeLost)) return false
+    if (this.#isStarting && !this.#outOfReach.has(folder)) this.#outOfReach.set(folder, topicId)
+    return this.#outOfReach.get(folder) === topicId
+  }
+
+  giveUp(folder: string): void {
+    this.#outOfReach.delete(folder)
+  }
+
+  /**
+   * Called when `isOutOfReach` has been asked about all partitions that this broker had at its
+   * start.
+   */
+  async started(): Promise<void> {
+    this.#isStarting = false
+    if (this.#lackedDirectory === 'missing' && this.#outOfReach.size === 0) {
+      await forgetMissingDirectories(this.#env, this.#directories)
+    }
+  }
+}
+
+/** The file, in the first log directory, that lists all log directories. Kafka ignores it. */
+const KNOWN_DIRECTORIES = 'known-directories.properties'
+
+interface KnownDirectory {
+  readonly path: string
+  readonly directoryId: string
+}
+
+/**
+ * Records the log directories of a broker, and returns the paths of those that it had before and
+ * that are missing now. An empty mount point looks like a new directory, but the records of its
+ * partitions are on the disk that is not mounted.
+ */
+async function findMissingDirectories(
+  env: LogEnv,
+  present: readonly KnownDirectory[],
+): Promise<string[]> {
+  const content = env.disk.readWhole(fileIn(present))
+  // With a single directory there is nothing to miss.
+  if (content === undefined && present.length === 1) return []
+  const known = parseProperties(content ?? Buffer.alloc(0))
+  const missing = new Map(known)
+  for (const { directoryId } of present) missing.delete(directoryId)
+  if (present.some(({ directoryId }) => !known.has(directoryId))) {
+    for (const { directoryId, path } of present) known.set(directoryId, path)
+    await record(env, present, known)
+  }
+  return [...missing.values()]
+}
+
+/** Forgets the directories that are missing: no partition needs them any more. */
+function forgetMissingDirectories(
+  env: LogEnv,
+  present: readonly KnownDirectory[],
+): Promise<boolean> {
+  return record(env, present, new Map(present.map(({ directoryId, path }) => [directoryId, path])))
+}
+
+function record(
+  env: LogEnv,
+  present: readonly KnownDirectory[],
+  known: ReadonlyMap<string, string>,
+): Promise<boolean> {
+  const file = fileIn(present)
+  return storeIfRoom(env, dirname(file), () => env.disk.replaceWhole(file, formatProperties(known)))
+}
+
+function fileIn([first]: readonly KnownDirectory[]): string {
+  assert(first !== undefined, 'there is a log directory')
+  return `${first.path}/${KNOWN_DIRECTORIES}`
+}

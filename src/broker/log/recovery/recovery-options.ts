@@ -1,0 +1,38 @@
+import type { LogSummary } from '../checkpoints/log-summary.ts'
+import type { LogContext } from '../log-context.ts'
+
+/** What the checkpoints say about one log. */
+export interface LogHints {
+  /** The offset below which everything was durable, including index entries and leader epochs. */
+  readonly recoveryPoint: number
+  /** The local log start offset. A file in the folder says what lies before it in the bucket. */
+  readonly logStartOffset: number
+  /** The high watermark from the checkpoint file, or undefined if the file lacks this partition. */
+  readonly highWatermark?: number | undefined
+  /**
+   * The offset below which compaction may have left gaps, even above the recovery point: a Kafka
+   * broker that was killed leaves such checkpoints.
+   */
+  readonly cleanedOffset?: number | undefined
+  /** True after a clean shutdown: the log ends where its files end. */
+  readonly clean: boolean
+  /**
+   * True after a failed sync: what is read above the recovery point may never have reached the disk
+   * (see `sync-failure-marker.ts`).
+   */
+  readonly syncFailed?: boolean
+  /**
+   * What the folder held at the last checkpoint. A new log has no summary, and neither has one that
+   * Kafka or an earlier release has left.
+   */
+  readonly summary?: LogSummary | undefined
+}
+
+export interface RecoveryOptions {
+  readonly context: LogContext
+  readonly directory: string
+  /** True if the folder was just created, so that it need not be read. */
+  readonly isNew: boolean
+  readonly hints: LogHints
+  readonly indexIntervalBytes: number
+}

@@ -1,0 +1,94 @@
+import type { OffsetRange } from '../scrub/damaged-offsets.ts'
+import type { Segment } from './segment.ts'
+
+export class SegmentList {
+  /** The offsets before or between segments that have no batch, and are not damage. */
+  gaps: OffsetRange[]
+  readonly #segments: Segment[]
+
+  constructor(segments: Segment[], gaps: OffsetRange[]) {
+    this.gaps = gaps
+    this.#segments = segments
+  }
+
+  get count(): number {
+    return this.#segments.length
+  }
+
+  get active(): Segment | undefined {
+    return this.#segments.at(-1)
+  }
+
+  at(index: number): Segment | undefined {
+    return this.#segments[index]
+  }
+
+  [Symbol.iterator](): IterableIterator<Segment> {
+    return this.#segments.values()
+  }
+
+  /** Returns a copy, for callers that await something while the list may change. */
+  toArray(): Segment[] {
+    return [...this.#segments]
+  }
+
+  push(segment: Segment): void {
+    this.#segments.push(segment)
+  }
+
+  /**
+   * Returns the index of the segment that contains `offset`, or of the first segment if the offset
+   * is before it.
+   */
+  floorIndex(offset: number): number {
+    const last = this.#segments.length - 1
+    // Most reads are near the end.
+    if (last >= 0 && this.#segments[last]!.baseOffset <= offset) return last
+    let low = 0
+    let high = last
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1
+      if (this.#segments[middle]!.baseOffset <= offset) low = middle
+      else high = middle - 1
+    }
+    return low
+  }
+
+  behind(segment: Segment): Segment | undefined {
+    return this.#segments[this.floorIndex(segment.baseOffset) + 1]
+  }
+
+  /** Reports whether these segments are in the list, next to each other. */
+  has(segments: readonly Segment[]): boolean {
+    const first = this.#indexOf(segments)
+    return (
+      first >= 0 && segments.every((segment, index) => this.#segments[first + index] === segment)
+    )
+  }
+
+  replace(old: readonly Segment[], replacement: Segment): void {
+    this.#segments.splice(this.#indexOf(old), old.length, replacement)
+    for (const segment of old) segment.removed = true
+  }
+
+  #indexOf([first]: readonly Segment[]): number {
+    return first === undefined ? -1 : this.#segments.indexOf(first)
+  }
+
+  shift(count: number): Segment[] {
+    return this.#segments.splice(0, count)
+  }
+
+  /** Removes and returns the segments that start at or above `offset`, last first. */
+  popFrom(offset: number): Segment[] {
+    this.gaps = this.gaps.filter(({ from }) => from < offset)
+    const first = this.#segments.findIndex(({ baseOffset }) => baseOffset >= offset)
+    return first === -1 ? [] : this.#segments.splice(first).reverse()
+  }
+
+  get sizeBytes(): number {
+    let sum = 0
+    for (const segment of this.#segments) sum += segment.sizeBytes
+    return sum
+  }
+}

@@ -1,0 +1,214 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { endOfTurn, pause } from '../../../env/pause.ts'
+import {
+  baseOffsetOf,
+  isControl,
+  isLogAppendTime,
+  isTransactional,
+  lastOffsetDeltaOf,
+  lastOffsetOf,
+  leaderEpochOf,
+  NO_PRODUCER_ID,
+  producerEpochOf,
+  producerIdOf,
+  stampOffset,
+} from '../../../records/batch.ts'
+import { readMarker } from '../../../records/transaction-marker.ts'
+import { damageOf } from '../../../records/validate.ts'
+import { RETRY_MS } from '../disk-errors.ts'
+import { reusesSequence } from '../keys/client-batches.ts'
+import type { IndexLifecycle } from '../keys/index-lifecycle.ts'
+import type { LogParts } from '../log-parts.ts'
+import type { LogState } from '../log-state.ts'
+import { type Admission, type AppendRules, admit, admitAgain } from './append-check.ts'
+import { type AppendResult, accepted, duplicate, refused, refusedFor } from './append-result.ts'
+import { dropFindings, findingsOf } from './plain-records.ts'
+import { StoreTimes } from './store-times.ts'
+
+/** Checks batches by the rules of their origin, and accepts them. See `Log.append`. */
+export class LogAppends {
+  /**
+   * Offset after the first gap that a crash would turn into the end of the log, or infinity.
+   * Recovery accepts the gaps that a compacted leader sends only below the checkpointed recovery
+   * point.
+   */
+  firstOpenGap = Number.POSITIVE_INFINITY
+  readonly storeTimes: StoreTimes | undefined
+  #gapCount = 0
+  /** Reused for every append, so that the hot path allocates only its result. */
+  readonly #rules: AppendRules
+  readonly #log: LogState
+  readonly #parts: LogParts
+  readonly #keys: IndexLifecycle
+
+  constructor(log: LogState, parts: LogParts, keys: IndexLifecycle) {
+    this.#log = log
+    this.#parts = parts
+    this.#keys = keys
+    this.storeTimes = parts.context.keepsStoreTimes ? new StoreTimes() : undefined
+    const { decompressionLimits: limits, validatesCompressed } = parts.context
+    this.#rules = { config: log.owner.config(), nowMs: 0, limits, validatesCompressed }
+  }
+
+  /** Returns the rules for a client's batch that arrives now. */
+  currentRules(): AppendRules {
+    return {
+      ...this.#rules,
+      config: this.#log.owner.config(),
+      nowMs: this.#parts.context.env.clock.now(),
+    }
+  }
+
+  fromClient(batch: Buffer, leaderEpoch: number, checked: Admission | undefined): AppendResult {
+    const rules = this.#rules
+    const config = this.#log.owner.config()
+    const nowMs = this.#parts.context.env.clock.now()
+    rules.config = config
+    rules.nowMs = nowMs
+    const admitted = checked === undefined ? admit(batch, rules) : admitAgain(checked, nowMs)
+    if (!Buffer.isBuffer(admitted)) return refusedFor(admitted)
+    this.#keys.follow(config, this.#log.owner.keySource)
+    const result = this.#appendAdmitted(admitted, leaderEpoch, nowMs)
+    if (!config['ottla.key.index'] && findingsOf(admitted)?.isConditional) {
+      this.#keys.warnOfCondition(this.#log.topicId)
+    }
+    dropFindings(admitted)
+    return result
+  }
+
+  /** Reports whether the log already has this batch of an idempotent producer. */
+  isRetry(batch: Buffer): boolean {
+    if (producerIdOf(batch, 0) === NO_PRODUCER_ID) return false
+    return this.#parts.producers.duplicateOf(batch) !== undefined
+  }
+
+  #appendAdmitted(admitted: Buffer, leaderEpoch: number, nowMs: number): AppendResult {
+    const { producers, writer } = this.#parts
+    const appendTimeMs = isLogAppendTime(admitted, 0) ? nowMs : -1
+    if (producerIdOf(admitted, 0) !== NO_PRODUCER_ID) {
+      const known = producers.duplicateOf(admitted)
+      if (known !== undefined) {
+        const { lastOffset, offsetDelta, timestampMs } = known
+        if (this.#reusesSequence(admitted, lastOffset - offsetDelta)) return reusesSequence
+        return duplicate(lastOffset - offsetDelta, lastOffset, appendTimeMs < 0 ? -1 : timestampMs)
+      }
+      const errorCode = producers.check(admitted, true)
+      if (errorCode !== ErrorCode.NONE) return refused(errorCode)
+    }
+    // Conditions are checked after duplicates, or a retry would conflict with its first attempt.
+    const refusal = this.#keys.index?.batches.check(admitted)
+    if (refusal !== undefined) return refusal
+    stampOffset(admitted, writer.endOffset, leaderEpoch)
+    return this.#accept(admitted, nowMs, appendTimeMs, true)
+  }
+
+  /**
+   * Reports whether a batch that looks like a retry has new records. kafkajs reuses sequences after
+   * a request was partly refused, which is usual on a topic with a key index.
+   */
+  #reusesSequence(batch: Buffer, baseOffset: number): boolean {
+    const { index } = this.#keys
+    if (index === undefined) return false
+    const isOpen = this.#parts.producers.hasOpenTransaction(
+      producerIdOf(batch, 0),
+      producerEpochOf(batch, 0),
+    )
+    return (isTransactional(batch, 0) && !isOpen) || index.batches.differsFrom(batch, baseOffset)
+  }
+
+  fromCoordinator(batch: Buffer, leaderEpoch: number): AppendResult {
+    const { producers, writer, context } = this.#parts
+    const defect = damageOf(batch)
+    if (defect !== undefined) return refusedFor(defect)
+    if (producerIdOf(batch, 0) !== NO_PRODUCER_ID) {
+      const marker = isControl(batch, 0) ? readMarker(batch, 0) : undefined
+      const errorCode =
+        marker === undefined ? producers.check(batch, false) : producers.checkMarker(batch, marker)
+      if (errorCode !== ErrorCode.NONE) return refused(errorCode)
+    }
+    stampOffset(batch, writer.endOffset, leaderEpoch)
+    return this.#accept(batch, context.env.clock.now(), -1)
+  }
+
+  /**
+   * Appends a batch with the leader's offsets and epoch. The caller has fenced the epoch; the order
+   * of the batches is checked here.
+   */
+  fromLeader(batch: Buffer): AppendResult {
+    const { writer, context } = this.#parts
+    const defect = damageOf(batch)
+    if (defect !== undefined) return refusedFor(defect)
+    if (baseOffsetOf(batch, 0) < writer.endOffset || lastOffsetDeltaOf(batch, 0) < 0) {
+      return refused(ErrorCode.CORRUPT_MESSAGE, 'the offsets do not continue at the end of the log')
+    }
+    if (leaderEpochOf(batch, 0) < this.#log.latestEpoch) {
+      return refused(ErrorCode.CORRUPT_MESSAGE, 'the leader epoch is lower than that of the log')
+    }
+    if (baseOffsetOf(batch, 0) > writer.endOffset) this.#openGap(baseOffsetOf(batch, 0))
+    return this.#accept(batch, context.env.clock.now(), -1)
+  }
+
+  /**
+   * Appends a batch from the write-ahead log. It has been acknowledged, so on a full disk it waits
+   * in memory. Returns false if it does not continue the log.
+   */
+  replay(batch: Buffer): boolean {
+    if (baseOffsetOf(batch, 0) > this.#log.logEndOffset) this.#parts.writer.leftOutByReplay()
+    if (baseOffsetOf(batch, 0) !== this.#log.logEndOffset) return false
+    return this.#log.isOpen && this.fromLeader(batch).errorCode === ErrorCode.NONE
+  }
+
+  #openGap(offset: number): void {
+    this.#gapCount++
+    if (this.firstOpenGap < Number.POSITIVE_INFINITY) return
+    this.firstOpenGap = offset
+    void this.#closeGaps()
+  }
+
+  /** Checkpoints the recovery point until it has passed all gaps, whatever the flush policy. */
+  async #closeGaps(): Promise<void> {
+    const { clock } = this.#parts.context.env
+    // All batches of one turn share a sync.
+    await endOfTurn(clock)
+    while (this.#log.isOpen || this.#log.isPaused) {
+      const count = this.#gapCount
+      try {
+        await this.#log.checkpoints.makeRecoveryPointDurable(this.#log.logEndOffset)
+        // Another gap was opened meanwhile, maybe at the same offset after a truncation.
+        if (count !== this.#gapCount) continue
+        this.firstOpenGap = Number.POSITIVE_INFINITY
+        this.#log.owner.onProgress()
+        return
+      } catch (error) {
+        if (!(error instanceof KafkaError)) this.#parts.writer.tolerate(error)
+        await pause(clock, RETRY_MS)
+      }
+    }
+  }
+
+  /** Appends a batch that has passed all checks and carries its final offsets. */
+  #accept(batch: Buffer, nowMs: number, appendTimeMs: number, isOfClient = false): AppendResult {
+    const { writer, files, epochs, producers, context, reader } = this.#parts
+    const baseOffset = baseOffsetOf(batch, 0)
+    const isFirstPending = writer.isIdle
+    files.areOutdated = true
+    const segment = writer.put(batch, nowMs)
+    epochs.assign(leaderEpochOf(batch, 0), baseOffset)
+    if (producerIdOf(batch, 0) !== NO_PRODUCER_ID || isControl(batch, 0)) {
+      const ended = producers.update(batch, 0, nowMs)
+      if (ended !== undefined) {
+        if (!ended.committed) segment.transactionIndex?.append(ended)
+        producers.forgetEndedBelow(this.#log.highWatermark)
+      }
+      context.producerIds.limit(producers)
+    }
+    reader.recent.add(baseOffset, context.env.clock.monotonicMs())
+    if (isOfClient) this.storeTimes?.add(baseOffset, nowMs)
+    if (isFirstPending) {
+      // A reader waiting at the end of the log continues here.
+      reader.hint(segment, baseOffset, segment.sizeBytes - batch.length)
+    }
+    this.#keys.index?.accepted(batch, isOfClient)
+    return accepted(baseOffset, lastOffsetOf(batch, 0), appendTimeMs)
+  }
+}
