@@ -10,11 +10,12 @@ import { prefixOf } from './segment-prefix.ts'
 import type { SegmentContent } from './segment-upload.ts'
 
 /**
- * Brings a new leader and the manifest that it has found into line, and returns the entries that
- * stay. They are fewer only after an unclean election or the loss of a disk, and more if the
- * manifest is an older version. Resolves to undefined while the high watermark is too low to tell.
- * Rejects if the bucket lacks records. The manifest's writer cannot have known the records of this
- * log from `knownEnd` on.
+ * Compares the log of a new leader with the manifest in the bucket, and returns the entries that
+ * the manifest should have. Entries are dropped only after an unclean election or the loss of a
+ * disk, and added if the manifest is an outdated copy. Resolves to undefined while the high
+ * watermark is too low to decide. Rejects if the bucket lacks records.
+ *
+ * `knownEnd` is the first offset of this log that the manifest's writer cannot have seen.
  */
 export async function takeOver(
   writer: BucketWriter,

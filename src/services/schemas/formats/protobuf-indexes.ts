@@ -22,7 +22,7 @@ const NO_MESSAGE = 'its message indexes name no message of the schema'
 export function readIndexes(compiled: CompiledFile, data: Uint8Array): [Message, Uint8Array] {
   const file = indexedFile(compiled)
   const indexed = behindIndexes(file, data)
-  const [first] = counted(file, file)
+  const [first] = referableMessages(file, file)
   if (first === undefined || (data[0] ?? LOWEST_TAG) < LOWEST_TAG) {
     if (indexed === undefined) throw new MismatchError(NO_MESSAGE)
     return indexed
@@ -48,9 +48,9 @@ function behindIndexes(file: ProtoFile, data: Uint8Array): [Message, Uint8Array]
   const reader = new BinaryReader(data)
   try {
     const length = reader.sint32()
-    let message = length === 0 ? counted(file, file)[0] : undefined
+    let message = length === 0 ? referableMessages(file, file)[0] : undefined
     for (let depth = 0; depth < length; depth++) {
-      message = counted(message ?? file, file)[reader.sint32()]
+      message = referableMessages(message ?? file, file)[reader.sint32()]
       if (message === undefined) break
     }
     return message && [message, data.subarray(reader.pos)]
@@ -72,7 +72,7 @@ export function indexesOf(compiled: CompiledFile, name?: string): [Message, Uint
   const indexes: number[] = []
   let message: Message | undefined
   for (const part of local?.split('.') ?? [undefined]) {
-    const messages = counted(message ?? file, file)
+    const messages = referableMessages(message ?? file, file)
     const index = messages.findIndex((each) => each.name === (part ?? each.name))
     indexes.push(index)
     message = messages[index]
@@ -90,7 +90,7 @@ export function indexedMessages(compiled: CompiledFile): RecordType[] {
   const file = indexedFile(compiled)
   const found: RecordType[] = []
   const visit = (container: Container, outer: readonly number[]) => {
-    for (const [index, message] of counted(container, file).entries()) {
+    for (const [index, message] of referableMessages(container, file).entries()) {
       const indexes = [...outer, index]
       const isSmall = indexes.every((each) => each < 64)
       const bytes = Uint8Array.from([indexes.length, ...indexes], (each) => 2 * each)
@@ -114,8 +114,11 @@ function noMessage(file: ProtoFile, name: string | undefined): string {
 
 const countedMessages = new WeakMap<Container, readonly Message[]>()
 
-/** Returns the messages that indexes count. Maps and groups count only in a descriptor. */
-function counted(container: Container, { text }: ProtoFile): readonly Message[] {
+/**
+ * Returns the messages that a record's message indexes refer to. The implicit messages of maps and
+ * groups have an index only if the schema was given as a descriptor, not as text.
+ */
+function referableMessages(container: Container, { text }: ProtoFile): readonly Message[] {
   return getOrMake(countedMessages, container, () =>
     container.messages.filter(({ isImplicit }) => text === undefined || !isImplicit),
   )
