@@ -1,3 +1,5 @@
+import { withoutPasswords } from '../base/secrets.ts'
+
 /**
  * An invalid configuration. The message is a single line, meant for the person who wrote the
  * configuration.
@@ -14,9 +16,7 @@ export class ConfigError extends Error {
   readonly source: string
 
   constructor(key: string, value: string, reason: string, source: string) {
-    const at = Math.max(value.lastIndexOf('@'), 0)
-    const shown = value.slice(0, at).replace(/:\/\/[^/]*:.*/s, '://[hidden]') + value.slice(at)
-    super(`${source}: ${value === '' ? key : `${key}=${shown}`} ${reason}`)
+    super(`${source}: ${value === '' ? key : `${key}=${withoutPasswords(value)}`} ${reason}`)
     this.key = key
     this.value = value
     this.reason = reason

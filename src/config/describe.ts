@@ -1,4 +1,5 @@
 import { getOrMake } from '../base/get-or-make.ts'
+import { withoutPasswords } from '../base/secrets.ts'
 import {
   type BrokerConfig,
   ConfigSource,
@@ -123,7 +124,7 @@ function otherEntry(name: string, layers: readonly ConfigLayer[]): ConfigEntry {
   if (key === undefined || row === undefined) return foreignEntry(name, own)
   return {
     ...entryFacts(name, row),
-    value: row.type === 'password' ? null : (own[0]?.text ?? null),
+    value: own[0] === undefined ? null : shownText(name, row, own[0].text),
     ...originOf([...own, ...ownDefault(key, row)], name, row),
     readOnly: true,
   }
@@ -235,7 +236,7 @@ function brokerEntry(name: BrokerKey, layers: LayeredValue[]): ConfigEntry {
   const own = layers.find((layer) => layer.key === name)
   return {
     ...entryFacts(name, row),
-    value: row.type === 'password' || own === undefined ? null : tidyText(row, own.text),
+    value: own === undefined ? null : shownText(name, row, tidyText(row, own.text)),
     ...originOf(layers, name, row),
     readOnly: row.dynamic === undefined,
   }
@@ -274,7 +275,12 @@ function originOf(
 }
 
 function synonymOf({ key, text, source }: LayeredValue, row: KeyRow): ConfigSynonym {
-  return { name: key, value: row.type === 'password' ? null : text, source }
+  return { name: key, value: shownText(key, row, text), source }
+}
+
+function shownText(key: string, { type }: KeyRow, text: string): string | null {
+  if (type === 'password') return null
+  return /\.(url|endpoint)$/.test(key) ? withoutPasswords(text) : text
 }
 
 function sortedKeys(rows: ReadonlyMap<string, KeyRow>): string[] {

@@ -1,3 +1,4 @@
+import { HIDDEN, isSecret } from '../base/secrets.ts'
 import { keyOfListenerKey } from '../config/broker-config.ts'
 import { brokerKeyRows } from '../config/keys.ts'
 import type { Clock } from '../env/env.ts'
@@ -114,7 +115,7 @@ function kept(value: unknown, batches?: KeptBatches): unknown {
   if (Buffer.isBuffer(value)) return keptBytes(value, KEPT_BYTES)
   if (Array.isArray(value)) return value.map((each) => kept(each, batches))
   if (typeof value !== 'object' || value === null) return value
-  if (isSecretConfig(value)) return { ...value, value: '(secret)' }
+  if (isSecretConfig(value)) return { ...value, value: HIDDEN }
   const copy: Record<string, unknown> = {}
   for (const [name, field] of Object.entries(value)) {
     if (name === NEVER_SENT) continue
@@ -125,11 +126,13 @@ function kept(value: unknown, batches?: KeptBatches): unknown {
   return copy
 }
 
-/** Reports whether this is a config of type password, such as a JAAS configuration. */
 function isSecretConfig(value: object): boolean {
   if (!('value' in value && 'name' in value && typeof value.name === 'string')) return false
   const key = keyOfListenerKey(value.name) ?? value.name
-  return value.value !== null && brokerKeyRows.get(key)?.type === 'password'
+  const type = brokerKeyRows.get(key)?.type
+  if (typeof value.value !== 'string' || (type && type !== 'password' && type !== 'string'))
+    return false
+  return isSecret(key, value.value, type === 'password')
 }
 
 /** Returns at most `most` bytes; `bytes` is the original length if that was more. */

@@ -1,5 +1,6 @@
 /** Turns the options of `ottla restore` into settings, and into commands that start the nodes. */
 import { resolve } from 'node:path'
+import { withoutPasswords } from '../../base/secrets.ts'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import type { Pairs } from '../../broker/backup/format.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -123,7 +124,7 @@ export function startCommands(options: ParsedOptions, to: string, layout: Layout
     const key = text.slice(0, text.indexOf('=')).trim()
     const isSecret = (brokerKeyRows.get(key)?.type ?? 'password') === 'password'
     if (key === 'node.id' || (key.startsWith(STORE) && !isSecret)) return []
-    return ['--set', isSecret ? `${key}=...` : text]
+    return ['--set', isSecret ? `${key}=...` : withoutPasswords(text)]
   })
   const files = options.all('config').flatMap((path) => ['--config', path])
   const command = (...words: string[]) => ['ottla', ...words, ...given].map(quoted).join(' ')

@@ -1,3 +1,4 @@
+import { withoutSecretOptions } from '../../base/secrets.ts'
 import { maySee } from '../jobs/access.ts'
 import { descriptionOf } from '../jobs/description.ts'
 import type { QueryData } from '../sql/data.ts'
@@ -28,4 +29,5 @@ export async function queriesData(request: ConsoleRequest): Promise<QueryData[]>
   return store.listed
     .filter((job) => maySee(user, job))
     .map((job) => queryDataFor(user, descriptionOf(job, store.statusOf(job), nowMs)))
+    .map((query) => ({ ...query, sql: withoutSecretOptions(query.sql) }))
 }

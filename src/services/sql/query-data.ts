@@ -1,7 +1,9 @@
 import { isObject, type Json, type JsonObject } from '../../base/json/json.ts'
+import { withoutSecretOptions } from '../../base/secrets.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { printPrincipal } from '../../security/principal.ts'
+import { mayChangeAll } from '../jobs/access.ts'
 import type { JobDescription } from '../jobs/description.ts'
 import type { Metric } from '../service.ts'
 import type { Counts, QueryData } from './data.ts'
@@ -50,10 +52,12 @@ export function queryData(description: JobDescription): QueryData {
 
 /** Errors may quote records, which not everybody who sees a query may read. */
 export function queryDataFor(user: EndUser, description: JobDescription): QueryData {
-  const query = queryData(description)
-  const { owner, reads, lastError } = query
+  const data = queryData(description)
+  const { owner, reads, lastError, sql } = data
+  const isOwner = owner === printPrincipal(user.principal)
+  const query = isOwner || mayChangeAll(user) ? data : { ...data, sql: withoutSecretOptions(sql) }
   const mayRead = (topic: string) => user.may(Operation.READ, ResourceType.TOPIC, topic)
-  if (owner === printPrincipal(user.principal) || reads.every(mayRead)) return query
+  if (isOwner || reads.every(mayRead)) return query
   const message = 'it is shown only to those who may read the topics of the query'
   return { ...query, lastUnreadable: null, lastError: lastError && { ...lastError, message } }
 }

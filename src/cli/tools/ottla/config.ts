@@ -1,3 +1,4 @@
+import { withoutPasswords } from '../../../base/secrets.ts'
 import {
   alterConfigs,
   type ConfigResource,
@@ -48,7 +49,7 @@ export const command: Noun = {
           ['key', 'value', 'from'],
           shown.map(({ name, value, isSensitive, configSource }) => [
             name,
-            isSensitive ? 'hidden' : value,
+            isSensitive ? 'hidden' : value && withoutPasswords(value),
             ORIGINS.get(configSource) ?? 'default',
           ]),
           // The settings for all brokers have no defaults: each broker has its own.

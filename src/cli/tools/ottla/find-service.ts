@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { hostPort } from '../../../base/host-port.ts'
+import { withoutPasswords } from '../../../base/secrets.ts'
 import { hasCode } from '../../../client/broker-error.ts'
 import type { ClientSettings } from '../../../client/client-settings.ts'
 import { describeConfigs, ResourceType } from '../../../client/configs.ts'
@@ -53,7 +54,9 @@ export async function findService(
   )
   if (url === null || !/^https?:$/.test(url.protocol)) {
     const example = `http://localhost:${row.usualPort}`
-    throw new UsageError(`the ${option} must be a URL such as ${example}, not "${found}"`)
+    throw new UsageError(
+      `the ${option} must be a URL such as ${example}, not "${withoutPasswords(found)}"`,
+    )
   }
   return url.origin + url.pathname.replace(/\/$/, '')
 }

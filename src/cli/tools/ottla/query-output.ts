@@ -7,8 +7,6 @@ const UNASSIGNED = 'unassigned: no node with the SQL service and DuckDB has take
 /** The end of the year 9999. */
 const LATEST_MS = 253_402_300_799_999
 
-// With -o json, both functions print the service's answer as it is.
-
 export function listOutput(all: readonly QueryData[]): Output {
   const rows = all.map(({ name, state, problem, node, watermark, lag, counts }) => [
     ...[name, problem === null ? state : 'held up', node, timeText(watermark), lag],

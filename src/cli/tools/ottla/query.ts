@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { withoutSecretOptions } from '../../../base/secrets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { fileText } from '../../../config/file-text.ts'
 import { callGateway } from '../../../embed/gateway-call.ts'
@@ -96,13 +97,21 @@ async function callerOf(client: KafkaClient, options: ParsedOptions, context: To
   const own = name === undefined ? '/queries' : `/queries/${encodeURIComponent(name)}`
   const call: Call = async <Answer>(method: string, path = '', body?: object) => {
     try {
+      const answer = await callGateway(url, accessOf(client.settings), method, own + path, body)
       // The cast is safe, since the service is part of this package.
-      return (await callGateway(url, accessOf(client.settings), method, own + path, body)) as Answer
+      return withoutSecrets(answer as Answered) as Answer
     } catch (error) {
       throw failureOf(error, SERVICE, url)
     }
   }
   return call
+}
+
+type Answered = QueryData | { queries: QueryData[] } | undefined
+
+function withoutSecrets(answer: Answered): unknown {
+  if (answer && 'queries' in answer) return { queries: answer.queries.map(withoutSecrets) }
+  return answer && { ...answer, sql: withoutSecretOptions(answer.sql) }
 }
 
 async function create(client: KafkaClient, options: ParsedOptions, context: ToolContext) {

@@ -1,3 +1,4 @@
+import { withoutPasswords } from '../../../base/secrets.ts'
 import type { Subscription } from '../../../embed/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
 import { facts, type Output, table } from './output.ts'
@@ -10,7 +11,7 @@ const UNITS = [
   ['s', 1_000],
 ] as const
 
-// With -o json, both functions print the gateway's answer as it is.
+const shown = (it: Subscription) => ({ ...it, url: withoutPasswords(it.url) })
 
 export function listOutput(all: readonly Subscription[]): Output {
   // Only the URL's origin is shown, since its path may hold a token and is often long.
@@ -19,7 +20,7 @@ export function listOutput(all: readonly Subscription[]): Output {
     ...[lag, deadLetters, new URL(url).origin, ownerText({ owner })],
   ])
   const columns = ['name', 'topic', 'state', 'lag', 'dead letters', 'receiver', 'owner']
-  return { json: all, text: table(columns, rows, 'no subscriptions').text }
+  return { json: all.map(shown), text: table(columns, rows, 'no subscriptions').text }
 }
 
 export function descriptionOutput(subscription: Subscription): Output {
@@ -29,7 +30,7 @@ export function descriptionOutput(subscription: Subscription): Output {
     ...(problem === null ? [] : [['held up', problem] as const]),
     ['owner', ownerText(subscription)],
     ['topic', subscription.topic],
-    ['url', subscription.url],
+    ['url', shown(subscription).url],
     ['lag', subscription.lag],
     ...(lostRecords ? [['lost', `${lostRecords} removed before their delivery`] as const] : []),
     ['dead letters', `${subscription.deadLetters ?? '-'} in ${subscription.deadLetterTopic}`],
@@ -45,7 +46,7 @@ export function descriptionOutput(subscription: Subscription): Output {
     ['timeout', durationText(subscription.timeoutMs)],
     ['share group', subscription.group],
   ])
-  return { json: subscription, text }
+  return { json: shown(subscription), text }
 }
 
 export function redriveText({ done, total, failed }: NonNullable<Subscription['redrive']>): string {

@@ -1,4 +1,5 @@
 import { countWithNoun } from '../../../base/plural.ts'
+import { withoutPasswords } from '../../../base/secrets.ts'
 import { durationMs } from '../../../embed/duration.ts'
 import { GatewayRefusal } from '../../../embed/gateway-call.ts'
 import {
@@ -123,7 +124,7 @@ function withOptionNames(message: string): string {
 
 async function create(...[subscriptions, name, options, context]: Parameters<Run>) {
   const created = await subscriptions.create(creationOf(name, options, context))
-  const lines = [`created ${name}: ${created.topic} to ${created.url}`]
+  const lines = [`created ${name}: ${created.topic} to ${withoutPasswords(created.url)}`]
   if (!options.has('secret')) lines.push(`secret, shown only now: ${created.secret}`)
   const output: Output = {
     json: created,

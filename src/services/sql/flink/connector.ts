@@ -1,4 +1,5 @@
-import type { Option, Table } from '../script/script.ts'
+import { isSecret } from '../../../base/secrets.ts'
+import type { Table } from '../script/script.ts'
 import { block, flinkText } from './printing.ts'
 
 /** The cluster that the script is for. */
@@ -13,15 +14,10 @@ export interface Connection {
 export type Options = Map<string, string>
 export type WarnAt = (at: number, reason: string) => void
 
-const SECRET = /password|secret|jaas|token$|user[.-]info|credentials$|\.key(\.pem)?$/i
 const PUBLIC_PROPERTY =
   /^(security\.protocol|sasl\.mechanism|ssl\.(endpoint\.[\w.]+|(trust|key)store\.(location|type)))$/
 /** Flink asks for an hour, and brokers allow a quarter by default. */
 const TRANSACTION_TIMEOUT_MS = '900000'
-
-export function isSecret({ key, value }: Option): boolean {
-  return SECRET.test(key) || /:\/\/[^/]*@/.test(value)
-}
 
 /** What a topic's table needs both for reading and for writing. */
 export function topicOptions(table: Table, connection: Connection, warn: WarnAt): Options {
@@ -36,7 +32,7 @@ export function topicOptions(table: Table, connection: Connection, warn: WarnAt)
   }
   for (const option of table.options) {
     const { key, value, at } = option
-    if (isSecret(option)) warn(at, `${key} may be a secret, and is left out`)
+    if (isSecret(key, value)) warn(at, `${key} may be a secret, and is left out`)
     else if (key.startsWith('ottla.')) warn(at, `Flink has no ${key}`)
     else options.set(key, value)
   }

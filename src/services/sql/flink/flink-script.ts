@@ -1,4 +1,5 @@
 import { didYouMean } from '../../../base/nearest.ts'
+import { isSecret } from '../../../base/secrets.ts'
 import type { SqlText } from '../engine/sql-text.ts'
 import { tokensOf } from '../engine/tokens.ts'
 import { parseScript } from '../script/parse-script.ts'
@@ -10,7 +11,6 @@ import {
   forReading,
   forWriting,
   isChangelog,
-  isSecret,
   type Options,
   topicOptions,
 } from './connector.ts'
@@ -100,7 +100,7 @@ class ScriptWriter {
     const settings: Options = new Map([['pipeline.name', name]])
     for (const setting of this.#script.settings) {
       const { key, value, at } = setting
-      if (isSecret(setting)) this.#warnAt(at, `${key} may be a secret, and is left out`)
+      if (isSecret(key, value)) this.#warnAt(at, `${key} may be a secret, and is left out`)
       else if (!key.startsWith('ottla.')) settings.set(key, value)
       else this.#warnAt(at, OWN_SETTINGS[key] ?? `Flink has no ${key}`)
     }
