@@ -3,8 +3,10 @@ import type {
   Config,
   ConfigKey,
   Location,
+  Place,
   PluginDefinition,
   Problem,
+  WithoutEffect,
 } from '../plugins/definition.ts'
 import { choice, flag, optional, textKey } from '../plugins/key.ts'
 import { locationOfUrl } from '../plugins/values.ts'
@@ -25,6 +27,7 @@ export const AVRO_CONVERTER = 'io.confluent.connect.avro.AvroConverter'
 export const PROTOBUF_CONVERTER = 'io.confluent.connect.protobuf.ProtobufConverter'
 export const JSON_SCHEMA_CONVERTER = 'io.confluent.connect.json.JsonSchemaConverter'
 
+const IN_SINK = 'in a sink, which only reads records'
 const URL_KEY = 'schema.registry.url'
 const STRATEGIES = ['TopicNameStrategy', 'RecordNameStrategy', 'TopicRecordNameStrategy'].map(
   (name) => `io.confluent.kafka.serializers.subject.${name}`,
@@ -81,6 +84,7 @@ const OF_REGISTRY = {
       : [],
   locations: (config: Config): Location[] =>
     (registryUrls(config) ?? []).map((url) => locationOfUrl(URL_KEY, url)),
+  withoutEffect: registryKeysWithoutEffect,
 } as const
 
 /** These keys change only what is written, or names within schemas, so a sink may ignore them. */
@@ -112,6 +116,11 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
     ],
     ignored: ['schemas.cache.size'],
     check: checkSchemaContent,
+    withoutEffect: (config, { isSink }) => [
+      [['decimal.format'], isSink, IN_SINK],
+      [['schema.content'], !isSink, 'in a source'],
+      [['schema.content'], config['schemas.enable'] === 'false', 'with schemas.enable=false'],
+    ],
   },
   {
     className: STRING_CONVERTER,
@@ -167,9 +176,30 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
   },
 ]
 
+function registryKeysWithoutEffect(config: Config, { isSink, prefix }: Place): WithoutEffect[] {
+  const logins = ['basic.auth.user.info', 'schema.registry.basic.auth.user.info'] as const
+  const [own, other] = prefix.startsWith('key.') ? ['key', 'value'] : ['value', 'key']
+  const registers = config['auto.register.schemas'] !== 'false'
+  const ofSchema = ['normalize.schemas', 'scrub.invalid.names', 'connect.meta.data']
+  const ofWriting = ['auto.register.schemas', 'use.latest.version', `${own}.subject.name.strategy`]
+  const ofNull = ['ignore.default.for.nullables', 'wrapper.for.nullables']
+  return [
+    [logins, config['bearer.auth.token'], 'beside bearer.auth.token'],
+    [[logins[1]], config[logins[0]], `beside ${logins[0]}`],
+    [[`${other}.subject.name.strategy`], true, `on a ${own}`],
+    [[...ofSchema, ...ofWriting, ...ofNull], isSink, IN_SINK],
+    [['use.latest.version'], !isSink && registers, 'without auto.register.schemas=false'],
+    [
+      ofSchema,
+      !isSink && !registers && config['use.latest.version'] === 'true',
+      'with use.latest.version',
+    ],
+  ]
+}
+
 function checkSchemaContent({ 'schema.content': content }: Config): Problem[] {
   try {
-    if (content) payloadReader(content, true)
+    if (content) payloadReader(content, { replacesNull: true })
     return []
   } catch (error) {
     if (!(error instanceof DataError)) throw error

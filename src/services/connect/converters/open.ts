@@ -36,11 +36,11 @@ export async function openConverter(
     }
     case PROTOBUF_CONVERTER: {
       const { protobufConverter } = await import('./registry/protobuf-converter.ts')
-      return protobufConverter(await openRegistry(), config, context.isKey)
+      return protobufConverter(await openRegistry(), config, context)
     }
     case JSON_SCHEMA_CONVERTER: {
       const { jsonSchemaConverter } = await import('./registry/json-schema-converter.ts')
-      return jsonSchemaConverter(await openRegistry())
+      return jsonSchemaConverter(await openRegistry(), context.logger)
     }
     default:
       throw new ConnectError(`there is no converter ${className}`)

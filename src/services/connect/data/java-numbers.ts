@@ -26,3 +26,21 @@ export function shortestFloat(number: number): number {
   }
   return Number(float.toPrecision(9))
 }
+
+/** True if two texts of nearly the same number have the same digits, such as `1.50` and `15e-1`. */
+export function hasSameDigits(one: string, other: string): boolean {
+  return one === other || significantDigits(one) === significantDigits(other)
+}
+
+/** True if `text` is one of the ways to print the float that was parsed from it. */
+export function isTextOfFloat(text: string, float: number, is32Bits = false): boolean {
+  if (hasSameDigits(text, String(float))) return true
+  if (is32Bits && hasSameDigits(text, String(shortestFloat(float)))) return true
+  const { length } = significantDigits(text)
+  return length <= 100 && hasSameDigits(text, float.toPrecision(length))
+}
+
+function significantDigits(text: string): string {
+  const digits = (text.split(/e/i, 1)[0] ?? '').replace(/\D/g, '')
+  return digits.replace(/^0+/, '').replace(/(?<!0)0+$/, '')
+}

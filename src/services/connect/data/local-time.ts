@@ -22,7 +22,7 @@ export function localTime(timeZone: string): (instantMs: number) => number {
     const quarter = Math.floor(instantMs / QUARTER_MS)
     if (quarter !== knownQuarter) {
       const [, sign, hours = 0, minutes = 0, seconds = 0] =
-        /GMT([-+−])(\d\d):(\d\d)(?::(\d\d))?/.exec(format.format(instantMs)) ?? []
+        /GMT([-+\u2212])(\d\d):(\d\d)(?::(\d\d))?/.exec(format.format(instantMs)) ?? []
       const size = Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds)
       offsetMs = (sign === '+' ? 1_000 : -1_000) * size
       knownQuarter = quarter

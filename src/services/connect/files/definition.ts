@@ -2,8 +2,15 @@ import { parseHttpUrl } from '../../../base/http-url.ts'
 import { parseStoreUrl } from '../../../base/store-url.ts'
 import { CANNED_ACLS, ENCRYPTIONS } from '../../../env/object-store.ts'
 import { isTimeZone } from '../data/local-time.ts'
-import type { Config, ConnectorDefinition, Location, Problem } from '../plugins/definition.ts'
+import type {
+  Config,
+  ConnectorDefinition,
+  Location,
+  Problem,
+  WithoutEffect,
+} from '../plugins/definition.ts'
 import { choice, flag, textKey as key } from '../plugins/key.ts'
+import { simpleName } from '../plugins/names.ts'
 import { listIn, locationOfUrl } from '../plugins/values.ts'
 import { PARTITIONERS, parsePathFormat } from './partitioner.ts'
 import { isInsideFolder } from './paths.ts'
@@ -167,7 +174,31 @@ export const s3Sink: ConnectorDefinition = {
     [storeProblems, uploadProblems, formatProblems, nameProblems, timeProblems]
       .flatMap((rulesOf) => rulesOf(config))
       .flatMap(([isWrong, key, message]): Problem[] => (isWrong ? [{ key, message }] : [])),
+  withoutEffect,
   locations,
+}
+
+function withoutEffect(config: Config): WithoutEffect[] {
+  const uses = (...formats: string[]) =>
+    partsOf(config).some((part) => formats.includes(config[FORMAT_KEYS[part]] ?? ''))
+  const partitioner = simpleName(config['partitioner.class'] ?? '')
+  const isByTime = /^(TimeBased|Daily|Hourly)/.test(partitioner)
+  const extractor = config['timestamp.extractor']
+  return [
+    [['parquet.codec'], !uses(PARQUET_FORMAT), 'without ParquetFormat'],
+    [['avro.codec'], !uses(AVRO_FORMAT), 'without AvroFormat'],
+    [['json.decimal.format'], !uses(JSON_FORMAT), 'without JsonFormat'],
+    [['s3.compression.type'], !uses(JSON_FORMAT, BYTES_FORMAT), 'on Parquet: see parquet.codec'],
+    [['partition.field.name'], partitioner !== 'FieldPartitioner', 'without FieldPartitioner'],
+    [
+      ['path.format', 'partition.duration.ms'],
+      partitioner !== 'TimeBasedPartitioner',
+      'without TimeBasedPartitioner',
+    ],
+    [['timestamp.extractor'], !isByTime && extractor === 'RecordField', `with ${partitioner}`],
+    [['timestamp.field'], extractor !== 'RecordField', 'without timestamp.extractor=RecordField'],
+    [[TAGS_KEY], config['s3.object.tagging'] !== 'true', 'without s3.object.tagging'],
+  ]
 }
 
 type Rule = readonly [isWrong: boolean, key: string, message: string]

@@ -32,6 +32,9 @@ export interface Unsupported {
   readonly advice?: string
 }
 
+/** Keys that have no effect if `condition` is truthy. `cause` completes "KEY has no effect …". */
+export type WithoutEffect = readonly [keys: readonly string[], condition: unknown, cause: string]
+
 export interface PluginDefinition {
   /** The name of the Java class that it stands for. It is accepted without its package too. */
   readonly className: string
@@ -47,6 +50,15 @@ export interface PluginDefinition {
   readonly ignored?: readonly string[]
   /** Rules that `keys` cannot express. It gets valid values, with their defaults. */
   check?(config: Config): readonly Problem[]
+  /** A key that has no effect gets a warning in the status, unless it has its default value. */
+  withoutEffect?(config: Config, place: Place): readonly WithoutEffect[]
+}
+
+/** Where in a connector a plugin is used. */
+export interface Place {
+  readonly isSink: boolean
+  /** The prefix of the plugin's keys, such as `key.converter.`. */
+  readonly prefix: string
 }
 
 export interface ConnectorDefinition extends PluginDefinition {

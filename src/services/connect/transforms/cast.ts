@@ -1,11 +1,11 @@
 /**
- * Changes the types of values. A floating-point number is rounded or loses its fraction, as in Java.
- * Any other number keeps its value or is refused, where Java would wrap it around or round it.
+ * Changes the types of values. A floating-point number is rounded or loses its fraction, as in Java,
+ * with a warning. Any other number keeps its value or is refused, where Java would alter it.
  */
 import { JsonNumber } from '../../../base/json/exact-json.ts'
 import { javaText } from '../converters/java-text.ts'
 import { unscaledFromText } from '../data/decimals.ts'
-import { javaDouble, shortestFloat } from '../data/java-numbers.ts'
+import { hasSameDigits, isTextOfFloat, javaDouble } from '../data/java-numbers.ts'
 import { DECIMAL, logicalTypeOf } from '../data/logical-types.ts'
 import type { Data, Schema, Value } from '../data/schema.ts'
 import { int64Of } from '../data/values.ts'
@@ -16,7 +16,7 @@ import { listIn } from '../plugins/values.ts'
 import { changingValues } from './changing-values.ts'
 import { pairIn } from './fields.ts'
 import { CAST_TYPES } from './kafka-definitions.ts'
-import { basicsOf, type Change, type Part, perSchema, unlessNull } from './structs.ts'
+import { basicsOf, type Change, type Part, perSchema, unlessNull, type Warn } from './structs.ts'
 
 type CastType = (typeof CAST_TYPES)[number]
 /** A floating-point number, or the text of an exact one. */
@@ -25,7 +25,7 @@ type Numeric = number | string
 const NUMBER = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?$/
 const INTEGER = /^[-+]?\d+$/
 
-export function cast(config: Config, part: Part): Transform {
+export function cast(config: Config, part: Part, warn: Warn): Transform {
   const changes = listIn(config['spec']).map((entry): [string, Change] => {
     const [name, given] = entry.includes(':') ? pairIn(entry) : ['', entry]
     const type = CAST_TYPES.find((each) => each === given.toLowerCase()) ?? 'string'
@@ -38,13 +38,26 @@ export function cast(config: Config, part: Part): Transform {
         defaultValue: castValue({ schema, value: schema.defaultValue ?? null }, type) ?? undefined,
       }),
     )
-    const change: Change = (data) => ({
-      schema: data.schema ? schemaOf(data.schema) : plain,
-      value: castValue(data, type),
-    })
+    const warning = `${type} changes digits of ${name ? JSON.stringify(name) : `the ${part}`}`
+    const change: Change = (data) => {
+      const schema = data.schema ? schemaOf(data.schema) : plain
+      const result = { schema, value: castValue(data, type) }
+      if (type !== 'string' && !keepsDigits(data, result)) warn(warning)
+      return result
+    }
     return [name, change]
   })
-  return unlessNull(part, changingValues(config, part, new Map(changes)))
+  return unlessNull(part, changingValues(config, part, new Map(changes), warn))
+}
+
+/** True if a number still shows the same digits after a cast to a number or a boolean. */
+export function keepsDigits(given: Data, result: Data): boolean {
+  if (typeof given.value === 'boolean' || result.value === true) return true
+  const hasFloat32 = given.schema?.type === 'float32' || result.schema?.type === 'float32'
+  if (given.value === result.value && !hasFloat32) return true
+  const textOf = (data: Data) =>
+    data.schema?.type.startsWith('int') ? String(data.value) : (javaText(data) ?? '')
+  return hasSameDigits(textOf(given), textOf(result))
 }
 
 /** Its errors quote no data, since they end in logs. */
@@ -55,8 +68,9 @@ export function castValue(data: Data, type: CastType): Value {
     throw new DataError(`a struct, an array or a map cannot become ${type}`)
   }
   if (type === 'string') {
-    const numeric = value instanceof JsonNumber ? numericOfText(value.text) : undefined
-    return typeof numeric === 'number' ? javaDouble(numeric) : javaText(data)
+    if (!(value instanceof JsonNumber) || INTEGER.test(value.text)) return javaText(data)
+    const text = javaDouble(Number(value.text))
+    return hasSameDigits(value.text, text) ? text : value.text
   }
   if (type === 'float32' || type === 'float64') return floatOf(numericOf(data), type)
   if (type !== 'boolean') {
@@ -85,7 +99,7 @@ function numericOf(data: Data): Numeric {
 function numericOfText(text: string): Numeric {
   if (/^[-+]?(NaN|Infinity)$/.test(text)) return Number(text)
   if (!NUMBER.test(text)) throw new DataError('the text is no number')
-  return !INTEGER.test(text) && hasDigitsOf(text, Number(text)) ? Number(text) : text
+  return !INTEGER.test(text) && isTextOfFloat(text, Number(text)) ? Number(text) : text
 }
 
 function integerOf(numeric: Numeric, type: CastType): bigint {
@@ -100,22 +114,9 @@ function floatOf(numeric: Numeric, type: 'float32' | 'float64'): number {
   const isKept =
     typeof numeric === 'number'
       ? Number.isFinite(float) === Number.isFinite(numeric)
-      : hasDigitsOf(numeric, float) ||
-        (type === 'float32' && hasDigitsOf(numeric, shortestFloat(float)))
+      : isTextOfFloat(numeric, float, type === 'float32')
   if (!isKept) throw altered(type)
   return float
-}
-
-/** Whether the float that was made of the text gives its digits back. */
-function hasDigitsOf(text: string, float: number): boolean {
-  const digits = significantDigits(text)
-  if (digits === significantDigits(String(float))) return true
-  return digits.length <= 100 && digits === significantDigits(float.toPrecision(digits.length))
-}
-
-function significantDigits(text: string): string {
-  const digits = (text.split(/e/i, 1)[0] ?? '').replace(/\D/g, '')
-  return digits.replace(/^0+/, '').replace(/(?<!0)0+$/, '')
 }
 
 function altered(type: CastType): DataError {

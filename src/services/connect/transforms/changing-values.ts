@@ -10,9 +10,11 @@ import {
   assembling,
   basicsOf,
   type Change,
+  checkingFields,
   type Member,
   membersOf,
   type Part,
+  type Warn,
 } from './structs.ts'
 
 const OTHER_KEYS = ['__debezium.newkey', '__debezium.oldkey']
@@ -22,9 +24,10 @@ export function changingValues(
   config: Config,
   part: Part,
   changes: ReadonlyMap<string, Change>,
+  warn: Warn,
 ): Transform {
   const whole = changes.get('')
-  const change = whole === undefined ? ofFields(config, changes) : ofWhole(whole)
+  const change = whole === undefined ? ofFields(config, changes, warn) : ofWhole(whole)
   if (part === 'value') {
     const headersOf = followingColumns({ changes })
     return (record) => ({
@@ -50,7 +53,8 @@ function ofWhole(change: Change): Change {
 }
 
 /** As in Kafka, a field that a schema lacks is passed over, and one that an object lacks is null. */
-function ofFields(config: Config, changes: ReadonlyMap<string, Change>): Change {
+function ofFields(config: Config, changes: ReadonlyMap<string, Change>, warn: Warn): Change {
+  const checkFields = checkingFields(changes.keys(), warn)
   const assemble = assembling((schema) => ({ ...basicsOf(schema), isOptional: schema.isOptional }))
   return (data, record) => {
     if (data.schema === null && data.value === null) return data
@@ -61,6 +65,7 @@ function ofFields(config: Config, changes: ReadonlyMap<string, Change>): Change 
         throw inField(name, error)
       }
     })
+    checkFields(data)
     for (const name of data.schema === null ? changes.keys() : []) {
       if (memberOf(data, name) === undefined) members.push([name, NO_DATA])
     }

@@ -38,6 +38,14 @@ export function dateFormatOf(pattern: string): DateFormat | undefined {
   return isQuoted ? undefined : tokens
 }
 
+/** The nanoseconds in the last digit that a format writes. Undefined for one without seconds. */
+export function resolutionOf(format: DateFormat): bigint | undefined {
+  const tokens = format.filter((token) => typeof token !== 'string')
+  const fraction = tokens.find(({ letter }) => letter === 'S')
+  if (fraction) return 10n ** BigInt(9 - Math.min(9, Math.max(3, fraction.count)))
+  return tokens.some(({ letter }) => letter === 's') ? 10n ** 9n : undefined
+}
+
 /** Takes nanoseconds since 1970. */
 export function formatDate(format: DateFormat, nanos: bigint): string {
   const fields = fieldsOf(nanos)
@@ -92,14 +100,14 @@ function fieldsOf(nanos: bigint): Fields {
 }
 
 /**
- * Returns nanoseconds since 1970, or undefined if the text does not fit. A year of two digits is at
- * most 80 years before that of `nowMs`, and less than 20 after it.
+ * Returns the nanoseconds since 1970 and the unread rest of the text, or undefined if the text does
+ * not fit. A year of two digits is at most 80 years before that of `nowMs`, and less than 20 after.
  */
 export function parseDate(
   format: DateFormat,
   text: string,
   nowMs: number | null,
-): bigint | undefined {
+): { nanos: bigint; rest: string } | undefined {
   const fields: Fields = {}
   let rest = text
   for (const [index, token] of format.entries()) {
@@ -122,7 +130,8 @@ export function parseDate(
     rest = rest.slice(read.length)
   }
   const isLocalTime = !('Z' in fields) && [...'HkKh'].some((letter) => letter in fields)
-  return isLocalTime && !HARMLESS_REST.test(rest) ? undefined : instantOf(fields)
+  const nanos = isLocalTime && !HARMLESS_REST.test(rest) ? undefined : instantOf(fields)
+  return nanos === undefined ? undefined : { nanos, rest }
 }
 
 function readField(token: Exclude<Token, string>, next: Token | undefined, text: string) {

@@ -1,6 +1,7 @@
 /** Debezium's transforms, and the list of all. */
 import type { PluginDefinition } from '../plugins/definition.ts'
 import { choice, textKey as key, required } from '../plugins/key.ts'
+import { listIn } from '../plugins/values.ts'
 import { checkList, KAFKA_TRANSFORMS } from './kafka-definitions.ts'
 import { checkRenaming, type RenamingKeys } from './renaming.ts'
 
@@ -44,6 +45,15 @@ const extractNewRecordState: PluginDefinition = {
     ['add.fields', 'add.headers'].flatMap((name) =>
       checkList(config, name, /^[^.:]+(\.[^.:]+)?(:[^:]+)?$/, '[STRUCT.]FIELD[:NAME]'),
     ),
+  withoutEffect: (config) => [
+    [
+      ['delete.handling.mode', 'drop.tombstones'],
+      config['delete.tombstone.handling.mode'],
+      'beside delete.tombstone.handling.mode',
+    ],
+    [['add.fields.prefix'], !config['add.fields'], 'without add.fields'],
+    [['add.headers.prefix'], !config['add.headers'], 'without add.headers'],
+  ],
 }
 
 export const TRANSFORMS: readonly PluginDefinition[] = [
@@ -58,6 +68,7 @@ export const TRANSFORMS: readonly PluginDefinition[] = [
       key('table.field.event.payload', 'payload', 'The column for the value.'),
       key('table.field.event.timestamp', null, 'The column for the timestamp.'),
       key('table.field.event.schema.version', null, "The column for the envelope's version."),
+      key('table.field.event.type', null, 'It has no effect.'),
       key(PLACEMENT_KEY, null, 'More columns, as COLUMN:header|envelope|partition[:NAME].', LIST),
       key('table.fields.additional.error.on.missing', 'true', 'Whether they must exist.', FLAG),
       key('table.expand.json.payload', 'false', 'Whether JSON text becomes a struct.', FLAG),
@@ -75,7 +86,21 @@ export const TRANSFORMS: readonly PluginDefinition[] = [
       key('route.tombstone.on.empty.payload', 'false', 'Whether no payload is a tombstone.', FLAG),
     ],
     unsupported: { 'tracing.*': NO_TRACING },
-    ignored: ['table.field.event.type'],
+    withoutEffect(config) {
+      const places = listIn(config[PLACEMENT_KEY]).map((it) => it.split(':')[1]?.toLowerCase())
+      const expands = config['table.expand.json.payload'] === 'true'
+      return [
+        [['table.field.event.type'], true, `in Debezium either: use ${PLACEMENT_KEY}`],
+        [['table.field.event.schema.version'], !places.includes('envelope'), 'without an envelope'],
+        [['table.fields.additional.error.on.missing'], !places.length, `without ${PLACEMENT_KEY}`],
+        [['table.json.payload.null.behavior'], !expands, 'without table.expand.json.payload'],
+        [
+          [PLACEMENT_KEY],
+          places.indexOf('partition') < places.lastIndexOf('partition'),
+          'for any column for the partition but the last',
+        ],
+      ]
+    },
     check: (config) => [
       ...checkRenaming(config, EVENT_ROUTER_KEYS),
       ...checkList(
@@ -105,6 +130,14 @@ function logicalTopicRouter(name: string, keyField: string): PluginDefinition {
       choice('schema.name.adjustment.mode', ['none', 'avro'], 'Makes schema names valid in Avro.'),
     ],
     ignored: ['logical.table.cache.size', 'logical.destination.cache.size'],
+    withoutEffect: (config) => [
+      [
+        ['key.field.name', ...KEY_FIELD_KEYS],
+        config['key.enforce.uniqueness'] === 'false',
+        'with key.enforce.uniqueness=false',
+      ],
+      [['key.field.replacement'], !config['key.field.regex'], 'without key.field.regex'],
+    ],
     check(config) {
       const [regex, replacement] = KEY_FIELD_KEYS
       const problems = checkRenaming(config, LOGICAL_TOPIC_KEYS)

@@ -1,6 +1,7 @@
 import { memberOf } from '../data/members.ts'
 import type { Data } from '../data/schema.ts'
 import { DataError } from '../errors.ts'
+import type { Warn } from './structs.ts'
 
 /** The `op` of a change event in Debezium's envelope. Undefined for any other value. */
 export function operationOf(value: Data): string | undefined {
@@ -10,6 +11,12 @@ export function operationOf(value: Data): string | undefined {
       : value.schema.name?.endsWith('.Envelope')
   const operation = isEnvelope ? memberOf(value, 'op')?.value : undefined
   return typeof operation === 'string' ? operation : undefined
+}
+
+/** Warns of a value that is no change event, unless it is a heartbeat or marks a transaction. */
+export function warnOfOther({ schema }: Data, warn: Warn): void {
+  if (schema?.name?.startsWith('io.debezium.connector.')) return
+  warn("a value that is no change event in Debezium's envelope passes unchanged")
 }
 
 /** A column that the setting `key` names. */

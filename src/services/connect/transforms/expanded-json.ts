@@ -1,6 +1,7 @@
 /** Gives the JSON of an outbox its own schema, as Debezium does. */
 import { type ExactJson, isExactObject, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { RecentValues } from '../../../base/recent-values.ts'
+import { hasSameDigits, javaDouble } from '../data/java-numbers.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
 import type { Data, PrimitiveType, Schema, Value } from '../data/schema.ts'
 import { int64Of } from '../data/values.ts'
@@ -18,14 +19,15 @@ export class JsonExpansion {
     this.#keepsNulls = keepsNulls
   }
 
-  /** Text that is no JSON object or list stays as it is. */
-  expand(payload: Data, name: string): Data {
-    const json = typeof payload.value === 'string' ? parsed(payload.value) : undefined
-    if (json === undefined) return payload
-    if (payload.schema === null) return { schema: null, value: json }
-    const derived = this.#schemaOf([json], name)
-    // A list of several types has no schema, and is still good JSON.
-    if (derived === undefined) return { schema: null, value: json }
+  /** Returns undefined for text that is no JSON object or list. */
+  expand(text: string, hasSchema: boolean, name: string): Data | undefined {
+    const json = parsed(text)
+    if (json === undefined) return undefined
+    const derived = hasSchema ? this.#schemaOf([json], name) : undefined
+    // No schema holds a list of several types, or a number with too many digits, but JSON does.
+    if (derived === undefined) {
+      return { schema: null, value: this.#keepsNulls ? json : withoutNullMembers(json) }
+    }
     const key = JSON.stringify(derived)
     const schema = this.#schemas.get(key) ?? derived
     this.#schemas.set(key, schema, key.length)
@@ -74,6 +76,13 @@ function parsed(text: string): ExactJson | undefined {
   }
 }
 
+function withoutNullMembers(json: ExactJson): ExactJson {
+  if (isList(json)) return json.map(withoutNullMembers)
+  if (!isExactObject(json)) return json
+  const present = Object.entries(json).filter(([, member]) => member !== null)
+  return Object.fromEntries(present.map(([name, member]) => [name, withoutNullMembers(member)]))
+}
+
 function scalar(type: PrimitiveType): Schema {
   return { type, isOptional: true }
 }
@@ -82,7 +91,9 @@ function scalarType(json: ExactJson): PrimitiveType | undefined {
   if (typeof json === 'string') return 'string'
   if (typeof json === 'boolean') return 'boolean'
   if (!(json instanceof JsonNumber)) return undefined
-  if (/[.eE]/.test(json.text)) return 'float64'
+  if (/[.eE]/.test(json.text)) {
+    return hasSameDigits(json.text, javaDouble(Number(json.text))) ? 'float64' : undefined
+  }
   if (json.text.length > 20) return undefined
   const integer = BigInt(json.text)
   if (BigInt.asIntN(32, integer) === integer) return 'int32'

@@ -11,7 +11,8 @@ import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
-import { columnOf, operationOf } from './envelope.ts'
+import { columnOf, operationOf, warnOfOther } from './envelope.ts'
+import type { Warn } from './structs.ts'
 
 /** A field of the envelope, and its new name. */
 interface Reference {
@@ -38,10 +39,10 @@ const OF_ENVELOPE = ['op', 'ts_ms']
 const DELETED = '__deleted'
 const TEXT: Schema = { type: 'string', isOptional: true }
 
-export function extractNewRecordState(config: Config): Transform {
+export function extractNewRecordState(config: Config, warn: Warn): Transform {
   const { deletes, keepsTombstones } = handlingOf(config)
   const addedHeaders = referencesOf(config, 'add.headers')
-  const extend = extending(config, deletes === 'rewrite')
+  const extend = extending(config, deletes === 'rewrite', warn)
   const routeBy = config['route.by.field']
   return (record) => {
     const envelope = record.value
@@ -51,7 +52,10 @@ export function extractNewRecordState(config: Config): Transform {
       const headers = added.map(({ name }) => ({ key: name, data: { schema: TEXT, value: 'd' } }))
       return { ...record, headers: [...record.headers, ...headers] }
     }
-    if (operationOf(envelope) === undefined) return record
+    if (operationOf(envelope) === undefined) {
+      warnOfOther(envelope, warn)
+      return record
+    }
     const after = memberOf(envelope, 'after') ?? NO_DATA
     const isDelete = after.value === null
     const row = isDelete ? (memberOf(envelope, 'before') ?? NO_DATA) : after
@@ -59,8 +63,9 @@ export function extractNewRecordState(config: Config): Transform {
     if (row.value === null || (isDelete && deletes === 'drop')) return undefined
     const emptied = deletes === 'null' ? after : NO_DATA
     const routed = routeBy && javaText(columnOf(row, routeBy, 'route.by.field'))
+    if (routeBy && !routed) warn('a row whose column of route.by.field is empty keeps its topic')
     const headers = addedHeaders.flatMap((reference): Header[] => {
-      const data = referred(envelope, reference)
+      const data = referred(envelope, reference, warn)
       return data === undefined ? [] : [{ key: reference.name, data }]
     })
     return {
@@ -94,14 +99,20 @@ function referencesOf(config: Config, key: string): Reference[] {
   })
 }
 
-function referred(envelope: Data, { struct, field }: Reference): Data | undefined {
+function referred(
+  envelope: Data,
+  { struct, field, name }: Reference,
+  warn: Warn,
+): Data | undefined {
   const parent = struct === undefined ? undefined : memberOf(envelope, struct)
   const absent = parent?.value === null && parent.schema === null ? parent : undefined
-  return (parent && memberOf(parent, field)) ?? absent ?? memberOf(envelope, field)
+  const data = (parent && memberOf(parent, field)) ?? absent ?? memberOf(envelope, field)
+  if (data === undefined) warn(`the event has no field ${JSON.stringify(field)} for ${name}`)
+  return data
 }
 
 /** Returns what adds `__deleted` and `add.fields` to a row. */
-function extending(config: Config, marksDeletes: boolean) {
+function extending(config: Config, marksDeletes: boolean, warn: Warn) {
   const references = referencesOf(config, 'add.fields')
   const replacesNull = marksDeletes && config['replace.null.with.default'] !== 'false'
   /** By the envelope's, so that deletes and other changes share one. */
@@ -113,11 +124,14 @@ function extending(config: Config, marksDeletes: boolean) {
       added.push([DELETED, row.schema === null ? { schema: null, value } : { schema: TEXT, value }])
     }
     for (const reference of references) {
-      const data = referred(envelope, reference)
+      const data = referred(envelope, reference, warn)
       if (data !== undefined) added.push([reference.name, data])
     }
     if (row.schema === null) {
       if (added.length === 0 || !isExactObject(row.value)) return row
+      for (const [name] of added) {
+        if (memberOf(row, name) !== undefined) warn(`the added ${name} replaces a field of the row`)
+      }
       const members = added.map(([name, data]) => [name, data.schema ? null : data.value] as const)
       return { schema: null, value: { ...row.value, ...Object.fromEntries(members) } }
     }

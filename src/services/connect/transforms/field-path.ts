@@ -4,7 +4,7 @@ import { memberOf } from '../data/members.ts'
 import { type Data, NO_DATA } from '../data/schema.ts'
 import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
-import { noStruct, orDefault } from './structs.ts'
+import { noField, noStruct, orDefault, type Warn } from './structs.ts'
 
 /** Undefined if a backtick is not closed. Backticks enclose a name that has dots. */
 export function pathOf(text: string, config: Config): string[] | undefined {
@@ -28,19 +28,18 @@ export function pathOf(text: string, config: Config): string[] | undefined {
   return enclosed === undefined ? steps : undefined
 }
 
-/** A field that a schema lacks is a `DataError`. One that an object lacks is null. */
-export function fieldReader(text: string, config: Config): (data: Data) => Data {
+/** A field that a schema lacks is a `DataError`. One that an object lacks is null, with a warning. */
+export function fieldReader(text: string, config: Config, warn: Warn): (data: Data) => Data {
   const path = pathOf(text, config) ?? [text]
   const step = (outer: Data, name: string): Data => {
     const inner = memberOf(outer, name)
     if (inner !== undefined) return outer.value === null ? inner : orDefault(inner, config)
     if (outer.schema === null && (outer.value === null || isExactObject(outer.value))) {
+      if (outer.value !== null) warn(noField(text))
       return NO_DATA
     }
     if (outer.schema?.type !== 'struct') throw noStruct(outer)
-    throw new DataError(
-      `there is no field ${JSON.stringify(text)}. If only some topics have it, give the transform the predicate TopicNameMatches`,
-    )
+    throw new DataError(noField(text))
   }
   return (data) => path.reduce(step, data)
 }

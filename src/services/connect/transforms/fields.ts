@@ -12,6 +12,7 @@ import {
   assembling,
   type Change,
   changing,
+  checkingFields,
   type Member,
   membersOf,
   notNull,
@@ -19,15 +20,20 @@ import {
   TEXT,
   unlessNull,
   unnamed,
+  type Warn,
 } from './structs.ts'
 
 type Insertion = readonly [key: string, schema: Schema, read: (record: ConnectRecord) => Value]
 
-export function insertField(config: Config, part: Part): Transform {
+export function insertField(config: Config, part: Part, warn: Warn): Transform {
   const int64: Schema = { type: 'int64', isOptional: false }
+  const partitionOf = ({ partition }: ConnectRecord) => {
+    if (partition === undefined) warn("partition.field gets no value: a source's record has none")
+    return partition ?? null
+  }
   const all: Insertion[] = [
     ['topic.field', TEXT, ({ topic }) => topic],
-    ['partition.field', { type: 'int32', isOptional: false }, ({ partition }) => partition ?? null],
+    ['partition.field', { type: 'int32', isOptional: false }, partitionOf],
     ['offset.field', int64, offsetOf],
     ['timestamp.field', { name: TIMESTAMP, version: 1, ...int64 }, timestampOf],
     ['static.field', TEXT, () => config['static.value'] ?? null],
@@ -63,7 +69,7 @@ export function timestampOf({ timestampMs = -1 }: ConnectRecord): number | null 
   return timestampMs < 0 ? null : timestampMs
 }
 
-export function replaceField(config: Config, part: Part): Transform {
+export function replaceField(config: Config, part: Part, warn: Warn): Transform {
   const included = new Set(listIn(config['include'] || config['whitelist']))
   const excluded = new Set(listIn(config['exclude'] || config['blacklist']))
   const renames = new Map(listIn(config['renames']).map(pairIn))
@@ -71,6 +77,7 @@ export function replaceField(config: Config, part: Part): Transform {
     excluded.has(name) || (included.size > 0 && !included.has(name))
       ? undefined
       : (renames.get(name) ?? name)
+  const checkFields = checkingFields([...included, ...excluded, ...renames.keys()], warn)
   const [assemble, headersOf] = [assembling(), followingColumns({ rename })]
   return unlessNull(part, (record) => {
     const members: Member[] = []
@@ -78,6 +85,7 @@ export function replaceField(config: Config, part: Part): Transform {
       const renamed = rename(name)
       if (renamed !== undefined) members.push([renamed, data])
     }
+    checkFields(record[part])
     const headers = part === 'value' ? headersOf(record) : record.headers
     return { ...record, [part]: assemble(record[part], members), headers }
   })
@@ -89,8 +97,8 @@ export function pairIn(entry: string): [string, string] {
   return [first.trim(), second.trim()]
 }
 
-export function extractField(config: Config, part: Part): Transform {
-  const read = fieldReader(config['field'] ?? '', config)
+export function extractField(config: Config, part: Part, warn: Warn): Transform {
+  const read = fieldReader(config['field'] ?? '', config, warn)
   if (part === 'key' || config['field'] === 'after') return changing(part, read)
   return (record) => ({ ...record, value: read(record.value), headers: withoutColumns(record) })
 }
@@ -100,9 +108,9 @@ export function hoistField({ field = '' }: Config, part: Part): Transform {
   return changing(part, (data) => assemble(data, [[field, data]]))
 }
 
-export function valueToKey(config: Config): Transform {
+export function valueToKey(config: Config, warn: Warn): Transform {
   const names = [...new Set(listIn(config['fields']))]
-  const fields = names.map((name) => ({ name, read: fieldReader(name, config) }))
+  const fields = names.map((name) => ({ name, read: fieldReader(name, config, warn) }))
   const assemble = assembling(unnamed)
   return changing('key', (_, { value }) =>
     assemble(

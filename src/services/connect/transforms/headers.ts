@@ -4,7 +4,7 @@ import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
 import { fieldReader } from './field-path.ts'
 import { replaceField } from './fields.ts'
-import { notNull, type Part, TEXT } from './structs.ts'
+import { notNull, type Part, TEXT, type Warn } from './structs.ts'
 
 /** The literal stays text. Kafka guesses a type for it, and so writes `007` as `7`. */
 export function insertHeader({ header: key = '', 'value.literal': value = '' }: Config): Transform {
@@ -17,11 +17,11 @@ export function dropHeaders(config: Config): Transform {
   return (record) => ({ ...record, headers: record.headers.filter(({ key }) => !dropped.has(key)) })
 }
 
-export function headerFrom(config: Config, part: Part): Transform {
+export function headerFrom(config: Config, part: Part, warn: Warn): Transform {
   const { fields = '', operation } = config
   const keys = listIn(config['headers'])
-  const readers = listIn(fields).map((name) => fieldReader(name, config))
-  const remove = replaceField({ exclude: fields, ...config }, part)
+  const readers = listIn(fields).map((name) => fieldReader(name, config, warn))
+  const remove = replaceField({ exclude: fields, ...config }, part, warn)
   return (record) => {
     const data = notNull(record[part])
     const added = readers.map((read, index) => ({ key: keys[index] ?? '', data: read(data) }))

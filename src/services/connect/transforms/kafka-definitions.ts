@@ -1,5 +1,11 @@
 /** The transforms and predicates that come with Kafka Connect. */
-import type { Config, ConfigKey, PluginDefinition, Problem } from '../plugins/definition.ts'
+import type {
+  Config,
+  ConfigKey,
+  PluginDefinition,
+  Problem,
+  WithoutEffect,
+} from '../plugins/definition.ts'
 import { choice, flag, textKey as key, optional, required } from '../plugins/key.ts'
 import { listIn, shortened } from '../plugins/values.ts'
 import { dateFormatOf } from './date-format.ts'
@@ -32,7 +38,8 @@ const INSERTED = ['topic', 'partition', 'offset', 'timestamp', 'static'].map((it
 
 function transform(name: string, keys: ConfigKey[], ...checks: Check[]): PluginDefinition {
   const check: Check = (config) => checks.flatMap((each) => each(config))
-  return { className: `${PACKAGE}.${name}`, type: 'transformation', keys, check }
+  const withoutEffect = (config: Config) => keysWithoutEffect(name.split('$')[0], config)
+  return { className: `${PACKAGE}.${name}`, type: 'transformation', keys, check, withoutEffect }
 }
 
 function ofKeyAndValue(name: string, keys: ConfigKey[], ...checks: Check[]): PluginDefinition[] {
@@ -201,6 +208,39 @@ export const PREDICATES: readonly PluginDefinition[] = [
     (config) => checkRenaming(config, ['pattern', '']),
   ),
 ]
+
+function keysWithoutEffect(transform: string | undefined, config: Config): WithoutEffect[] {
+  const fieldsIn = (list?: string) => listIn(list).map((entry) => entry.split(':')[0]?.trim())
+  const repeats = (key: string): WithoutEffect => {
+    const names = fieldsIn(config[key])
+    return [[key], new Set(names).size < names.length, 'for any entry of a field but the last']
+  }
+  switch (transform) {
+    case 'Cast':
+      return [repeats('spec')]
+    case 'InsertField':
+      return [[['static.value'], !config['static.field'], 'without static.field']]
+    case 'TimestampRouter': {
+      const isUsed = config['topic.format']?.includes(`\${timestamp}`)
+      return [[['timestamp.format'], !isUsed, `unless topic.format has \${timestamp}`]]
+    }
+    case 'ReplaceField': {
+      const { include, whitelist, exclude, blacklist, renames } = config
+      const kept = new Set(fieldsIn(include || whitelist))
+      const excluded = new Set(fieldsIn(exclude || blacklist))
+      const isDropped = (name?: string) => excluded.has(name) || (kept.size > 0 && !kept.has(name))
+      return [
+        repeats('renames'),
+        [['whitelist'], include, 'beside include'],
+        [['blacklist'], exclude, 'beside exclude'],
+        [['include', 'whitelist'], [...kept].some(isDropped), 'on a field that is excluded'],
+        [['renames'], fieldsIn(renames).some(isDropped), 'on a field that is dropped'],
+      ]
+    }
+    default:
+      return []
+  }
+}
 
 function isCastSpec(text: string): boolean {
   const entries = listIn(text).map((entry) => entry.toLowerCase().split(':'))

@@ -7,9 +7,9 @@ import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
-import { castValue } from './cast.ts'
+import { castValue, keepsDigits } from './cast.ts'
 import { changingValues } from './changing-values.ts'
-import { type Change, type Part, perSchema, TEXT, unlessNull } from './structs.ts'
+import { type Change, type Part, perSchema, TEXT, unlessNull, type Warn } from './structs.ts'
 
 const OF_JSON = {
   boolean: { type: 'boolean', isOptional: false },
@@ -19,15 +19,15 @@ const OF_JSON = {
   object: { type: 'map', isOptional: false, keys: TEXT, values: TEXT },
 } as const satisfies Record<string, Schema>
 
-export function maskField(config: Config, part: Part): Transform {
-  const maskFor = perSchema((schema) => maskOf(schema, config['replacement']))
+export function maskField(config: Config, part: Part, warn: Warn): Transform {
+  const maskFor = perSchema((schema) => maskOf(schema, config['replacement'], warn))
   const mask: Change = (data) => {
     if (data.value === null) return data
     const schema = data.schema === null ? schemaOf(data.value) : data.schema
     return { schema, value: maskFor(schema) }
   }
   const changes = new Map(listIn(config['fields']).map((name) => [name, mask]))
-  return unlessNull(part, changingValues(config, part, changes))
+  return unlessNull(part, changingValues(config, part, changes, warn))
 }
 
 function schemaOf(json: ExactJson): Schema {
@@ -37,7 +37,7 @@ function schemaOf(json: ExactJson): Schema {
   return isList(json) ? OF_JSON.list : OF_JSON.object
 }
 
-function maskOf(schema: Schema, replacement: string | undefined): Value {
+function maskOf(schema: Schema, replacement: string | undefined, warn: Warn): Value {
   const { type, name = '' } = schema
   const logical = logicalTypeOf(schema)
   const unfit = () => new DataError(`the replacement of MaskField does not fit ${name || type}`)
@@ -54,7 +54,10 @@ function maskOf(schema: Schema, replacement: string | undefined): Value {
   if (replacement === undefined) return isCollection ? [] : type === 'boolean' ? false : 0
   if (isCollection || type === 'boolean' || [DATE, TIME, TIMESTAMP].includes(name)) throw unfit()
   try {
-    return castValue({ schema: null, value: new JsonNumber(replacement) }, type)
+    const given = { schema: null, value: new JsonNumber(replacement) }
+    const value = castValue(given, type)
+    if (!keepsDigits(given, { schema, value })) warn(`${type} changes digits of the replacement`)
+    return value
   } catch (error) {
     throw error instanceof DataError ? unfit() : error
   }

@@ -4,6 +4,7 @@ import { ConnectError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import { simpleName } from '../plugins/names.ts'
 import type { Transform } from '../plugins/task.ts'
+import { shortened } from '../plugins/values.ts'
 import { cast } from './cast.ts'
 import { eventRouter } from './event-router.ts'
 import { extractNewRecordState } from './extract-new-record-state.ts'
@@ -21,19 +22,19 @@ import { REGEX_ROUTER_KEYS } from './kafka-definitions.ts'
 import { logicalTopicRouter } from './logical-topic-router.ts'
 import { maskField } from './mask-field.ts'
 import { matching, renaming } from './renaming.ts'
-import type { Part } from './structs.ts'
+import type { Part, Warn } from './structs.ts'
 import { timestampConverter, timestampRouter } from './timestamps.ts'
 
 type Predicate = { readonly className: string; readonly config: Config }
-type Open = (config: Config, part: Part, logger: Logger) => Transform
+type Open = (config: Config, part: Part, warn: Warn, logger: Logger) => Transform
 
 const TRANSFORMS: Readonly<Record<string, Open>> = {
   ByLogicalTableRouter: logicalTopicRouter,
   Cast: cast,
   DropHeaders: dropHeaders,
-  EventRouter: (config, _, logger) => eventRouter(config, logger),
+  EventRouter: (config, _, warn, logger) => eventRouter(config, warn, logger),
   ExtractField: extractField,
-  ExtractNewRecordState: extractNewRecordState,
+  ExtractNewRecordState: (config, _, warn) => extractNewRecordState(config, warn),
   Filter: () => () => undefined,
   Flatten: flatten,
   HeaderFrom: headerFrom,
@@ -51,9 +52,9 @@ const TRANSFORMS: Readonly<Record<string, Open>> = {
   TimestampRouter: timestampRouter,
   ToLogicalTopicRouter: logicalTopicRouter,
   // The releases that had this name dropped deletes by default.
-  UnwrapFromEnvelope: (config) =>
-    extractNewRecordState({ 'delete.handling.mode': 'drop', ...config }),
-  ValueToKey: valueToKey,
+  UnwrapFromEnvelope: (config, _, warn) =>
+    extractNewRecordState({ 'delete.handling.mode': 'drop', ...config }, warn),
+  ValueToKey: (config, _, warn) => valueToKey(config, warn),
 }
 
 /** Takes the full name of the class, and its own keys with their defaults. */
@@ -64,8 +65,18 @@ export function openTransform(
   predicate?: Predicate,
 ): Transform {
   const [name = '', part] = simpleName(className).split('$')
-  const transform = TRANSFORMS[name]?.(config, part === 'Key' ? 'key' : 'value', logger)
-  if (transform === undefined) throw new ConnectError(`there is no transform ${className}`)
+  const warned = new Set<string>()
+  let topic = ''
+  const warn: Warn = (text) => {
+    if (warned.size === warned.add(text).size) return
+    logger.warn({}, `${simpleName(className)}, first in the topic ${shortened(topic)}: ${text}`)
+  }
+  const apply = TRANSFORMS[name]?.(config, part === 'Key' ? 'key' : 'value', warn, logger)
+  if (apply === undefined) throw new ConnectError(`there is no transform ${className}`)
+  const transform: Transform = (record) => {
+    topic = record.topic
+    return apply(record)
+  }
   if (!config['predicate']) return transform
   if (predicate === undefined)
     throw new ConnectError(`there is no predicate ${config['predicate']}`)

@@ -3,6 +3,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../base/json/exact-json.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
 import { jsonWriter } from '../data/json-text.ts'
+import { memberOf } from '../data/members.ts'
 import type { ConnectRecord } from '../data/record.ts'
 import type { Data, Field, Schema, StructSchema } from '../data/schema.ts'
 import { itemsOf } from '../data/values.ts'
@@ -14,6 +15,8 @@ import { shortened } from '../plugins/values.ts'
 export type Part = 'key' | 'value'
 export type Member = readonly [name: string, data: Data]
 export type Change = (data: Data, record: ConnectRecord) => Data
+/** Adds a warning to the connector's status, once. The text must not depend on the data. */
+export type Warn = (text: string) => void
 type Annotations = Omit<StructSchema, 'type' | 'fields'>
 
 export const TEXT: Schema = { type: 'string', isOptional: false }
@@ -55,6 +58,21 @@ export function membersOf(data: Data, config: Config): Member[] {
       ? { schema, value: null }
       : orDefault({ schema, value: values[index] ?? null }, config),
   ])
+}
+
+/** Returns a function that warns of each of the named fields that a struct or an object lacks. */
+export function checkingFields(names: Iterable<string>, warn: Warn): (data: Data) => void {
+  const all = [...names]
+  const check = (data: Data) => {
+    for (const name of all) if (memberOf(data, name) === undefined) warn(noField(name))
+    return true
+  }
+  const checkSchema = perSchema((schema) => check({ schema, value: null }))
+  return (data) => void (data.schema === null ? check(data) : checkSchema(data.schema))
+}
+
+export function noField(name: string): string {
+  return `there is no field ${JSON.stringify(shortened(name))}. If only some topics have it, give the transform the predicate TopicNameMatches`
 }
 
 export function notNull(data: Data): Data {

@@ -1,9 +1,8 @@
 /** Kafka's transforms of times. They count in nanoseconds since 1970, so that no digit is lost. */
 import { JsonNumber } from '../../../base/json/exact-json.ts'
-import type { Logger } from '../../../env/env.ts'
 import { javaText } from '../converters/java-text.ts'
 import { INFINITE_DAYS, INFINITE_UNITS } from '../data/infinities.ts'
-import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../data/logical-types.ts'
+import { DATE, type LogicalType, logicalTypeOf, TIME, TIMESTAMP } from '../data/logical-types.ts'
 import type { ConnectRecord } from '../data/record.ts'
 import type { Data, Schema, Value } from '../data/schema.ts'
 import { dayAndTime, instantNanos } from '../data/times.ts'
@@ -12,9 +11,9 @@ import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { changingValues } from './changing-values.ts'
-import { dateFormatOf, formatDate, parseDate } from './date-format.ts'
+import { dateFormatOf, formatDate, parseDate, resolutionOf } from './date-format.ts'
 import { timestampOf } from './fields.ts'
-import { type Change, type Part, TEXT } from './structs.ts'
+import { type Change, type Part, TEXT, type Warn } from './structs.ts'
 
 const MILLISECOND = 1_000_000n
 const UNITS: Readonly<Record<string, bigint>> = {
@@ -35,18 +34,16 @@ export function timestampRouter(config: Config): Transform {
   }
 }
 
-export function timestampConverter(config: Config, part: Part, logger: Logger): Transform {
+export function timestampConverter(config: Config, part: Part, warn: Warn): Transform {
   const unit = UNITS[config['unix.precision'] ?? ''] ?? MILLISECOND
-  const read = reader(config, unit)
-  const [required, write] = targetOf(config, unit)
+  const read = reader(config, unit, warn)
+  const [required, write, resolution] = targetOf(config, unit)
   const optional = { ...required, isOptional: true }
-  let warnsOfCut = required.name === TIMESTAMP || required.name === TIME
   const convert: Change = (data, record) => {
     const schema = data.schema?.isOptional ? optional : required
     const nanos = data.value === null ? null : read(data, record)
-    if (warnsOfCut && nanos !== null && nanos % MILLISECOND !== 0n) {
-      warnsOfCut = false
-      logger.warn({ topic: record.topic }, 'TimestampConverter cuts times to whole milliseconds')
+    if (resolution !== undefined && nanos !== null && nanos % resolution !== 0n) {
+      warn('the target cuts digits from the fraction of a second')
     }
     const converted = { schema, value: nanos === null ? null : write(nanos) }
     // JSON has no type for times, and a bare number would not say that it is one.
@@ -54,14 +51,26 @@ export function timestampConverter(config: Config, part: Part, logger: Logger): 
       ? { schema: null, value: javaText(converted) }
       : converted
   }
-  return changingValues(config, part, new Map([[config['field'] ?? '', convert]]))
+  return changingValues(config, part, new Map([[config['field'] ?? '', convert]]), warn)
 }
 
-function reader({ format: pattern = '' }: Config, unit: bigint) {
+function reader(config: Config, unit: bigint, warn: Warn) {
+  const { format: pattern = '', 'target.type': target } = config
   const format = pattern === '' ? undefined : dateFormatOf(pattern)
+  const checkUnit = (own?: bigint) => {
+    if (unit === own || unit === MILLISECOND || target === 'unix') return
+    warn('unix.precision has no effect on text, or on a time whose type has its own unit')
+  }
   return ({ schema, value }: Data, record: ConnectRecord): bigint => {
+    const parsed =
+      format && typeof value === 'string' && parseDate(format, value, timestampOf(record))
+    if (format && !parsed && target !== 'string') {
+      warn('format has no effect on a time that is not text in that format')
+    }
     if (typeof value === 'string') {
-      const nanos = (format && parseDate(format, value, timestampOf(record))) ?? isoNanos(value)
+      checkUnit()
+      if (parsed && /[1-9]/.test(parsed.rest)) warn('format leaves digits of the text unread')
+      const nanos = parsed ? parsed.nanos : isoNanos(value)
       if (nanos !== undefined) return nanos
       throw new DataError(`the text is no time in the format ${JSON.stringify(pattern)}`)
     }
@@ -73,12 +82,17 @@ function reader({ format: pattern = '' }: Config, unit: bigint) {
         throw new DataError('an infinite time cannot be converted')
       }
       // Kafka knows only its own types, and takes Debezium's microseconds for `unix.precision`.
-      if (logical?.kind === 'date') return BigInt(value) * 86_400_000n * MILLISECOND
-      if (logical && 'digits' in logical) return BigInt(value) * 10n ** BigInt(9 - logical.digits)
-      if (schema.type === 'int64') return BigInt(value) * unit
+      const own = unitOf(logical)
+      if (own !== undefined) checkUnit(own)
+      if (own !== undefined || schema.type === 'int64') return BigInt(value) * (own ?? unit)
     }
     throw new DataError('TimestampConverter takes only a time, text, or an integer of 64 bits')
   }
+}
+
+function unitOf(logical: LogicalType | undefined): bigint | undefined {
+  if (logical?.kind === 'date') return 86_400_000n * MILLISECOND
+  return logical && 'digits' in logical ? 10n ** BigInt(9 - logical.digits) : undefined
 }
 
 /** Reads what an earlier TimestampConverter has put into JSON. */
@@ -86,7 +100,11 @@ function isoNanos(text: string): bigint | undefined {
   return instantNanos(text) ?? instantNanos(`${text}T00:00Z`) ?? instantNanos(`1970-01-01T${text}`)
 }
 
-function targetOf(config: Config, unit: bigint): [Schema, write: (nanos: bigint) => Value] {
+/** A target that has seconds has a `resolution`: the nanoseconds in its last digit. */
+function targetOf(
+  config: Config,
+  unit: bigint,
+): [Schema, write: (nanos: bigint) => Value, resolution?: bigint | undefined] {
   const named = (type: 'int32' | 'int64', name: string) => ({
     type,
     isOptional: false,
@@ -95,16 +113,20 @@ function targetOf(config: Config, unit: bigint): [Schema, write: (nanos: bigint)
   })
   switch (config['target.type']) {
     case 'unix':
-      return [{ type: 'int64', isOptional: false }, (nanos) => within(64, nanos / unit)]
+      return [{ type: 'int64', isOptional: false }, (nanos) => within(64, nanos / unit), unit]
     case 'Timestamp':
-      return [named('int64', TIMESTAMP), (nanos) => within(64, nanos / MILLISECOND)]
+      return [named('int64', TIMESTAMP), (nanos) => within(64, nanos / MILLISECOND), MILLISECOND]
     case 'Date':
       return [named('int32', DATE), (nanos) => within(32, BigInt(dayAndTime(nanos, 9)[0]))]
     case 'Time':
-      return [named('int32', TIME), (nanos) => Math.floor(dayAndTime(nanos, 9)[1] / 1e6)]
+      return [
+        named('int32', TIME),
+        (nanos) => Math.floor(dayAndTime(nanos, 9)[1] / 1e6),
+        MILLISECOND,
+      ]
     default: {
       const format = dateFormatOf(config['format'] ?? '') ?? []
-      return [TEXT, (nanos) => formatDate(format, nanos)]
+      return [TEXT, (nanos) => formatDate(format, nanos), resolutionOf(format)]
     }
   }
 }

@@ -1,6 +1,12 @@
 /** The keys that Kafka Connect itself reads in the config of a connector. */
 
-import type { ConfigKey, ConnectorDefinition, PluginDefinition } from '../plugins/definition.ts'
+import type {
+  Config,
+  ConfigKey,
+  ConnectorDefinition,
+  PluginDefinition,
+  WithoutEffect,
+} from '../plugins/definition.ts'
 import { key } from '../plugins/key.ts'
 import {
   OF_CONSUMER,
@@ -9,7 +15,7 @@ import {
   TUNING_OVERRIDES,
 } from './client-overrides.ts'
 
-export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored'>
+export type KeySet = Pick<PluginDefinition, 'keys' | 'unsupported' | 'ignored' | 'withoutEffect'>
 
 const OF_ALL: readonly ConfigKey[] = [
   { name: 'name', type: 'STRING', documentation: 'Unique among the connectors of the cluster.' },
@@ -73,13 +79,29 @@ const UNSUPPORTED: KeySet['unsupported'] = {
   ...REFUSED_OVERRIDES,
 }
 
+const DEAD = 'errors.deadletterqueue.'
 const IGNORED = ['tasks.max.enforce', ...TUNING_OVERRIDES]
+
+const withoutEffect = (config: Config): WithoutEffect[] => [
+  [
+    ['errors.log.include.messages'],
+    config['errors.log.enable'] !== 'true',
+    'without errors.log.enable',
+  ],
+  [[`${DEAD}topic.name`], config['errors.tolerance'] !== 'all', 'without errors.tolerance=all'],
+  [
+    [`${DEAD}topic.replication.factor`, `${DEAD}context.headers.enable`],
+    !config[`${DEAD}topic.name`],
+    `without ${DEAD}topic.name`,
+  ],
+]
 
 export const COMMON_KEYS: Readonly<Record<ConnectorDefinition['type'] | 'unknown', KeySet>> = {
   unknown: { keys: OF_ALL },
   source: {
     keys: [...OF_ALL, ...OF_SOURCES],
     ignored: IGNORED,
+    withoutEffect,
     unsupported: {
       'topic.creation.enable': { only: 'true' },
       'topic.creation.*': { advice: 'topic.creation.groups does not list its group' },
@@ -92,6 +114,7 @@ export const COMMON_KEYS: Readonly<Record<ConnectorDefinition['type'] | 'unknown
   sink: {
     keys: [...OF_ALL, ...OF_SINKS],
     ignored: IGNORED,
+    withoutEffect,
     unsupported: UNSUPPORTED,
   },
 }

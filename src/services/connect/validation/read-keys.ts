@@ -1,5 +1,6 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { PatternBudget } from '../../../base/pattern-size.ts'
+import { withoutPasswords } from '../../../base/secrets.ts'
 import type {
   Config,
   ConfigKey,
@@ -20,6 +21,7 @@ export interface Section {
   /** Undefined if its class is unknown: then no key is refused. */
   readonly definition: PluginDefinition | undefined
   readonly common: KeySet
+  readonly isSink: boolean
   /** Whether the values have the text for which placeholders stood. */
   readonly isResolved: boolean
   readonly budget: PatternBudget | undefined
@@ -31,6 +33,7 @@ export interface ParsedKeys {
   /** The names in `keys` and `problems` have the prefix. */
   readonly keys: readonly ConfigKey[]
   readonly problems: readonly Problem[]
+  readonly warnings: readonly string[]
 }
 
 /** Hints are limited because each compares a key with all known ones, on the event loop. */
@@ -86,12 +89,22 @@ export function readKeys(section: Section): ParsedKeys {
     if (message !== undefined) problems.push({ key: prefix + name, message })
   }
   const named = [...keys.values()].map((key) => ({ ...key, name: prefix + key.name }))
-  return { config, keys: named, problems }
+  const warnings = [common, definition]
+    .flatMap((each) => each?.withoutEffect?.(config, section) ?? [])
+    .flatMap(([names, condition, cause]) =>
+      names
+        .filter(
+          (name) => condition && config[name] && config[name] !== keys.get(name)?.defaultValue,
+        )
+        .map((name) => `${prefix}${name} has no effect ${cause}`),
+    )
+  return { config, keys: named, problems, warnings }
 }
 
 /** In the words of Kafka. */
 export function invalid(key: string, value: string, reason: string): Problem {
-  return { key, message: `Invalid value ${shortened(value)} for configuration ${key}: ${reason}` }
+  const shown = shortened(withoutPasswords(value))
+  return { key, message: `Invalid value ${shown} for configuration ${key}: ${reason}` }
 }
 
 /** Never quotes the value: that of a misspelt key may be a password. */

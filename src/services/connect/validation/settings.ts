@@ -18,6 +18,8 @@ export interface Settings {
     readonly alias: string
     readonly predicate: Configured | undefined
   })[]
+  /** Sentences about the keys that have no effect. */
+  readonly warnings: readonly string[]
   /** A sink has one of these two. */
   readonly topics: readonly string[]
   readonly topicsRegex: string | undefined

@@ -12,7 +12,7 @@ import { hasPlaceholder, listIn, placeholdersIn, shortened } from '../plugins/va
 import { COMMON_KEYS, type KeySet, OF_CONVERTERS, OF_TRANSFORMS } from './common-keys.ts'
 import { commonProblems, commonSettings } from './common-rules.ts'
 import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
-import { invalid, readKeys } from './read-keys.ts'
+import { invalid, readKeys, type Section } from './read-keys.ts'
 import type { Configured, Settings } from './settings.ts'
 import { PLUGINS, type Plugins } from './table.ts'
 import { readTopicGroups } from './topic-groups.ts'
@@ -51,9 +51,13 @@ const OF_PREDICATES: KeySet = {
 export function validate(config: Config, options: ValidateOptions = {}): Validation {
   const { defaults = {}, resolved, plugins = PLUGINS, budget } = options
   const given = resolved ?? config
-  const reader = new Reader(given, resolved !== undefined, budget)
   const className = given['connector.class']?.trim() ?? ''
   const definition = findPlugin(plugins.connectors, className)
+  const reader = new Reader(given, {
+    isResolved: resolved !== undefined,
+    isSink: definition?.type === 'sink',
+    budget,
+  })
   if (definition === undefined && className !== '') {
     const message = unknownConnector(plugins.connectors, className)
     reader.problems.push({ key: 'connector.class', message })
@@ -80,24 +84,26 @@ export function validate(config: Config, options: ValidateOptions = {}): Validat
         keyConverter,
         valueConverter,
         transforms,
+        warnings: reader.warnings,
         ...commonSettings(own, topicGroups),
       }
     : undefined
   return { definition, keys: reader.keys, problems, settings }
 }
 
+type ReadOptions = Pick<Section, 'isResolved' | 'isSink' | 'budget'>
+
 /** Takes the keys of each plugin out of a config, until the connector's own are left. */
 class Reader {
   readonly problems: Problem[] = []
   readonly keys: ConfigKey[] = []
   readonly #left: Map<string, string>
-  readonly #isResolved: boolean
-  readonly #budget: PatternBudget | undefined
+  readonly warnings: string[] = []
+  readonly #options: ReadOptions
 
-  constructor(config: Config, isResolved: boolean, budget: PatternBudget | undefined) {
+  constructor(config: Config, options: ReadOptions) {
     this.#left = new Map(Object.entries(config))
-    this.#isResolved = isResolved
-    this.#budget = budget
+    this.#options = options
   }
 
   converter(key: string, known: Plugins['converters'], defaults: Config) {
@@ -116,10 +122,14 @@ class Reader {
     const transforms = this.#listed('transforms', known.transforms, OF_TRANSFORMS)
     const predicates = this.#listed('predicates', known.predicates, OF_PREDICATES)
     const names = new Set(listIn(this.#left.get('predicates')))
+    for (const name of names) {
+      if (transforms.some(({ config }) => config['predicate'] === name)) continue
+      this.warnings.push(`predicates.${name} has no effect, because no transform names it`)
+    }
     return transforms.map((transform) => {
       const { predicate: name, negate } = transform.config
       const key = `transforms.${transform.alias}.predicate`
-      if (name && !names.has(name) && (this.#isResolved || !hasPlaceholder(name))) {
+      if (name && !names.has(name) && (this.#options.isResolved || !hasPlaceholder(name))) {
         this.problems.push(invalid(key, name, 'predicates does not list it'))
       }
       if (!name && negate === 'true') this.problems.push({ key, message: 'negate needs it.' })
@@ -195,8 +205,8 @@ class Reader {
     definition: PluginDefinition | undefined,
     common: KeySet,
   ): Config {
-    const [isResolved, budget] = [this.#isResolved, this.#budget]
-    const read = readKeys({ prefix, given, definition, common, isResolved, budget })
+    const read = readKeys({ prefix, given, definition, common, ...this.#options })
+    this.warnings.push(...read.warnings)
     this.keys.push(...read.keys)
     this.problems.push(...read.problems)
     return read.config

@@ -32,11 +32,18 @@ export function converterOf(name: string, own: Config = {}, more: Partial<Conver
   const { definition, config } = settingsOf(given).valueConverter
   const { signal } = new AbortController()
   const context = { isKey: false, http: nodeHttp, refuseAddress: () => undefined, signal }
-  return openConverter(definition.className, config, { ...context, ...more })
+  return openConverter(definition.className, config, { logger: quietLogger, ...context, ...more })
 }
 
 export function transformOf(type: string, own: Config = {}, logger = quietLogger) {
   const given = { transforms: 't', ...prefixed('transforms.t', { type, ...own }) }
   const { definition, config } = settingsOf(given).transforms[0]!
   return openTransform(definition.className, config, logger)
+}
+
+/** A logger that keeps the texts of its warnings and errors, as the status of a connector does. */
+export function statusLogger() {
+  const warnings: string[] = []
+  const warn = (_: object, text: string) => void warnings.push(text)
+  return { warnings, logger: { ...quietLogger, warn, error: warn } }
 }

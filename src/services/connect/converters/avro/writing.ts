@@ -1,6 +1,9 @@
 /** Writes values of Connect in a schema of Avro: the one derived from theirs, or a subject's. */
 import { jsonToAvro } from '../../../schemas/formats/avro-encoding.ts'
-import { decimalTypeOf } from '../../../schemas/formats/avro-logical-types.ts'
+import {
+  decimalTypeOf,
+  logicalTypeOf as logicalNameOf,
+} from '../../../schemas/formats/avro-logical-types.ts'
 import { type AvroRecord, type AvroType, typeName } from '../../../schemas/formats/avro-types.ts'
 import { logicalTypeOf } from '../../data/logical-types.ts'
 import type { Field, Schema, Value } from '../../data/schema.ts'
@@ -56,11 +59,21 @@ function presentWriter(schema: Schema, type: AvroType, keepsNull: boolean): Avro
   if (logical?.kind === 'decimal' && scale !== undefined && scale !== logical.scale) {
     throw new DataError(`a decimal with the scale ${logical.scale} does not fit one with ${scale}`)
   }
+  const unit = logicalNameOf(type) ?? ''
+  const digits = 3 + 3 * ['millis', 'micros', 'nanos'].findIndex((each) => unit.endsWith(each))
+  if (digits > 0 && logical && 'digits' in logical && logical.digits !== digits) {
+    throw new DataError(`${schema.name} has another unit than ${unit}`)
+  }
   switch (type.kind) {
     case 'boolean':
       return (output, value) => output.boolean(value === true)
     case 'float':
-      return (output, value) => output.float(Number(value))
+      return (output, value) => {
+        if (schema.type === 'int32' && Math.fround(Number(value)) !== value) {
+          throw new DataError('the integer has more digits than a float')
+        }
+        output.float(Number(value))
+      }
     case 'double':
       return (output, value) => output.double(Number(value))
     case 'string':

@@ -10,7 +10,7 @@ import {
 } from '../../data/json-scanner.ts'
 import type { Data, Schema } from '../../data/schema.ts'
 import { parseEmbedded } from './embedded-schema.ts'
-import { valueReader } from './value-reader.ts'
+import { type ReadStyle, valueReader } from './value-reader.ts'
 
 export type PayloadReader = (json: JsonScanner) => Data
 
@@ -31,12 +31,12 @@ export function isOfDebezium(schema: Schema | null): boolean {
   return name.endsWith('.Envelope') || name.endsWith('.Value')
 }
 
-export function payloadReader(schemaText: string, replacesNull: boolean): PayloadReader {
+export function payloadReader(schemaText: string, style: ReadStyle): PayloadReader {
   const embedded = parseSchemaless(schemaText)
   if (embedded === null) return (json) => ({ schema: null, value: json.value() })
   const schema = parseEmbedded(embedded)
   // Null in a table's row is NULL, and Debezium's defaults may be values that the table never had.
-  const read = valueReader(schema, { replacesNull: replacesNull && !isOfDebezium(schema) })
+  const read = valueReader(schema, isOfDebezium(schema) ? { ...style, replacesNull: false } : style)
   return (json) => ({ schema, value: read(json) })
 }
 
@@ -45,12 +45,12 @@ export function payloadReader(schemaText: string, replacesNull: boolean): Payloa
  * record that begins like an earlier one of its topic is decoded only from its payload on.
  */
 export class EnvelopeReader {
-  readonly #replacesNull: boolean
+  readonly #style: ReadStyle
   readonly #readers = new RecentValues<PayloadReader>(MAX_SCHEMAS, MAX_SCHEMA_CHARACTERS)
   readonly #heads = new Map<string, readonly Head[]>()
 
-  constructor(replacesNull: boolean) {
-    this.#replacesNull = replacesNull
+  constructor(style: ReadStyle) {
+    this.#style = style
   }
 
   /** Undefined for JSON that is no envelope. */
@@ -85,7 +85,7 @@ export class EnvelopeReader {
     if (schema === undefined || payload === undefined || members.size !== 2) return undefined
     // A copy, since a slice would keep the whole record in the cache.
     const schemaText = Buffer.from(text.slice(schema.start, schema.end)).toString()
-    const read = this.#readers.get(schemaText) ?? payloadReader(schemaText, this.#replacesNull)
+    const read = this.#readers.get(schemaText) ?? payloadReader(schemaText, this.#style)
     this.#readers.set(schemaText, read, schemaText.length)
     if (schema.start < payload.start && payload.start <= MAX_HEAD_BYTES) {
       const head = { bytes: Buffer.from(text.slice(0, payload.start)), read }

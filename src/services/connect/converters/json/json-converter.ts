@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../../base/json/exact-json.ts'
+import { once } from '../../../../base/once.ts'
 import type { Logger } from '../../../../env/env.ts'
 import { schemaIdOf } from '../../../schemas/wire-format.ts'
 import { JsonScanner, JsonSyntaxError, parseSchemaless } from '../../data/json-scanner.ts'
@@ -11,6 +12,7 @@ import type { Config } from '../../plugins/definition.ts'
 import type { Converter } from '../../plugins/task.ts'
 import { embeddedText } from './embedded-schema.ts'
 import { EnvelopeReader, payloadReader } from './envelope-reader.ts'
+import type { ReadStyle } from './value-reader.ts'
 
 /** `setting` is `key.converter` or `value.converter`, for messages. */
 export function jsonConverter(config: Config, setting: string, logger?: Logger): Converter {
@@ -20,7 +22,11 @@ export function jsonConverter(config: Config, setting: string, logger?: Logger):
     replacesNullWithDefault: config['replace.null.with.default'] !== 'false',
   }
   const writers = new WeakMap<Schema, (value: Value) => Buffer>()
-  const read = hasSchemas ? reader(config['schema.content'], style) : plainReader(setting, logger)
+  const rounded = roundingWarning(setting, logger)
+  const readStyle = { replacesNull: style.replacesNullWithDefault, rounded }
+  const read = hasSchemas
+    ? reader(config['schema.content'], readStyle)
+    : plainReader(setting, logger)
   return {
     toBytes(_topic, { schema, value }) {
       if (schema !== null) {
@@ -45,6 +51,11 @@ export function jsonConverter(config: Config, setting: string, logger?: Logger):
       )
     },
   }
+}
+
+export function roundingWarning(setting: string, logger?: Logger): () => void {
+  const text = `${setting} rounds a number that has more digits than the float or double in its schema`
+  return once(() => logger?.warn({}, text))
 }
 
 function writer(schema: Schema, hasSchemas: boolean, style: JsonStyle): (value: Value) => Buffer {
@@ -82,13 +93,13 @@ function isEnvelope(value: ExactJson): boolean {
 
 function reader(
   content: string | undefined,
-  { replacesNullWithDefault }: JsonStyle,
+  style: ReadStyle,
 ): (topic: string, bytes: Buffer) => Data | undefined {
   if (!content) {
-    const envelopes = new EnvelopeReader(replacesNullWithDefault)
+    const envelopes = new EnvelopeReader(style)
     return (topic, bytes) => envelopes.read(topic, bytes)
   }
-  const read = payloadReader(content, replacesNullWithDefault)
+  const read = payloadReader(content, style)
   return (_, bytes) => {
     const json = new JsonScanner(bytes.toString())
     const data = read(json)

@@ -1,5 +1,6 @@
 /** Reads JSON by a schema. Where Java makes 0 of a wrong type or cuts a number, this refuses. */
 import { unscaledBytes, unscaledFromText } from '../../data/decimals.ts'
+import { isTextOfFloat } from '../../data/java-numbers.ts'
 import {
   CLOSE_LIST,
   CLOSE_OBJECT,
@@ -21,6 +22,8 @@ export type ValueReader = (json: JsonScanner) => Value
 export interface ReadStyle {
   /** Whether null in an optional field becomes its default. */
   readonly replacesNull: boolean
+  /** Called for a number that has more digits than its floating-point type holds. */
+  readonly rounded?: (() => void) | undefined
   /** Returns another reader for the values of a schema that are not null. */
   special?(schema: Schema): ValueReader | undefined
 }
@@ -47,9 +50,8 @@ function presentReader(schema: Schema, style: ReadStyle): ValueReader {
     case 'string':
       return (json) => (json.peek() === QUOTE ? json.string() : refuse('string'))
     case 'float32':
-      return (json) => Math.fround(readFloat(json))
     case 'float64':
-      return readFloat
+      return floatReader(schema.type === 'float32', style)
     case 'bytes': {
       const logical = logicalTypeOf(schema)
       if (logical?.kind !== 'decimal') return readBytes
@@ -84,10 +86,21 @@ function integerReader(bits: number): ValueReader {
   }
 }
 
-function readFloat(json: JsonScanner): number {
-  if (json.isAtNumber()) return Number(json.numberText())
-  const text = json.peek() === QUOTE ? json.string() : ''
-  return /^(NaN|-?Infinity)$/.test(text) ? Number(text) : refuse('float or double')
+function floatReader(is32Bits: boolean, { rounded }: ReadStyle): ValueReader {
+  const sureDigits = is32Bits ? 6 : 15
+  return (json) => {
+    if (!json.isAtNumber()) {
+      const name = json.peek() === QUOTE ? json.string() : ''
+      return /^(NaN|-?Infinity)$/.test(name) ? Number(name) : refuse('float or double')
+    }
+    const text = json.numberText()
+    const float = is32Bits ? Math.fround(Number(text)) : Number(text)
+    if (!Number.isFinite(float)) refuse(is32Bits ? 'float' : 'double')
+    // A short text fits, unless its number is so close to zero that the type has fewer digits.
+    if (text === '0.0' || (text.length <= sureDigits && Math.abs(float) > 1e-37)) return float
+    if (!isTextOfFloat(text, float, is32Bits)) rounded?.()
+    return float
+  }
 }
 
 function readBytes(json: JsonScanner): Buffer {

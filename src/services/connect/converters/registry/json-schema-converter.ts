@@ -7,6 +7,7 @@ import {
   isList,
   parseExactJson,
 } from '../../../../base/json/exact-json.ts'
+import type { Logger } from '../../../../env/env.ts'
 import {
   Documents,
   declaredDraft,
@@ -19,6 +20,7 @@ import type { Data, PrimitiveType, Schema } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
 import type { Converter } from '../../plugins/task.ts'
 import { textsOf } from '../json/embedded-schema.ts'
+import { roundingWarning } from '../json/json-converter.ts'
 import { type ReadStyle, valueReader } from '../json/value-reader.ts'
 import { framedReader, refuseToWrite, typeCounter } from './framed-reader.ts'
 import type { RegistryClient } from './registry-client.ts'
@@ -38,7 +40,8 @@ const STYLE: ReadStyle = {
   special: (schema) => (schema === ANYTHING ? (json) => schemalessText(json.value()) : undefined),
 }
 
-export function jsonSchemaConverter(registry: RegistryClient): Converter {
+export function jsonSchemaConverter(registry: RegistryClient, logger: Logger): Converter {
+  const style = { ...STYLE, rounded: roundingWarning(registry.setting, logger) }
   return {
     toBytes: () => refuseToWrite(registry.setting),
     fromBytes: framedReader(registry, 'JSON', (registered) => {
@@ -48,7 +51,7 @@ export function jsonSchemaConverter(registry: RegistryClient): Converter {
       )
       const documents = new Documents(root, new Map(others), declaredDraft(root) ?? 7)
       const schema = new Translation(documents).schema(documents.root)
-      const read = valueReader(schema, STYLE)
+      const read = valueReader(schema, style)
       return (bytes) => {
         if (!isUtf8(bytes)) throw new DataError('they are not UTF-8')
         const json = new JsonScanner(bytes.toString())

@@ -1,5 +1,6 @@
 /** Fields have the names of the file. Those of a `oneof` lie beside the others. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
+import { once } from '../../../../base/once.ts'
 import { compile } from '../../../schemas/formats/proto-compiler.ts'
 import { type Field, type Message, mapOf } from '../../../schemas/formats/proto-file.ts'
 import { textOf } from '../../../schemas/formats/proto-literals.ts'
@@ -26,7 +27,7 @@ import type { PrimitiveType, Schema, Value } from '../../data/schema.ts'
 import { daysSince1970 } from '../../data/times.ts'
 import { int64Of } from '../../data/values.ts'
 import type { Config } from '../../plugins/definition.ts'
-import type { Converter } from '../../plugins/task.ts'
+import type { Converter, ConverterContext } from '../../plugins/task.ts'
 import { framedReader, typeCounter } from './framed-reader.ts'
 import { declaredSchemaOf, NULL_OF, paramIn } from './protobuf-meta.ts'
 import { logicalMessageOf, SCALAR_TYPES } from './protobuf-types.ts'
@@ -41,8 +42,11 @@ interface TypedReader<From> {
 export function protobufConverter(
   registry: RegistryClient,
   config: Config,
-  isKey: boolean,
+  { isKey, logger }: ConverterContext,
 ): Converter {
+  const warnOfCut = once(() =>
+    logger.warn({}, `${registry.setting} cuts digits from a Timestamp that has nanoseconds`),
+  )
   return {
     toBytes: protobufWriter(registry, config, isKey),
     fromBytes: framedReader(registry, 'PROTOBUF', ({ schema, references }) => {
@@ -50,7 +54,9 @@ export function protobufConverter(
       const readers = new Map<Message, TypedReader<Values>>()
       return (data) => {
         const [message, bytes] = readIndexes(compiled, data)
-        const reader = getOrMake(readers, message, () => new Translation().message(message))
+        const reader = getOrMake(readers, message, () =>
+          new Translation(warnOfCut).message(message),
+        )
         const value = reader.read(decoded(message, bytes, compiled.symbols))
         return { schema: reader.schema, value }
       }
@@ -61,9 +67,14 @@ export function protobufConverter(
 class Translation {
   readonly #count = typeCounter()
   readonly #outer = new Set<Message>()
+  readonly #warnOfCut: () => void
+
+  constructor(warnOfCut: () => void) {
+    this.#warnOfCut = warnOfCut
+  }
 
   message(message: Message): TypedReader<Values> {
-    const known = wellKnown(message)
+    const known = wellKnown(message, this.#warnOfCut)
     if (known !== undefined) return known
     const [wrapped] = WRAPPER.test(message.fullName) ? message.fields : []
     if (wrapped !== undefined) return this.#field(wrapped)
@@ -215,7 +226,7 @@ function scalar(typeName: string): TypedReader<ProtoValue> {
   }
 }
 
-function wellKnown(message: Message): TypedReader<Values> | undefined {
+function wellKnown(message: Message, warnOfCut: () => void): TypedReader<Values> | undefined {
   const at = (values: Values, number: number) => valueAt(message, values, number)
   const numberAt = (values: Values, number: number) => Number(integerIn(at(values, number)))
   switch (message.fullName) {
@@ -223,7 +234,9 @@ function wellKnown(message: Message): TypedReader<Values> | undefined {
       return {
         schema: { type: 'int64', isOptional: false, name: MICRO_INSTANT },
         read(values) {
-          const micros = integerIn(at(values, 1)) * 1_000_000n + integerIn(at(values, 2)) / 1_000n
+          const nanos = integerIn(at(values, 2))
+          if (nanos % 1_000n !== 0n) warnOfCut()
+          const micros = integerIn(at(values, 1)) * 1_000_000n + nanos / 1_000n
           if (BigInt.asIntN(64, micros) !== micros) throw new RangeError('a timestamp is too large')
           return int64Of(micros)
         },

@@ -87,20 +87,20 @@ export class Reporter {
     }
   }
 
-  /** A logger whose warnings are also in the status. Their messages must be few. */
+  /** Returns a logger whose warnings and errors are also in the status. They must be few. */
   statusLogger(): Logger {
     const logger = this.logger()
-    const warn = (fields: object, message: string) => {
-      logger.warn(fields, message)
+    const at = (level: 'warn' | 'error') => (fields: object, message: string) => {
+      logger[level](fields, message)
       this.#ownWarnings.add(message)
       this.changed()
     }
-    return { ...logger, warn }
+    return { ...logger, warn: at('warn'), error: at('error') }
   }
 
   /** A value may have been altered only once, so a crash must not take the warning away. */
   #warnings(): string[] {
-    const present = [...this.#ownWarnings, ...warningsIn(this.task)].map(this.#redact)
+    const present = [...warningsIn(this.task), ...this.#ownWarnings].map(this.#redact)
     const earlier = this.#earlierWarnings.filter((each) => !present.includes(each))
     const all = [...present, ...earlier.map((each) => EARLIER + each)]
     let length = 0

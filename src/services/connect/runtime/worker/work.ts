@@ -106,6 +106,7 @@ async function stepsOf(
   dependencies: WorkerDependencies,
 ): Promise<Steps> {
   const { refuseAddress, signal, logger } = context
+  for (const warning of plan.warnings) logger.warn({}, warning)
   const converterOf = async ({ className, config }: Plugin, isKey: boolean) => ({
     name: isKey ? ('KEY_CONVERTER' as const) : ('VALUE_CONVERTER' as const),
     className,

@@ -12,7 +12,7 @@ import { formatOf } from '../../../../../src/services/schemas/formats/formats.ts
 import { withSchemaId } from '../../../../../src/services/schemas/wire-format.ts'
 import { HOST } from '../../../../host.ts'
 import { ALL_ROWS, ALL_TYPES, optional, struct } from '../all-types.ts'
-import { converterOf, problemsOf } from '../open-plugins.ts'
+import { converterOf, problemsOf, statusLogger } from '../open-plugins.ts'
 
 let broker: EmbeddedBroker
 beforeAll(async () => {
@@ -261,5 +261,53 @@ describe('converters for sinks', () => {
     const bytes = await framed('json', 'JSON', schema, json)
     const { value } = await (await open('JsonSchemaConverter')).fromBytes('t', bytes)
     expect(value).toEqual([9007199254740993n, [1], '1.10', null])
+  })
+})
+
+it.each([
+  ['JsonSchema', 'JSON', { type: 'number' }, '0.30000000000000004', '0.300000000000000004'],
+  [
+    'Protobuf',
+    'PROTOBUF',
+    'syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp at = 1; }',
+    '{"at":"1970-01-01T00:00:00.000001Z"}',
+    '{"at":"1970-01-01T00:00:00.000001001Z"}',
+  ],
+] as const)('%sConverter warns once that it loses digits', async (name, type, of, kept, cut) => {
+  const { logger, warnings } = statusLogger()
+  const { fromBytes } = await open(`${name}Converter`, {}, { logger })
+  const counts = []
+  for (const json of [kept, cut, cut]) {
+    await fromBytes('t', await framed(`digits-${name}`, type, of, json))
+    counts.push(warnings.length)
+  }
+  expect(counts).toEqual([0, 1, 1])
+})
+
+describe("AvroConverter in a subject's latest schema", () => {
+  async function copy(subject: string, type: unknown, { schema, value }: Data) {
+    await ask(`/subjects/${subject}-value/versions`, {
+      schema: JSON.stringify(record('R', { a: type })),
+    })
+    const latest = { 'auto.register.schemas': 'false', 'use.latest.version': 'true' }
+    const { toBytes, fromBytes } = await open('AvroConverter', latest)
+    const row = { schema: struct({ a: schema! }), value: [value] } as Data
+    return textOf(await fromBytes(subject, await toBytes(subject, row)))
+  }
+
+  it('writes an integer as a float only if that holds it', async () => {
+    const integer = (value: number) => ({ schema: optional('int32'), value })
+    expect(await copy('float', 'float', integer(2 ** 24))).toBe('{"a":1.6777216E7}')
+    await expect(copy('float', 'float', integer(2 ** 24 + 1))).rejects.toThrow('more digits')
+  })
+
+  it('writes a time only in its own unit', async () => {
+    const time = {
+      schema: optional('int64', { name: 'io.debezium.time.MicroTimestamp' }),
+      value: 5,
+    }
+    const long = (unit: string) => ({ type: 'long', logicalType: `timestamp-${unit}` })
+    expect(await copy('micros', long('micros'), time)).toBe('{"a":5}')
+    await expect(copy('millis', long('millis'), time)).rejects.toThrow('another unit')
   })
 })

@@ -145,7 +145,12 @@ it("a transform's warning is in the status", async () => {
   const keys = { type: 'TimestampConverter$Value', 'target.type': 'Timestamp' }
   const config = { transforms: 't', ...prefixed('transforms.t', keys) }
   const reports = await send(['cut'], config, '2024-01-01T00:00:00.000001Z')
-  expect(reports).toContain('"warnings":["TimestampConverter cuts')
+  expect(reports).toMatch(/"warnings":\["TimestampConverter.Value, first in the topic cut: .*cuts/)
+})
+
+it('a key without effect is in the status', async () => {
+  const reports = await send(['idle'], { 'errors.log.include.messages': 'true' })
+  expect(reports).toContain('"warnings":["errors.log.include.messages has no effect')
 })
 
 it('a new topic has the settings of the first group that includes it', async () => {

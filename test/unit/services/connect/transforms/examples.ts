@@ -38,9 +38,12 @@ export function configOf(...steps: Config[]): Config {
   return Object.assign({ transforms }, ...steps.map((it, at) => prefixed(`transforms.t${at}`, it)))
 }
 
-export function chainOf(config: Config): (record: ConnectRecord) => ConnectRecord | undefined {
+export function chainOf(
+  config: Config,
+  logger = quietLogger,
+): (record: ConnectRecord) => ConnectRecord | undefined {
   const steps = taskSettingsOf(settingsOf(config)).transforms.map((each) =>
-    openTransform(each.className, each.config, quietLogger, each.predicate),
+    openTransform(each.className, each.config, logger, each.predicate),
   )
   return (given) => steps.reduce<ConnectRecord | undefined>((it, step) => it && step(it), given)
 }
