@@ -96,3 +96,8 @@ it('one class doubles the pause between attempts up to a fixed limit', () => {
   const step = /Ms = Math\.min\((2 \* [\w.#]+, MAX_|MAX_\w+, (2 \* [\w.#]+|[\w.#]+ \* 2)\))/
   expect([...filesWith(loop), ...filesWith(step)]).toEqual([])
 })
+
+it('one file says what a secret is, and what is shown in its place', () => {
+  const ownRule = /['`/]\[hidden\]|[/(|](password|secret|pwd)\|(password|secret|token|jaas)/
+  expect(filesWith(ownRule)).toEqual(['src/base/secrets.ts'])
+})

@@ -1,4 +1,5 @@
 /** The REST API of Ottla's workers and of Kafka Connect's, as the commands use it. */
+import { withoutPasswords } from '../../../base/secrets.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { callGateway, type GatewayAccess, GatewayRefusal } from '../../../embed/gateway-call.ts'
 import { NetworkError } from '../../../env/env.ts'
@@ -90,7 +91,9 @@ export class ConnectApi {
     const path = '/connectors?expand=status&expand=progress'
     const entries = Object.values(await this.call<Record<string, ExpandedData>>('GET', path))
     return entries
-      .flatMap(({ status, ...more }) => (status === undefined ? [] : [{ status, ...more }]))
+      .flatMap(({ status, ...more }) =>
+        status === undefined ? [] : [{ status: shownStatus(status), ...more }],
+      )
       .sort((one, other) => (one.status.name < other.status.name ? -1 : 1))
   }
 
@@ -110,6 +113,13 @@ export class ConnectApi {
       ({ value }) => value?.errors.map((message) => ({ key: value.name, message })) ?? [],
     )
   }
+}
+
+/** A trace of Kafka Connect may quote a URL with its password. */
+function shownStatus(status: StatusData): StatusData {
+  const shown = <Part extends StatusData['connector']>(part: Part) =>
+    part.trace ? { ...part, trace: withoutPasswords(part.trace) } : part
+  return { ...status, connector: shown(status.connector), tasks: status.tasks.map(shown) }
 }
 
 export async function connectApi(

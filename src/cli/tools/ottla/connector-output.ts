@@ -1,17 +1,11 @@
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
-import { HIDDEN } from '../../../services/connect/plugins/values.ts'
 import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
 import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
 import type { Shown } from './connector-calls.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
 import { ownerText } from './owner-text.ts'
 
-const SECRET_KEY =
-  /pass(w|phrase|$)|pwd|secret|token|credential|user\.info|jaas|keyfile|authorization$|(api|private|ssl|keystore|account|access)[._-]?key$/i
-const AFTER_USER = /(?<=:\/\/[^/@:\s]*:).+/s
-const SECRET_PARAMETER = /(?<=(?:password|pwd|secret|token|key)=)(?:'[^']*'|[^&]+)/gi
-const ONLY_PLACEHOLDER = /^\$\{[^{}]*\}$/
 const MAX_CAUSE_IN_LIST = 80
 
 // In JSON, these have what the worker answers.
@@ -82,18 +76,6 @@ function lagOf(progress: ProgressData | undefined): Cell {
   const bytes = progress?.lagBytes ?? null
   if (bytes === null) return progress?.lag
   return bytes < 1e6 ? `${Math.round(bytes / 1e3)} KB` : `${Math.round(bytes / 1e6)} MB`
-}
-
-/** By the names of keys, which also works for the connectors of Kafka Connect. */
-export function withoutSecrets(config: Config): Config {
-  const shown = (key: string, value: string) => {
-    const hide = (text: string) => (ONLY_PLACEHOLDER.test(text) ? text : HIDDEN)
-    if (SECRET_KEY.test(key) && value !== '') return hide(value)
-    const at = Math.max(value.lastIndexOf('@'), 0)
-    const url = value.slice(0, at).replace(AFTER_USER, hide) + value.slice(at)
-    return url.replace(SECRET_PARAMETER, hide)
-  }
-  return Object.fromEntries(Object.entries(config).map(([key, value]) => [key, shown(key, value)]))
 }
 
 export function offsetsOutput(json: JsonObject): Output {

@@ -5,7 +5,7 @@ import type { OptionTable } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Command, Noun } from './command.ts'
-import { connectApi, Refused, serviceOption } from './connector-calls.ts'
+import { type ConnectApi, connectApi, Refused, serviceOption } from './connector-calls.ts'
 import { create, type Run, update, validate } from './connector-changes.ts'
 import { textIn } from './connector-file.ts'
 import {
@@ -14,7 +14,6 @@ import {
   listOutput,
   offsetsOutput,
   pluginsOutput,
-  withoutSecrets,
 } from './connector-output.ts'
 import { outcomeOf } from './connector-watch.ts'
 import { done } from './output.ts'
@@ -39,9 +38,24 @@ const describe: Run = async (api, options) => {
   ])
   return descriptionOutput(
     all.find((each) => each.status.name === name) ?? { status },
-    options.has('show-secrets') ? config : withoutSecrets(config),
+    options.has('show-secrets') ? config : await withoutSecrets(api, config),
     Object.values(topics).flatMap((each) => each.topics),
   )
+}
+
+const keysOf = (api: ConnectApi, plugin: string) =>
+  api.call<KeyData[]>('GET', `/connector-plugins/${encodeURIComponent(plugin)}/config`)
+
+/** Only the worker knows the passwords of a class that Ottla lacks, and an old one does not tell. */
+async function withoutSecrets(api: ConnectApi, config: Config): Promise<Config> {
+  const { shownConfig } = await import('../../../services/connect/validation/shown-config.ts')
+  const plugin = config['connector.class']?.trim()
+  const declared = plugin ? await keysOf(api, plugin).catch(unlessRefused) : []
+  return shownConfig(config, {}, declared)
+}
+
+function unlessRefused(error: unknown): undefined {
+  if (!(error instanceof Refused)) throw error
 }
 
 const offsets: Run = async (api, options, context) => {
@@ -65,9 +79,7 @@ const offsets: Run = async (api, options, context) => {
 const plugins: Run = async (api, { words: [name] }) =>
   name === undefined
     ? pluginsOutput(await api.call<PluginData[]>('GET', '/connector-plugins?connectorsOnly=false'))
-    : keysOutput(
-        await api.call<KeyData[]>('GET', `/connector-plugins/${encodeURIComponent(name)}/config`),
-      )
+    : keysOutput(await keysOf(api, name))
 
 export const command: Noun = {
   examples: [

@@ -7,9 +7,6 @@ const PLACEHOLDER = /\$\{[^{}:]+:[^{}]*\}/
 const MAX_QUOTED = 200
 const RANGES = { INT: 2n ** 31n, LONG: 2n ** 63n } as const
 
-/** Shown in place of a secret. */
-export const HIDDEN = '[hidden]'
-
 export function hasPlaceholder(text: string): boolean {
   return PLACEHOLDER.test(text)
 }

@@ -1,10 +1,11 @@
+import { HIDDEN } from '../../../base/secrets.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { Offers, Order } from '../../offers.ts'
 import type { Config } from '../plugins/definition.ts'
-import { HIDDEN, shortened } from '../plugins/values.ts'
+import { shortened } from '../plugins/values.ts'
 import type { Connectors } from '../runtime/connectors.ts'
 import { redacting } from '../runtime/limits/redact.ts'
-import { validate } from '../validation/validate.ts'
+import { shownConfig } from '../validation/shown-config.ts'
 import { configIn } from './config-json.ts'
 import { named } from './config-routes.ts'
 import { connectRefusalFor } from './http-api.ts'
@@ -19,9 +20,7 @@ export function connectOffer(
   return {
     host,
     async config(order) {
-      const { config } = await connectors.own(order, order.name)
-      const hidden = secretsIn(config, defaults).map(([key]) => [key, HIDDEN])
-      return { ...config, ...Object.fromEntries(hidden) }
+      return shownConfig((await connectors.own(order, order.name)).config, defaults)
     },
     async change(verb, order) {
       const name = order.name.trim()
@@ -34,25 +33,15 @@ export function connectOffer(
         const refusal = connectRefusalFor(error)
         if (refusal === undefined) throw error
         // A message quotes only the beginning of a long value.
-        const secrets = secretsIn(stored, defaults).flatMap(([, value]) => [
-          value,
-          shortened(value.trim()),
-        ])
+        const shown = shownConfig(stored, defaults)
+        const secrets = Object.entries(stored).flatMap(([key, value]) =>
+          shown[key] === value ? [] : [value, shortened(value.trim())],
+        )
         const redact = redacting(secrets.map((value) => [HIDDEN, value]))
         throw new HttpError(refusal.status, redact(refusal.message))
       }
     },
   }
-}
-
-/** Besides passwords, these are the values of unknown keys, and URLs with a user or parameters. */
-function secretsIn(config: Config, defaults: Config): [string, string][] {
-  const types = new Map(validate(config, { defaults }).keys.map(({ name, type }) => [name, type]))
-  return Object.entries(config).filter(([key, value]) => {
-    const isUrl = key.endsWith('url') || value.includes('://')
-    if (isUrl && (value.includes('@') || value.includes('?'))) return true
-    return (types.get(key) ?? 'PASSWORD') === 'PASSWORD'
-  })
 }
 
 /** The config comes as a text, so that its numbers keep their digits. */

@@ -1,7 +1,7 @@
 /** Plugins, their keys and the results of validation, in the forms of Connect's REST API. */
 import { groupBy } from '../../../base/group-by.ts'
+import { shownValue } from '../../../base/secrets.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
-import { HIDDEN } from '../plugins/values.ts'
 import { COMMON_KEYS } from '../validation/common-keys.ts'
 import { OF_DEFAULT_GROUP } from '../validation/topic-groups.ts'
 import type { Validation } from '../validation/validate.ts'
@@ -31,7 +31,7 @@ export function validationData(
     const given = Object.hasOwn(config, name) ? config[name] : undefined
     const value = {
       name,
-      value: given === undefined ? defaultValue : type === 'PASSWORD' ? HIDDEN : given,
+      value: given === undefined ? defaultValue : shownValue(name, given, type === 'PASSWORD'),
       recommended_values: known.get(name)?.values ?? [],
       errors: (problemsOf.get(name) ?? []).map(({ message }) => message),
       visible: true,

@@ -1,9 +1,11 @@
 /** From the config that a user wrote to what a worker needs, within the operator's limits. */
 import type { PatternBudget } from '../../../base/pattern-size.ts'
+import { HIDDEN, passwordsIn } from '../../../base/secrets.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Resources } from '../../jobs/rights.ts'
 import { CONVERTERS } from '../converters/definitions.ts'
 import type { Config, Location, Problem } from '../plugins/definition.ts'
+import { hasPlaceholder } from '../plugins/values.ts'
 import type { Configured, Settings } from '../validation/settings.ts'
 import type { Plugins } from '../validation/table.ts'
 import { type Validation, validate } from '../validation/validate.ts'
@@ -47,9 +49,10 @@ export function prepare(
   { limits, defaults, plugins }: PrepareContext,
   budget?: PatternBudget,
 ): Prepared {
-  const { config: values, secrets, problems: unresolved } = resolve(config, limits)
+  const { config: values, secrets: referred, problems: unresolved } = resolve(config, limits)
   const resolved = unresolved.length === 0 ? values : undefined
   const validation = validate(config, { defaults, plugins, resolved, budget })
+  const secrets = [...writtenSecrets(config, validation), ...referred]
   const redact = redacting(secrets)
   const locations = resolved && validation.settings ? locationsOf(validation.settings) : []
   const refusals = locations.flatMap((location): Problem[] => {
@@ -63,6 +66,17 @@ export function prepare(
   const problems = [...unresolved, ...validation.problems, ...refusals]
   const settings = problems.length === 0 ? validation.settings : undefined
   return { ...validation, problems, settings, secrets }
+}
+
+/**
+ * Returns the passwords that are written in a config. A short or plain word is left out, because
+ * hiding `postgres` in every message would make them unreadable, and give the password away.
+ */
+function writtenSecrets(config: Config, { keys }: Validation): Secrets {
+  const declared = keys.flatMap(({ name, type }) => (type === 'PASSWORD' && config[name]) || [])
+  return [...declared, ...Object.values(config).flatMap(passwordsIn)]
+    .filter((text) => text.length >= 6 && /[^a-z]/i.test(text) && !hasPlaceholder(text))
+    .map((text) => [HIDDEN, text])
 }
 
 /** The topics and groups that a connector is known to use before it runs. */

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
 import { connectorIn } from '../../../../src/cli/tools/ottla/connector-file.ts'
-import { withoutSecrets } from '../../../../src/cli/tools/ottla/connector-output.ts'
 import { Changes, outcomeOf } from '../../../../src/cli/tools/ottla/connector-watch.ts'
 import type { ProgressData } from '../../../../src/services/connect/rest/data.ts'
 import type { State } from '../../../../src/services/connect/runtime/states.ts'
@@ -34,40 +33,6 @@ describe('the file of a connector', () => {
   ])('is not %j', (text, message) => {
     expect(() => connectorIn(text, 'f')).toThrow(message)
   })
-})
-
-it('hides the secrets of a config, but not what refers to them', () => {
-  const reference = `\${env:PASSWORD}`
-  const config = {
-    'database.password': 'a',
-    'aws.secret.access.key': reference,
-    'value.converter.basic.auth.user.info': 'ann:a',
-    'connection.url': 'jdbc:postgresql://db:5432/shop?user=ann&password=a&ssl=true',
-    url: 'https://ann:a@b@registry:8081',
-    'primary.key.mode': 'record_key',
-  }
-  expect(Object.values(withoutSecrets(config))).toEqual([
-    '[hidden]',
-    reference,
-    '[hidden]',
-    'jdbc:postgresql://db:5432/shop?user=ann&password=[hidden]&ssl=true',
-    'https://ann:[hidden]@registry:8081',
-    'record_key',
-  ])
-})
-
-it.each([
-  ['connection.url', 'postgresql://ann:hunter 2@db/shop'],
-  ['connection.url', "host=db password='a hunter2'"],
-  ['connection.url', 'jdbc:sqlserver://db;PWD=a hunter2'],
-  ['connection.string', 'Endpoint=sb://a/;SharedAccessKey=hunter2'],
-  ['snowflake.private.key.passphrase', 'hunter2'],
-  ['producer.override.ssl.keystore.key', 'hunter2'],
-  ['http.headers.authorization', 'Bearer hunter2'],
-  ['azblob.account.key', 'hunter2'],
-  ['keyfile', '{"private_key": "hunter2"}'],
-])('hides the secret in %s=%s', (key, value) => {
-  expect(withoutSecrets({ [key]: value })[key]).not.toContain('hunter')
 })
 
 function shop(state: State, more: Partial<ProgressData> = {}, trace = '') {
