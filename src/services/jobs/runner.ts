@@ -13,6 +13,8 @@ import type { Worker } from './worker.ts'
 export interface JobKind extends JobNames {
   /** Why this node cannot run any, such as a missing package. Others then take its share. */
   whyUnable(): string | undefined
+  /** False if this node lacks something that the job needs. It is asked twice a second. */
+  canRun?(job: Job): boolean
   /** The message for a job that does not exist, if clients expect certain words. */
   missing?(name: string): string
   /**

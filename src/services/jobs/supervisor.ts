@@ -28,6 +28,8 @@ export class Supervisor {
   /** By the ids of the jobs. */
   readonly #runners = new Map<string, Runner>()
   #nodeGroup: NodeGroup | undefined
+  /** The ids of the jobs that this node cannot run. */
+  #declined: readonly string[] = []
   #timer: Timer | undefined
   #isClosed = false
 
@@ -76,7 +78,10 @@ export class Supervisor {
     const shared = all.filter(({ creator }) => (creator === null) === isStandalone)
     const takesPart = shared.length > 0 && kind.whyUnable() === undefined
     if (!takesPart) void this.#leave()
-    else if (!this.#isAlone) this.#nodeGroup ??= this.#join()
+    else if (!this.#isAlone) {
+      this.#declined = shared.flatMap((job) => (kind.canRun?.(job) === false ? job.id : [])).sort()
+      this.#nodeGroup ??= this.#join()
+    }
     const owns = ({ id }: Job) => this.#isAlone || this.#nodeGroup?.owns(id) === true
     this.#assign(takesPart ? shared.filter(owns) : [])
     this.#storeStatuses()
@@ -166,6 +171,7 @@ export class Supervisor {
       minSessionMs: config.get('group.min.session.timeout.ms'),
       // Brokers all find a new job at the same time.
       beganAlone: isStandalone && kind.beginsAlone === true ? () => this.reconcile() : undefined,
+      declined: kind.canRun && (() => this.#declined),
     })
   }
 

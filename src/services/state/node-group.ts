@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol'
+import { isObject, parsedJson } from '../../base/json/json.ts'
 import { accepted, BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { murmur2 } from '../../client/partitioner.ts'
@@ -21,6 +23,14 @@ export interface NodeGroupOptions {
    * waiting for `group.initial.rebalance.delay.ms`. Use it only for work that fences other nodes.
    */
   readonly beganAlone?: (() => void) | undefined
+  /** Returns the ids of the work that this node cannot do, which then goes to a node that can. */
+  readonly declined?: (() => readonly string[]) | undefined
+}
+
+interface Member {
+  readonly name: string
+  /** The ids of the work that the member cannot do. Undefined if its metadata has no such list. */
+  readonly declined?: readonly string[] | undefined
 }
 
 /** How long a node may go on with work that has moved. The new owner waits this long to start. */
@@ -35,7 +45,6 @@ const REQUEST_TIMEOUT_MS = 3_000
 const MAX_SILENCE_MS = 30_000
 const NO_COORDINATOR =
   'the group has no coordinator; the cluster may have fewer brokers than offsets.topic.replication.factor'
-const NOTHING = Buffer.alloc(0)
 
 /** Returns the one of these nodes that does the work with this id (rendezvous hashing). */
 export function ownerOf(nodes: readonly string[], id: string): string | undefined {
@@ -53,10 +62,14 @@ export class NodeGroup {
   #memberId = ''
   /** Undefined while this node has to join the group. */
   #generationId: number | undefined
-  #members: readonly string[] = []
+  /** The metadata with which this node has last joined. */
+  #metadata = ''
+  /** True while this node stays out of the group, for a member of an earlier release. */
+  #givesWay = false
+  #members: readonly Member[] = []
   /** The members whose brokers are alive. `#previous` is this list before its last change. */
-  #current: readonly string[] = []
-  #previous: readonly string[] = []
+  #current: readonly Member[] = []
+  #previous: readonly Member[] = []
   #changedMs = 0
   #heardMs = 0
   #isClosed = false
@@ -76,9 +89,9 @@ export class NodeGroup {
   /** Updates the live members from metadata, which may show a dead node before the group does. */
   async refresh(): Promise<void> {
     const { client, areBrokers } = this.#options
-    const alive = areBrokers ? (await client.nodes()).map(({ id }) => String(id)) : this.#members
-    const current = this.#members.filter((member) => alive.includes(member))
-    if (current.join() === this.#current.join()) return
+    const alive = areBrokers ? (await client.nodes()).map(({ id }) => String(id)) : undefined
+    const current = this.#members.filter(({ name }) => alive?.includes(name) ?? true)
+    if (isDeepStrictEqual(current, this.#current)) return
     this.#previous = this.#current
     this.#current = current
     this.#changedMs = this.#client.world.clock.monotonicMs()
@@ -86,9 +99,13 @@ export class NodeGroup {
 
   /** Leaves, so that others need not wait for the end of the session. */
   async close(): Promise<void> {
-    const { client, logger, group, member } = this.#options
     this.#isClosed = true
     this.#client.close()
+    await this.#leave()
+  }
+
+  async #leave(): Promise<void> {
+    const { client, logger, group, member } = this.#options
     const members = [{ memberId: this.#memberId, groupInstanceId: member }]
     const leaving = client
       .sendToCoordinator(group, 'LeaveGroup', { groupId: group, members })
@@ -96,8 +113,18 @@ export class NodeGroup {
     await within(client.world.clock, HANDOVER_MS, leaving, () => undefined)
   }
 
-  #wins(nodes: readonly string[], id: string): boolean {
-    return ownerOf(nodes, id) === this.#options.member
+  /** Work that all members decline goes to one of them, which then reports why it cannot do it. */
+  #wins(members: readonly Member[], id: string): boolean {
+    const { member, declined } = this.#options
+    const isAble = ({ name, declined: ids }: Member) =>
+      !ids?.includes(id) && !(name === member && declined?.().includes(id))
+    const able = members.filter(isAble)
+    // A member without a list counts on every member doing its share. A node that has begun alone
+    // has no list yet either, and waits for the others before it takes work that it declines.
+    const isAgreed = members.every((each) => each.declined !== undefined)
+    const names = (isAgreed && able.length > 0 ? able : members).map(({ name }) => name)
+    const mustTry = isAgreed && able.length === 0
+    return ownerOf(names, id) === member && (mustTry || isAble({ name: member }))
   }
 
   async #stay(): Promise<void> {
@@ -109,7 +136,7 @@ export class NodeGroup {
       try {
         if (!hasLooked) await this.#beginAlone()
         hasLooked = true
-        await (this.#generationId === undefined ? this.#join() : this.#beat(this.#generationId))
+        await this.#takePart()
         this.#heardMs = clock.monotonicMs()
         failure.succeeded()
       } catch (error) {
@@ -127,16 +154,61 @@ export class NodeGroup {
     }
   }
 
-  async #beginAlone(): Promise<void> {
-    const { group, member, beganAlone } = this.#options
-    if (beganAlone === undefined) return
-    const { groups } = await this.#client.sendToCoordinator(group, 'DescribeGroups', {
-      groups: [group],
-    })
-    const [{ errorCode = ErrorCode.NONE, members = [] } = {}] = groups
+  async #takePart(): Promise<void> {
+    const { declined } = this.#options
+    if (declined !== undefined) await this.#look(declined())
+    if (this.#givesWay) return
+    const metadata = declined === undefined ? '' : JSON.stringify({ declined: declined() })
+    if (this.#generationId === undefined || metadata !== this.#metadata) await this.#join(metadata)
+    else await this.#beat(this.#generationId)
+  }
+
+  /**
+   * Reads the members' lists, which a restart of a static member changes without a rebalance. A
+   * member of an earlier release has no list and reads none, so this node stays out of the group
+   * while such a member would leave work to it that it declines.
+   */
+  async #look(declined: readonly string[]): Promise<void> {
+    const { member } = this.#options
+    const members = await this.#describe()
+    if (members === undefined) return
+    const others = members.filter(({ name }) => name !== member)
+    const names = [member, ...others.map(({ name }) => name)]
+    this.#givesWay =
+      others.some((each) => each.declined === undefined) &&
+      declined.some((id) => ownerOf(names, id) === member)
+    if (this.#givesWay) {
+      if (others.length < members.length) await this.#leave()
+      this.#members = others
+      this.#memberId = ''
+      this.#generationId = undefined
+    } else if (this.#generationId !== undefined) this.#members = members
+  }
+
+  /** Resolves to undefined if the members' lists are needed, and a rebalance hides them. */
+  async #describe(): Promise<Member[] | undefined> {
+    const { group, declined } = this.#options
+    const request = { groups: [group] }
+    const { groups } = await this.#client.sendToCoordinator(
+      group,
+      'DescribeGroups',
+      request,
+      REQUEST_TIMEOUT_MS,
+    )
+    const [{ errorCode = ErrorCode.NONE, groupState = '', members = [] } = {}] = groups
     if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) accepted({ errorCode })
-    if (members.length > 0) return
-    this.#members = this.#current = this.#previous = [member]
+    if (declined !== undefined && members.length > 0 && groupState !== 'Stable') return undefined
+    return members
+      .flatMap(({ groupInstanceId: name, memberMetadata }) =>
+        name === null ? [] : { name, declined: declinedIn(memberMetadata) },
+      )
+      .sort((one, other) => (one.name < other.name ? -1 : 1))
+  }
+
+  async #beginAlone(): Promise<void> {
+    const { member, beganAlone } = this.#options
+    if (beganAlone === undefined || (await this.#describe())?.length !== 0) return
+    this.#members = this.#current = this.#previous = [{ name: member }]
     this.#heardMs = this.#client.world.clock.monotonicMs()
     beganAlone()
   }
@@ -147,7 +219,7 @@ export class NodeGroup {
     return { groupId: group, memberId: this.#memberId, groupInstanceId: member }
   }
 
-  async #join(): Promise<void> {
+  async #join(metadata: string): Promise<void> {
     const { group, minSessionMs } = this.#options
     const coordinator = await this.#client.coordinator(group)
     const waitMs = REBALANCE_TIMEOUT_MS + REQUEST_TIMEOUT_MS
@@ -155,7 +227,7 @@ export class NodeGroup {
       sessionTimeoutMs: Math.max(LEAST_SESSION_MS, minSessionMs),
       rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS,
       protocolType: group,
-      protocols: [{ name: group, metadata: NOTHING }],
+      protocols: [{ name: group, metadata: Buffer.from(metadata) }],
       ...this.#identity,
     }
     const joined = await coordinator.request('JoinGroup', join, waitMs)
@@ -165,11 +237,8 @@ export class NodeGroup {
     const protocol = { protocolType: group, protocolName: group }
     const sync = { generationId, assignments: [], ...protocol, ...this.#identity }
     accepted(await coordinator.request('SyncGroup', sync, waitMs))
-    const { groups } = await coordinator.request('DescribeGroups', { groups: [group] })
-    for (const found of groups) {
-      accepted(found)
-      this.#members = found.members.flatMap(({ groupInstanceId }) => groupInstanceId ?? []).sort()
-    }
+    this.#members = (await this.#describe()) ?? this.#members
+    this.#metadata = metadata
     this.#generationId = generationId
   }
 
@@ -178,4 +247,10 @@ export class NodeGroup {
     const { group } = this.#options
     accepted(await this.#client.sendToCoordinator(group, 'Heartbeat', request, REQUEST_TIMEOUT_MS))
   }
+}
+
+function declinedIn(metadata: Buffer): string[] | undefined {
+  const json = parsedJson(metadata.toString())
+  const declined = isObject(json) ? json['declined'] : undefined
+  return Array.isArray(declined) ? declined.map(String) : undefined
 }

@@ -21,7 +21,7 @@ export const plugins: Plugins = {
       keys: keysOf({
         ...{ topic: 'numbers', count: '10', batch: '4', 'pause.ms': '0', 'offset.every': '1' },
         ...{ 'large.at': '-1', 'fail.at': '-1', failure: 'lasting', password: '', ends: 'false' },
-        'first.warning': '',
+        ...{ 'first.warning': '', address: '' },
       }),
     },
     {
@@ -32,7 +32,10 @@ export const plugins: Plugins = {
 }
 
 /** Sends the numbers below `count`. */
-export const startNumbers: StartSource = async ({ config, logger, report }, [stored]) => {
+export const startNumbers: StartSource = async (context, [stored]) => {
+  const { config, logger, report, refuseAddress } = context
+  const refusal = config['address'] && refuseAddress('db', config['address'])
+  if (refusal) throw new ConnectError(refusal)
   const setting = (name: string) => Number(config[name])
   const schema = { type: 'string', isOptional: false } as const
   const recordOf = (number: number): ConnectRecord => ({

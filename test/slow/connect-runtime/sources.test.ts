@@ -146,7 +146,7 @@ describe.concurrent('a source', () => {
     delete process.env['TEST_CONNECT_OTHER']
     await rig.connectors.resume(caller, 'elsewhere')
     const { tasks } = await rig.until('elsewhere', 'FAILED')
-    assert.match(tasks[0]?.trace ?? '', /no such variable\nAny worker of the cluster/)
+    assert.match(tasks[0]?.trace ?? '', /no such variable\nGive a worker/)
   })
 
   it('fails at its limit of memory', async ({ expect }) => {

@@ -1,3 +1,4 @@
+import { errorText } from '../../../base/error-text.ts'
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { environmentVariables } from '../../../env/node/variables.ts'
@@ -11,7 +12,7 @@ import { countsIn, warningsIn } from './description.ts'
 import { redacting } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
-import { type PrepareContext, prepare, taskSettingsOf } from './prepare.ts'
+import { type PrepareContext, type Prepared, prepare, taskSettingsOf } from './prepare.ts'
 import { storedConnector } from './stored-connector.ts'
 import { type ConnectorTypes, LOG_LEVELS, type LogLine, type Notice } from './task.ts'
 
@@ -22,8 +23,12 @@ export interface KindOptions extends PrepareContext {
 }
 
 const MEMORY_KEY = 'ottla.connect.memory.bytes'
-const ANY_WORKER =
-  'Any worker of the cluster may get this connector. Give each the same variables, files and keys ottla.connect.allowed.…, and restart it.'
+const NO_WORKER =
+  'Give a worker the variables, files and keys ottla.connect.allowed.… that this connector needs, and restart the connector.'
+/** A failure that names a key of the worker may not happen on another worker. */
+const OF_WORKER = /\bottla\.connect\.(allowed|lend|memory)\./
+/** A file that a config refers to may appear at any time. */
+const RECHECK_MS = 5_000
 /** They say whom TLS trusts, and have no secret. */
 const OF_TRUST = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR))$/
 /** Where the SDK looks for credentials. */
@@ -40,6 +45,8 @@ export class ConnectorKind implements JobKind {
   readonly #options: KindOptions
   /** One for each process. */
   readonly #notifiers = new Set<() => void>()
+  /** Whether this node can run a job. Each change of a job makes a new object of it. */
+  readonly #verdicts = new WeakMap<Job, { readonly canRun: boolean; readonly untilMs: number }>()
 
   constructor(context: ServiceContext, options: KindOptions) {
     this.#context = context
@@ -56,6 +63,12 @@ export class ConnectorKind implements JobKind {
       : undefined
   }
 
+  canRun(job: Job): boolean {
+    const known = this.#verdicts.get(job)
+    if (known && this.#context.env.clock.monotonicMs() < known.untilMs) return known.canRun
+    return this.#prepare(job).settings !== undefined
+  }
+
   /** As in Kafka Connect, the offsets stay for a later connector of the same name. */
   async cleanUp(): Promise<void> {}
 
@@ -66,17 +79,17 @@ export class ConnectorKind implements JobKind {
   start(job: Job, rights: Rights, reported: ProgressListener, last: JsonObject): RunningWorker {
     const { client, limits, loggers, script } = this.#options
     const { env, config } = this.#context
-    let stored = storedConnector(job.definition)
+    let current = job
     // This node may have other limits, variables and files than the one that accepted the config.
-    const { settings, problems, secrets } = prepare(stored.config, this.#options)
+    const { settings, problems, secrets } = this.#prepare(job)
     if (settings === undefined) {
-      const message = [...problems.map((problem) => problem.message), ANY_WORKER].join('\n')
+      const message = [...problems.map((problem) => problem.message), NO_WORKER].join('\n')
       throw new JobError({ kind: 'invalid', message })
     }
     const plan = { ...taskSettingsOf(settings), name: job.name }
     const notice = (): Notice => ({
       logLevel: loggers.levelOf(plan.connector.className),
-      topicsVersion: stored.topicsVersion,
+      topicsVersion: storedConnector(current.definition).topicsVersion,
     })
     const { generation } = job
     const warnings = last['generation'] === generation ? warningsIn(last['task']) : []
@@ -99,16 +112,30 @@ export class ConnectorKind implements JobKind {
     })
     const notify = () => worker.notify(notice())
     this.#notifiers.add(notify)
+    const failed = (error: unknown) => {
+      if (OF_WORKER.test(errorText(error))) {
+        this.#verdicts.set(current, { canRun: false, untilMs: Infinity })
+      }
+      throw error
+    }
     return {
       pid: worker.pid,
-      result: worker.result.finally(() => this.#notifiers.delete(notify)),
+      result: worker.result.catch(failed).finally(() => this.#notifiers.delete(notify)),
       stop: () => worker.stop(),
       kill: (failure) => worker.kill(failure),
-      changed: ({ definition }) => {
-        stored = storedConnector(definition)
+      changed: (changed) => {
+        current = changed
         notify()
       },
     }
+  }
+
+  #prepare(job: Job): Prepared {
+    const prepared = prepare(storedConnector(job.definition).config, this.#options)
+    const canRun = prepared.settings !== undefined
+    const untilMs = canRun ? Infinity : this.#context.env.clock.monotonicMs() + RECHECK_MS
+    this.#verdicts.set(job, { canRun, untilMs })
+    return prepared
   }
 
   /**
