@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { PatternBudget } from '../../../../src/base/pattern-size.ts'
 import type { Config } from '../../../../src/services/connect/plugins/definition.ts'
+import { validationData } from '../../../../src/services/connect/rest/plugin-data.ts'
 import { topicPattern } from '../../../../src/services/connect/validation/topic-pattern.ts'
 import { validate } from '../../../../src/services/connect/validation/validate.ts'
 
@@ -161,4 +162,10 @@ describe('the validation of a connector', () => {
     ])
     expect(messagesFor({ 'aws.secret.acces.key': 'hunter2' }).join()).not.toContain('hunter2')
   })
+})
+
+it('a validation has the given value of a key, or else its default', () => {
+  const { configs } = validationData('', LAKE, validate(LAKE))
+  const values = Object.fromEntries(configs.map(({ value }) => [value.name, value.value]))
+  expect(values).toMatchObject({ topics: 'orders', 'topics.dir': 'topics', 's3.region': null })
 })

@@ -158,3 +158,21 @@ describe('logical types', () => {
     fc.assert(fc.property(fc.integer({ min: -6e13, max: 2.5e14 }), agrees))
   })
 })
+
+it.each([
+  ['true', 'Row', 4],
+  ['false', 'Row', null],
+  ['true', 'shop.Value', null],
+  ['false', 'shop.Value', null],
+])('with replace.null.with.default=%s, null in a %s is read as %s', async (replaces, name, a) => {
+  const { fromBytes } = await converterOf('JsonConverter', {
+    'replace.null.with.default': replaces,
+  })
+  const schema = {
+    type: 'struct',
+    name,
+    fields: [{ field: 'a', type: 'int8', optional: true, default: 4 }],
+  }
+  const bytes = Buffer.from(JSON.stringify({ schema, payload: { a: null } }))
+  expect((await fromBytes('t', bytes)).value).toEqual([a])
+})

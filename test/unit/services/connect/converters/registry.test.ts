@@ -7,6 +7,7 @@ import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../../src/embed/start-broker.ts'
 import { selfSigned } from '../../../../../src/security/self-signed.ts'
 import { jsonWriter } from '../../../../../src/services/connect/data/json-text.ts'
+import { decimalSchema } from '../../../../../src/services/connect/data/logical-types.ts'
 import type { Data } from '../../../../../src/services/connect/data/schema.ts'
 import { formatOf } from '../../../../../src/services/schemas/formats/formats.ts'
 import { withSchemaId } from '../../../../../src/services/schemas/wire-format.ts'
@@ -299,6 +300,19 @@ describe("AvroConverter in a subject's latest schema", () => {
     const integer = (value: number) => ({ schema: optional('int32'), value })
     expect(await copy('float', 'float', integer(2 ** 24))).toBe('{"a":1.6777216E7}')
     await expect(copy('float', 'float', integer(2 ** 24 + 1))).rejects.toThrow('more digits')
+  })
+
+  it('fills a fixed type only with a decimal, and keeps its sign', async () => {
+    const fixed = { type: 'fixed', name: 'F', size: 2 }
+    const decimal = { logicalType: 'decimal', precision: 4, scale: 1, ...fixed }
+    const bytes = (...value: number[]) => ({ schema: optional('bytes'), value: Buffer.from(value) })
+    const unscaled = (byte: number) => ({ ...bytes(byte), schema: decimalSchema(1) })
+    expect(await copy('decimal', decimal, unscaled(0xff))).toBe('{"a":-0.1}')
+    expect(await copy('decimal', decimal, unscaled(0x7f))).toBe('{"a":12.7}')
+    expect(await copy('sized', fixed, bytes(0, 1))).toBe('{"a":"AAE="}')
+    for (const wrong of [bytes(1), bytes(1, 2, 3)]) {
+      await expect(copy('sized', fixed, wrong)).rejects.toThrow('the 2 bytes of F')
+    }
   })
 
   it('writes a time only in its own unit', async () => {
