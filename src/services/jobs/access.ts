@@ -1,10 +1,9 @@
-/** Which users may see and change a job. */
 import type { EndUser } from '../../http/listener-security.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import type { Job } from './job.ts'
 
-/** A job is its owner's, and a part of the configuration of the cluster. */
+/** A job is visible to its owner, and to users who may describe the cluster's configs. */
 export function maySee(user: EndUser, job: Job): boolean {
   return isOwner(user, job) || mayOnCluster(user, Operation.DESCRIBE_CONFIGS)
 }

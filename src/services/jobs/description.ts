@@ -4,7 +4,7 @@ import { isActive, type Job, ownershipOf, RENEWAL_MS, type Status } from './job.
 /** A job and its status, as users see them. */
 export interface JobDescription extends Omit<Status, 'generation' | 'state' | 'time'> {
   readonly name: string
-  /** `unassigned` while no node has it. */
+  /** The state is `unassigned` while no node has taken the job. */
   readonly state: Status['state'] | 'stopping' | 'unassigned'
   readonly owner: string | null
   readonly editors: readonly string[]

@@ -7,22 +7,19 @@ export interface Job extends Resources, Pick<Ownership, 'editors'> {
   /** Tells this job from an earlier or later one of the same name. */
   readonly id: string
   readonly name: string
-  /** One that is `deleted` is kept until its worker has ended and its state is removed. */
+  /** The state that the user wants. A `deleted` job stays until its worker and state are gone. */
   readonly wanted: (typeof WANTED)[number]
   /** Grows with each change of `wanted`, and with each restart by a user. */
   readonly generation: number
-  /**
-   * Its owner. It is null for a job of workers without a broker, which has the rights of their
-   * login.
-   */
+  /** The job's owner, or null for a job of standalone workers, which uses their login. */
   readonly creator: StoredUser | null
   readonly createdAt: number
   readonly changedAt: number
-  /** What its kind needs to run it. */
+  /** The data that the job's kind needs to run it, such as a script or a config. */
   readonly definition: JsonObject
 }
 
-/** What the node that has a job says of it. */
+/** The status of a job, as the node that runs it reports it. */
 export interface Status {
   /** The generation of the job that this status is about. */
   readonly generation: number
@@ -30,7 +27,7 @@ export interface Status {
   /** The id of the node, or the name of a worker without a broker. */
   readonly node: number | string | null
   readonly pid: number | null
-  /** How often its worker was started again after a failure. */
+  /** How often the job's worker was started again after a failure. */
   readonly restarts: number
   readonly lastError: { readonly message: string; readonly time: number } | null
   /** The last report of a worker. */
@@ -38,12 +35,12 @@ export interface Status {
   readonly time: number
 }
 
-/** The message completes "it cannot be read: …". */
+/** Thrown for a damaged or newer record. The message completes "it cannot be read: …". */
 export class UnreadableRecord extends Error {
   override readonly name = 'UnreadableRecord'
 }
 
-/** An unchanged status is stored again after this, which shows that its node is alive. */
+/** An unchanged status is stored again this often, to show that its node is alive. */
 export const RENEWAL_MS = 10_000
 
 const VERSION = 1
@@ -97,17 +94,15 @@ export function written(value: Job | Status): string {
   return JSON.stringify({ version: VERSION, ...value })
 }
 
-/** Throws `UnreadableRecord`. */
 export function readJob(text: string): Job {
   return read(text, JOB)
 }
 
-/** Throws `UnreadableRecord`. */
 export function readStatus(text: string): Status {
   return read(text, STATUS)
 }
 
-/** Keeps the fields that it does not know, so that a change does not lose them. */
+/** Parses a record, or throws `UnreadableRecord`. Unknown fields are kept for later writes. */
 function read<Shape>(text: string, checks: Checks<Shape>): Shape {
   const json = parsedJson(text)
   if (!isObject(json)) throw new UnreadableRecord('it is not a JSON object')
@@ -119,11 +114,11 @@ function read<Shape>(text: string, checks: Checks<Shape>): Shape {
   for (const [name, isValid] of Object.entries<Checks<Shape>[keyof Shape]>(checks)) {
     if (!isValid(fields[name])) throw new UnreadableRecord(`its field ${name} is invalid`)
   }
-  // Each field has passed its check.
+  // The cast is safe, since each field has passed its check.
   return fields as Shape
 }
 
-/** Whether a node has the job. One that has failed is tried again by the next node that gets it. */
+/** True if a node holds the job. That includes a failed job, which the next node retries. */
 export function isActive({ state }: Status): boolean {
   return state !== 'stopped' && state !== 'finished'
 }

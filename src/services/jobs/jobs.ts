@@ -19,21 +19,21 @@ export interface NewJob {
   readonly user: EndUser
   /** The user's address, for ACLs that name a host. */
   readonly address: string
-  /** Finds what the definition uses, or rejects. Not called for a job that exists already. */
+  /** Resolves to the topics and groups that the definition uses. Only a new job is checked. */
   readonly check: () => Promise<Resources>
   readonly isStopped?: boolean
 }
 
 export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
-  /** Whether its worker is ended, and another one started if that is wanted. */
+  /** True if the job's worker is stopped, and a new one started if the job should run. */
   readonly restarts: boolean
-  /** What the new definition uses, and the address of the user, who becomes one of its editors. */
+  /** The resources of the new definition, and the address of the user, who becomes an editor. */
   readonly uses?: { readonly resources: Resources; readonly address: string }
-  /** With `uses`: the user becomes its owner instead. */
+  /** With `uses`, this makes the user the job's owner instead of an editor. */
   readonly adopts?: boolean
 }
 
-/** With the key that sets it. */
+/** A limit on the number of jobs, with the config key that sets it. */
 type Limit = { readonly max: number; readonly key: string }
 
 export type JobLimits = { readonly all: Limit; readonly ofUser?: Limit }
@@ -45,7 +45,7 @@ const NAMES = {
 /** How long a stop or a deletion waits for the node that has the job. */
 const STOP_TIMEOUT_MS = 10_000
 const POLL_INTERVAL_MS = 100
-/** This is short because a request to a suspended node would delay the takeover of its jobs. */
+/** The timeout is short because a request to a suspended node would delay a takeover. */
 const REQUEST_TIMEOUT_MS = 5_000
 
 /**
@@ -86,7 +86,7 @@ export class Jobs {
     return this.#described(this.#visible(user, name))
   }
 
-  /** It is no error if the same job exists already. */
+  /** Creates a job. It is no error if an identical job exists already. */
   async create(
     request: NewJob,
   ): Promise<{ readonly isNew: boolean; readonly job: JobDescription }> {
@@ -120,7 +120,7 @@ export class Jobs {
     return { isNew: job.id === created.id, job: this.#described(job) }
   }
 
-  /** Rejects unless the user may use all of these. */
+  /** Rejects unless the user may use all of these topics and groups. */
   async checkRights(user: EndUser, resources: Resources): Promise<void> {
     const rights = new Rights(new OwnerRights(user), resources)
     rights.check()
@@ -157,7 +157,7 @@ export class Jobs {
     return this.#described(changed)
   }
 
-  /** Makes the user its owner. `needs` is added to what it is known to use. */
+  /** Makes the user the job's owner. `needs` is added to the resources that the job uses. */
   adopt(user: EndUser, address: string, name: string, needs?: Partial<Resources>) {
     return this.change(user, name, (job, { state }) => {
       const { reads, writes, groups, commits = [] } = job
@@ -172,7 +172,7 @@ export class Jobs {
     return job !== undefined && mayChange(user, job)
   }
 
-  /** Also ends the pause after a failure. */
+  /** Starts a stopped job, or retries a failed one without waiting for its pause to end. */
   async start(user: EndUser, name: string): Promise<JobDescription> {
     return this.change(user, name, (_, { state }) =>
       state === 'starting' || state === 'running'
@@ -181,7 +181,7 @@ export class Jobs {
     )
   }
 
-  /** Resolves when the worker has ended; if that takes long, with the state `stopping`. */
+  /** Resolves when the worker has ended, or after a timeout with the state `stopping`. */
   async stop(user: EndUser, name: string): Promise<JobDescription> {
     return this.change(user, name, ({ wanted }) =>
       wanted === 'stopped' ? undefined : { wanted: 'stopped', restarts: true },
@@ -211,7 +211,7 @@ export class Jobs {
     return this.#context.isStandalone === true ? null : storedUser(user, address)
   }
 
-  /** Throws `HttpError` if the job could not run for them. */
+  /** Returns the owner and editors after a change. Throws `HttpError` if one lacks a right. */
   #ownersAfter(
     job: Job,
     user: EndUser,

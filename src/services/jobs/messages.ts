@@ -1,6 +1,6 @@
 import type { Destination } from '../../client/dial.ts'
 
-/** Why a job has failed, for its user. */
+/** The failure of a job, with a message for the job's user. */
 export class JobError extends Error {
   override readonly name = 'JobError'
   readonly failure: Failure
@@ -13,8 +13,8 @@ export class JobError extends Error {
 
 export interface Failure {
   /**
-   * `invalid`: what the user has written. `denied`: a missing right. `limit`: time, memory or disk.
-   * `unavailable`: the cluster, or the worker's process.
+   * The cause is `invalid` input from the user, a `denied` right, a `limit` of time, memory or
+   * disk, or a cluster or worker process that is `unavailable`.
    */
   readonly kind: 'invalid' | 'denied' | 'limit' | 'unavailable'
   readonly message: string
@@ -28,10 +28,10 @@ export type TopicUse = 'read' | 'write' | 'create'
 /** What a kind of worker exchanges with its parent, all of it plain data. */
 export interface JobTypes {
   readonly task: unknown
-  /** Sent while it works. */
+  /** What the worker sends to its parent while it works. */
   readonly report: unknown
   readonly result: unknown
-  /** Sent to it while it works. */
+  /** What the parent sends to the worker while that works. */
   readonly notice?: unknown
 }
 

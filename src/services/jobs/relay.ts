@@ -11,13 +11,13 @@ import type { RelayedToParent, RelayedToWorker } from './messages.ts'
 
 interface RelayedConnection {
   readonly client: KafkaClient
-  /** Undefined for any broker. */
+  /** The broker that the connection leads to, or undefined if any broker will do. */
   readonly nodeId: number | undefined
-  /** Counts the requests that await a response, and the opening while it lasts. */
+  /** Counts the requests that await a response, plus one while the connection is opening. */
   waiting: number
   readonly open: () => Promise<BrokerConnection>
   connection: Promise<BrokerConnection>
-  /** Responses keep their order, though a quota delays some. */
+  /** Chains the responses, so that they keep their order although a quota delays some. */
   turn: Promise<void>
 }
 
@@ -71,8 +71,8 @@ export class Relay {
   }
 
   /**
-   * Fails the requests to brokers that the cluster has fenced. One that is suspended or cut off
-   * closes no connection, and the worker would wait for its deadline.
+   * Fails the requests to brokers that the cluster has fenced. A suspended or unreachable broker
+   * closes no connection, so the worker would otherwise wait for its deadline.
    */
   async dropFenced(): Promise<void> {
     const waiting = [...this.#connections.values()].filter((relayed) => relayed.waiting > 0)
@@ -111,7 +111,7 @@ export class Relay {
       if (quota !== undefined) limitFetch(request, quota.maxFetchedBytes * FETCH_SHARE)
     }
     relayed.waiting++
-    // Brokers close idle connections, which the worker is not told.
+    // A connection that the broker has closed as idle is reopened without telling the worker.
     relayed.connection = relayed.connection.then((known) => (known.isOpen ? known : relayed.open()))
     const responding = relayed.connection.then((open) => open.forward(request, NO_DEADLINE_MS))
     relayed.turn = Promise.all([responding, relayed.turn]).then(async ([frame]) => {
@@ -148,7 +148,7 @@ export class Relay {
 function limitFetch(request: Buffer, maxBytes: number): void {
   const version = request.readInt16BE(2)
   const headerBytes = 10 + Math.max(0, request.readInt16BE(8)) + (version >= 12 ? 1 : 0)
-  // After `replicaId`, which ends with version 14, `maxWaitMs` and `minBytes`.
+  // `maxBytes` follows `replicaId` (up to version 14), `maxWaitMs` and `minBytes`.
   const at = headerBytes + (version <= 14 ? 12 : 8)
   request.writeInt32BE(Math.min(request.readInt32BE(at), Math.ceil(maxBytes)), at)
 }

@@ -13,21 +13,21 @@ export interface Resources {
   readonly reads: readonly string[]
   readonly writes: readonly string[]
   readonly groups: readonly string[]
-  /** The groups whose offsets it changes. */
+  /** The groups whose offsets the job changes. */
   readonly commits?: readonly string[]
-  /** Whether it needs the right to make a node open connections and files. */
+  /** True if the job needs the right to make a node open connections and files. */
   readonly connects?: boolean
 }
 
 const FEW_TOPICS = 100
 
-/** The rights of those for whom a worker acts. Its connections have those of the node. */
+/** Checks the rights of a job's owner and editors, as its connections have the node's rights. */
 export class Rights {
   readonly #owners: OwnerRights
   readonly #reads: Set<string>
   readonly #writes: Set<string>
   readonly #resources: Partial<Resources>
-  /** Repeats the last question that was refused. */
+  /** Repeats the last check that failed. */
   #refused: (() => string | undefined) | undefined
 
   constructor(owners: OwnerRights, resources: Partial<Resources> = {}) {
@@ -37,12 +37,12 @@ export class Rights {
     this.#resources = resources
   }
 
-  /** Whose quotas apply. */
+  /** The user whose quotas apply to the job. */
   get user(): EndUser {
     return this.#owners.owner
   }
 
-  /** Returns why it is refused. A topic that may be read or written counts as in use from now on. */
+  /** Returns why a use of a topic is refused. After an allowed use, `check` covers the topic. */
   ask(use: TopicUse, topic: string): string | undefined {
     if (use === 'create') return this.#noted(() => this.#creationRefusal(topic))
     const refusal = this.#noted(() => this.#topicRefusal(use === 'read' ? 'READ' : 'WRITE', topic))
@@ -50,9 +50,7 @@ export class Rights {
     return refusal
   }
 
-  /**
-   * Whether `check` is cheap enough for every message. It is not after a query listed all topics.
-   */
+  /** True if so few topics are in use that `check` is cheap enough for every message. */
   get areFew(): boolean {
     return this.#reads.size + this.#writes.size <= FEW_TOPICS
   }
@@ -62,7 +60,7 @@ export class Rights {
     deny(this.#noted(() => this.refusal()))
   }
 
-  /** Why `check` would throw. */
+  /** Returns the reason why `check` would throw, if there is one. */
   refusal(): string | undefined {
     const owners = this.#owners
     const { groups = [], commits = [], connects = false } = this.#resources
@@ -78,7 +76,7 @@ export class Rights {
     return refusal
   }
 
-  /** Whether what was last refused is allowed by now. */
+  /** True if the last check that failed would pass at this moment. */
   isRestored(): boolean {
     return this.#refused !== undefined && this.#refused() === undefined
   }
@@ -106,7 +104,7 @@ export class Rights {
     return refusal && `there is no topic ${topic}, and ${refusal}`
   }
 
-  /** The answer is the same whether the topic exists or not. */
+  /** Returns why a topic may not be used. The answer does not reveal whether it exists. */
   #topicRefusal(operation: 'READ' | 'WRITE', topic: string): string | undefined {
     if (ownTopic(topic) !== undefined) return `the topic ${topic} is only for Ottla's services`
     if (operation === 'WRITE' && isInternalTopic(topic)) return `only brokers write to ${topic}`

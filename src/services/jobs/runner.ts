@@ -11,7 +11,7 @@ import type { Worker } from './worker.ts'
 
 /** What differs between the kinds of jobs. */
 export interface JobKind extends JobNames {
-  /** Why this node cannot run any, such as a missing package. Others then take its share. */
+  /** Returns why this node can run no job of the kind, such as a missing package. */
   whyUnable(): string | undefined
   /** False if this node lacks something that the job needs. It is asked twice a second. */
   canRun?(job: Job): boolean
@@ -22,9 +22,9 @@ export interface JobKind extends JobNames {
    * others are retried.
    */
   readonly permanentFailures?: readonly Failure['kind'][]
-  /** Whether the first node without a broker begins before it has joined the others. */
+  /** True if the first standalone worker starts jobs before it has joined the group. */
   readonly beginsAlone?: boolean
-  /** Starts the worker, which must first fence any earlier one. `last` is that one's progress. */
+  /** Starts a worker, which must first fence the previous one, whose progress is `last`. */
   start(job: Job, rights: Rights, reported: ProgressListener, last: JsonObject): RunningWorker
   /** Removes what the workers have stored for themselves. May be called more than once. */
   cleanUp(job: Job): Promise<void>
@@ -66,7 +66,7 @@ export class Runner {
   #attempt: Promise<void> | undefined
   #pause: Timer | undefined
   #pauseMs = 0
-  /** Those of the last attempt, if it has failed for lack of one. */
+  /** The rights of the last attempt, if it has failed because one of them was missing. */
   #lacking: Rights | undefined
   #isReleased = false
 
@@ -82,7 +82,7 @@ export class Runner {
     return this.#job
   }
 
-  /** Its time is not kept up to date. */
+  /** The job's status. Its field `time` is not kept up to date. */
   get status(): Status {
     return this.#status
   }

@@ -16,32 +16,32 @@ import { RelayedDial } from './relayed-dial.ts'
 
 /** What a task gets in the process of its worker. */
 export interface WorkerContext<Types extends JobTypes> {
-  /** It may do more than the user, so the task must keep to the topics of its `Rights`. */
+  /** The client may do more than the user, so the task must keep to its allowed topics. */
   readonly client: KafkaClient
-  /** Aborted when the task shall end in order. */
+  /** Aborted when the task must shut down cleanly. */
   readonly signal: AbortSignal
-  /** For topics that were not known at the start. */
+  /** Asks the parent whether the user may read a topic that was not known at the start. */
   mayRead(topic: string): Promise<boolean>
-  /** Resolves to why the user may not do that at this moment. */
+  /** Resolves to why the user may not use the topic at this moment, or to undefined. */
   refusal(use: TopicUse, topic: string): Promise<string | undefined>
-  /** Called at once with the last notice, if there has been one. */
+  /** Sets the listener for notices, and passes it the last one at once, if there was one. */
   onNotice(listener: (notice: Types['notice']) => void): void
   report(report: Types['report']): void
 }
 
-/** Rejects with `JobError`; any other error counts as `unavailable`. */
+/** Runs a task. It rejects with `JobError`, and any other error counts as `unavailable`. */
 export type Work<Types extends JobTypes> = (
   task: Types['task'],
   context: WorkerContext<Types>,
 ) => Promise<Types['result']>
 
 const REQUEST_TIMEOUT_MS = 30_000
-/** Never dialled: the parent connects to any broker. */
+/** A placeholder address that is never dialled: the parent connects to any broker instead. */
 const ANY_BROKER = { host: 'the cluster', port: 0 }
 
-/** For the script of a `Worker`: does the task that the parent sends. */
+/** Runs the task that the parent sends. The script of each `Worker` calls this function. */
 export function serveParent<Types extends JobTypes>(world: ClientWorld, work: Work<Types>): void {
-  // The parent is of this package.
+  // The cast is safe, since the parent is part of this package.
   const tell: (message: ToParent<Types>) => void = joinParent((message) =>
     heard(message as ToWorker<Types>),
   )

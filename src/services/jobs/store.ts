@@ -8,11 +8,11 @@ import { type Job, readJob, readStatus, type Status, UnreadableRecord, written }
 
 /** The names of a kind of job, in the cluster and in messages. */
 export interface JobNames {
-  /** Such as `query`. */
+  /** The singular, such as `query`. */
   readonly noun: string
-  /** Such as `queries`. The topic is `_ottla_queries`, and the group of the nodes `ottla-queries`. */
+  /** The plural. `queries` gives the topic `_ottla_queries` and the group `ottla-queries`. */
   readonly plural: string
-  /** What users may call one, and how to say that. Default: as a topic, with 100 characters. */
+  /** The allowed names of jobs, and that rule in words. The default is `NAMES` in jobs.ts. */
   readonly names?: { readonly pattern: RegExp; readonly rule: string }
 }
 
@@ -25,7 +25,7 @@ export class JobStore {
   readonly #topic: string
   readonly #logger: Pick<Logger, 'warn'>
   readonly #log: StateTopic
-  /** All three by id. */
+  /** These three maps have the job's id as their key. */
   readonly #jobs = new Map<string, Job>()
   readonly #statuses = new Map<string, Status>()
   readonly #unreadable = new Map<string, { readonly name: string; readonly reason: string }>()
@@ -42,12 +42,12 @@ export class JobStore {
     })
   }
 
-  /** False until the topic is read to its end: what comes first may have been deleted since. */
+  /** False until the topic is read to its end, since later records may delete earlier jobs. */
   get isLoaded(): boolean {
     return this.#isLoaded
   }
 
-  /** With those that are being deleted. */
+  /** All jobs, including those that are being deleted. */
   get all(): readonly Job[] {
     return [...this.#jobs.values()]
   }
@@ -61,7 +61,7 @@ export class JobStore {
     return this.#jobs.has(id)
   }
 
-  /** Throws `UnreadableRecord`. */
+  /** Throws `UnreadableRecord` if the job of this name is damaged or of a later version. */
   named(name: string): Job | undefined {
     for (const each of this.#unreadable.values()) {
       if (each.name === name) throw new UnreadableRecord(each.reason)
@@ -89,7 +89,7 @@ export class JobStore {
     return job
   }
 
-  /** Also removes the statuses that a node has stored after their jobs were gone. */
+  /** Removes a job, and also any statuses that nodes have stored after their jobs were gone. */
   remove(job: Job): Promise<void> {
     return this.#log.change(() => {
       const isLeft = (id: string) =>
@@ -100,7 +100,7 @@ export class JobStore {
     })
   }
 
-  /** Without a transaction, for which the nodes would shut each other out all the time. */
+  /** Stores statuses without a transaction, since the nodes would keep fencing each other. */
   async storeStatuses(
     publisher: Publisher,
     statuses: readonly (readonly [Job, Status])[],

@@ -15,7 +15,7 @@ import type { JobStore } from './store.ts'
 const TICK_MS = 500
 const PROGRESS_INTERVAL_MS = 1_000
 
-/** Has a `Runner` for each job that is this node's. The other nodes stand by. */
+/** Keeps a `Runner` for each job that is assigned to this node. The other nodes stand by. */
 export class Supervisor {
   readonly rightsOf: RunnerOptions['rightsOf']
   readonly #context: ServiceContext
@@ -23,9 +23,8 @@ export class Supervisor {
   readonly #store: JobStore
   readonly #publisher: Publisher
   readonly #background: BackgroundTasks
-  /** Without other nodes, all jobs are its own and all changes pass through it. */
+  /** True for a single broker, which runs all jobs and sees all changes without polling. */
   readonly #isAlone: boolean
-  /** By the ids of the jobs. */
   readonly #runners = new Map<string, Runner>()
   #nodeGroup: NodeGroup | undefined
   /** The ids of the jobs that this node cannot run. */
@@ -62,7 +61,7 @@ export class Supervisor {
       .map(({ job, status }) => [job, { ...status, time }])
   }
 
-  /** Acts on the jobs as the store has them now. */
+  /** Starts and stops runners to match the jobs in the store, and stores their statuses. */
   reconcile(): void {
     if (this.#isClosed) return
     const { kind, client } = this.#options
@@ -137,7 +136,7 @@ export class Supervisor {
     if (deleted.length > 0) this.#inBackground('remove deleted jobs', () => this.#remove(deleted))
   }
 
-  /** One that fails does not hold up the others. */
+  /** Cleans up and removes deleted jobs. A failure for one job does not hold up the others. */
   async #remove(jobs: readonly Job[]): Promise<void> {
     const removals = jobs.map(async (job) => {
       await this.#options.kind.cleanUp(job)
@@ -169,7 +168,7 @@ export class Supervisor {
       member: String(node),
       areBrokers: !isStandalone,
       minSessionMs: config.get('group.min.session.timeout.ms'),
-      // Brokers all find a new job at the same time.
+      // Brokers never begin alone, because they all find a new job at the same time.
       beganAlone: isStandalone && kind.beginsAlone === true ? () => this.reconcile() : undefined,
       declined: kind.canRun && (() => this.#declined),
     })

@@ -4,7 +4,7 @@ import { isRetriable } from '../../client/kafka-client.ts'
 import { TransactionAbortableError } from '../../client/transactional-producer.ts'
 import { NetworkError } from '../../env/env.ts'
 
-/** After these, a new transaction may succeed. */
+/** These errors end one transaction, and a new transaction may succeed. */
 const OF_ONE_TRANSACTION: ReadonlySet<number> = new Set([
   ErrorCode.BROKER_NOT_AVAILABLE,
   ErrorCode.INVALID_TXN_STATE,

@@ -23,14 +23,14 @@ export interface WorkerOptions<Types extends JobTypes>
   extends Pick<JobProcessOptions, 'variables' | 'isLean'> {
   /** A script of this package that calls `serveParent`. */
   readonly script: string
-  /** For the list of processes and the log. */
+  /** The worker's name in the list of processes and in the log. */
   readonly title: string
   readonly task: Types['task']
   readonly client: KafkaClient
   readonly rights: Rights
   readonly logger: Logger
   readonly maxMemoryBytes: number
-  /** The key that sets it, for the message. */
+  /** The config key that sets `maxMemoryBytes`, for the error message. */
   readonly memoryKey: string
   readonly reported?: (report: Types['report']) => void
   /** Takes the secrets of the task out of what a crash has printed. */
@@ -62,7 +62,7 @@ export class Worker<Types extends JobTypes> {
     this.#relay = new Relay(client, rights.user, (message) => {
       if (!rights.areFew || this.#isAllowed()) this.#tell(message)
     })
-    // The script is of this package.
+    // The cast is safe, since the script is part of this package.
     const heard = (message: unknown) => this.#heard(message as ToParent<Types>)
     this.#child = startJobProcess(script, { title, maxMemoryBytes, heard, variables, isLean })
     this.#tell({ type: 'start', task, timeoutMs: client.settings.timeoutMs })
@@ -83,7 +83,7 @@ export class Worker<Types extends JobTypes> {
     this.#tell({ type: 'notice', notice })
   }
 
-  /** Asks it to end its task, and kills it if that takes long. */
+  /** Asks the worker to end its task, and kills it if that takes too long. */
   stop(): void {
     if (this.#outcome !== undefined || this.#deadline !== undefined) return
     this.#tell({ type: 'stop' })
@@ -92,7 +92,7 @@ export class Worker<Types extends JobTypes> {
     )
   }
 
-  /** `result` rejects with this, unless the task has ended before. */
+  /** Ends the process. `result` rejects with the failure, unless the task has already ended. */
   kill(failure: Failure): void {
     this.#outcome ??= { failure }
     this.#release()
@@ -137,7 +137,7 @@ export class Worker<Types extends JobTypes> {
     }
   }
 
-  /** Asked for every request and response, so that none passes after a right is revoked. */
+  /** Checks the rights for each request and response, and kills the worker if one is revoked. */
   #isAllowed(): boolean {
     try {
       this.#options.rights.check()
@@ -164,7 +164,7 @@ export class Worker<Types extends JobTypes> {
       const limit = `${Math.round(maxMemoryBytes / MIB)} MiB`
       return { kind: 'limit', message: `it needs more than ${limit} of memory (${memoryKey})` }
     }
-    // Not for users, since it has paths of this machine.
+    // The output goes only to the log and not to users, since it has paths of this machine.
     if (stderr !== '')
       logger.warn({ worker: title, stderr: redact(stderr) }, 'a worker has crashed')
     return { kind: 'unavailable', message: `the worker's process ended with ${how}` }
