@@ -14,9 +14,9 @@ import { payloadReader } from './json/envelope-reader.ts'
 import { registryUrls } from './registry/urls.ts'
 
 export interface ConverterDefinition extends PluginDefinition {
-  /** It cannot write, so a source must not have it. */
+  /** True if the converter can only read, so that a source must not use it. */
   readonly isForSinksOnly?: boolean
-  /** The hosts that it would connect to. The keys in the result lack the converter's prefix. */
+  /** Returns the hosts that the converter would connect to, under keys without a prefix. */
   locations?(config: Config): readonly Location[]
 }
 
@@ -151,7 +151,7 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
     ...OF_REGISTRY,
     className: PROTOBUF_CONVERTER,
     keys: [
-      // A sink may name any strategy, since it uses none.
+      // Any subject name strategy is accepted here, since a sink uses none.
       ...WRITER_KEYS.map((key) =>
         key.values === STRATEGIES
           ? textKey(key.name, key.defaultValue ?? null, key.documentation)

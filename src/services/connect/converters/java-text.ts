@@ -1,4 +1,4 @@
-/** The two ways in which Connect makes text of any value. */
+/** Formats any value as text, as Connect's `StringConverter` and header converter do. */
 import { type ExactJson, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { javaDecimal, unscaledOf } from '../data/decimals.ts'
 import { javaDouble, javaFloat } from '../data/java-numbers.ts'
@@ -34,12 +34,12 @@ const HEADER: Notation = {
   struct: (fields) => `{${fields.map(([name, value]) => `${HEADER.string(name)}:${value}`)}}`,
 }
 
-/** Such as `Struct{id=1}`. Bytes are in base64 and dates in ISO 8601, unlike Java's. */
+/** Returns text such as `Struct{id=1}`. Unlike Java, it uses base64 and ISO 8601. */
 export function javaText(data: Data): string | null {
   return textOf(data, TO_STRING)
 }
 
-/** As Connect's default `header.converter` writes it: text as it is, a struct like JSON. */
+/** Encodes a header as Connect's default converter does: text as is, a struct like JSON. */
 export function headerBytes(data: Data): Buffer | null {
   const text = textOf(data, HEADER)
   return text === null ? null : Buffer.from(text)

@@ -12,7 +12,7 @@ import {
 import { jsonConverter } from './json/json-converter.ts'
 import { byteArrayConverter, stringConverter } from './plain-converters.ts'
 
-/** Takes the full name of the class, and its own keys. Sends no request. */
+/** Creates a converter from its full class name and unprefixed keys, without any request. */
 export async function openConverter(
   className: string,
   config: Config,

@@ -6,7 +6,7 @@ import { javaText } from './java-text.ts'
 const STRING: Schema = { type: 'string', isOptional: true }
 const BYTES: Schema = { type: 'bytes', isOptional: true }
 
-/** Takes any bytes, as Java's does: it is the usual choice for keys that a sink does not use. */
+/** Accepts invalid UTF-8 as Java's converter does, since sinks use it for unused keys. */
 export const stringConverter: Converter = {
   toBytes(_topic, data) {
     const text = javaText(data)

@@ -1,24 +1,24 @@
-/** What Debezium's envelope cannot say of a row: docs/formats/postgres-source-header.md. */
+/** A header for facts that Debezium's envelope lacks: docs/formats/postgres-source-header.md. */
 import type { ExactJson } from '../../../base/json/exact-json.ts'
 
 export const COLUMNS_HEADER = '__ottla.columns'
 
-/** The JSON in that header. Its names are those of the row's fields. */
+/** The JSON in the header `__ottla.columns`. The names in it are fields of the row. */
 export interface ColumnsHeader {
-  /** NULL in `after`, though a converter may write the schema's default. */
+  /** The fields that are NULL in `after`, though a converter may write their defaults. */
   readonly null?: readonly string[]
-  /** TOAST values that an update has left out. */
+  /** The fields with TOAST values that an update has left out. */
   readonly unchanged?: readonly string[]
-  /** Values that the schema cannot hold. */
+  /** The fields whose values the schema cannot hold. */
   readonly unconverted?: readonly string[]
-  /** Generated columns that changes will lack. */
+  /** The generated columns, which only a snapshot has and change events lack. */
   readonly snapshotOnly?: readonly string[]
-  /** What rows older than a column have in it, as JsonConverter writes it. Null if unknown. */
+  /** An added column's value in older rows, in JsonConverter's form, or null if unknown. */
   readonly initial?: Readonly<Record<string, ExactJson>>
-  /** As `null` and `unconverted`, for `before`. */
+  /** The fields of `before` that are NULL, or whose values the schema cannot hold. */
   readonly beforeNull?: readonly string[]
   /** The only fields of `before` that have real values. */
   readonly beforeOnly?: readonly string[]
-  /** All its others, which tells them from fields that a transform has added. */
+  /** The row's other fields, listed to tell them from fields that a transform has added. */
   readonly beforeAbsent?: readonly string[]
 }

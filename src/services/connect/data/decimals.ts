@@ -1,9 +1,9 @@
-/** Decimals as Connect has them: an unscaled integer in big-endian two's complement, and a scale. */
+/** A Connect decimal is an unscaled integer in big-endian two's complement, and a scale. */
 import { DataError } from '../errors.ts'
 
 /** Postgres has up to 131,072 digits before the point and 16,383 after it. */
 const MAX_DECIMAL_DIGITS = 150_000
-/** An exponent makes many digits of few bytes. A double with a column's largest scale adds 1,308. */
+/** Limits the zeros that an exponent adds. A double at a column's largest scale adds 1,308. */
 const MAX_ADDED_ZEROS = 2_000
 
 const NUMBER = /^([-+]?)(\d*)(?:\.(\d*))?(?:[eE]([-+]?\d+))?$/
@@ -15,7 +15,7 @@ export function unscaledOf(bytes: Buffer): bigint {
   return BigInt.asIntN(bytes.length * 8, BigInt(`0x${bytes.toString('hex')}`))
 }
 
-/** As few bytes as Java's `BigInteger` takes. */
+/** Encodes an integer in as few bytes as Java's `BigInteger` does. */
 export function unscaledBytes(unscaled: bigint): Buffer {
   const digits = (unscaled < 0n ? ~unscaled : unscaled).toString(16)
   const needsSignByte = digits.length % 2 === 0 && digits >= '8'
@@ -24,7 +24,7 @@ export function unscaledBytes(unscaled: bigint): Buffer {
   return Buffer.from(hex.padStart(length * 2, '0'), 'hex')
 }
 
-/** Without an exponent, and with as many digits after the point as the scale says. */
+/** Formats a decimal without an exponent, with `scale` digits after the point. */
 export function plainDecimal(unscaled: bigint, scale: number): string {
   if (Math.abs(scale) > MAX_DECIMAL_DIGITS) throw tooLong()
   if (scale <= 0) return unscaled === 0n ? '0' : `${unscaled}${'0'.repeat(-scale)}`
@@ -32,7 +32,7 @@ export function plainDecimal(unscaled: bigint, scale: number): string {
   return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`
 }
 
-/** As `BigDecimal.toString` writes it. */
+/** Formats a decimal as Java's `BigDecimal.toString` does. */
 export function javaDecimal(unscaled: bigint, scale: number): string {
   const digits = String(unscaled < 0n ? -unscaled : unscaled)
   const exponent = digits.length - 1 - scale
@@ -41,7 +41,7 @@ export function javaDecimal(unscaled: bigint, scale: number): string {
   return `${unscaled < 0n ? '-' : ''}${digits[0]}${fraction}E${exponent > 0 ? '+' : ''}${exponent}`
 }
 
-/** Undefined if the text is no number, is too large, or has more decimals than `scale`. */
+/** Returns undefined if the text is no number, is too large, or needs a larger scale. */
 export function unscaledFromText(text: string, scale: number): bigint | undefined {
   const [, sign = '', whole = '', fraction = '', exponent = '0'] = NUMBER.exec(text) ?? []
   const digits = whole + fraction

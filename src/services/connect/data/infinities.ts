@@ -1,6 +1,6 @@
-/** The numbers that Debezium has for `infinity` and `-infinity`, and their signs. */
+/** Maps the numbers that Debezium sends for `infinity` and `-infinity` to their signs. */
 
-/** Timestamps and durations have the ends of 64 bits, or the constants of the JDBC driver. */
+/** An infinite timestamp or duration is an extreme int64, or a constant of the JDBC driver. */
 export const INFINITE_UNITS: ReadonlyMap<number | bigint, 1 | -1> = new Map([
   [2n ** 63n - 1n, 1],
   [-(2n ** 63n), -1],

@@ -1,11 +1,11 @@
-/** Floating-point numbers as Java writes them: `1.0`, `1.0E7`, `9.9E-4`. */
+/** Formats floats as Java does (`1.0`, `1.0E7`, `9.9E-4`), and compares their digits. */
 
 export function javaDouble(number: number): string {
   const size = Math.abs(number)
   if (size >= 1e-3 && size < 1e7) return Number.isInteger(number) ? `${number}.0` : `${number}`
   if (number === 0) return Object.is(number, -0) ? '-0.0' : '0.0'
   if (!Number.isFinite(number)) return String(number)
-  // Java takes the nearest number of two digits where one would do, which shows in these alone.
+  // Java prints at least two digits, which changes the text only for the tiniest doubles.
   const text = number.toExponential(size < 1e-322 ? 1 : undefined)
   const [digits = '', exponent] = text.split('e')
   return `${digits.includes('.') ? digits : `${digits}.0`}E${Number(exponent)}`
@@ -15,11 +15,11 @@ export function javaFloat(number: number): string {
   return javaDouble(shortestFloat(number))
 }
 
-/** The number of fewest digits that is the same in 32 bits: 0.1 for 0.10000000149011612. */
+/** Returns the shortest number that is the same float32, such as 0.1 for 0.10000000149. */
 export function shortestFloat(number: number): number {
   const float = Math.fround(number)
   if (float === 0 || !Number.isFinite(float)) return float
-  // Six digits survive, except in the numbers next to zero, so fewer need not be tried.
+  // A float32 keeps six digits unless it is next to zero, so fewer need not be tried.
   for (let digits = Math.abs(float) < 1.2e-38 ? 2 : 6; digits < 9; digits++) {
     const short = Number(float.toPrecision(digits))
     if (Math.fround(short) === float) return short

@@ -16,10 +16,10 @@ const BYTE_ORDER_MARK = 0xfeff
 
 const isDigit = (code: number) => code >= ZERO && code <= 0x39
 
-/** The text is no JSON, whatever its schema. */
+/** Thrown for text that is not valid JSON, as opposed to JSON that does not fit a schema. */
 export class JsonSyntaxError extends DataError {}
 
-/** Keeps the digits of numbers. Throws `DataError`. */
+/** Parses JSON, and keeps all digits of its numbers. Throws `DataError`. */
 export function parseSchemaless(text: string, depth = 0): ExactJson {
   const scanner = new JsonScanner(text)
   const json = scanner.value(depth)
@@ -28,9 +28,8 @@ export function parseSchemaless(text: string, depth = 0): ExactJson {
 }
 
 /**
- * Reads JSON token by token, for every record of a sink. `JSON.parse` would round 64-bit numbers.
- * Its errors quote no data, since they end in logs. The tokenizer of `base/json` builds values at
- * only 0.75 of its speed.
+ * Reads JSON token by token, because `JSON.parse` would round 64-bit numbers. The tokenizer of
+ * `base/json` has only 0.75 of this speed. Errors quote no data, since they reach logs.
  */
 export class JsonScanner {
   readonly text: string
@@ -41,7 +40,7 @@ export class JsonScanner {
     this.at = text.charCodeAt(0) === BYTE_ORDER_MARK ? 1 : 0
   }
 
-  /** Goes to the next character that is not layout, and returns its code, or -1 at the end. */
+  /** Skips white space, and returns the code of the next character, or -1 at the end. */
   peek(): number {
     const { text } = this
     for (; this.at < text.length; this.at++) {
@@ -125,7 +124,7 @@ export class JsonScanner {
     return text.slice(start, this.at)
   }
 
-  /** Reads an integer of up to 15 digits, as most are. At anything else it stays where it is. */
+  /** Reads an integer of up to 15 digits. Otherwise it returns undefined and does not move. */
   shortInteger(): number | undefined {
     const { text } = this
     const isNegative = text.charCodeAt(this.at) === MINUS
@@ -169,7 +168,7 @@ export class JsonScanner {
     if (this.skip(CLOSE_OBJECT)) return object
     do {
       const name = this.name()
-      // An assignment to this name would replace the prototype; later ones find the own property.
+      // Assigning to `__proto__` would replace the prototype, unless it is an own property.
       if (name === '__proto__' && !Object.hasOwn(object, name)) object = { ...object, [name]: null }
       object[name] = this.value(depth)
     } while (this.skip(COMMA))

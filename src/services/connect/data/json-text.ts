@@ -1,4 +1,4 @@
-/** Writes values as JSON, byte for byte as Java's `JsonConverter` does. Equal keys depend on that. */
+/** Writes JSON byte for byte as Java's `JsonConverter` does, so keys keep their partitions. */
 import { type ExactJson, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { DataError } from '../errors.ts'
 import { javaDecimal, unscaledOf } from './decimals.ts'
@@ -11,7 +11,7 @@ export interface JsonStyle {
   /** Whether decimals are written as numbers instead of in base64. */
   readonly hasNumericDecimals: boolean
   readonly replacesNullWithDefault: boolean
-  /** Returns another writer for the values of a schema that are not null. */
+  /** Returns a custom writer for the non-null values of a schema, if there is one. */
   special?(schema: Schema): JsonWriter | undefined
 }
 
@@ -43,7 +43,7 @@ export function schemalessText(json: ExactJson): string {
   return `{${members}}`
 }
 
-/** Making a writer takes time: keep it for as long as its schema. */
+/** Building a writer is slow, so callers should cache it for each schema. */
 export function jsonWriter(schema: Schema, style: JsonStyle): JsonWriter {
   const write = style.special?.(schema) ?? presentWriter(schema, style)
   const { defaultValue = null, isOptional } = schema
@@ -105,7 +105,7 @@ function mapWriter(schema: MapSchema, style: JsonStyle): JsonWriter {
   }
 }
 
-/** The text of bytes is not cached, as a Buffer may keep a whole fetch response in memory. */
+/** Fields with bytes are not cached, as a Buffer may keep a whole fetch response in memory. */
 function hasBytes(schema: Schema): boolean {
   if (schema.type === 'struct') return schema.fields.some((field) => hasBytes(field.schema))
   if (schema.type === 'map') return hasBytes(schema.keys) || hasBytes(schema.values)
@@ -113,8 +113,8 @@ function hasBytes(schema: Schema): boolean {
 }
 
 /**
- * Most of a change event is the same as in the one before, so each field keeps its last text if that
- * is short. This counts on values never being changed.
+ * Most of a change event repeats the previous one, so each field caches its last text if that is
+ * short. This relies on values being immutable.
  */
 function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
   const fields = schema.fields.map(({ name, schema }, index) => ({
@@ -134,7 +134,7 @@ function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
       for (const { label, write, maxKept } of fields) {
         const each = values[index] ?? null
         if (Object.is(each, lastValues[index])) {
-          // Reading a character makes V8 join the pieces, once for all later records.
+          // Reading a character makes V8 flatten the string, once for all later records.
           lastTexts[index]?.charCodeAt(0)
           text += lastTexts[index]
         } else {

@@ -1,5 +1,5 @@
 export const DAY_MS = 86_400_000
-/** Clocks are changed at whole quarters of an hour. */
+/** A zone's offset changes only at a whole quarter of an hour, so it is cached that long. */
 const QUARTER_MS = 900_000
 
 export function isTimeZone(name: string): boolean {
@@ -12,7 +12,7 @@ export function isTimeZone(name: string): boolean {
   }
 }
 
-/** Returns what turns an instant into the time that clocks of the zone show, as if it were UTC. */
+/** Returns a function that shifts an instant to the zone's local time, expressed as UTC. */
 export function localTime(timeZone: string): (instantMs: number) => number {
   if (timeZone === 'UTC') return (instantMs) => instantMs
   const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' })

@@ -1,4 +1,4 @@
-/** What the names of schemas mean: those of Connect and of Debezium. */
+/** The logical types of Connect and Debezium, which are recognized by a schema's name. */
 import { DataError } from '../errors.ts'
 import type { PrimitiveSchema, Schema } from './schema.ts'
 import type { Digits } from './times.ts'
@@ -29,29 +29,28 @@ export const VARIABLE_DECIMAL: Schema = {
 }
 
 export type LogicalType =
-  /** Unscaled bytes. */
+  /** The value is the unscaled integer as bytes. */
   | { readonly kind: 'decimal'; readonly scale: number; readonly precision: number | undefined }
-  /** A struct of the scale and the unscaled bytes. */
+  /** The value is a struct of the scale and the unscaled bytes. */
   | { readonly kind: 'variable-decimal' }
-  /** Days since 1970. */
+  /** The value counts days since 1970. */
   | { readonly kind: 'date' }
-  /** Units since midnight. */
+  /** The value counts units of `digits` decimals of a second since midnight. */
   | { readonly kind: 'time'; readonly digits: Digits }
-  /** Units since 1970. Debezium's stand for a time without a zone. */
+  /** The value counts such units since 1970. Debezium's timestamps have no time zone. */
   | { readonly kind: 'timestamp'; readonly digits: Digits; readonly isUtc: boolean }
-  /** Microseconds. */
+  /** The value counts microseconds. */
   | { readonly kind: 'duration' }
-  /** Text of ISO 8601. The zoned ones have an offset. */
+  /** The value is ISO 8601 text, with an offset in the zoned kinds. */
   | { readonly kind: 'zoned-timestamp' | 'zoned-time' | 'interval' }
   | { readonly kind: 'iso-date' | 'iso-time' | 'iso-timestamp' }
-  /** Text. */
   | { readonly kind: 'json' | 'uuid' | 'xml' | 'enum' }
-  /** Bytes, of which the first has the lowest bits. The parameter `length` counts the bits. */
+  /** The value is bytes, lowest bits first. The parameter `length` counts the bits. */
   | { readonly kind: 'bits' }
 
 const debezium = (name: string) => `io.debezium.${name}`
 
-/** By physical type and name. */
+/** The keys are the physical type and the name of a schema. */
 const TYPES = new Map<string, LogicalType>([
   [`int32 ${DATE}`, { kind: 'date' }],
   [`int32 ${TIME}`, { kind: 'time', digits: 3 }],
@@ -84,7 +83,7 @@ const TYPES = new Map<string, LogicalType>([
   ['int64 avro.local-timestamp-nanos', { kind: 'timestamp', digits: 9, isUtc: false }],
 ])
 
-/** Undefined for a plain type or an unknown name. Throws for a decimal without a scale. */
+/** Returns undefined for a plain or unknown type. Throws for a decimal without a scale. */
 export function logicalTypeOf(schema: Schema): LogicalType | undefined {
   if (schema.name === undefined) return undefined
   if (schema.type === 'bytes' && schema.name === DECIMAL) {

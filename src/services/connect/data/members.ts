@@ -1,4 +1,4 @@
-/** Reaches into a struct, or into an object without a schema, in the same way. */
+/** Reads fields in the same way from a struct and from a JSON object without a schema. */
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { isExactObject, JsonNumber, member } from '../../../base/json/exact-json.ts'
 import { logicalTypeOf } from './logical-types.ts'
@@ -8,7 +8,7 @@ import { itemsOf } from './values.ts'
 
 const indexes = new WeakMap<StructSchema, ReadonlyMap<string, number>>()
 
-/** Undefined if there is no such field. The fields of a struct that is null are null. */
+/** Returns a field, or undefined if there is none. A null struct has only null fields. */
 export function memberOf({ schema, value }: Data, name: string): Data | undefined {
   if (schema === null) {
     const found = isExactObject(value) ? member(value, name) : undefined
@@ -21,14 +21,13 @@ export function memberOf({ schema, value }: Data, name: string): Data | undefine
   return field && { schema: field.schema, value: value && (itemsOf(value)[index] ?? null) }
 }
 
-/** Undefined for anything but a number. */
 export function numberIn(data: Data | undefined): number | undefined {
   const value = data?.value
   if (value instanceof JsonNumber) return Number(value.text)
   return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : undefined
 }
 
-/** Of a date, a timestamp, a plain number or text with an offset. Undefined for anything else. */
+/** Returns the epoch milliseconds of a date, timestamp, number or text with an offset. */
 export function millisecondsIn(data: Data): number | undefined {
   if (typeof data.value === 'string') {
     const nanos = instantNanos(data.value)

@@ -12,9 +12,9 @@ export interface ConnectRecord {
   readonly value: Data
   readonly headers: readonly Header[]
   readonly timestampMs?: number | undefined
-  /** Of a source's record: undefined to choose it by the key. */
+  /** A source leaves the partition undefined to have it chosen by the key. */
   readonly partition?: number | undefined
-  /** Only a sink's record has one. */
+  /** Only the records of a sink have an origin. */
   readonly origin?: Origin
 }
 

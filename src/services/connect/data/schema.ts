@@ -14,7 +14,7 @@ export type PrimitiveType =
 
 interface Annotations {
   readonly isOptional: boolean
-  /** Of a struct, or of a logical type, such as `io.debezium.time.MicroTimestamp`. */
+  /** The name of a struct or of a logical type, such as `io.debezium.time.MicroTimestamp`. */
   readonly name?: string | undefined
   readonly version?: number | undefined
   readonly doc?: string | undefined
@@ -48,8 +48,8 @@ export interface Field {
 }
 
 /**
- * Never changed. Whoever makes records uses one object for as long as their shape is the same, so
- * that others can keep what they derive from it in a `WeakMap`.
+ * A schema is immutable. Records of the same shape share one schema object, so that what is derived
+ * from it can be cached in a `WeakMap`.
  */
 export type Schema = PrimitiveSchema | ArraySchema | MapSchema | StructSchema
 

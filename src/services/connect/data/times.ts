@@ -1,4 +1,4 @@
-/** Dates and times as ISO 8601 has them: Gregorian in all years, of which 0 is 1 BC. */
+/** Dates and times by ISO 8601: the calendar is Gregorian in all years, and year 0 is 1 BC. */
 import { DataError } from '../errors.ts'
 
 /** How many digits of a second a unit has: milliseconds, microseconds or nanoseconds. */
@@ -11,15 +11,14 @@ export interface CivilDate {
 }
 
 const DAYS_OF_400_YEARS = 146_097
-/** From 1 March of the year 0. Years that begin in March have their leap day last. */
+/** The days from 1 March of year 0 to 1970. Counting from March puts the leap day last. */
 const DAYS_TO_1970 = 719_468
-/** Beyond 64 bits of milliseconds, and within the exact range of the arithmetic here. */
+/** This limit exceeds any int64 of milliseconds, and keeps the arithmetic here exact. */
 const MAX_DAYS = 2 ** 44
 const UNITS_OF_DAY = { 3: 86_400_000n, 6: 86_400_000_000n, 9: 86_400_000_000_000n }
 const INSTANT =
   /^([-+]?\d{4,9})-(\d\d)-(\d\d)T(\d\d):(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?(?:Z|([-+])(\d\d)(?::?(\d\d))?(?::(\d\d))?)$/
 
-/** Throws `DataError`. */
 export function civilDate(daysSince1970: number): CivilDate {
   if (Math.abs(daysSince1970) > MAX_DAYS) throw new DataError('a date is out of range')
   const days = daysSince1970 + DAYS_TO_1970
@@ -52,14 +51,14 @@ export function dayAndTime(units: number | bigint, digits: Digits): [days: numbe
   return [Number((units - time) / perDay), Number(time)]
 }
 
-/** `2024-12-31`. A year below 0 or above 9999 has a sign. */
+/** Formats days since 1970 as `2024-12-31`. A year below 0 or above 9999 has a sign. */
 export function dateText(days: number): string {
   const { year, month, day } = civilDate(days)
   const sign = year < 0 ? '-' : year > 9999 ? '+' : ''
   return `${sign}${padded(Math.abs(year), 4)}-${padded(month, 2)}-${padded(day, 2)}`
 }
 
-/** `23:59:59.999`, of units since midnight. */
+/** Formats units since midnight as `23:59:59.999`. */
 export function timeText(units: number, digits: Digits): string {
   const fraction = units % 10 ** digits
   const seconds = (units - fraction) / 10 ** digits
@@ -68,13 +67,13 @@ export function timeText(units: number, digits: Digits): string {
   return `${hours}:${minutes}:${padded(seconds % 60, 2)}.${padded(fraction, digits)}`
 }
 
-/** `2024-12-31T23:59:59.999`, without a zone. */
+/** Formats units since 1970 as `2024-12-31T23:59:59.999`, without a zone. */
 export function timestampText(units: number | bigint, digits: Digits): string {
   const [days, time] = dayAndTime(units, digits)
   return `${dateText(days)}T${timeText(time, digits)}`
 }
 
-/** Nanoseconds since 1970 of a timestamp with an offset. Undefined for any other text. */
+/** Parses a timestamp with an offset to nanoseconds since 1970, or returns undefined. */
 export function instantNanos(text: string): bigint | undefined {
   const match = INSTANT.exec(text)
   if (match === null) return undefined

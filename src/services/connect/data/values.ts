@@ -1,4 +1,4 @@
-/** Gives values their types, and says so if they do not match their schema. */
+/** Narrows values to their types, and throws `DataError` if they do not match their schema. */
 import { DataError } from '../errors.ts'
 import type { Value } from './schema.ts'
 
@@ -27,7 +27,7 @@ export function integerOf(value: Value | undefined): number | bigint {
   throw mismatch('an integer', value)
 }
 
-/** A number where that is exact. */
+/** Returns a number if the integer is a safe one, and otherwise the bigint. */
 export function int64Of(integer: bigint): number | bigint {
   const number = Number(integer)
   return Number.isSafeInteger(number) ? number : integer

@@ -23,7 +23,7 @@ export function avroConverter(registry: RegistryClient, config: Config, isKey: b
     const target = await targetOf(registry, config, subject, schema)
     try {
       const type = typeOf(target)
-      // Confluent's serializers write mere bytes without their length.
+      // Confluent's serializers write a top-level `bytes` value without its length.
       if (type.kind === 'bytes') return (value) => withSchemaId(target.id, bytesOf(value))
       const write = avroWriter(schema, type, config['ignore.default.for.nullables'] === 'true')
       return (value) => {
@@ -32,7 +32,7 @@ export function avroConverter(registry: RegistryClient, config: Config, isKey: b
         return output.end()
       }
     } catch (error) {
-      // All records would fail alike, and none of them is to blame.
+      // Every record would fail in the same way, so the task fails instead of one record.
       throw new ConnectError(
         `the records do not fit the schema ${target.id} of ${subject}: ${errorText(error)}`,
       )

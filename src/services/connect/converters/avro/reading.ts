@@ -1,4 +1,4 @@
-/** Translates a schema of Avro into one of Connect, together with the reader of its data. */
+/** Translates an Avro schema into a Connect schema and a reader for its data. */
 
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { isExactObject, JsonNumber } from '../../../../base/json/exact-json.ts'
@@ -40,7 +40,7 @@ export function readerOf(type: AvroType): TypedReader {
 
 class Translation {
   readonly #count = typeCounter()
-  /** The records around the current type. Each has its reading by the time that data is read. */
+  /** The records that enclose the current type, each with a getter for its finished reader. */
   readonly #outer = new Map<AvroRecord, () => TypedReader>()
 
   of(type: AvroType): TypedReader {
@@ -137,7 +137,7 @@ class Translation {
     return reader
   }
 
-  /** One of several types is a struct with a field for each. */
+  /** A union of several types becomes a struct with one field for each type. */
   #union(branches: readonly AvroType[]): TypedReader {
     const types = branches.filter(({ kind }) => kind !== 'null')
     const isOptional = types.length < branches.length
@@ -171,7 +171,7 @@ class Translation {
 function recursive(around: () => TypedReader): TypedReader {
   let write: JsonWriter | undefined
   return {
-    // Without a version, by which `NESTED_JSON` tells it from a field that has JSON as its text.
+    // The missing version lets `NESTED_JSON` tell this schema from an ordinary JSON field.
     schema: { ...JSON_TEXT, version: undefined },
     read(input) {
       if (++input.depth > MAX_NESTED) throw new DataError(`nested more than ${MAX_NESTED} deep`)
@@ -196,10 +196,10 @@ function scalar(from: AvroType, type: PrimitiveType, read: TypedReader['read']):
   return { schema: { type, isOptional: false, name: logical && `avro.${logical}` }, read }
 }
 
-/** A named type is translated wherever it is used, and its defaults only once. */
+/** Caches the defaults of fields, because a named type is translated again at each use. */
 const defaults = new WeakMap<object, Value>()
 
-/** Only a required field gets its default, where it can never take the place of a null. */
+/** Adds the Avro default to a required field only, so that a default never replaces null. */
 function withDefault(
   { schema, read }: TypedReader,
   field: AvroRecord['fields'][number],
@@ -209,7 +209,7 @@ function withDefault(
     try {
       return read(new Input(jsonToAvro(field.type, field.defaultValue, 'standard')))
     } catch {
-      // Registries have schemas whose defaults do not fit, and their records can be read.
+      // A default that does not fit its type is ignored, since the records can still be read.
       return null
     }
   })

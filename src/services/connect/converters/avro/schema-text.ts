@@ -13,7 +13,7 @@ export const UNKNOWN_PRECISION = 64
 export interface SchemaStyle {
   readonly hasMetaData: boolean
   readonly scrubsNames: boolean
-  /** The prefix of its keys, such as `value.converter`, for messages. */
+  /** The prefix of the converter's keys, such as `value.converter`, for error messages. */
   readonly setting: string
 }
 
@@ -40,14 +40,14 @@ export function avroSchemaText(schema: Schema, style: SchemaStyle): string {
   return exactText(new Translation(style).of(schema))
 }
 
-/** The name of a record always fits Avro, since `connect.name` keeps the real one. */
+/** Returns a record name that is valid in Avro. `connect.name` keeps the original name. */
 export function recordName({ name = UNNAMED }: Schema): string {
   return name.split('.').map(scrubbed).join('.')
 }
 
 class Translation {
   readonly #style: SchemaStyle
-  /** The full names of the records so far, by their definitions. */
+  /** The full names of the records that are defined so far, keyed by their definitions. */
   readonly #defined = new Map<string, string>()
   readonly #names = new Set<string>()
 
@@ -58,7 +58,7 @@ class Translation {
   of(schema: Schema): ExactJson {
     const type = this.#required(schema)
     if (!schema.isOptional) return type
-    // A default is of the first branch.
+    // Avro requires a union's default to have the type of its first branch.
     return defaultOf(schema) === undefined ? ['null', type] : [type, 'null']
   }
 
@@ -138,7 +138,7 @@ class Translation {
   }
 }
 
-/** A logical type that Connect lacks is read with a name such as `avro.timestamp-micros`. */
+/** Returns Avro's logical type for a schema named `avro.…`, or for a Connect date or time. */
 function logicalName({ name = '' }: Schema): string | undefined {
   return LOGICAL_TYPES.get(name) ?? /^avro\.([a-z-]+)$/.exec(name)?.[1]
 }
@@ -156,7 +156,7 @@ function metaData(schema: Schema): Attributes {
   }
 }
 
-/** Undefined without a default, and for one that Avro's JSON cannot express. */
+/** Returns the default as Avro JSON, or undefined if there is none that Avro can express. */
 function defaultOf(schema: Schema): ExactJson | undefined {
   return jsonOf(schema, schema.defaultValue ?? null)
 }

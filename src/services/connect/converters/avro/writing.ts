@@ -1,4 +1,4 @@
-/** Writes values of Connect in a schema of Avro: the one derived from theirs, or a subject's. */
+/** Writes Connect values in an Avro schema, either a derived one or a subject's latest. */
 import { jsonToAvro } from '../../../schemas/formats/avro-encoding.ts'
 import {
   decimalTypeOf,
@@ -16,7 +16,7 @@ export type AvroWriter = (output: Output, value: Value) => void
 
 const FROM_INT = ['int', 'long', 'double', 'float']
 
-/** The types of Avro that can hold each of Connect, the best first. */
+/** For each Connect type, the Avro types that can hold it, with the best one first. */
 const TARGETS: Readonly<Record<Schema['type'], readonly string[]>> = {
   boolean: ['boolean'],
   int8: FROM_INT,
@@ -121,7 +121,7 @@ function fieldsOf(schema: Schema): readonly Field[] {
   return schema.type === 'struct' ? schema.fields : []
 }
 
-/** The entries of a map have the form of structs. */
+/** Returns the schema of an array's items, or a key-value struct for a map's entries. */
 function itemSchema(schema: Schema): Schema {
   if (schema.type !== 'map') return schema.type === 'array' ? schema.items : schema
   const fields = [

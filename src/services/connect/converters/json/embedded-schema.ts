@@ -1,4 +1,4 @@
-/** The `schema` that `JsonConverter` puts beside each `payload`. */
+/** Reads and writes the `schema` that `JsonConverter` puts beside each `payload`. */
 import {
   type ExactJson,
   type ExactObject,

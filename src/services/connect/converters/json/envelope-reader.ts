@@ -14,7 +14,7 @@ import { type ReadStyle, valueReader } from './value-reader.ts'
 
 export type PayloadReader = (json: JsonScanner) => Data
 
-/** The bytes of a record up to its payload. */
+/** The bytes of a record before its payload, with the reader for the schema in them. */
 interface Head {
   readonly bytes: Buffer
   readonly read: PayloadReader
@@ -25,7 +25,7 @@ const MAX_SCHEMA_CHARACTERS = 16 * 1024 * 1024
 const HEADS_OF_TOPIC = 4
 const MAX_HEAD_BYTES = 256 * 1024
 
-/** Whether it is the schema of a change event, or of the row in one. */
+/** True for the schema of a Debezium change event, or of the row in such an event. */
 export function isOfDebezium(schema: Schema | null): boolean {
   const name = schema?.name ?? ''
   return name.endsWith('.Envelope') || name.endsWith('.Value')
@@ -35,7 +35,7 @@ export function payloadReader(schemaText: string, style: ReadStyle): PayloadRead
   const embedded = parseSchemaless(schemaText)
   if (embedded === null) return (json) => ({ schema: null, value: json.value() })
   const schema = parseEmbedded(embedded)
-  // Null in a table's row is NULL, and Debezium's defaults may be values that the table never had.
+  // Debezium's nulls are kept, since its defaults may be values that the table never had.
   const read = valueReader(schema, isOfDebezium(schema) ? { ...style, replacesNull: false } : style)
   return (json) => ({ schema, value: read(json) })
 }
@@ -53,7 +53,7 @@ export class EnvelopeReader {
     this.#style = style
   }
 
-  /** Undefined for JSON that is no envelope. */
+  /** Returns undefined for JSON that is not an object of `schema` and `payload`. */
   read(topic: string, bytes: Buffer): Data | undefined {
     for (const { bytes: head, read } of this.#heads.get(topic) ?? []) {
       if (bytes.length <= head.length || head.compare(bytes, 0, head.length) !== 0) continue
@@ -62,7 +62,7 @@ export class EnvelopeReader {
         const data = read(json)
         if (json.skip(CLOSE_OBJECT) && json.peek() === -1) return data
       } catch (error) {
-        // Reading the whole record gives the right position.
+        // After a syntax error the whole record is parsed, so the message has the right position.
         if (!(error instanceof JsonSyntaxError)) throw error
       }
     }
@@ -83,7 +83,7 @@ export class EnvelopeReader {
     const schema = members.get('schema')
     const payload = members.get('payload')
     if (schema === undefined || payload === undefined || members.size !== 2) return undefined
-    // A copy, since a slice would keep the whole record in the cache.
+    // The text is copied, since a slice would keep the whole record alive in the cache.
     const schemaText = Buffer.from(text.slice(schema.start, schema.end)).toString()
     const read = this.#readers.get(schemaText) ?? payloadReader(schemaText, this.#style)
     this.#readers.set(schemaText, read, schemaText.length)

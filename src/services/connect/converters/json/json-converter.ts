@@ -14,7 +14,7 @@ import { embeddedText } from './embedded-schema.ts'
 import { EnvelopeReader, payloadReader } from './envelope-reader.ts'
 import type { ReadStyle } from './value-reader.ts'
 
-/** `setting` is `key.converter` or `value.converter`, for messages. */
+/** `setting` is `key.converter` or `value.converter`. Error messages name it. */
 export function jsonConverter(config: Config, setting: string, logger?: Logger): Converter {
   const hasSchemas = config['schemas.enable'] !== 'false'
   const style: JsonStyle = {

@@ -1,4 +1,4 @@
-/** Reads JSON by a schema. Where Java makes 0 of a wrong type or cuts a number, this refuses. */
+/** Reads JSON by a schema. It refuses a wrong type or range, where Java reads 0 or cuts. */
 import { unscaledBytes, unscaledFromText } from '../../data/decimals.ts'
 import { isTextOfFloat } from '../../data/java-numbers.ts'
 import {
@@ -24,14 +24,14 @@ export interface ReadStyle {
   readonly replacesNull: boolean
   /** Called for a number that has more digits than its floating-point type holds. */
   readonly rounded?: (() => void) | undefined
-  /** Returns another reader for the values of a schema that are not null. */
+  /** Returns a custom reader for the non-null values of a schema, if there is one. */
   special?(schema: Schema): ValueReader | undefined
 }
 
 const BITS = { int8: 8, int16: 16, int32: 32, int64: 64 }
 const NOT_BASE64 = /[^\w+/=\s-]/
 
-/** Making a reader takes time: keep it for as long as its schema. */
+/** Building a reader is slow, so callers should cache it for each schema. */
 export function valueReader(schema: Schema, style: ReadStyle): ValueReader {
   const read = style.special?.(schema) ?? presentReader(schema, style)
   return (json) => (json.skipNull() ? absent(schema, style) : read(json))
@@ -114,7 +114,7 @@ function readDecimal(json: JsonScanner, scale: number): Buffer {
   return unscaledBytes(unscaled ?? refuse(`decimal with ${scale} digits after the point`))
 }
 
-/** Undefined if there is no such list or object. */
+/** Reads the items of a list or object. Returns undefined if `open` does not come next. */
 function readAll(json: JsonScanner, open: number, read: ValueReader): Value[] | undefined {
   if (!json.skip(open)) return undefined
   const close = open === OPEN_LIST ? CLOSE_LIST : CLOSE_OBJECT

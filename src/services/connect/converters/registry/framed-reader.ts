@@ -17,7 +17,7 @@ import type { RegisteredSchema, RegistryClient } from './registry-client.ts'
 export type Decode = (data: Buffer) => Data
 
 const MAX_SCHEMAS = 1_000
-/** A named type counts wherever it is used, so a short schema can have very many. */
+/** Limits a schema's types. A named type counts at each use, so a short text can have many. */
 const MAX_TYPES = 50_000
 const CLASSES = new Map([
   ['AVRO', AVRO_CONVERTER],
@@ -69,7 +69,7 @@ export function framedReader(
   }
 }
 
-/** Counts the types of a schema as they are translated. */
+/** Returns a function that counts one translated type, and throws beyond `MAX_TYPES`. */
 export function typeCounter(): () => void {
   let count = 0
   return () => {

@@ -1,4 +1,4 @@
-/** What the converters share that write Confluent's wire format. */
+/** Shared code of the converters that write Confluent's wire format. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { keepNewest } from '../../../../base/keep-newest.ts'
 import type { Schema, Value } from '../../data/schema.ts'
@@ -57,7 +57,7 @@ export function framedWriter(config: Config, isKey: boolean, format: Format): Co
   }
 }
 
-/** Registers the schema or looks it up, as the config says. Without a type, it is Avro. */
+/** Registers the schema or looks it up, as the config says. The default type is Avro. */
 export async function registeredId(
   registry: RegistryClient,
   config: Config,

@@ -1,4 +1,4 @@
-/** What a schema of Connect cannot express, such as one of several types, becomes JSON text. */
+/** Reads JSON Schema data. What Connect cannot express, such as a union, becomes JSON text. */
 import { isUtf8 } from 'node:buffer'
 import {
   type ExactJson,

@@ -1,4 +1,4 @@
-/** Fields have the names of the file. Those of a `oneof` lie beside the others. */
+/** Fields keep their names from the .proto file, and a `oneof` is flattened into its message. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { once } from '../../../../base/once.ts'
 import { compile } from '../../../schemas/formats/proto-compiler.ts'
@@ -78,7 +78,7 @@ class Translation {
     if (known !== undefined) return known
     const [wrapped] = WRAPPER.test(message.fullName) ? message.fields : []
     if (wrapped !== undefined) return this.#field(wrapped)
-    // A schema of Connect cannot contain itself.
+    // A recursive message becomes JSON text, since a Connect schema cannot contain itself.
     if (this.#outer.has(message)) return { schema: JSON_TEXT, read: jsonOf }
     this.#outer.add(message)
     const all = [...membersOf(message).byNumber.values()]
@@ -156,7 +156,7 @@ function nullIf(flag: Field | undefined, reader: TypedReader<Values>): TypedRead
   }
 }
 
-/** Gives a field the schema from which our own converter has made it, if it still fits. */
+/** Restores the Connect schema that Ottla's converter noted in a field, if it still fits. */
 function asDeclared(
   declared: Schema | undefined,
   { type }: Field,

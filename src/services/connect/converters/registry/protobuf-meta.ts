@@ -1,4 +1,4 @@
-/** What Protobuf cannot say of a field is in the `params` of the option `confluent.field_meta`. */
+/** Keeps what Protobuf cannot express in the `params` of the option `confluent.field_meta`. */
 import type { Field, Option } from '../../../schemas/formats/proto-file.ts'
 import { textOf } from '../../../schemas/formats/proto-literals.ts'
 import { parseSchemaless } from '../../data/json-scanner.ts'
@@ -8,16 +8,16 @@ import { embeddedText, parseEmbedded } from '../json/embedded-schema.ts'
 
 export type Params = Readonly<Record<string, string | number | undefined>>
 
-/** The schema of Connect as `JsonConverter` writes it, but without the fields of a struct. */
+/** This param has the Connect schema in `JsonConverter`'s form, without a struct's fields. */
 const SCHEMA = 'ottla.schema'
-/** Of a boolean: the repeated field that is null, and not empty, if the boolean is true. */
+/** This param of a boolean field names a repeated field that is null if the boolean is true. */
 export const NULL_OF = 'ottla.null.of'
 
 export function schemaText(schema: Schema): string {
   return embeddedText(schema, { hasNumericDecimals: false, replacesNullWithDefault: false })
 }
 
-/** All but `SCHEMA` are those of Confluent's converter. */
+/** Returns a field's params. All but `SCHEMA` are the same as in Confluent's converter. */
 export function paramsOf(schema: Schema): Params {
   const { type, name, parameters, defaultValue = null } = schema
   const logical = logicalTypeOf(schema)
@@ -31,7 +31,6 @@ export function paramsOf(schema: Schema): Params {
   }
 }
 
-/** Empty if there are no params. */
 export function optionText(params: Params): string {
   const entries = Object.entries(params).flatMap(([key, value]) =>
     value === undefined ? [] : `{ key: "${key}", value: ${JSON.stringify(String(value))} }`,

@@ -1,4 +1,4 @@
-/** How Connect's primitive and logical types are written in Protobuf, as Confluent's converter does. */
+/** Writes Connect's primitive and logical types in Protobuf, as Confluent's converter does. */
 import { type BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { unscaledOf } from '../../data/decimals.ts'
 import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../../data/logical-types.ts'
@@ -10,10 +10,10 @@ export type Write = (writer: BinaryWriter, value: Value) => unknown
 
 export interface ProtoType {
   readonly name: string
-  /** The file that declares it. */
+  /** The .proto file that must be imported for this type. */
   readonly file?: string
   readonly wireType: WireType
-  /** Writes what follows the tag. */
+  /** Writes the value that follows a field's tag. */
   readonly write: Write
 }
 
@@ -59,7 +59,7 @@ export function wrapperOf(type: ProtoType): ProtoType {
   return imported(name, 'google/protobuf/wrappers.proto', type, (value) => [value])
 }
 
-/** Undefined unless it is one of Connect's own logical types. */
+/** Returns the message for a Connect decimal, date, time or timestamp, else undefined. */
 export function logicalMessageOf(schema: Schema): ProtoType | undefined {
   const logical = logicalTypeOf(schema)
   if (logical?.kind === 'decimal') {
@@ -101,7 +101,7 @@ export function logicalMessageOf(schema: Schema): ProtoType | undefined {
   }
 }
 
-/** A message whose fields are numbered from 1. All but the first are integers of 32 bits. */
+/** Describes an imported message with fields numbered from 1, all int32 except the first. */
 function imported(
   name: string,
   file: string,

@@ -1,6 +1,6 @@
 /**
- * Makes a .proto file of a schema, with the messages of Confluent's converter, and writes values
- * in it. Unlike there, null stays apart from zero, and a field keeps its number in all versions.
+ * Builds a .proto file from a Connect schema, and writes values in it. Unlike in Confluent's
+ * converter, null differs from zero, and a field keeps its number in all versions.
  */
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { getOrMake } from '../../../../base/get-or-make.ts'
@@ -27,7 +27,6 @@ import {
 } from './protobuf-types.ts'
 import type { RegistryClient } from './registry-client.ts'
 
-/** What the messages of one file share. */
 interface FileContext {
   readonly config: Config
   readonly setting: string
@@ -76,11 +75,11 @@ function recordName({ name = `${UNNAMED}1` }: Schema): string {
 
 class MessageBuilder {
   readonly #file: FileContext
-  /** This message in the latest version of the subject. */
+  /** The message of the same name in the latest version of the subject. */
   readonly #previous: Message | undefined
   readonly #numbers: Map<string, number>
   #lastNumber: number
-  /** Of fields and nested messages. */
+  /** The names that fields and nested messages have taken. */
   readonly #names = new Set<string>()
   readonly #nested = new Map<string, ProtoType>()
   readonly #lines: string[] = []
@@ -106,7 +105,7 @@ class MessageBuilder {
     return [wrapperOf(type).name.slice(1), (to, value) => writePlain(to, number, type, value)]
   }
 
-  /** The numbers of dropped fields are reserved, or an old reader would take a new field for them. */
+  /** Returns the message's text. It reserves the numbers of dropped fields against reuse. */
   text(name: string): string {
     const dropped = [...this.#numbers].filter(([field]) => !this.#names.has(field))
     const ranges = [
@@ -119,7 +118,7 @@ class MessageBuilder {
 
   #ofFields(given: readonly Field[]): Write {
     const fields = given.map(({ name, schema }) => ({ name: this.#fieldName(name), schema }))
-    // They are numbered before any field that is added for null.
+    // The schema's own fields are numbered before any `…_is_null` field is added.
     for (const { name } of fields) this.#numberOf(name)
     const writers = fields.map((field) => this.#field(field))
     return (writer, value) => {
@@ -169,7 +168,7 @@ class MessageBuilder {
     }
   }
 
-  /** For a map, that of its entries. */
+  /** Returns the Protobuf type of a schema, or for a map the type of its entries. */
   #typeOf(schema: Schema): ProtoType {
     if (schema.type === 'array') throw this.#unfit('an array of arrays')
     if (schema.type === 'struct' || schema.type === 'map') {

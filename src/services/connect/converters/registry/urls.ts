@@ -1,7 +1,7 @@
 import { parseHttpUrl } from '../../../../base/http-url.ts'
 import type { Config } from '../../plugins/definition.ts'
 
-/** Undefined unless there are some, and all are valid. */
+/** Parses `schema.registry.url`. Returns undefined if it is empty or has an invalid URL. */
 export function registryUrls(config: Config): URL[] | undefined {
   const texts = (config['schema.registry.url'] ?? '').split(',').map((text) => text.trim())
   const given = texts.filter((text) => text !== '')
