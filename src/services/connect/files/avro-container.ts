@@ -1,4 +1,4 @@
-/** Object container files, as Avro's specification has them. */
+/** Writes Avro's object container files. */
 import { createHash } from 'node:crypto'
 import { crc32, deflateRawSync } from 'node:zlib'
 import { errorText } from '../../../base/error-text.ts'
@@ -35,7 +35,7 @@ const COMPRESSORS: Readonly<Record<string, (bytes: Buffer) => Buffer>> = {
   deflate: deflateRawSync,
   zstandard: (bytes) => zstd.compress(bytes, ZSTD_LEVEL),
   snappy(bytes) {
-    // The package has no types.
+    // The cast is needed because the package has no types.
     const snappy = requireBundledPackage('snappyjs') as { compress(bytes: Buffer): Buffer }
     const checksum = Buffer.alloc(4)
     checksum.writeUInt32BE(crc32(bytes))
@@ -45,7 +45,7 @@ const COMPRESSORS: Readonly<Record<string, (bytes: Buffer) => Buffer>> = {
 
 const output = new Output()
 
-/** Returns what begins a file, which has the schema of its first record. `setting` has chosen Avro. */
+/** Returns a factory of files, each with its first record's schema. Errors name `setting`. */
 export function avroContainer(config: Config, clock: Clock, setting: string): () => Content {
   const style = {
     hasMetaData: config['connect.meta.data']?.toLowerCase() !== 'false',
@@ -95,7 +95,7 @@ function encoderOf(schema: Schema, style: SchemaStyle): Encoder {
     const type = typeOf({ schema: schemaText, references: [] })
     return { schemaText, write: avroWriter(schema, type, true) }
   } catch (error) {
-    // Any producer may send a schema that Avro cannot have.
+    // A schema that Avro cannot express makes a bad record, since any producer may send one.
     throw new DataError(errorText(error))
   }
 }
@@ -106,7 +106,7 @@ async function containerOf(
   blocks: readonly Block[],
   clock: Clock,
 ): Promise<Buffer> {
-  // A random marker would make two files of the same records differ.
+  // The sync marker is a hash, so that two files of the same records are identical.
   const marker = createHash('sha256').update(records).digest().subarray(0, MARKER_BYTES)
   const entries = Object.entries(metadata)
   output.clear()

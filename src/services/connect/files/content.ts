@@ -1,17 +1,16 @@
 import type { SinkRecord } from '../data/record.ts'
 
-/** The values of records in one object of the store, in one of the formats. */
+/** The buffered content of one object in the store, in any of the file formats. */
 export interface Content {
-  /** The memory that it takes. */
   readonly sizeBytes: number
-  /** More records would make it too costly to encode. */
+  /** True if more records would make the content too costly to encode. */
   readonly isFull: boolean
   /**
-   * Returns what adds the record, or undefined if it needs another file. Throws `DataError`. Nothing
-   * changes until then, so that a key is added only with its value. Without `mayRefuse`, a format
-   * that can do so takes a record that changes the type of a column.
+   * Returns a function that adds the record, or undefined if the record needs another file. Nothing
+   * changes before that call, so a key is added only with its value. Unless `mayRefuse` is set,
+   * Parquet also takes a record that changes a column's type. Throws `DataError`.
    */
   prepare(record: SinkRecord, mayRefuse: boolean): (() => void) | undefined
-  /** Can be called once. */
+  /** Encodes the file and releases its buffers, so it can be called only once. */
   encode(): Promise<Buffer>
 }

@@ -30,7 +30,7 @@ import {
 
 const INTERVAL = { type: 'LONG', min: -1 } as const
 const FORMATS = [PARQUET_FORMAT, JSON_FORMAT, AVRO_FORMAT, BYTES_FORMAT]
-/** S3 allows ten, of which three tell the offsets. */
+/** S3 allows ten tags, and the sink uses three for the offsets and the record count. */
 const MAX_TAGS = 7
 
 export const s3Sink: ConnectorDefinition = {
@@ -166,7 +166,7 @@ export const s3Sink: ConnectorDefinition = {
     's3.retry.backoff.ms',
     's3.http.send.expect.continue',
     's3.elastic.buffer.*',
-    // Often left over from Confluent's other connectors.
+    // These keys are often left over from Confluent's other connectors.
     'confluent.topic.*',
     'max.retries',
   ],

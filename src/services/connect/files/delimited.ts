@@ -1,4 +1,4 @@
-/** The formats with one record after the other: JSON Lines, and raw values. */
+/** Writes the formats that put one record after another: JSON Lines and raw values. */
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { quoted } from '../data/json-text.ts'
@@ -21,7 +21,7 @@ export function jsonLines(config: Config, added: readonly AddedColumn[]): Start 
   })
 }
 
-/** `converter` is the setting that must give bytes. */
+/** `converter` names the converter's key, for the error about a value that is not bytes. */
 export function rawValues(config: Config, converter: string): Start {
   const separator = Buffer.from(config['format.bytearray.separator'] ?? '\n')
   return delimited(config, ({ value: { value } }, lines) => {

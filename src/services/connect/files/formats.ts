@@ -1,4 +1,4 @@
-/** Gives the values, the keys or the headers of records to a format, shaped as by Confluent's sink. */
+/** Passes values, keys or headers to a file format, in the shapes of Confluent's sink. */
 import { isUtf8 } from 'node:buffer'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Clock } from '../../../env/env.ts'
@@ -88,7 +88,7 @@ function headersOf({ topic, headers }: SinkRecord, warn: Warn): Data {
   return { schema: HEADERS, value }
 }
 
-/** Returns what makes any data the only field of a struct. */
+/** Returns a function that wraps any data in a struct with this one field. */
 function inField(name: string): (data: Data) => Data {
   const structs = new WeakMap<Schema, Schema>()
   return ({ schema, value }) => {

@@ -2,17 +2,16 @@ const FIRST_CHUNK_BYTES = 1024
 const MAX_CHUNK_BYTES = 1024 * 1024
 const LINE_FEED = 0x0a
 
-/** Holds the records of a file as lines or bytes: compact, outside the heap, and exactly counted. */
+/** Buffers a file's records as lines or bytes outside the heap, and counts their memory. */
 export class Lines {
   count = 0
-  /** The memory that it takes. */
   sizeBytes = 0
   #full: Buffer[] = []
   #chunk = Buffer.alloc(0)
   #used = 0
 
   add(line: string): void {
-    // A character has at most three bytes, which mostly saves counting them.
+    // A character takes at most three bytes, so most lines fit without being measured.
     const room = this.#chunk.length - this.#used
     if (room <= line.length * 3) {
       const length = Buffer.byteLength(line) + 1
@@ -28,7 +27,7 @@ export class Lines {
     this.#used += bytes.copy(this.#chunk, this.#used)
   }
 
-  /** Gives up its chunks, each of which has whole lines. */
+  /** Returns all chunks and forgets them. No line is split between two chunks. */
   take(): Buffer[] {
     this.#seal()
     const chunks = this.#full

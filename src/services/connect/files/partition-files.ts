@@ -1,4 +1,4 @@
-/** Divides the records of one partition into files. Those that are open end together. */
+/** Divides the records of one partition into files. All its open files are closed together. */
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError } from '../errors.ts'
@@ -11,28 +11,28 @@ import type { Recovery } from './recovery.ts'
 export interface FileRules {
   readonly flushSize: number
   readonly maxOpenFiles: number
-  /** Infinity if it is off. */
+  /** The value of `rotate.interval.ms`, or Infinity if that is off. */
   readonly rotateMs: number
   readonly compatibility: string
   readonly partitioner: Partitioner
   readonly startContent: StartContent
-  /** Undefined if tombstones are ignored. Throws `DataError` if they are bad records. */
+  /** Returns undefined if tombstones are ignored. Throws `DataError` if they are refused. */
   tombstoneFolder(): string | undefined
   objectsOf(record: SinkRecord, folder: string): PlannedObject[]
-  /** When a file that begins now is ended by the schedule. */
+  /** Returns the time at which the schedule closes a file that is opened at this moment. */
   dueMs(): number
   ended(files: EndedFiles): void
 }
 
-/** Their offsets may interleave, so their plans must be stored at once. */
+/** Files that were closed together. Their offsets interleave, so their plans are one record. */
 export interface EndedFiles {
   readonly place: TopicPartition
   readonly files: readonly RecordFile[]
-  /** Whether an earlier run has stored their plans already. */
+  /** True if an earlier run has already stored the plans of these files. */
   readonly areRecovered: boolean
 }
 
-/** The open files of values, or of tombstones, whose times may be of another kind. */
+/** The open files by folder. Tombstones have their own, since they use the record's time. */
 interface Folders {
   readonly firstMs: number
   readonly files: Map<string, RecordFile>
@@ -55,7 +55,7 @@ interface OpenFiles {
  * records. Then the column becomes text.
  */
 const RECORDS_BETWEEN_CHANGES = 1_000
-/** The plans of a partition are one record, which has up to twice this and a schema. */
+/** Limits a partition's plans. They are one record, of up to twice this size plus a schema. */
 export const MAX_PLAN_BYTES = 360 * 1024
 
 export class PartitionFiles {
@@ -63,7 +63,7 @@ export class PartitionFiles {
   readonly #rules: FileRules
   #recovery: Recovery | undefined
   #open: OpenFiles | undefined
-  /** The file of the record before, unless that was a bad one. */
+  /** The file that took the previous record, or undefined if that record was bad. */
   #last: RecordFile | undefined
   /** The offset after the last one that was read. */
   #next: number | undefined
@@ -81,7 +81,6 @@ export class PartitionFiles {
     this.#recovery = recovery
   }
 
-  /** The size of the open files. */
   get sizeBytes(): number {
     return this.#open?.sizeBytes ?? 0
   }
@@ -111,7 +110,7 @@ export class PartitionFiles {
     }
   }
 
-  /** There are no more records below this offset. */
+  /** Notes that no more records will come below this offset. */
   advance(offset: number): void {
     this.#next = Math.max(offset, this.#next ?? 0)
     if (this.#recovery === undefined || offset < this.#recovery.next) return

@@ -13,9 +13,9 @@ import { isInsideFolder } from './paths.ts'
 import { partitionFieldsOf } from './settings.ts'
 
 export interface Partitioner {
-  /** Whether records come back to earlier folders, so that the files of those stay open. */
+  /** True if records return to earlier folders, so that the files in those stay open. */
   readonly interleaves?: boolean
-  /** The time that `rotate.interval.ms` counts. Throws `DataError`. */
+  /** Returns the time by which `rotate.interval.ms` judges a record. Throws `DataError`. */
   timeOf(record: SinkRecord): number
   folderOf(record: SinkRecord, timeMs: number): string
 }
@@ -31,11 +31,11 @@ const FIXED = new Map([
 ])
 const TOKENS = /'([^']*)'|([A-Za-z])\2*|[^A-Za-z']+|'/g
 const FIELDS = /^(YYYY|yyyy|MM?|dd?|HH?|mm?|ss?)$/
-/** The years 1 to 9999. */
+/** The first and the last millisecond of the years 1 to 9999. */
 const [MIN_MS, MAX_MS] = [-62_135_596_800_000, 253_402_300_799_999]
-/** What would leave the folder, or mislead a reader. Hive escapes it in the same way. */
+/** Characters that would leave the folder or mislead a reader. Hive escapes them too. */
 const TO_ESCAPE = /[/\\%=?\p{Cc}]/gu
-/** The limit of most file systems. */
+/** Most file systems limit a name to this length. */
 const MAX_NAME_BYTES = 255
 
 export function partitionerOf(config: Config, clock: Clock): Partitioner {
@@ -74,7 +74,7 @@ export function partitionerOf(config: Config, clock: Clock): Partitioner {
   }
 }
 
-/** The numeric fields of Joda-Time's patterns. Undefined for any other, or an unsafe path. */
+/** Compiles a Joda-Time pattern of numeric fields. Other or unsafe patterns give undefined. */
 export function parsePathFormat(format: string): ((localMs: number) => string) | undefined {
   const tokens = [...format.matchAll(TOKENS)]
   const isKnown = tokens.every(([text, , letter]) => (letter ? FIELDS.test(text) : text !== "'"))
@@ -108,7 +108,7 @@ function extractorOf(config: Config, clock: Clock): Partitioner['timeOf'] {
   }
 }
 
-/** Returns what names the folder `field=value`. */
+/** Returns a function that gives a record's value its folder name, `field=value`. */
 function fieldFolder(field: string): (value: Data) => string {
   const path = field.split('.')
   const refusal = (why: string) =>

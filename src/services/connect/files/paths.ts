@@ -1,4 +1,4 @@
-/** The names of objects, as Confluent's sink gives them. */
+/** Names the objects in the store as Confluent's sink does. */
 
 import type { SinkRecord } from '../data/record.ts'
 import { DataError } from '../errors.ts'
@@ -7,21 +7,21 @@ import { TOPIC_NAME } from '../plugins/names.ts'
 import type { PlannedObject } from './plan.ts'
 import { formatOf, partsOf } from './settings.ts'
 
-/** The limit of S3. */
+/** S3 limits an object's key to this length. */
 const MAX_KEY_BYTES = 1_024
 
 export function isInsideFolder(path: string): boolean {
   return path.length <= 500 && !/(^|\/)\.|[\\\p{Cc}]/u.test(path)
 }
 
-/** Without empty parts. */
+/** Joins paths with slashes, and leaves out empty segments. */
 export function joined(...paths: readonly string[]): string {
   return paths.flatMap((path) => path.split('/').filter((part) => part !== '')).join('/')
 }
 
 /**
- * The objects of the file that begins with this record. Their names have the topic that was read, so
- * that topics which a transform has merged do not overwrite each other's files.
+ * Returns the objects of the file that begins with this record. Their names have the original
+ * topic, so that topics which a transform has merged do not overwrite each other's files.
  */
 export function objectsOf(
   config: Config,

@@ -1,4 +1,4 @@
-/** What the sink stores of a file before it uploads it. See docs/formats/lake-sink-format.md. */
+/** A plan describes a file, and is stored before the upload: docs/formats/lake-sink-format.md. */
 
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { ObjectStore } from '../../../env/object-store.ts'
@@ -14,19 +14,18 @@ export type PlannedObject = {
 }
 
 export type Plan = {
-  /** Each has a part of the same records. Tombstones have no values. */
+  /** The objects for the records' values, keys and headers. Tombstones have none for values. */
   readonly objects: readonly PlannedObject[]
-  /** The offset of its first record. */
   readonly first: number
-  /** The offset after its last record. */
+  /** The offset after the file's last record. */
   readonly next: number
-  /** From `first`, so many offsets are in turn its own and not its own. The rest is its own. */
+  /** Lengths of offset ranges from `first`, alternately in and outside the file. The rest is in. */
   readonly runs: readonly number[]
   /** The schema into which values were projected, as `JsonConverter` writes it. */
   readonly schema: string | null
 }
 
-/** Uses version 1 where that says the same, so that a worker of an earlier release can go on. */
+/** Encodes plans, in version 1 if that suffices, so that an earlier release can read them. */
 export function stateOf(plans: readonly Plan[]): JsonObject {
   const files = plans.flatMap(({ objects: [object, other], first, next, runs, schema }) => {
     const isPlain = object?.part === 'values' && /^(parquet|json)$/.test(object.format)
@@ -50,7 +49,7 @@ export function unknownVersion(): ConnectError {
   )
 }
 
-/** The offsets that belong to the file. */
+/** Returns the ranges of offsets that belong to the file. */
 export function rangesOf({ first, next, runs }: Plan): { first: number; next: number }[] {
   const ranges = []
   let offset = first
@@ -61,7 +60,7 @@ export function rangesOf({ first, next, runs }: Plan): { first: number; next: nu
   return [...ranges, { first: offset, next }]
 }
 
-/** Any object of that name is the planned one, since no plan is made for a name in use. */
+/** True if all objects exist. The names suffice, since no plan is made for a name in use. */
 export async function isUploaded(store: ObjectStore, { objects }: Plan): Promise<boolean> {
   const found = await Promise.all(objects.map(({ key }) => store.readRange(key, 0, 1)))
   return !found.includes(undefined)

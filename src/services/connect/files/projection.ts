@@ -1,4 +1,4 @@
-/** `schema.compatibility`: gives a value the schema of the open file, if it loses nothing by that. */
+/** Implements `schema.compatibility`, which converts values losslessly to a file's schema. */
 import { isDeepStrictEqual } from 'node:util'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { embeddedText, parseEmbedded } from '../converters/json/embedded-schema.ts'
@@ -8,7 +8,7 @@ import { itemsOf } from '../data/values.ts'
 
 type Project = (value: Value) => Value
 
-/** The schema is stored with the plan of its file. */
+/** Limits the schema of a file, because it is stored in the file's plan. */
 const MAX_SCHEMA_BYTES = 128 * 1024
 const WIDER: Partial<Record<Schema['type'], readonly Schema['type'][]>> = {
   int8: ['int16', 'int32', 'int64', 'float32', 'float64'],
@@ -19,7 +19,7 @@ const WIDER: Partial<Record<Schema['type'], readonly Schema['type'][]>> = {
 
 const projections = new WeakMap<Schema, WeakMap<Schema, Project | null>>()
 
-/** Undefined if `target` cannot hold all values of its schema. */
+/** Converts data to the target schema, or returns undefined if that could lose something. */
 export function projected(data: Data, target: Schema): Data | undefined {
   if (data.schema === target) return data
   if (data.schema === null) return undefined
@@ -32,7 +32,7 @@ export function projected(data: Data, target: Schema): Data | undefined {
   return project === null ? undefined : { schema: target, value: project(data.value) }
 }
 
-/** Whether its version makes a schema begin a file: a newer one, or with FORWARD an older one. */
+/** True if a schema's version needs a new file: a newer one does, or with FORWARD an older. */
 export function isBeyond(
   compatibility: string,
   schema: Schema | null,

@@ -6,15 +6,15 @@ import { projected, schemaText } from './projection.ts'
 
 /** An estimate of what an object takes in the heap, so that many small files count too. */
 const OBJECT_BYTES = 4 * 1024
-/** What a plan takes as JSON besides its objects, runs and schema. */
+/** The size of a plan as JSON, without its objects, runs and schema. */
 const PLAN_BYTES = 100
 
 export type StartContent = (object: PlannedObject, topic: string) => Content
 
-/** The records of a file: their values in one object, and maybe their keys and headers in others. */
+/** A file of records: one object for their values, and maybe others for keys and headers. */
 export class RecordFile {
   readonly contents: readonly (readonly [key: string, content: Content])[]
-  /** With `schema.compatibility`, the schema that all its values get. */
+  /** With `schema.compatibility`, the schema to which all values of the file are converted. */
   readonly schema: Schema | null
   count = 0
   planBytes: number
@@ -25,7 +25,7 @@ export class RecordFile {
   #runStart: number
   #schemaText: string | null = null
 
-  /** `first` must still be added. */
+  /** The caller must still pass the record `first` to `add`. */
   constructor(
     first: SinkRecord,
     objects: readonly PlannedObject[],
@@ -56,8 +56,8 @@ export class RecordFile {
   }
 
   /**
-   * Returns false if the record needs another file, or throws `DataError`; then nothing has changed.
-   * `isAfterOthers` says that records have gone elsewhere since its last one.
+   * Returns false if the record needs another file. Then, and after a `DataError`, nothing has
+   * changed. `isAfterOthers` says that the previous record did not go into this file.
    */
   add(given: SinkRecord, mayRefuse = false, isAfterOthers = false): boolean {
     const value = this.schema === null ? given.value : projected(given.value, this.schema)

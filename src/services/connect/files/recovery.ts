@@ -14,7 +14,7 @@ export class Recovery {
   readonly next: number
   readonly files = new Map<Plan, RecordFile>()
   readonly #start: StartContent
-  /** The lowest is the last. */
+  /** The planned ranges of offsets that are still to come, in descending order. */
   readonly #ranges: { readonly plan: Plan; readonly first: number; readonly next: number }[]
 
   constructor(missing: readonly Plan[], next: number, start: StartContent) {
@@ -32,7 +32,7 @@ export class Recovery {
     const range = this.#ranges.at(-1)
     if (range === undefined || offset < range.first) return
     const { objects, schema } = range.plan
-    // A tombstone amid values was ignored by the earlier run.
+    // A record of the other kind, such as a tombstone amid values, was not in the planned file.
     if ((record.value.value === null) === (objects[0]?.part === 'values')) return
     const file =
       this.files.get(range.plan) ??

@@ -2,7 +2,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { type JsonStyle, type JsonWriter, jsonWriter, schemalessText } from '../data/json-text.ts'
 import type { Data, Schema } from '../data/schema.ts'
 
-/** Returns what writes any data as JSON, and keeps the writer of each schema. */
+/** Returns a function that writes any data as JSON, and caches a writer for each schema. */
 export function rowWriter(style: JsonStyle): (data: Data) => string {
   const writers = new WeakMap<Schema, JsonWriter>()
   return ({ schema, value }) => {

@@ -22,10 +22,10 @@ export const TAGS_KEY = 's3.object.tagging.key.value.pairs'
 export const ADDED_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key'] as const
 type Part = (typeof ADDED_COLUMNS)[number]
 
-/** A column that tells of the record, beside those of its value. */
+/** A column with a record's topic, partition, offset, timestamp or key. */
 export interface AddedColumn {
   readonly name: string
-  /** The setting that names it. */
+  /** The config key that gives the column its name. */
   readonly key: string
   of(record: SinkRecord): Data
 }
@@ -65,7 +65,7 @@ export function addedColumnsOf(config: Config): AddedColumn[] {
   })
 }
 
-/** The parts of records that get objects. */
+/** Returns which of values, keys and headers are written to the store. */
 export function partsOf(config: Config): PlannedObject['part'][] {
   const others = ['keys', 'headers'] as const
   return ['values', ...others.filter((part) => config[`store.kafka.${part}`] === 'true')]

@@ -5,21 +5,21 @@ import { shortened } from '../plugins/values.ts'
 import { joined } from './paths.ts'
 import { unknownVersion } from './plan.ts'
 
-/** `text` completes a sentence about the field. */
+/** Adds a warning, in which `text` completes "the field … of TOPIC". */
 export type Warn = (topic: string, field: string, text: string) => void
 
 const VERSION = 1
-/** The name of the entry with the warnings, which no topic has. */
+/** The name of the entry that holds the warnings. No topic can have this name. */
 const SUMMARY = ''
 const MAX_ENTRIES = 10_000
-/** An entry is one record. */
+/** Limits an entry, which must fit into one Kafka record. */
 const MAX_ENTRY_BYTES = 900 * 1024
-/** The whole progress of a task may have 16 Ki. */
+/** The warnings must fit into a task's progress, which may have 16 Ki characters. */
 const MAX_WARNING_CHARACTERS = 12_000
 const TOO_MANY = 'there are more warnings than the status has room for'
 
 /**
- * What all partitions and runs know of the files in one `topics.dir`: the columns of each topic, and
+ * The stored state that all partitions share for one `topics.dir`: the columns of each topic, and
  * the warnings. See docs/formats/lake-sink-format.md.
  */
 export class SharedState {
@@ -59,7 +59,7 @@ export class SharedState {
     this.#summarize()
   }
 
-  /** Stores what has changed. It must come before the files that depend on it. */
+  /** Stores the changed entries. Call it before uploading files that depend on them. */
   async store(): Promise<void> {
     if (this.#changed.size === 0) return
     await this.#context.state.write(

@@ -1,6 +1,6 @@
 /**
- * Debezium's events can have a default or a zero where the row has none. Ottla's source names those
- * fields in a header: docs/formats/postgres-source-header.md.
+ * A stand-in is a default or a zero that a Debezium event has in place of a missing value. Ottla's
+ * source names such fields in a header: docs/formats/postgres-source-header.md.
  */
 import { type ExactObject, isExactObject } from '../../../base/json/exact-json.ts'
 import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
@@ -10,12 +10,12 @@ import type { SinkRecord } from '../data/record.ts'
 import type { Data, Schema, Value } from '../data/schema.ts'
 import type { Warn } from './shared-state.ts'
 
-/** The fields to make null, by the row that has them: `after`, `before`, or `FLAT`. */
+/** The names of the fields to set to null, keyed by `after`, `before`, or `FLAT`. */
 type Rows = ReadonlyMap<string, ReadonlySet<string>>
 
 const FLAT = ''
 
-/** Puts null in place of the stand-ins, and warns of each that must stay. */
+/** Replaces the stand-ins with null, and warns of each whose schema does not allow null. */
 export function withoutStandIns(record: SinkRecord, warn: Warn): SinkRecord {
   const { topic, headers, value: data } = record
   const bytes = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.data.value

@@ -35,7 +35,7 @@ import { MAX_OPEN_FILES, storeSettingsOf, TAGS_KEY } from './settings.ts'
 import { SharedState } from './shared-state.ts'
 import { withoutStandIns } from './stand-ins.ts'
 
-/** Limits the buffered records of all partitions, as JSON. Beyond it, the largest files end. */
+/** Limits the buffered bytes of all partitions. Beyond it, the largest files are closed. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024
 /** The plans of this many sets of ended files are stored in one transaction. */
 const ENDED_AT_ONCE = 32
@@ -57,7 +57,7 @@ export function startFileSink(context: SinkContext, maxWaitingBytes: number): Pr
     const close = () => store.close()
     context.signal.addEventListener('abort', close, { once: true })
     try {
-      // Wrong settings show now, and not when the first file is full.
+      // Listing the store reveals wrong settings at the start, before the first file is full.
       await store.list(joined(context.config['topics.dir'] ?? '', '-'), { isShallow: true })
     } catch (error) {
       close()
@@ -79,7 +79,7 @@ class FileSink implements SinkTask {
   #openBytes = 0
   #endedBytes = 0
   #endedPlanBytes = 0
-  /** Why an object of this run has no tags. */
+  /** The warning that the store has refused tags in this run, if it has. */
   #untagged: string[] = []
   readonly #written = { files: 0, records: 0, bytes: 0 }
 
@@ -130,7 +130,7 @@ class FileSink implements SinkTask {
     })
   }
 
-  /** Records that wait are read again by the next run. */
+  /** Buffered records are dropped, and the next run reads them again. */
   async close(): Promise<void> {
     this.#store.close()
   }
@@ -150,7 +150,7 @@ class FileSink implements SinkTask {
     return files
   }
 
-  /** Returns why the record is refused. */
+  /** Adds a record to its file, or returns the error if it is a bad record. */
   #add(record: SinkRecord): DataError | undefined {
     const files = this.#filesOf(record.origin)
     const before = files.sizeBytes
@@ -177,7 +177,7 @@ class FileSink implements SinkTask {
     const ended = this.#ended
     if (ended.length === 0) return
     this.#ended = []
-    // New plans replace the stored ones, so the files of those come first.
+    // Recovered files are uploaded first, because new plans replace their stored plans.
     for (const areRecovered of [true, false]) {
       const alike = ended.filter((each) => each.areRecovered === areRecovered)
       for (const some of inChunks(alike, ENDED_AT_ONCE)) await this.#storeFiles(some, areRecovered)
@@ -197,7 +197,7 @@ class FileSink implements SinkTask {
     }
     await this.#shared.store()
     const { state } = this.#context
-    // The states before the new plans, as long as none of the place's files is uploaded.
+    // Each partition's state before the new plans, kept until one of its files is uploaded.
     const earlier = new Map(ended.map(({ place }) => [place, state.read(place) ?? null]))
     if (!areRecovered) {
       for (const some of inChunks(objects, READS_AT_ONCE)) await this.#missingAmong(some, earlier)
@@ -247,7 +247,7 @@ class FileSink implements SinkTask {
       ({ body }, at) => found[at]?.equals(body) === false,
     )) {
       if (areRecovered) {
-        // The earlier run may have uploaded it, with records that compaction has removed since.
+        // The earlier run may have uploaded the file, with records since removed by compaction.
         logger.warn({ key }, 'a planned file exists with other content, and stays as it is')
         continue
       }

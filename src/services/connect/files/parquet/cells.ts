@@ -1,31 +1,31 @@
-/** What rows cost to write: a cell for each column, and more for each item of a list. */
+/** Estimates the cost of writing rows in cells: one for each column and each list item. */
 import { type ExactJson, isExactObject, isList, member } from '../../../../base/json/exact-json.ts'
 import { type ColumnType, leavesOf } from './column-type.ts'
 
 type Count = (json: ExactJson) => number
 
-/** The most cells of a row group, nulls included. Writing a group blocks the event loop. */
+/** Limits a row group's cells, nulls included, because writing it blocks the event loop. */
 export const GROUP_CELLS = 500_000
 
-/** The most column chunks of a file. Each has an entry in the footer, which is in the heap. */
+/** Limits a file's column chunks, because each has an entry in the footer in the heap. */
 const MAX_COLUMN_CHUNKS = 100_000
 const BYTES_OF_ITEM = 10
 
-/** Returns what counts the cells of a row, which has a value for each type. */
+/** Returns a function that counts the cells of a row, which has one value for each type. */
 export function cellCounter(types: readonly ColumnType[]): (row: readonly ExactJson[]) => number {
   const leaves = sumOf(types, leavesOf)
   const counts = types.map(itemCounter)
   return (row) => counts.reduce((sum, count, at) => sum + (count?.(row[at] ?? null) ?? 0), leaves)
 }
 
-/** Returns what tells, by an estimate, that a file with these columns should end. */
+/** Returns a function that estimates whether a file with these columns should be closed. */
 export function fullnessOf(types: readonly ColumnType[]): (rows: number, bytes: number) => boolean {
   const [leaves, repeated] = [sumOf(types, leavesOf), sumOf(types, repeatedLeavesOf)]
   const maxCells = (MAX_COLUMN_CHUNKS / leaves) * GROUP_CELLS
   return (rows, bytes) => rows * leaves + (bytes / BYTES_OF_ITEM) * repeated >= maxCells
 }
 
-/** Undefined for a type without lists and maps. */
+/** Returns a counter of the cells in lists and maps, or undefined if the type has none. */
 function itemCounter(type: ColumnType): Count | undefined {
   if (type.kind === 'list' || type.kind === 'map') {
     const leaves = leavesOf(type)

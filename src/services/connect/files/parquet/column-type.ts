@@ -1,11 +1,11 @@
 /** The types of columns, and how two of them become one that holds the values of both. */
 import type { Digits } from '../../data/times.ts'
 
-/** Never changed. Every column may be null. */
+/** The immutable type of a Parquet column. Every column may be null. */
 export type ColumnType =
-  /** No value so far. */
+  /** The column has had only nulls so far. */
   | { readonly kind: 'null' }
-  /** Values of several types: strings as they are, and all others as JSON. */
+  /** The column has several types, and stores strings as they are and all else as JSON. */
   | { readonly kind: 'mixed' }
   | { readonly kind: 'boolean' | 'string' | 'bytes' | 'date' }
   /** 53 bits stand for a long that a double can hold. */
@@ -22,7 +22,7 @@ export interface StructType {
   readonly kind: 'struct'
   readonly fields: ReadonlyMap<string, ColumnType>
   readonly leaves: number
-  /** The columns of the fields that cannot have their own names. Set when a file is written. */
+  /** Maps fields whose names are taken or invalid to their columns, once a file is written. */
   readonly renamed?: ReadonlyMap<string, string>
 }
 
@@ -30,14 +30,14 @@ export const NULL: ColumnType = { kind: 'null' }
 export const MIXED: ColumnType = { kind: 'mixed' }
 export const STRING: ColumnType = { kind: 'string' }
 
-/** The most that DuckDB, Spark and Trino read exactly. */
+/** The most digits of a decimal that DuckDB, Spark and Trino read exactly. */
 export const MAX_PRECISION = 38
-/** What is nested deeper is JSON text. Arrow refuses 100 levels, of which a list takes two. */
+/** Deeper values become JSON text. Arrow refuses 100 levels, and a list takes two. */
 export const MAX_DEPTH = 30
-/** An object with more fields is JSON text: its names are probably data. Postgres has 1,600. */
+/** A wider object becomes JSON text, as its names are probably data. Postgres allows 1,600. */
 const MAX_FIELDS = 2_000
 const MAX_LEAVES = 10_000
-/** This is lower because each item of a list takes time for every leaf, also for absent ones. */
+/** A list has a lower limit, because each item costs time for every leaf, even absent ones. */
 const MAX_LEAVES_IN_LIST = 500
 const DIGITS_OF_LONG = 19
 
@@ -53,14 +53,14 @@ export function listOf(items: ColumnType): ColumnType {
   return leavesOf(items) > MAX_LEAVES_IN_LIST ? MIXED : { kind: 'list', items }
 }
 
-/** How many columns of Parquet it takes. */
+/** Returns the number of Parquet leaf columns that a type takes. */
 export function leavesOf(type: ColumnType): number {
   if (type.kind === 'list') return leavesOf(type.items)
   if (type.kind === 'map') return leavesOf(type.keys) + leavesOf(type.values)
   return type.kind === 'struct' ? Math.max(type.leaves, 1) : 1
 }
 
-/** Returns `old` itself if it holds both. `conflict` decides where no type holds both. */
+/** Returns a type that holds both, `old` itself if possible, or else asks `conflict`. */
 export function merged(
   old: ColumnType,
   next: ColumnType,

@@ -1,4 +1,4 @@
-/** The types of data with a schema, and the JSON in which its values wait for their file. */
+/** Maps Connect schemas to column types, and values to the JSON in which they are buffered. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { plainDecimal, unscaledOf } from '../../data/decimals.ts'
 import { INFINITE_DAYS, INFINITE_UNITS } from '../../data/infinities.ts'
@@ -19,7 +19,7 @@ import {
 } from './column-type.ts'
 
 const BITS = { int8: 8, int16: 16, int32: 32, int64: 64 } as const
-/** DuckDB reads these and their negatives as infinities. Its queries fail on those of Debezium. */
+/** DuckDB reads these maxima and their negatives as infinities, but fails on Debezium's. */
 const MAX_LONG = 2n ** 63n - 1n
 const MAX_INT = 2n ** 31n - 1n
 const INFINITIES = new Map([
@@ -66,7 +66,7 @@ function plainType(schema: Schema, depth: number): ColumnType {
       return listOf(inner(schema.items))
     case 'map': {
       const { keys } = schema
-      // Parquet has no key that is null.
+      // A Parquet map cannot have null keys.
       const isPlain = keys.type === 'string' ? keys.name === undefined : !keys.isOptional
       if (!isPlain || 'fields' in keys || 'items' in keys || 'keys' in keys) return MIXED
       return { kind: 'map', keys: inner(keys), values: inner(schema.values) }
@@ -86,7 +86,7 @@ function decimalType(logical: Extract<LogicalType, { kind: 'decimal' }>): Column
   return precision > MAX_PRECISION ? STRING : { kind: 'decimal', precision, scale }
 }
 
-/** Writes a row as JSON. It refuses a bad value at once, so that it cannot fail a whole file. */
+/** The JSON style for buffered rows. It refuses a bad value early, before it fails a file. */
 export const ROW_STYLE: JsonStyle = {
   hasNumericDecimals: true,
   replacesNullWithDefault: false,

@@ -11,9 +11,9 @@ import { renamedIn } from './evolution.ts'
 import { type Layout, layoutOf, layoutsOf } from './layout.ts'
 
 export interface Table {
-  /** Lines of JSON. Each is a list of the record's value and the added columns. */
+  /** The rows as lines of JSON, each a list of the record's value and the added columns. */
   readonly chunks: Buffer[]
-  /** In the order of those lists. */
+  /** The types of the value and of the added columns, in that order. */
   readonly types: readonly ColumnType[]
   readonly addedNames: readonly string[]
 }
@@ -23,7 +23,7 @@ interface Column {
   data: unknown[]
 }
 
-/** A row group is in the heap while it is written, at about ten times these bytes. */
+/** Limits a row group's JSON. Writing the group takes about ten times as much heap. */
 const GROUP_BYTES = 8 * 1024 * 1024
 /** Parsing from this depth lifts the limit on nesting, which the converter has checked already. */
 const ACCEPTED = -Infinity
@@ -40,7 +40,7 @@ const COMPRESSORS = {
   ZSTD: (bytes: Uint8Array) => zstd.compress(asBuffer(bytes), ZSTD_LEVEL),
 }
 
-/** Empties `chunks` as it goes, and lets the event loop turn after each of them and each row group. */
+/** Encodes a file. It empties `chunks`, and yields after each chunk and each row group. */
 export async function encodeParquet(key: string, table: Table, clock: Clock): Promise<Buffer> {
   const { columns, addRow } = columnsOf(table)
   const bytes = new ByteWriter()
@@ -83,7 +83,7 @@ export async function encodeParquet(key: string, table: Table, clock: Clock): Pr
   return asBuffer(bytes.getBytes())
 }
 
-/** The fields of the value are columns. Any other value is the one column `value`. */
+/** Each field of a struct becomes a column. Any other value goes into the column `value`. */
 function columnsOf({ types: [type = MIXED, ...addedTypes], addedNames }: Table) {
   const column = (layout: Layout): Column => ({ layout, data: [] })
   const added = addedNames.map((name, at) => column(layoutOf(name, addedTypes[at] ?? MIXED)))

@@ -1,4 +1,4 @@
-/** Compares the columns of a file with those of the files before it, which are read together. */
+/** Compares a file's columns with those of earlier files, since readers combine the files. */
 import { shortened } from '../../plugins/values.ts'
 import { type ColumnType, MIXED, merged, NULL, type StructType } from './column-type.ts'
 
@@ -46,8 +46,8 @@ export function evolved(
 }
 
 /**
- * Readers ignore case, and some refuse an empty name, so such a name gets a number. The fields of
- * earlier files keep their columns.
+ * Returns new column names for fields whose names are empty or differ only in case, which readers
+ * cannot tell apart. The fields of earlier files keep their columns.
  */
 export function renamedIn(
   fields: StructType['fields'],

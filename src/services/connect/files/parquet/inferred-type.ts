@@ -1,4 +1,4 @@
-/** The types of JSON without a schema. */
+/** Infers column types from JSON without a schema. */
 import { type ExactJson, isList, JsonNumber } from '../../../../base/json/exact-json.ts'
 import {
   type ColumnType,
@@ -20,10 +20,10 @@ const DOUBLE: ColumnType = { kind: 'float', bits: 64 }
 const FRACTION = /[.eE]/
 const EXPONENT = /[eE]/
 const LONE_SURROGATE = /\p{Cs}/u
-/** The most that `toExponential` writes. */
+/** The most digits that `toExponential` can write. */
 const MAX_DIGITS = 100
 
-/** Whether it is a string that UTF-8 can hold. */
+/** True for a string without lone surrogates, which UTF-8 cannot encode. */
 export function isUnicode(json: ExactJson): json is string {
   return typeof json === 'string' && !LONE_SURROGATE.test(json)
 }
@@ -45,7 +45,7 @@ export function inferredType(json: ExactJson, depth = 0): ColumnType {
   return structOf(new Map(entries.map(([name, each]) => [name, inferredType(each, depth + 1)])))
 }
 
-/** Quickly tests that a value changes no type. False means only that `merged` must decide. */
+/** Quickly tests that a value fits a type as it is. After false, `merged` must decide. */
 export function holds(type: ColumnType, json: ExactJson): boolean {
   if (json === null || type.kind === 'mixed') return true
   if (type.kind === 'string') return isUnicode(json)
@@ -72,7 +72,7 @@ function numberType(text: string): ColumnType {
   return BigInt.asIntN(64, BigInt(text)) === BigInt(text) ? LONG : HUGE
 }
 
-/** Whether a double gives these digits back, if it is printed with as many. */
+/** True if the nearest double, printed with as many digits, gives these digits back. */
 function fitsDouble(text: string): boolean {
   if (text.length <= 16 && !EXPONENT.test(text)) return true
   const number = Number(text)
@@ -80,12 +80,12 @@ function fitsDouble(text: string): boolean {
   const digits = digitsIn(text)
   if (!Number.isFinite(number) || digits.length > MAX_DIGITS) return false
   if (digitsIn(number.toExponential()).padEnd(digits.length, '0') === digits) return true
-  // It is printed with one digit more, since languages round a half in different ways.
+  // The double is printed with one more digit, since languages round halves differently.
   const error = BigInt(`${digits}0`) - BigInt(digitsIn(number.toExponential(digits.length)))
   return error >= -5n && error <= 5n
 }
 
-/** The significant ones. */
+/** Returns the significant digits of a number. */
 function digitsIn(text: string): string {
   const [mantissa = ''] = text.split(EXPONENT)
   return mantissa.replace('.', '').replace(/^[-0]+/, '')

@@ -1,4 +1,4 @@
-/** How a column is declared in Parquet, and how its JSON becomes what the library takes. */
+/** Declares columns in Parquet's schema, and converts their JSON for hyparquet-writer. */
 import type { SchemaElement } from 'hyparquet-writer'
 import {
   type ExactJson,
@@ -13,7 +13,7 @@ import { isUnicode } from './inferred-type.ts'
 
 export interface Layout {
   readonly name: string
-  /** Its own, and after it those within. */
+  /** The schema element of the column, followed by those of its nested columns. */
   readonly elements: readonly SchemaElement[]
   cell(json: ExactJson): unknown
 }
@@ -22,7 +22,7 @@ type Declaration = Omit<SchemaElement, 'name'>
 type Leaf = readonly [Declaration, (json: ExactJson) => unknown]
 
 const UNITS = { 3: 'MILLIS', 6: 'MICROS', 9: 'NANOS' } as const
-/** The library looks fields up by name, and must not find `constructor` where there is none. */
+/** An empty prototype, so that the Parquet library finds no field such as `constructor`. */
 const NO_MEMBERS: object = Object.create(null)
 
 const textOf = (json: ExactJson) => (typeof json === 'string' ? json : schemalessText(json))
@@ -146,8 +146,8 @@ function leafOf(type: ColumnType): Leaf {
       return [{ type: 'INT64', logical_type }, longOf]
     }
     default:
-      // Readers merge this with whatever type the column has in other files. Parquet has no struct
-      // without fields, so that one is null too.
+      // Readers merge the NULL type with any type that the column has in other files. An empty
+      // struct gets it too, since Parquet has no struct without fields.
       return [{ type: 'INT32', logical_type: { type: 'NULL' } }, () => null]
   }
 }

@@ -16,7 +16,7 @@ import { TopicColumns } from './topic-columns.ts'
 
 interface Shared {
   readonly added: readonly AddedColumn[]
-  /** Their folders have their own values. */
+  /** The fields of FieldPartitioner. A folder of such a name has the field's own value. */
   readonly partitionFields: readonly string[]
   readonly clock: Clock
   /** A file begins with the latest types of its topic, so that files seldom differ. */
@@ -46,7 +46,7 @@ export function parquet(
   return (key, topic) => new ParquetContent(shared, key, topic)
 }
 
-/** The types are settled only at the end, so that any records can share a file if they must. */
+/** A Parquet file whose types are fixed only at the end, so that any records can share it. */
 class ParquetContent implements Content {
   readonly #shared: Shared
   readonly #key: string
@@ -54,7 +54,7 @@ class ParquetContent implements Content {
   readonly #lines = new Lines()
   /** The types of the value and of each added column. */
   #types: readonly ColumnType[]
-  /** For each of them, the declared type that was merged last. */
+  /** For the value and each added column, the type from a schema that was merged last. */
   #declared: readonly (ColumnType | undefined)[] = []
   #isFull: ReturnType<typeof fullnessOf> | undefined
 
@@ -111,7 +111,7 @@ class ParquetContent implements Content {
     return encodeParquet(this.#key, table, clock)
   }
 
-  /** Readers take the folder `year=2024` for a column, in place of one of that name in the file. */
+  /** Warns of a column that readers replace with a folder of its name, such as `year=2024`. */
   #warnOfFolders(type: ColumnType): void {
     if (type.kind !== 'struct') return
     const folders = `/${this.#key.slice(0, this.#key.lastIndexOf('/'))}`.toLowerCase()
@@ -133,7 +133,7 @@ class ParquetContent implements Content {
   #widened(parts: readonly Data[], mayRefuse: boolean): ColumnType[] | undefined {
     let hasConflict = false
     const conflict = (next: ColumnType) => {
-      // The types of earlier files bind no record.
+      // A file's first record may override the types that it inherits from earlier files.
       if (this.count === 0) return next
       hasConflict = true
       return MIXED
@@ -148,7 +148,7 @@ class ParquetContent implements Content {
   }
 }
 
-/** One stray value must not turn the objects of its topic into text. */
+/** Wraps JSON that is no object, so that one stray value does not turn all rows into text. */
 function rowOf(data: Data): Data {
   if (data.schema !== null || isExactObject(data.value)) return data
   return { schema: null, value: { value: data.value } }

@@ -7,10 +7,10 @@ import { type ColumnType, MIXED, merged, NULL, structOf } from './column-type.ts
 import { evolved } from './evolution.ts'
 
 const MAX_TOPICS = 10_000
-/** Stands for the value among the names of the added columns. */
+/** The name under which the value's type is stored beside those of the added columns. */
 const VALUE = ''
 
-/** The columns that the files of each topic have so far: the types of the value and of each added. */
+/** Remembers for each topic the types of the value and of the added columns in its files. */
 export class TopicColumns {
   readonly #state: SharedState
   readonly #names: readonly string[]
@@ -25,7 +25,7 @@ export class TopicColumns {
     return getOrMake(this.#types, topic, () => {
       keepNewest(this.#types, MAX_TOPICS)
       const stored = fieldsIn(this.#state.read(topic)?.['columns'] ?? [])
-      // The config may have added a column with the name of a field.
+      // The names are checked again, as the config may have added a column named like a field.
       return this.#names.map((name) => {
         const type = stored.get(name) ?? NULL
         return this.#evolved(topic, name, type, type)
@@ -34,8 +34,8 @@ export class TopicColumns {
   }
 
   /**
-   * Returns the types with which a file is written. Where one conflicts with earlier files, that of
-   * a schema counts. An inferred one becomes text, into which readers convert the earlier values.
+   * Returns the types with which a file is written. In a conflict with earlier files, a type from a
+   * schema wins. An inferred type becomes text, to which readers convert earlier values.
    */
   settle(topic: string, own: readonly ColumnType[], areDeclared: readonly boolean[]): ColumnType[] {
     const before = this.of(topic)
