@@ -1,29 +1,28 @@
-/** What the REST API knows of a plugin. Definitions load no driver, and open nothing. */
+/** The definitions of plugins, for validation and the REST API. They load and open nothing. */
 
 export type Config = Readonly<Record<string, string>>
 
-/** As in Kafka's `ConfigDef`. */
+/** Describes a key of a config, as Kafka's `ConfigDef` does. */
 export interface ConfigKey {
   readonly name: string
   readonly type: 'STRING' | 'PASSWORD' | 'BOOLEAN' | 'INT' | 'LONG' | 'LIST' | 'CLASS'
-  /** Null if it may be missing. Undefined if it is required. */
+  /** The default is null for an optional key without one, and undefined for a required key. */
   readonly defaultValue?: string | null
   readonly documentation: string
-  /** All that are supported, compared without regard to case. */
+  /** The allowed values, which are compared without regard to case. */
   readonly values?: readonly string[]
   readonly min?: number
   readonly max?: number
   /** Whether an empty value counts as given, although the key has no default. */
   readonly mayBeEmpty?: boolean
-  /** Whether `check` compiles it with RE2. */
+  /** True if the value is a regular expression, which counts against the limit on patterns. */
   readonly isPattern?: boolean
-  /** Whether its value is not trimmed. */
+  /** True if the value must not be trimmed. */
   readonly keepsBlanks?: boolean
 }
 
 export interface Problem {
   readonly key: string
-  /** Says what to do. */
   readonly message: string
 }
 
@@ -36,25 +35,24 @@ export interface Unsupported {
 export type WithoutEffect = readonly [keys: readonly string[], condition: unknown, cause: string]
 
 export interface PluginDefinition {
-  /** The name of the Java class that it stands for. It is accepted without its package too. */
+  /** The name of the Java class that the plugin replaces. Users may leave out the package. */
   readonly className: string
   readonly type: 'source' | 'sink' | 'converter' | 'transformation' | 'predicate'
-  /** Any other key is refused by name. */
+  /** The supported keys. Validation refuses a key that none of these lists has. */
   readonly keys: readonly ConfigKey[]
   /**
-   * Keys of the Java class that are not supported, with what to do instead. Each is accepted with
-   * the value that means what this plugin does anyway, if it has one. `prefix.*` stands for many.
+   * Keys of the Java class that are refused, with advice. A key is accepted with the value `only`,
+   * which asks for what the plugin does anyway. `prefix.*` matches many keys.
    */
   readonly unsupported?: Readonly<Record<string, Unsupported>>
   /** Keys that are accepted with any value, as they change no result of the Java class either. */
   readonly ignored?: readonly string[]
-  /** Rules that `keys` cannot express. It gets valid values, with their defaults. */
+  /** Checks rules that `keys` cannot express. The config has valid values and defaults. */
   check?(config: Config): readonly Problem[]
   /** A key that has no effect gets a warning in the status, unless it has its default value. */
   withoutEffect?(config: Config, place: Place): readonly WithoutEffect[]
 }
 
-/** Where in a connector a plugin is used. */
 export interface Place {
   readonly isSink: boolean
   /** The prefix of the plugin's keys, such as `key.converter.`. */
@@ -63,7 +61,7 @@ export interface Place {
 
 export interface ConnectorDefinition extends PluginDefinition {
   readonly type: 'source' | 'sink'
-  /** The hosts and folders that it would open. The config has passed `check`. */
+  /** Returns the hosts and folders that a connector with this valid config would open. */
   locations(config: Config): readonly Location[]
 }
 

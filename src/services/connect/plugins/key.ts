@@ -1,6 +1,6 @@
 import type { ConfigKey } from './definition.ts'
 
-/** For a table of keys with one on each line. */
+/** Builds a `ConfigKey` from arguments, so that a table of keys needs one line for each. */
 export const key = (
   name: string,
   type: ConfigKey['type'],
@@ -9,7 +9,7 @@ export const key = (
   more: Partial<ConfigKey> = {},
 ): ConfigKey => ({ name, type, defaultValue, documentation, ...more })
 
-/** A string, unless `more` has another type. */
+/** Builds a key of the type STRING, unless `more` has another type. */
 export const textKey = (
   name: string,
   defaultValue: string | null,

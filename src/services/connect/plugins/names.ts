@@ -9,7 +9,6 @@ export const TOPIC_NAME = {
   rule: 'up to 249 letters, digits, dots, hyphens and underscores',
 }
 
-/** The name of a class without its package. */
 export function simpleName(className: string): string {
   return className.slice(className.lastIndexOf('.') + 1)
 }

@@ -1,4 +1,4 @@
-/** What the process of a connector and a plugin expect of each other. Errors are in ../errors.ts. */
+/** The interfaces between a connector's process and its plugins. Errors are in ../errors.ts. */
 
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
@@ -12,31 +12,31 @@ import type { Config } from './definition.ts'
 export interface TaskContext {
   readonly name: string
   readonly clusterId: string
-  /** Valid, with defaults, and with the values of `${env:…}` and `${file:…}`. */
+  /** The validated config, with defaults and with `${env:…}` and `${file:…}` resolved. */
   readonly config: Config
   readonly clock: Clock
   readonly logger: Logger
   /**
-   * Aborted when the task shall end: after its last commit, unless that takes seconds. After a
-   * failure, its `reason` is that error.
+   * Aborted when the task must end, which is after its last commit unless that takes seconds. After
+   * a failure, the signal's `reason` is that error.
    */
   readonly signal: AbortSignal
-  /** Returns why an IP address must not be dialled. To be asked at each connection. */
+  /** Returns why an IP address must not be dialled. Plugins call it for each connection. */
   refuseAddress(host: string, address: string): string | undefined
-  /** Keeps to the operator's hosts and folders. */
+  /** Opens an object store, but only on hosts and in folders that the operator allows. */
   readonly openStore: OpenObjectStore
   /** Replaces what the status and the metrics show of the task, such as a snapshot's rows. */
   report(progress: JsonObject): void
 }
 
-/** As in Connect's REST API. */
+/** A source's position, in the form of Connect's REST API. */
 export interface SourceOffset {
   readonly partition: JsonObject
   readonly offset: JsonObject
 }
 
 export interface SourceBatch {
-  /** May be empty, to move the offset alone. Limited in number and bytes. */
+  /** The plugin limits the records in number and bytes. An empty batch only moves the offset. */
   readonly records: readonly ConnectRecord[]
   /**
    * The offset from which a new task would send exactly the records after these. Records without
@@ -47,23 +47,23 @@ export interface SourceBatch {
 
 export interface SourceTask {
   /**
-   * Resolves when there is something to store, or to undefined when it has ended or `signal` is
-   * aborted. It may be called again before the previous batch is committed.
+   * Resolves to the next batch, or to undefined once the source has ended or `signal` is aborted.
+   * It may be called again before the previous batch is committed.
    */
   poll(): Promise<SourceBatch | undefined>
-  /** The batches up to this one are stored, with their offset in the same transaction. */
+  /** Called when the batches up to this offset have been committed together with it. */
   committed(offset: SourceOffset): Promise<void>
   close(): Promise<void>
 }
 
-/** Called once earlier workers are fenced. */
+/** Starts a source at its stored offsets. It is called once earlier workers are fenced. */
 export type StartSource = (
   context: TaskContext,
   offsets: readonly SourceOffset[],
 ) => Promise<SourceTask>
 
 export interface SinkContext extends TaskContext {
-  /** Resolves when the record is skipped or among the dead letters. Else it rejects with `error`. */
+  /** Reports a bad record. Resolves once it is skipped or a dead letter, or else rejects. */
   reject(record: SinkRecord, error: DataError): Promise<void>
   /**
    * A small state in the cluster, for a sink whose target cannot keep one. It is removed when the
@@ -83,23 +83,22 @@ export interface SinkBatch {
 }
 
 export interface OpenedPartition extends TopicPartition {
-  /** Changes when a user changes the offset, and when the topic is another of the same name. */
+  /** An id that changes when a user alters the offset, or the topic is created again. */
   readonly offsetsVersion: string
 }
 
 export interface SinkTask {
   /**
-   * Called before the first records of these partitions, with the offset of each in the
-   * connector's group, else where a new sink begins. Resolves to where reading begins; a partition
-   * that it leaves out begins at that offset.
+   * Called before the first records of these partitions. `committed` has the group's offsets, or
+   * where a new sink begins. Resolves to the positions at which the sink wants to begin instead.
    */
   open(
     partitions: readonly OpenedPartition[],
     committed: readonly Position[],
   ): Promise<readonly Position[]>
   /**
-   * Called without records too: about once a second, and before a stop. Never twice at a time.
-   * Resolves to the positions below which all is stored, which the group then gets.
+   * Takes a batch, or an empty one about once a second and before a stop. Calls never overlap.
+   * Resolves to the positions below which everything is stored, which are then committed.
    */
   put(batch: SinkBatch): Promise<readonly Position[]>
   close(): Promise<void>
@@ -107,13 +106,13 @@ export interface SinkTask {
 
 export type StartSink = (context: SinkContext) => Promise<SinkTask>
 
-/** Its connections to a registry end with `signal`. */
+/** A converter closes its connections to a registry when `signal` is aborted. */
 export interface ConverterContext extends Pick<TaskContext, 'refuseAddress' | 'signal' | 'logger'> {
   readonly isKey: boolean
   readonly http: Pick<Http, 'client'>
 }
 
-/** Both reject or throw `DataError`. They return a promise only if they must ask a registry. */
+/** Both methods fail with `DataError`, and return a promise only to ask a registry. */
 export interface Converter {
   toBytes(topic: string, data: Data): Buffer | null | Promise<Buffer | null>
   fromBytes(topic: string, bytes: Buffer | null): Data | Promise<Data>

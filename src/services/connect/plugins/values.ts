@@ -1,8 +1,8 @@
-/** The value of one key, read as Kafka's `ConfigDef` reads it. */
+/** Parses the values of config keys as Kafka's `ConfigDef` does. */
 import { withoutBrackets } from '../../../base/host-port.ts'
 import type { ConfigKey, Location } from './definition.ts'
 
-/** `${provider:key}` or `${provider:path:key}`. `${topic}` is none. */
+/** Matches `${provider:key}` and `${provider:path:key}`, but not `${topic}`. */
 const PLACEHOLDER = /\$\{[^{}:]+:[^{}]*\}/
 const MAX_QUOTED = 200
 const RANGES = { INT: 2n ** 31n, LONG: 2n ** 63n } as const
@@ -19,12 +19,12 @@ export function listIn(text: string | undefined): string[] {
   return (text ?? '').split(',').flatMap((item) => item.trim() || [])
 }
 
-/** For a message. */
+/** Cuts a long text so that a message can quote it. */
 export function shortened(text: string): string {
   return text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}…` : text
 }
 
-/** Returns the value in its usual spelling, or what is expected. `text` is trimmed. */
+/** Returns the normalized value of the trimmed `text`, or what was expected instead. */
 export function readValue(key: ConfigKey, text: string): string | { readonly expected: string } {
   const { type, values } = key
   if (type === 'INT' || type === 'LONG') return readNumber(key, text, RANGES[type])
@@ -47,7 +47,6 @@ function readNumber({ min, max, values }: ConfigKey, text: string, range: bigint
   return isListed ? String(number) : { expected: `one of ${values?.join(', ')}` }
 }
 
-/** The host and the port of the HTTP URL in a key. */
 export function locationOfUrl(key: string, { hostname, port, protocol }: URL): Location {
   const usualPort = protocol === 'https:' ? 443 : 80
   return { key, host: withoutBrackets(hostname), port: Number(port || usualPort) }

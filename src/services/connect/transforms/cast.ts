@@ -1,6 +1,6 @@
 /**
- * Changes the types of values. A floating-point number is rounded or loses its fraction, as in Java,
- * with a warning. Any other number keeps its value or is refused, where Java would alter it.
+ * Changes the types of values. A float is rounded or loses its fraction as in Java, with a warning.
+ * Any other number keeps its value or is refused, where Java would alter it.
  */
 import { JsonNumber } from '../../../base/json/exact-json.ts'
 import { javaText } from '../converters/java-text.ts'
@@ -19,7 +19,7 @@ import { CAST_TYPES } from './kafka-definitions.ts'
 import { basicsOf, type Change, type Part, perSchema, unlessNull, type Warn } from './structs.ts'
 
 type CastType = (typeof CAST_TYPES)[number]
-/** A floating-point number, or the text of an exact one. */
+/** A floating-point number, or the text of a number that must be kept exactly. */
 type Numeric = number | string
 
 const NUMBER = /^[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d+)?$/
@@ -60,7 +60,7 @@ export function keepsDigits(given: Data, result: Data): boolean {
   return hasSameDigits(textOf(given), textOf(result))
 }
 
-/** Its errors quote no data, since they end in logs. */
+/** Converts a value to the type. The errors quote no data, since they reach logs. */
 export function castValue(data: Data, type: CastType): Value {
   const { value } = data
   if (value === null) return null
@@ -95,7 +95,7 @@ function numericOf(data: Data): Numeric {
   throw new DataError('bytes can only become a string')
 }
 
-/** Text with a fraction stands for a floating-point number, unless it has more digits than one. */
+/** Returns a float for text with a fraction that a double holds, and otherwise the text. */
 function numericOfText(text: string): Numeric {
   if (/^[-+]?(NaN|Infinity)$/.test(text)) return Number(text)
   if (!NUMBER.test(text)) throw new DataError('the text is no number')

@@ -19,7 +19,7 @@ import {
 
 const OTHER_KEYS = ['__debezium.newkey', '__debezium.oldkey']
 
-/** Changes the values of the named fields, or under the name '' the whole key or value. */
+/** Changes the values of the named fields. The name '' stands for the whole key or value. */
 export function changingValues(
   config: Config,
   part: Part,
@@ -38,7 +38,7 @@ export function changingValues(
   }
   return (record) => {
     const key = change(record.key, record)
-    // These headers have a key in its old form, to which the Postgres sink would move the row.
+    // Debezium's key headers are not transformed, and would make the Postgres sink move a row.
     const rest = record.headers.filter((header) => !OTHER_KEYS.includes(header.key))
     const areStale = rest.length < record.headers.length && javaText(key) !== javaText(record.key)
     return { ...record, key, headers: areStale ? rest : record.headers }
@@ -52,7 +52,7 @@ function ofWhole(change: Change): Change {
   }
 }
 
-/** As in Kafka, a field that a schema lacks is passed over, and one that an object lacks is null. */
+/** As in Kafka, a field missing from a schema is skipped, and one missing from JSON is null. */
 function ofFields(config: Config, changes: ReadonlyMap<string, Change>, warn: Warn): Change {
   const checkFields = checkingFields(changes.keys(), warn)
   const assemble = assembling((schema) => ({ ...basicsOf(schema), isOptional: schema.isOptional }))

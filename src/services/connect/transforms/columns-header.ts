@@ -14,21 +14,21 @@ import { operationOf } from './envelope.ts'
 import { asJson, type Change } from './structs.ts'
 
 interface Edit {
-  /** Whether it is about values in Debezium's envelope, in place of flat rows. */
+  /** True if the edit applies to values in Debezium's envelope, and false for flat rows. */
   readonly isOfEnvelopes?: boolean
   /** Returns undefined for a field that is dropped. */
   readonly rename?: (name: string) => string | undefined
   readonly changes?: ReadonlyMap<string, Change>
 }
 
-/** The headers for a new value that is not the row. */
+/** Returns the headers without `__ottla.columns`, for a value that is no longer the row. */
 export function withoutColumns({ headers }: ConnectRecord): Header[] {
   return headers.filter(({ key }) => key !== COLUMNS_HEADER)
 }
 
-/** Returns what gives the new headers of a record whose value is not changed yet. */
+/** Returns a function that takes a record before its change, and returns its new headers. */
 export function followingColumns(edit: Edit): (record: ConnectRecord) => readonly Header[] {
-  // Most events of a table have the same header.
+  // The last result is cached, since most events of a table have the same header.
   let last: { given: string; schema: Data['schema']; text: string } | undefined
   return (record) => {
     const { headers, value } = record

@@ -7,7 +7,7 @@ import { civilDate, dayAndTime, daysSince1970 } from '../data/times.ts'
 /** Literal text, or a letter and how often it is repeated. */
 type Token = string | { readonly letter: string; count: number }
 export type DateFormat = readonly Token[]
-/** Numbers by their letters. The offset of a zone is in minutes, and `S` in nanoseconds. */
+/** The parts of a time by pattern letter. A zone's offset is in minutes, `S` in nanoseconds. */
 type Fields = Record<string, number>
 
 const LETTERS = 'GyYMLwWDdFEuaHkKhmsSzZX'
@@ -20,10 +20,10 @@ const NAMES: Readonly<Record<string, readonly string[]>> = {
   ),
 }
 const OFFSET = /^(?:GMT|UTC)?([-+])([01]\d|2[0-3])(?::?([0-5]\d))?|^(?:Z|UTC|GMT)(?![-+])/
-/** After a time without a zone, any other text could change its meaning. */
+/** What may follow a time without a zone. Other text, such as `PM`, could change its meaning. */
 const HARMLESS_REST = /^[:.,\d]* ?(?:Z|UTC|GMT|[-+]00(?::?00)?)?$/
 
-/** Undefined for a pattern that Java refuses. */
+/** Parses a pattern. Returns undefined for one that Java refuses. */
 export function dateFormatOf(pattern: string): DateFormat | undefined {
   const tokens: Token[] = []
   let isQuoted = false
@@ -38,7 +38,7 @@ export function dateFormatOf(pattern: string): DateFormat | undefined {
   return isQuoted ? undefined : tokens
 }
 
-/** The nanoseconds in the last digit that a format writes. Undefined for one without seconds. */
+/** Returns the nanoseconds per last digit of a format, or undefined if it has no seconds. */
 export function resolutionOf(format: DateFormat): bigint | undefined {
   const tokens = format.filter((token) => typeof token !== 'string')
   const fraction = tokens.find(({ letter }) => letter === 'S')
@@ -46,7 +46,7 @@ export function resolutionOf(format: DateFormat): bigint | undefined {
   return tokens.some(({ letter }) => letter === 's') ? 10n ** 9n : undefined
 }
 
-/** Takes nanoseconds since 1970. */
+/** Formats nanoseconds since 1970. */
 export function formatDate(format: DateFormat, nanos: bigint): string {
   const fields = fieldsOf(nanos)
   const texts = format.map((token) => {
@@ -149,7 +149,7 @@ function readField(token: Exclude<Token, string>, next: Token | undefined, text:
     const number = names.indexOf(name) + Number(letter === 'M')
     return { number, length: begins(name) ? name.length : 3 }
   }
-  // The count of letters matters only where it tells two numbers apart.
+  // The count of letters limits the digits only if another number follows directly.
   const abuts = typeof next === 'object' && !'zZX'.includes(next.letter) && !namesOf(next)
   const [digits] = /^\d{1,9}(?!\d)/.exec(abuts ? text.slice(0, count) : text) ?? []
   if (digits === undefined) return undefined
@@ -160,7 +160,7 @@ function instantOf({ Z = 0, ...fields }: Fields): bigint | undefined {
   const { G, y = 1970, M = 1, d, D = 1, a, H, k, h, K = 0, m = 0, s = 0, S = 0 } = fields
   const date = d === undefined && 'D' in fields ? { month: 1, day: D } : { month: M, day: d ?? 1 }
   const days = daysSince1970({ year: G === 0 ? 1 - y : y, ...date })
-  // `hh` without `a` is a common slip for `HH`. Java then reads all hours right but 12.
+  // `hh` without `a` is a common slip for `HH`, so 12 is read as noon, unlike in Java.
   const hour = H ?? (k === 24 ? 0 : k) ?? (a === undefined ? (h ?? K) : ((h ?? K) % 12) + 12 * a)
   const local = (BigInt(days) * 86_400n + BigInt(hour * 3_600 + m * 60 + s)) * 10n ** 9n + BigInt(S)
   const actual = fieldsOf(local)

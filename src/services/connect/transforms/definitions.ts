@@ -1,4 +1,4 @@
-/** Debezium's transforms, and the list of all. */
+/** The definitions of Debezium's transforms, and the list of all transforms. */
 import type { PluginDefinition } from '../plugins/definition.ts'
 import { choice, textKey as key, required } from '../plugins/key.ts'
 import { listIn } from '../plugins/values.ts'

@@ -3,7 +3,7 @@ import type { Data } from '../data/schema.ts'
 import { DataError } from '../errors.ts'
 import type { Warn } from './structs.ts'
 
-/** The `op` of a change event in Debezium's envelope. Undefined for any other value. */
+/** Returns the `op` of a Debezium change event, or undefined for any other value. */
 export function operationOf(value: Data): string | undefined {
   const isEnvelope =
     value.schema === null
@@ -19,7 +19,7 @@ export function warnOfOther({ schema }: Data, warn: Warn): void {
   warn("a value that is no change event in Debezium's envelope passes unchanged")
 }
 
-/** A column that the setting `key` names. */
+/** Returns the column that the setting `key` names. Throws `DataError` if the row lacks it. */
 export function columnOf(row: Data, name: string, key: string): Data {
   const column = memberOf(row, name)
   if (column !== undefined) return column

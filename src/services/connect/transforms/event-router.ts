@@ -1,4 +1,4 @@
-/** Makes of each new row of an outbox table the event that it describes. */
+/** Debezium's EventRouter, which turns each new row of an outbox table into an event. */
 
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { keepNewest } from '../../../base/keep-newest.ts'
@@ -135,7 +135,7 @@ function reportUpdate(behavior: string | undefined, topic: string, logger: Logge
   logger[behavior === 'error' ? 'error' : 'warn']({ topic }, UPDATED)
 }
 
-/** Returns what makes a struct of the payload and other columns. */
+/** Returns a function that builds the envelope, a struct of the payload and other columns. */
 function wrapping(warn: Warn) {
   const schemas = new WeakMap<Schema, WeakMap<Schema, Map<string, Schema>>>()
   return (row: Data, members: readonly Member[], routedBy: string, version?: number): Data => {

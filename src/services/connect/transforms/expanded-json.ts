@@ -1,4 +1,4 @@
-/** Gives the JSON of an outbox its own schema, as Debezium does. */
+/** Parses the JSON payload of an outbox row and infers a schema for it, as Debezium does. */
 import { type ExactJson, isExactObject, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { RecentValues } from '../../../base/recent-values.ts'
 import { hasSameDigits, javaDouble } from '../data/java-numbers.ts'
@@ -12,7 +12,7 @@ const MAX_SCHEMA_CHARACTERS = 4 * 1024 * 1024
 
 export class JsonExpansion {
   readonly #keepsNulls: boolean
-  /** Equal schemas are one object, so that converters derive nothing twice. */
+  /** Equal schemas share one object, so that converters can reuse what they derive from it. */
   readonly #schemas = new RecentValues<Schema>(MAX_SCHEMAS, MAX_SCHEMA_CHARACTERS)
 
   constructor(keepsNulls: boolean) {
@@ -34,7 +34,7 @@ export class JsonExpansion {
     return { schema, value: typed(schema, json) }
   }
 
-  /** Of all values in one place, such as the items of a list. */
+  /** Infers one schema for values that share a place, such as the items of a list. */
   #schemaOf(all: readonly ExactJson[], name: string): Schema | undefined {
     const values = all.filter((json) => json !== null)
     if (values.length === 0) return { type: 'bytes', isOptional: true }

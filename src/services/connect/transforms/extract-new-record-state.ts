@@ -1,4 +1,4 @@
-/** Makes of a change event the row that it leaves. */
+/** Debezium's ExtractNewRecordState, which replaces a change event with its row. */
 
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { isExactObject } from '../../../base/json/exact-json.ts'
@@ -22,7 +22,7 @@ interface Reference {
 }
 
 interface Handling {
-  /** `null` keeps the row's schema, and `tombstone` has none. */
+  /** What a delete becomes. `null` keeps the row's schema, and `tombstone` has no schema. */
   readonly deletes: 'drop' | 'null' | 'tombstone' | 'rewrite'
   readonly keepsTombstones: boolean
 }
@@ -111,11 +111,11 @@ function referred(
   return data
 }
 
-/** Returns what adds `__deleted` and `add.fields` to a row. */
+/** Returns a function that adds `__deleted` and the fields of `add.fields` to a row. */
 function extending(config: Config, marksDeletes: boolean, warn: Warn) {
   const references = referencesOf(config, 'add.fields')
   const replacesNull = marksDeletes && config['replace.null.with.default'] !== 'false'
-  /** By the envelope's, so that deletes and other changes share one. */
+  /** The extended schemas, keyed by the envelope's, so that deletes and updates share one. */
   const schemas = new WeakMap<Schema, Schema>()
   return (envelope: Data, row: Data, isDelete: boolean): Data => {
     const added: (readonly [string, Data])[] = []

@@ -1,4 +1,4 @@
-/** The name of a field, or with `field.syntax.version=V2` the path of a nested one (KIP-821). */
+/** Finds a field by its name, or with `field.syntax.version=V2` by its path (KIP-821). */
 import { isExactObject } from '../../../base/json/exact-json.ts'
 import { memberOf } from '../data/members.ts'
 import { type Data, NO_DATA } from '../data/schema.ts'
@@ -6,7 +6,7 @@ import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import { noField, noStruct, orDefault, type Warn } from './structs.ts'
 
-/** Undefined if a backtick is not closed. Backticks enclose a name that has dots. */
+/** Splits a path, in which backticks enclose names with dots. An open one gives undefined. */
 export function pathOf(text: string, config: Config): string[] | undefined {
   if (config['field.syntax.version'] !== 'V2') return [text]
   const steps: string[] = []
@@ -28,7 +28,7 @@ export function pathOf(text: string, config: Config): string[] | undefined {
   return enclosed === undefined ? steps : undefined
 }
 
-/** A field that a schema lacks is a `DataError`. One that an object lacks is null, with a warning. */
+/** A field missing from a schema is a `DataError`. One missing from JSON is null, and warns. */
 export function fieldReader(text: string, config: Config, warn: Warn): (data: Data) => Data {
   const path = pathOf(text, config) ?? [text]
   const step = (outer: Data, name: string): Data => {

@@ -51,7 +51,7 @@ export function insertField(config: Config, part: Part, warn: Warn): Transform {
       ({ name, schema, read }): Member => [name, { schema, value: read(record) }],
     )
     if (data.schema !== null) return assemble(data, [...own, ...added])
-    // In an object, a new field replaces one of its name.
+    // In JSON without a schema, an inserted field replaces an existing one of the same name.
     return assemble(data, [...new Map([...own, ...added.filter(([, it]) => it.value !== null)])])
   }
   return unlessNull(part, changing(part, insert))
@@ -64,7 +64,7 @@ function offsetOf({ origin }: ConnectRecord): number {
   )
 }
 
-/** A record in a topic has -1 if it has none. */
+/** Returns a record's timestamp, or null if it has none, which Kafka stores as -1. */
 export function timestampOf({ timestampMs = -1 }: ConnectRecord): number | null {
   return timestampMs < 0 ? null : timestampMs
 }
@@ -91,7 +91,6 @@ export function replaceField(config: Config, part: Part, warn: Warn): Transform 
   })
 }
 
-/** The two sides of `a:b`. */
 export function pairIn(entry: string): [string, string] {
   const [first = '', second = ''] = entry.split(':')
   return [first.trim(), second.trim()]

@@ -19,7 +19,7 @@ import {
 
 type Join = (outer: string, name: string) => string
 
-/** Each field repeats the names around it, so a small record could become a huge one. */
+/** Joined names are limited, as each repeats its parents' names and could inflate a record. */
 const MAX_NAME_LENGTH = 1_000
 
 export function flatten({ delimiter = '.' }: Config, part: Part): Transform {

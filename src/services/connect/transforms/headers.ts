@@ -1,4 +1,3 @@
-/** Kafka's transforms of headers. */
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'

@@ -1,4 +1,4 @@
-/** Sends several tables to one topic. Their schemas get its name, and their keys name the table. */
+/** Routes several tables to one topic, renames their schemas, and adds the table to keys. */
 import { NO_DATA, type Schema } from '../data/schema.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'

@@ -1,4 +1,4 @@
-/** Replaces values by the empty one of their type, or by a given one. Null stays null. */
+/** Replaces values with the empty value of their type, or with a given one. Null stays null. */
 import { type ExactJson, isList, JsonNumber } from '../../../base/json/exact-json.ts'
 import { unscaledBytes, unscaledFromText } from '../data/decimals.ts'
 import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../data/logical-types.ts'

@@ -51,13 +51,13 @@ const TRANSFORMS: Readonly<Record<string, Open>> = {
   TimestampConverter: timestampConverter,
   TimestampRouter: timestampRouter,
   ToLogicalTopicRouter: logicalTopicRouter,
-  // The releases that had this name dropped deletes by default.
+  // The Debezium releases that used this name dropped deletes by default.
   UnwrapFromEnvelope: (config, _, warn) =>
     extractNewRecordState({ 'delete.handling.mode': 'drop', ...config }, warn),
   ValueToKey: (config, _, warn) => valueToKey(config, warn),
 }
 
-/** Takes the full name of the class, and its own keys with their defaults. */
+/** Creates a transform from its full class name and its unprefixed keys with defaults. */
 export function openTransform(
   className: string,
   config: Config,

@@ -5,7 +5,7 @@ import { compileRe2, RE2JSException } from '../../../base/re2.ts'
 import { ConnectError } from '../errors.ts'
 import type { Config, Problem } from '../plugins/definition.ts'
 
-/** Of the keys for the pattern and the replacement. */
+/** The names of the config keys that hold the pattern and the replacement. */
 export type RenamingKeys = readonly [regex: string, replacement: string]
 
 const MAX_NAMES = 10_000
@@ -32,7 +32,7 @@ export function checkRenaming(config: Config, keys: RenamingKeys): Problem[] {
   }
 }
 
-/** A name stays as it is unless the pattern matches all of it. */
+/** Returns a function that renames what the pattern matches whole, and keeps other names. */
 export function renaming(config: Config, keys: RenamingKeys): (name: string) => string {
   const [regexKey, replacementKey] = keys
   const pattern = compiled(regexKey, config[regexKey] ?? '')
@@ -46,7 +46,7 @@ export function renaming(config: Config, keys: RenamingKeys): (name: string) => 
         return [named[name] ?? 0]
       }
       if (digits === undefined) return [escaped ?? text]
-      // Java takes as many digits as make the number of a group.
+      // As in Java, `$12` uses as many digits as form the number of an existing group.
       let length = Math.min(digits.length, digits.search(/[^0]|$/) + MAX_GROUP_DIGITS)
       while (length > 0 && Number(digits.slice(0, length)) > pattern.groupCount()) length--
       if (length === 0) throw refuse(`names ${text}, but the pattern has fewer groups`)
@@ -62,13 +62,13 @@ export function renaming(config: Config, keys: RenamingKeys): (name: string) => 
   })
 }
 
-/** Returns what tells whether the pattern in this key matches all of a name. */
+/** Returns a function that tests whether the pattern in this key matches a whole name. */
 export function matching(config: Config, key: string): (name: string) => boolean {
   const pattern = compiled(key, config[key] ?? '')
   return remembering((name) => pattern.matches(name))
 }
 
-/** Keeps the results for recent names of topics. */
+/** Caches the results of a function for recent topic names. */
 export function remembering<Result>(derive: (name: string) => Result): (name: string) => Result {
   const known = new Map<string, Result>()
   return (name) => {

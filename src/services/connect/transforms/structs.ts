@@ -1,4 +1,4 @@
-/** Takes a struct, or an object without a schema, apart into its fields, and puts one together. */
+/** Splits a struct, or a JSON object without a schema, into its fields, and builds new ones. */
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../base/json/exact-json.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
@@ -29,7 +29,7 @@ export function unlessNull(part: Part, transform: Transform): Transform {
   return (record) => (record[part].value === null ? record : transform(record))
 }
 
-/** Derives once from each schema, so that records of one shape keep sharing their schema. */
+/** Caches a function's result for each schema, so records of one shape keep sharing a schema. */
 export function perSchema<Derived>(derive: (schema: Schema) => Derived) {
   const known = new WeakMap<Schema, Derived>()
   return (schema: Schema): Derived => getOrMake(known, schema, () => derive(schema))
@@ -44,7 +44,7 @@ export function orDefault(data: Data, config: Config): Data {
   return { schema, value: schema.defaultValue ?? null }
 }
 
-/** The fields of a struct that is null are null. Throws `DataError` for data without fields. */
+/** Returns all fields, which are null in a null struct. Throws `DataError` for other data. */
 export function membersOf(data: Data, config: Config): Member[] {
   if (data.schema === null) {
     if (!isExactObject(data.value)) throw noStruct(data)
@@ -88,7 +88,7 @@ export function noStruct({ schema }: Pick<Data, 'schema'>): DataError {
   )
 }
 
-/** What Kafka's transforms keep of a schema that they change. */
+/** Returns the annotations that Kafka's transforms keep when they change a schema. */
 export function basicsOf({ name, version, doc, parameters }: Schema): Annotations {
   return { isOptional: false, name, version, doc, parameters }
 }
@@ -96,8 +96,8 @@ export function basicsOf({ name, version, doc, parameters }: Schema): Annotation
 export const unnamed = (): Annotations => ({ isOptional: false })
 
 /**
- * Returns what makes a struct of members, or an object if `from` has no schema. The names and
- * schemas of the members must depend only on the schema of `from`.
+ * Returns a function that builds a struct from members, or a JSON object if `from` has no schema.
+ * The names and schemas of the members must depend only on the schema of `from`.
  */
 export function assembling(annotationsOf: (from: Schema) => Annotations = basicsOf) {
   const schemas = new WeakMap<Schema, Schema>()

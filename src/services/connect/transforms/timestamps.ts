@@ -46,7 +46,7 @@ export function timestampConverter(config: Config, part: Part, warn: Warn): Tran
       warn('the target cuts digits from the fraction of a second')
     }
     const converted = { schema, value: nanos === null ? null : write(nanos) }
-    // JSON has no type for times, and a bare number would not say that it is one.
+    // Without a schema, a time becomes ISO 8601 text, since a number would not look like one.
     return data.schema === null && schema.name
       ? { schema: null, value: javaText(converted) }
       : converted
@@ -81,7 +81,7 @@ function reader(config: Config, unit: bigint, warn: Warn) {
       if (logical && (logical.kind === 'date' ? INFINITE_DAYS : INFINITE_UNITS).has(value)) {
         throw new DataError('an infinite time cannot be converted')
       }
-      // Kafka knows only its own types, and takes Debezium's microseconds for `unix.precision`.
+      // A logical type has its own unit. Kafka applies `unix.precision` to Debezium's types.
       const own = unitOf(logical)
       if (own !== undefined) checkUnit(own)
       if (own !== undefined || schema.type === 'int64') return BigInt(value) * (own ?? unit)
@@ -95,7 +95,7 @@ function unitOf(logical: LogicalType | undefined): bigint | undefined {
   return logical && 'digits' in logical ? 10n ** BigInt(9 - logical.digits) : undefined
 }
 
-/** Reads what an earlier TimestampConverter has put into JSON. */
+/** Parses the ISO 8601 text that an earlier TimestampConverter writes into plain JSON. */
 function isoNanos(text: string): bigint | undefined {
   return instantNanos(text) ?? instantNanos(`${text}T00:00Z`) ?? instantNanos(`1970-01-01T${text}`)
 }

@@ -1,4 +1,4 @@
-/** `producer.override.*` and `consumer.override.*` (KIP-458). */
+/** The keys `producer.override.*` and `consumer.override.*` of a connector (KIP-458). */
 import type { ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 import { choice, key } from '../plugins/key.ts'
 
@@ -7,7 +7,7 @@ export const REQUEST_SIZE_KEY = 'producer.override.max.request.size'
 export const RESET_KEY = 'consumer.override.auto.offset.reset'
 export const ISOLATION_KEY = 'consumer.override.isolation.level'
 
-/** For the records of a source, and the dead letters of a sink. */
+/** The producer keys, which apply to a source's records and to a sink's dead letters. */
 export const OF_PRODUCER: readonly ConfigKey[] = [
   key(COMPRESSION_KEY, 'STRING', null, 'For the records that it writes.', {
     values: ['none', 'gzip', 'snappy', 'lz4', 'zstd'],
@@ -32,7 +32,7 @@ const OF_CONNECTIONS = [
 ]
 const TUNING = {
   producer: [
-    // Records are always written once, to all replicas in sync, which is the most that these ask.
+    // These four keys are ignored: records are always written once, to all in-sync replicas.
     'acks',
     'enable.idempotence',
     'retries',
@@ -58,14 +58,14 @@ const TUNING = {
   ],
 }
 
-/** They change neither which records move nor where they go. */
+/** The overrides that are ignored, since they change neither which records move nor where. */
 export const TUNING_OVERRIDES = Object.entries(TUNING).flatMap(([client, names]) =>
   [...names, ...OF_CONNECTIONS].map((name) => `${client}.override.${name}`),
 )
 
 const OWN_CLIENT = { advice: 'a connector uses the connection and the settings of its worker' }
 
-/** Another login, cluster, group or transactional id would get round the rights of its owner. */
+/** Other overrides are refused, since another login or group would bypass the owner's rights. */
 export const REFUSED_OVERRIDES: PluginDefinition['unsupported'] = {
   'consumer.override.enable.auto.commit': { only: 'false' },
   'consumer.override.group.id': { advice: 'the group of a sink is connect-NAME' },

@@ -119,14 +119,14 @@ export const COMMON_KEYS: Readonly<Record<ConnectorDefinition['type'] | 'unknown
   },
 }
 
-/** What Connect reads among the keys of a converter. */
+/** The keys that are accepted for every converter. */
 export const OF_CONVERTERS: KeySet = {
   keys: [],
-  // Often left over from another converter.
+  // These keys are often left over from another converter.
   ignored: ['schemas.enable', 'schema.registry.url'],
 }
 
-/** The same for a transform. */
+/** The keys that every transform has. */
 export const OF_TRANSFORMS: KeySet = {
   keys: [
     { name: 'type', type: 'CLASS', documentation: 'The class of the transform.' },

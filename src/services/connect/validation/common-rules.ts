@@ -1,4 +1,4 @@
-/** What Connect's common keys mean, and the rules among them. */
+/** Reads the keys that all connectors have, and checks the rules among them. */
 
 import type { Config, Problem } from '../plugins/definition.ts'
 import { CONNECTOR_NAME, TOPIC_NAME } from '../plugins/names.ts'

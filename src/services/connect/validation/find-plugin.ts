@@ -6,7 +6,7 @@ import { shortened } from '../plugins/values.ts'
 const APICURIO =
   "Ottla does not have Apicurio's converters. Use io.confluent.connect.avro.AvroConverter, with Apicurio's API for Confluent's clients as its schema.registry.url: http://HOST:8080/apis/ccompat/v7. Other clients of the topic must use Confluent's wire format too."
 
-/** As in Connect: by its class, also without the package, and then without the word for its kind. */
+/** Finds a plugin by its class. As in Connect, the package and `Connector` may be left out. */
 export function findPlugin<Definition extends PluginDefinition>(
   definitions: readonly Definition[],
   name: string,
@@ -19,7 +19,7 @@ function namesOf({ className }: PluginDefinition): string[] {
   return [className, simple, simple.replace(/(?<=.)(Connector|Converter)$/, '')]
 }
 
-/** Says what there is in place of a class that `findPlugin` does not find. */
+/** Returns advice for a class that `findPlugin` does not find, with the available classes. */
 export function whatThereIs(definitions: readonly PluginDefinition[], name: string): string {
   if (name.includes('apicurio')) return APICURIO
   const isOfParts = findPlugin(definitions, `${name}$Value`) !== undefined
@@ -32,7 +32,7 @@ export function whatThereIs(definitions: readonly PluginDefinition[], name: stri
   return `Ottla does not have it${hint} It has ${all.join(', ')}. Kafka Connect itself runs all others against Ottla.`
 }
 
-/** Begins as Connect's message does, by which clients know it. */
+/** Returns the error for an unknown class. Clients recognize Connect's first words in it. */
 export function unknownConnector(definitions: readonly PluginDefinition[], name: string): string {
   const what = `Failed to find any class that implements Connector and which name matches ${shortened(name)}`
   const webhooks = [/http/i, /sink/i].every((word) => word.test(shortened(name)))

@@ -14,15 +14,15 @@ import type { KeySet } from './common-keys.ts'
 
 /** The keys of one plugin in the config of a connector. */
 export interface Section {
-  /** Such as `transforms.unwrap.`. */
+  /** The prefix of the plugin's keys, such as `transforms.unwrap.`. */
   readonly prefix: string
-  /** Without the prefix. */
+  /** The keys that the user has set, without the prefix. */
   readonly given: ReadonlyMap<string, string>
-  /** Undefined if its class is unknown: then no key is refused. */
+  /** The definition is undefined for an unknown class, and then no key is refused. */
   readonly definition: PluginDefinition | undefined
   readonly common: KeySet
   readonly isSink: boolean
-  /** Whether the values have the text for which placeholders stood. */
+  /** True if placeholders such as `${env:…}` have been replaced with their values. */
   readonly isResolved: boolean
   readonly budget: PatternBudget | undefined
 }
@@ -101,13 +101,13 @@ export function readKeys(section: Section): ParsedKeys {
   return { config, keys: named, problems, warnings }
 }
 
-/** In the words of Kafka. */
+/** Returns the problem of an invalid value, worded as in Kafka. */
 export function invalid(key: string, value: string, reason: string): Problem {
   const shown = shortened(withoutPasswords(value))
   return { key, message: `Invalid value ${shown} for configuration ${key}: ${reason}` }
 }
 
-/** Never quotes the value: that of a misspelt key may be a password. */
+/** Returns why an unlisted key is refused. It never quotes the value, a possible password. */
 function refusalOf(
   { prefix, definition, common }: Section,
   name: string,

@@ -4,13 +4,13 @@ import type { TopicGroup } from './topic-groups.ts'
 
 export interface Configured<Definition extends PluginDefinition = PluginDefinition> {
   readonly definition: Definition
-  /** Without prefix, with defaults, trimmed, and with listed values spelt as in the definition. */
+  /** The plugin's keys without their prefix, with defaults and with normalized values. */
   readonly config: Config
 }
 
 export interface Settings {
   readonly name: string
-  /** Its config has Connect's common keys too. */
+  /** The connector's own config, which includes the keys that all connectors have. */
   readonly connector: Configured<ConnectorDefinition>
   readonly keyConverter: Configured
   readonly valueConverter: Configured
@@ -20,7 +20,7 @@ export interface Settings {
   })[]
   /** Sentences about the keys that have no effect. */
   readonly warnings: readonly string[]
-  /** A sink has one of these two. */
+  /** A sink has either `topics` or `topicsRegex`. */
   readonly topics: readonly string[]
   readonly topicsRegex: string | undefined
   readonly errors: {
@@ -31,6 +31,6 @@ export interface Settings {
       | { readonly topic: string; readonly replicationFactor: number; readonly hasHeaders: boolean }
       | undefined
   }
-  /** For the topics that a source creates. */
+  /** The settings for the topics that a source creates. */
   readonly topicGroups: readonly TopicGroup[]
 }

@@ -13,7 +13,7 @@ export interface Plugins {
   readonly predicates: readonly PluginDefinition[]
 }
 
-/** Of two classes with the same short name, the first is meant. */
+/** All built-in plugins. If two classes have the same short name, it means the first. */
 export const PLUGINS: Plugins = {
   connectors: [postgresSource, postgresSink, confluentPostgresSink, s3Sink],
   converters: CONVERTERS,

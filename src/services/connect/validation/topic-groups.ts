@@ -7,13 +7,13 @@ import { invalid } from './read-keys.ts'
 import { topicPattern } from './topic-pattern.ts'
 
 export interface TopicGroup {
-  /** Patterns for whole names. */
+  /** `include` and `exclude` are regular expressions that must match a topic's whole name. */
   readonly include: string
   readonly exclude: string
   /** -1 stands for the broker's default. */
   readonly partitions: number
   readonly replicationFactor: number
-  /** The broker checks these, when a topic is created. */
+  /** The topic configs, which only the broker checks, when it creates a topic. */
   readonly configs: Config
 }
 
@@ -56,15 +56,15 @@ const DEFAULT_GROUP: PluginDefinition = {
   unsupported: { include: { only: '.*' }, exclude: { only: '' } },
 }
 
-/** The keys that every source has. */
+/** The keys `topic.creation.default.*`, which every source has. */
 export const OF_DEFAULT_GROUP = DEFAULT_GROUP.keys.map((each) => ({
   ...each,
   name: `topic.creation.${DEFAULT}.${each.name}`,
 }))
 
 /**
- * Returns the groups of `list` in its order, and then the default one. As in Connect, a group
- * inherits the two counts from that, and no other setting.
+ * Returns the groups of `list` in order, and then the default group. As in Connect, a group
+ * inherits only the partitions and the replication factor from the default group.
  */
 export function readTopicGroups(list: string | undefined, reader: ConfigReader): TopicGroup[] {
   const names = [...new Set(listIn(list))].filter((name) => name !== DEFAULT)
@@ -74,7 +74,7 @@ export function readTopicGroups(list: string | undefined, reader: ConfigReader):
     return []
   }
   names.push(DEFAULT)
-  // The keys of `a.b` begin like those of `a`.
+  // Longer names take their keys first, since the prefix of `a` also matches those of `a.b`.
   const longestFirst = names.toSorted((one, other) => other.length - one.length)
   const groups = new Map(longestFirst.map((name) => [name, readGroup(name, reader)]))
   return names.map((name) => {
@@ -89,7 +89,7 @@ export function readTopicGroups(list: string | undefined, reader: ConfigReader):
   })
 }
 
-/** Returns what finds the first group that has a topic. Only a connector's process may call that. */
+/** Returns a lookup of a topic's group. It may be slow, so only a connector's process calls it. */
 export function groupFinder(
   groups: readonly TopicGroup[],
 ): (topic: string) => TopicGroup | undefined {

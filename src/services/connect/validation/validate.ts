@@ -21,33 +21,32 @@ export interface ValidateOptions {
   /** The worker's `key.converter`, `value.converter` and their prefixed keys. */
   readonly defaults?: Config | undefined
   /**
-   * The config with the values of its placeholders, which no problem then quotes. Without it, values
-   * with a placeholder are not checked, and are in the settings as they are.
+   * The config with its placeholders resolved, whose values no problem then quotes. Without it,
+   * values with a placeholder are not checked, and are in the settings as they are.
    */
   readonly resolved?: Config | undefined
   readonly plugins?: Plugins | undefined
-  /** For a config that a request brings. A stored one may have patterns of any total size. */
+  /** Limits the total size of the patterns in a request. A stored config has no such limit. */
   readonly budget?: PatternBudget | undefined
 }
 
 export interface Validation {
-  /** Undefined if `connector.class` is unknown. */
   readonly definition: ConnectorDefinition | undefined
-  /** All that apply to this config, those of converters and transforms with their prefixes. */
+  /** All keys that apply to this config, those of converters and transforms with prefixes. */
   readonly keys: readonly ConfigKey[]
   /** Each message names its key. */
   readonly problems: readonly Problem[]
-  /** Undefined if there are problems. */
+  /** The settings are undefined if there are problems. */
   readonly settings: Settings | undefined
 }
 
-/** Of transforms, and of predicates. */
+/** A connector may have this many transforms, and as many predicates. */
 const MAX_ALIASES = 100
 const OF_PREDICATES: KeySet = {
   keys: [{ name: 'type', type: 'CLASS', documentation: 'The class of the predicate.' }],
 }
 
-/** Opens nothing, and so does not know whether a host or a password is right. */
+/** Checks a config without opening anything, so a wrong host or password goes unnoticed. */
 export function validate(config: Config, options: ValidateOptions = {}): Validation {
   const { defaults = {}, resolved, plugins = PLUGINS, budget } = options
   const given = resolved ?? config
@@ -146,7 +145,7 @@ class Reader {
       this.#take(`${kind}.`)
       return []
     }
-    // The keys of `a.b` begin like those of `a`.
+    // Longer aliases take their keys first, since the prefix of `a` also matches `a.b`'s keys.
     const longestFirst = aliases.toSorted((one, other) => other.length - one.length)
     const keysOf = new Map(longestFirst.map((alias) => [alias, this.#take(`${kind}.${alias}.`)]))
     for (const name of this.#take(`${kind}.`).keys()) {
@@ -219,14 +218,14 @@ function withPrefix(entries: Iterable<[string, string]>, prefix: string): [strin
   )
 }
 
-/** Names the key, and puts placeholders back in place of their values, which may be secrets. */
+/** Adds the key to a message, and replaces resolved values, which may be secret, in it. */
 function asShown(
   { key, message }: Problem,
   replaced: readonly [string, string][],
   resolved: Config,
 ): Problem {
   const whole = message.includes(key) || key === 'connector.class' ? message : `${key}: ${message}`
-  // Every second piece is a placeholder. It is not searched again, or the text could grow each time.
+  // Every second piece is a placeholder, which is not searched again lest the text grow.
   let pieces = [whole]
   for (const [name, written] of replaced) {
     const value = resolved[name]?.trim()
@@ -234,7 +233,7 @@ function asShown(
     const hidden = pieces.flatMap((piece, index) =>
       index % 2 === 0 ? replacingWords(piece, value, shortened(written)) : piece,
     )
-    // It may quote a part of the value.
+    // The message may quote just a part of the secret, so it is replaced as a whole.
     if (name === key && hidden.length === pieces.length && !whole.includes(' supported')) {
       return invalid(
         key,
