@@ -1,16 +1,16 @@
-/** A config as JSON, in requests and in files. */
+/** Reads a connector's config from the JSON of a request or a file. */
 import { type ExactJson, isExactObject, JsonNumber } from '../../../base/json/exact-json.ts'
 import type { Config } from '../plugins/definition.ts'
 import { shortened } from '../plugins/values.ts'
 
-/** The message quotes no value. */
+/** Thrown for JSON that is not a config. The message quotes no value, as it may be secret. */
 export class ConfigShapeError extends Error {
   override readonly name = 'ConfigShapeError'
 }
 
 const MAX_KEYS = 1_000
 
-/** Null removes a key. Numbers and booleans become text, as in Connect. Throws `ConfigShapeError`. */
+/** Reads changes to a config, where null removes a key. Numbers and booleans become text. */
 export function patchIn(json: ExactJson | undefined): Record<string, string | null> {
   if (!isExactObject(json)) {
     throw new ConfigShapeError('a config is a JSON object, such as {"connector.class": "…"}')
@@ -20,7 +20,6 @@ export function patchIn(json: ExactJson | undefined): Record<string, string | nu
   return Object.fromEntries(entries.map(([key, value]) => [key, textOf(key, value)]))
 }
 
-/** Throws `ConfigShapeError`. */
 export function configIn(json: ExactJson | undefined): Config {
   const entries = Object.entries(patchIn(json)).map(([key, value]) => {
     if (value !== null) return [key, value] as const

@@ -1,4 +1,4 @@
-/** Creating, reading, changing and deleting connectors. */
+/** The routes that create, read, change and delete connectors. */
 
 import { type ExactJson, isExactObject, member } from '../../../base/json/exact-json.ts'
 import { HttpError } from '../../../http/http-error.ts'

@@ -1,4 +1,4 @@
-/** A connector in the forms of the REST API. */
+/** Converts a connector's description to the answers of the REST API. */
 
 import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import { version } from '../../../base/version.ts'
@@ -48,7 +48,7 @@ export function progressData(connector: ConnectorDescription): ProgressData {
   }
 }
 
-/** The two kinds of workers do not run each other's connectors. */
+/** Says which kind of worker an unassigned connector needs: standalone, or in a broker. */
 function waitsFor({ state, connector, owner }: ConnectorDescription): string[] {
   if (state !== 'UNASSIGNED' || connector.worker_id !== '') return []
   const kind = owner === null ? 'of ottla connect' : 'in a broker (--with connect)'

@@ -1,4 +1,4 @@
-// What the REST API answers. The commands and the console's page have the same types.
+// The types of the REST API's answers, which the commands and the console's page use too.
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 import type { StateData } from '../runtime/states.ts'
@@ -17,11 +17,11 @@ export interface InfoData {
   readonly type: string
 }
 
-/** What Ottla reports beyond Kafka Connect. Strict clients would refuse it within the status. */
+/** What Ottla reports beyond Kafka Connect. It is apart from the status for strict clients. */
 export interface ProgressData {
-  /** Of a source until it follows the changes, such as `connecting`. */
+  /** What a source does before it streams changes, such as `connecting`. */
   readonly phase: string | null
-  /** Of a source, while it reads what the tables had. */
+  /** The progress of a source's snapshot, while it takes one. */
   readonly snapshot: {
     readonly table: string | null
     readonly rows: number
@@ -29,20 +29,19 @@ export interface ProgressData {
   } | null
   /** The records that a source has written, or a sink has taken. */
   readonly records: number
-  /** Bad records that it has tolerated. */
+  /** The number of bad records that the connector has tolerated. */
   readonly skipped: number
-  /** Of a sink: records that it has not stored yet. */
+  /** The number of records that a sink has not stored yet. */
   readonly lag: number | null
-  /** Of a source: how much of its log the database keeps for it. */
+  /** The bytes of write-ahead log that the database keeps for a source. */
   readonly lagBytes: number | null
-  /** A failure that may pass, for which it tries again. */
+  /** The temporary failure after which the connector is retrying, or what it waits for. */
   readonly problem: string | null
-  /** What does not stop it, but needs a look. */
   readonly warnings: readonly string[]
   readonly restarts: number
-  /** Whose rights it has. Null for a connector of `ottla connect`. */
+  /** The user whose rights the connector has. It is null for one of `ottla connect`. */
   readonly owner: string | null
-  /** The others who have changed its config. It needs their rights too. */
+  /** The other users who have changed the config. The connector needs their rights too. */
   readonly editors: readonly string[]
   /** All that the task has reported. */
   readonly details: JsonObject
@@ -55,12 +54,12 @@ export interface ExpandedData {
   readonly progress?: ProgressData
 }
 
-/** For the pages of the console. It has no config. */
+/** A connector as the console's pages show it, without its config. */
 export interface ConnectorData {
   readonly status: StatusData
   readonly progress: ProgressData
   readonly className: string
-  /** Of a sink: the topics that it names. */
+  /** The topics that a sink's config names. */
   readonly reads: readonly string[]
   readonly deadLetters: string | null
   readonly lastError: { readonly message: string; readonly time: number } | null

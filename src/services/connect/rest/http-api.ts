@@ -20,7 +20,7 @@ import { health, WORKER_ROUTES } from './worker-routes.ts'
 const ROUTES = [...WORKER_ROUTES, ...CONFIG_ROUTES, ...STATE_ROUTES]
 const STATUSES = { invalid: 400, denied: 403, limit: 429, unavailable: 503 } as const
 
-/** The REST API of Kafka Connect. What is a mistake of the client is never a 500, as it is there. */
+/** The REST API of Kafka Connect. Unlike there, a client's mistake never gets the status 500. */
 export function connectApi(
   worker: ApiContext,
   security: ListenerSecurity,
@@ -79,7 +79,7 @@ async function answered(handle: RouteHandler, request: Request): Promise<Answer>
   }
 }
 
-/** Undefined for a bug. */
+/** Returns the HTTP error for an expected failure, or undefined if the error is a bug. */
 export function connectRefusalFor(error: unknown): HttpError | undefined {
   if (error instanceof ConfigShapeError) return new HttpError(400, error.message)
   if (error instanceof JobError) return new HttpError(STATUSES[error.failure.kind], error.message)

@@ -11,7 +11,7 @@ import { named } from './config-routes.ts'
 import { connectRefusalFor } from './http-api.ts'
 import { jsonIn } from './request.ts'
 
-/** Connectors for the console, which gets no secret of a config, also not in an error. */
+/** Gives the console access to connectors, with secrets hidden in configs and in errors. */
 export function connectOffer(
   connectors: Connectors,
   defaults: Config,
@@ -32,7 +32,7 @@ export function connectOffer(
       } catch (error) {
         const refusal = connectRefusalFor(error)
         if (refusal === undefined) throw error
-        // A message quotes only the beginning of a long value.
+        // A message may quote a whole secret, or only the beginning of a long one.
         const shown = shownConfig(stored, defaults)
         const secrets = Object.entries(stored).flatMap(([key, value]) =>
           shown[key] === value ? [] : [value, shortened(value.trim())],
@@ -44,7 +44,7 @@ export function connectOffer(
   }
 }
 
-/** The config comes as a text, so that its numbers keep their digits. */
+/** Parses the config, which is sent as text to keep its digits, and restores hidden values. */
 function configOf({ name, json: { config: body } }: Order, stored: Config): Config {
   if (typeof body !== 'string') throw new HttpError(400, 'config must be a text')
   const entries = Object.entries(configIn(jsonIn({ body }))).map(([key, value]) => {

@@ -1,4 +1,4 @@
-/** Plugins, their keys and the results of validation, in the forms of Connect's REST API. */
+/** Converts the keys of plugins and the results of validation to the REST API's answers. */
 import { groupBy } from '../../../base/group-by.ts'
 import { shownValue } from '../../../base/secrets.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
@@ -21,7 +21,7 @@ export function validationData(
 ): ValidationData {
   const problemsOf = groupBy(problems, ({ key }) => key)
   const known = new Map(keys.map((key) => [key.name, key]))
-  // Clients look for errors only here. The value of a misspelt key may be a password.
+  // Unknown keys are listed to carry their errors, as passwords, since they may be one.
   for (const name of problemsOf.keys()) {
     if (known.has(name)) continue
     known.set(name, { name, type: 'PASSWORD', defaultValue: null, documentation: 'Not supported.' })

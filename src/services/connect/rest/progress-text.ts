@@ -1,10 +1,10 @@
-// For the commands and the console's page.
+// Puts a connector's status into words, for the commands and the console's page.
 import type { State } from '../runtime/states.ts'
 import type { ProgressData, StatusData } from './data.ts'
 
 const counted = (number: number) => number.toLocaleString('en-US')
 
-/** One state for a connector and its tasks: Connect calls one RUNNING whose tasks have failed. */
+/** Combines the states of a connector and its tasks, since it stays RUNNING if they fail. */
 export function stateOf({ connector, tasks }: StatusData): State {
   const states = [connector, ...tasks].map(({ state }) => state)
   if (states.includes('FAILED')) return 'FAILED'
@@ -17,11 +17,11 @@ export function causeOf({ connector, tasks }: StatusData): string | undefined {
   return [connector, ...tasks].find(({ state }) => state === 'FAILED')?.trace
 }
 
-/** What a source does before it follows the changes. */
+/** Describes what a source does before it streams changes, such as taking a snapshot. */
 export function phaseText({ phase, snapshot }: ProgressData): string | undefined {
   if (snapshot === null) return phase ?? undefined
   const { table, rows, estimatedRows } = snapshot
-  // It is from the database's statistics, and may be too low.
+  // The estimate comes from the database's statistics, and may be too low.
   const isKnown = estimatedRows !== null && estimatedRows > rows
   const share = isKnown
     ? ` of about ${counted(estimatedRows)} rows (${Math.floor((100 * rows) / estimatedRows)} %)`

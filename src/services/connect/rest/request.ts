@@ -1,6 +1,5 @@
 import { checkJsonLimits, JsonLimitError } from '../../../base/json/json.ts'
 
-/** What a route gets, and what it returns. */
 
 import { type ExactJson, parseExactJson } from '../../../base/json/exact-json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -17,12 +16,12 @@ export interface ApiContext {
 
 export interface Request extends ApiContext {
   readonly caller: Caller
-  /** Of a connector, a plugin or a logger. */
+  /** The name in the path, which is that of a connector, a plugin or a logger. */
   readonly name: string
   readonly task: string
   readonly query: URLSearchParams
   readonly body: string
-  /** Adds to the line in the log. */
+  /** Adds fields to the log line of this request. */
   note(fields: object): void
 }
 
@@ -41,7 +40,6 @@ export function ok(json: unknown): Answer {
   return { status: 200, json }
 }
 
-/** Throws `HttpError`. */
 export function jsonIn({ body }: Pick<Request, 'body'>): ExactJson {
   if (body.trim() === '') throw new HttpError(400, 'The request needs a body in JSON')
   try {

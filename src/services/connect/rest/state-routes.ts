@@ -1,4 +1,4 @@
-/** The state of a connector, its topics and its offsets. */
+/** The routes for a connector's state, topics and offsets. */
 
 import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
 import { HttpError } from '../../../http/http-error.ts'
@@ -42,7 +42,7 @@ const adopt: RouteHandler = async ({ connectors, caller, name }) =>
   ok(statusData(await connectors.adopt(caller, name)))
 
 const topics: RouteHandler = async ({ connectors, caller, name }) => {
-  // As in Kafka Connect, one that does not exist has none.
+  // As in Kafka Connect, a connector that does not exist has an empty list of topics.
   const used = await connectors.topics(caller, name).catch((error: unknown) => {
     if (error instanceof HttpError && error.status === 404) return []
     throw error

@@ -1,4 +1,4 @@
-/** What a worker is, and what it has: plugins and loggers. */
+/** The routes for a worker's version, health, plugins and loggers. */
 
 import { isExactObject, member } from '../../../base/json/exact-json.ts'
 import { version } from '../../../base/version.ts'
@@ -20,7 +20,7 @@ import {
   type RouteHandler,
 } from './request.ts'
 
-/** Whose API this is. Clients enable their commands by it. */
+/** The version of Kafka Connect whose API this is. Clients enable their commands by it. */
 const KAFKA_VERSION = '4.4.0'
 const ALL_PLUGINS = [
   ...PLUGINS.connectors,
@@ -34,7 +34,7 @@ const root: RouteHandler = async ({ client }) => {
   return ok({ version: KAFKA_VERSION, commit: `ottla-${version}`, kafka_cluster_id: clusterId })
 }
 
-/** KIP-1017. It tells nothing else, since probes ask without a login. */
+/** Answers `/health` (KIP-1017). It reveals no details, since it needs no login. */
 export async function health({ client, whyNotReady }: ApiContext): Promise<Answer> {
   const answer = (code: number, status: string, message: string) => ({
     status: code,

@@ -27,14 +27,14 @@ const NO_WORKER =
   'Give a worker the variables, files and keys ottla.connect.allowed.… that this connector needs, and restart the connector.'
 /** A failure that names a key of the worker may not happen on another worker. */
 const OF_WORKER = /\bottla\.connect\.(allowed|lend|memory)\./
-/** A file that a config refers to may appear at any time. */
+/** How often a config that cannot run is checked again, since a missing file may appear. */
 const RECHECK_MS = 5_000
-/** They say whom TLS trusts, and have no secret. */
+/** The variables that name trusted certificates. A connector's process inherits them. */
 const OF_TRUST = /^(NODE_EXTRA_CA_CERTS|SSL_CERT_(FILE|DIR))$/
-/** Where the SDK looks for credentials. */
+/** The variables through which the AWS SDK finds credentials. */
 const OF_AWS = /^(AWS_\w+|HOME|USERPROFILE|PATH)$/i
 
-/** Connectors as jobs. */
+/** Tells the module `jobs` how to run a connector. */
 export class ConnectorKind implements JobKind {
   readonly noun = CONNECTORS.noun
   readonly plural = CONNECTORS.plural
@@ -43,9 +43,9 @@ export class ConnectorKind implements JobKind {
   readonly beginsAlone = true
   readonly #context: ServiceContext
   readonly #options: KindOptions
-  /** One for each process. */
+  /** For each running process, a function that sends it the current log level. */
   readonly #notifiers = new Set<() => void>()
-  /** Whether this node can run a job. Each change of a job makes a new object of it. */
+  /** Caches whether this node can run a job. A changed job is a new object, so it is rechecked. */
   readonly #verdicts = new WeakMap<Job, { readonly canRun: boolean; readonly untilMs: number }>()
 
   constructor(context: ServiceContext, options: KindOptions) {
@@ -138,9 +138,7 @@ export class ConnectorKind implements JobKind {
     return prepared
   }
 
-  /**
-   * The process has filtered by level. An error is logged as a warning: `error` is for our bugs.
-   */
+  /** Logs a process's line. Its errors become warnings, as the level `error` is for our bugs. */
   #log({ name }: Job, { level, fields, message }: LogLine): void {
     const isWarning = LOG_LEVELS.indexOf(level) >= LOG_LEVELS.indexOf('WARN')
     this.#context.env.logger[isWarning ? 'warn' : 'info']({ ...fields, connector: name }, message)

@@ -27,19 +27,19 @@ import { type StoredConnector, storedConnector } from './stored-connector.ts'
 export interface ConnectorsOptions {
   /** The address of the REST API. On loopback, connectors may reach more by default. */
   readonly host: string
-  /** Other plugins, and the script that runs them. */
+  /** Replaces the built-in plugins and the script that runs them, for tests. */
   readonly worker?: { readonly plugins: Plugins; readonly script: string }
 }
 
 export interface Caller {
   readonly user: EndUser
-  /** For ACLs that name a host. */
+  /** The caller's IP address, for ACLs that name a host. */
   readonly address: string
 }
 
 export type InitialState = 'RUNNING' | 'PAUSED' | 'STOPPED'
 
-/** This is far below the limit of a record, and has room for a list of thousands of tables. */
+/** This limit is far below that of a record, and has room for thousands of table names. */
 const MAX_CONFIG_BYTES = 256 * 1024
 
 /**
@@ -87,7 +87,7 @@ export class Connectors {
     return this.#described(user, await this.#jobs.describe(user, name))
   }
 
-  /** As `describe`, for a user who may change it. */
+  /** Describes a connector with its config. Rejects unless the caller may change it. */
   async own(caller: Caller, name: string): Promise<ConnectorDescription & { config: Config }> {
     const { config, ...connector } = await this.describe(caller, name)
     if (config !== undefined) return { config, ...connector }
@@ -119,20 +119,20 @@ export class Connectors {
     return this.#described(user, job)
   }
 
-  /** Creates it, or replaces its config. The same config restarts only a task that has failed. */
+  /** Creates a connector or replaces its config. The same config restarts only a failed task. */
   async put(caller: Caller, name: string, config: Config) {
     const exists = async () => (await this.list(caller)).some((each) => each.name === name)
     try {
       if (!(await exists()))
         return { isNew: true, connector: await this.create(caller, name, config) }
     } catch (error) {
-      // Workers that start together apply the same files.
+      // Another worker that started with the same file may have just created the connector.
       if (!(error instanceof HttpError && error.status === 409 && (await exists()))) throw error
     }
     return { isNew: false, connector: await this.#replace(caller, name, config) }
   }
 
-  /** Null removes a key. */
+  /** Changes some keys of a config. The value null removes a key. */
   async patch(
     caller: Caller,
     name: string,
@@ -144,18 +144,18 @@ export class Connectors {
     return this.#replace(caller, name, Object.fromEntries(kept), config)
   }
 
-  /** Makes the caller its owner. */
+  /** Makes the caller the connector's owner. */
   async adopt({ user, address }: Caller, name: string): Promise<ConnectorDescription> {
     requireToConnect(user)
     return describeConnector(await this.#jobs.adopt(user, address, name, { connects: true }), true)
   }
 
-  /** As in Kafka Connect, its offsets stay for a later connector of this name. */
+  /** As in Kafka Connect, the offsets stay for a later connector of this name. */
   delete({ user }: Caller, name: string): Promise<void> {
     return this.#jobs.delete(user, name)
   }
 
-  /** This and `stop` resolve when its process has ended, unless its node does not answer. */
+  /** `pause` and `stop` resolve when the process has ended, unless its node does not answer. */
   pause(caller: Caller, name: string): Promise<ConnectorDescription> {
     return this.#want(caller, name, 'stopped', true)
   }
@@ -168,7 +168,7 @@ export class Connectors {
     return this.#want(caller, name, 'running', false)
   }
 
-  /** Restarts its task, unless it is paused or stopped. */
+  /** Restarts the task, unless the connector is paused or stopped. */
   restart(
     caller: Caller,
     name: string,
@@ -179,7 +179,7 @@ export class Connectors {
     )
   }
 
-  /** Those that it has used since it was created, or since `resetTopics` (KIP-558). */
+  /** Returns the topics used since the connector's creation or `resetTopics` (KIP-558). */
   async topics({ user }: Caller, name: string): Promise<string[]> {
     const { topicsVersion } = storedConnector((await this.#jobs.describe(user, name)).definition)
     const entries = (await readEntriesIfAny(this.#client, name)).all('topic')
@@ -195,7 +195,7 @@ export class Connectors {
     }))
   }
 
-  /** A sink's have `kafka_topic`, `kafka_partition` and `kafka_offset`. */
+  /** The offsets of a sink have the fields `kafka_topic`, `kafka_partition`, `kafka_offset`. */
   async offsets(caller: Caller, name: string): Promise<SourceOffset[]> {
     return offsetsOf(this.#client, await this.own(caller, name))
   }
@@ -215,12 +215,11 @@ export class Connectors {
     await resetOffsets(this.#client, await this.#stopped(caller, name))
   }
 
-  /** Of this node, by name. */
   loggers(): Readonly<Record<string, LoggerLevel>> {
     return this.#loggers.all
   }
 
-  /** Returns the names of the loggers that it applies to. */
+  /** Returns the names of the loggers that have got the new level. */
   setLogLevel({ user }: Caller, logger: string, level: string): string[] {
     if (!mayChangeAll(user)) throw new HttpError(403, 'that needs ALTER_CONFIGS on the cluster')
     const names = this.#loggers.set(logger, level, this.#client.world.clock.now())
@@ -228,7 +227,7 @@ export class Connectors {
     return names
   }
 
-  /** Of the connectors that this node has. */
+  /** Returns the metrics of the connectors that are assigned to this node. */
   metrics(): Metric[] {
     return metricsOf(this.#jobs.own.map((job) => describeConnector(job, false)))
   }
@@ -250,7 +249,7 @@ export class Connectors {
     await this.#jobs.checkRights(caller.user, uses.resources)
     return this.#change(caller, name, ({ definition, creator }, { state }) => {
       const stored = storedConnector(definition).config
-      // This is how a connector moves between the brokers and `ottla connect`.
+      // A change through the other kind of worker (broker or standalone) moves the connector.
       const runsHere = (creator === null) === this.#isStandalone
       if (isSame(stored, config) && runsHere)
         return state === 'failed' ? { restarts: true } : undefined

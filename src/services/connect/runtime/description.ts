@@ -9,17 +9,17 @@ export interface ConnectorDescription {
   readonly name: string
   readonly type: 'source' | 'sink'
   readonly className: string
-  /** Undefined for a user who may not change the connector, since it has passwords. */
+  /** The config has passwords, so it is undefined for a user who may not change the connector. */
   readonly config: Config | undefined
   readonly connector: StateData
-  /** One, or none while it is STOPPED. */
+  /** The connector's only task, or none while the connector is STOPPED. */
   readonly tasks: readonly (StateData & { readonly id: number })[]
-  /** That of the task, if there is one. */
+  /** The state of the task, or STOPPED if there is none. */
   readonly state: State
   readonly progress: Progress
   readonly pid: number | null
   readonly restarts: number
-  /** It stays when the task runs again. */
+  /** The last error is kept when the task runs again. */
   readonly lastError: JobDescription['lastError']
   readonly owner: string | null
   readonly editors: readonly string[]
@@ -36,7 +36,7 @@ const TASK_STATES: Readonly<Record<JobDescription['state'], State>> = {
   stopped: 'STOPPED',
 }
 
-/** A user who may not change it sees neither its config nor its errors, which may quote records. */
+/** Only a user who may change the connector sees its config, and errors that may quote data. */
 export function describeConnector(job: JobDescription, mayChange: boolean): ConnectorDescription {
   const { name, node, pid, restarts, owner, editors } = job
   const { config, type, isPaused } = storedConnector(job.definition)

@@ -1,4 +1,4 @@
-/** What a connector keeps in the topic of the offsets. docs/formats/connector-format.md has it. */
+/** A connector's entries in the offsets topic. See docs/formats/connector-format.md. */
 
 import { isObject, type Json, type JsonObject, parsedJson } from '../../../base/json/json.ts'
 import type { RecordToSend } from '../../../client/producer.ts'
@@ -16,19 +16,18 @@ export type Kind = 'offset' | 'input' | 'state' | 'topic'
 export interface Entry {
   readonly kind: Kind
   readonly id: JsonObject
-  /** Null removes it. */
+  /** The value null removes the entry. */
   readonly value: JsonObject | null
 }
 
 const VERSION = 1
 const KINDS: readonly Kind[] = ['offset', 'input', 'state', 'topic']
 
-/** The entries of one connector. */
 export class Entries {
-  /** All its keys, and no others, begin with this. */
+  /** The keys of this connector's records, and no others, begin with this prefix. */
   readonly prefix: Buffer
   readonly #connector: string
-  /** By key. They are parsed late, as most are replaced while the topic is read. */
+  /** The unparsed values by key. Most are replaced while the topic is read, and never parsed. */
   readonly #stored = new Map<string, string>()
 
   constructor(connector: string) {
@@ -36,7 +35,7 @@ export class Entries {
     this.prefix = Buffer.from(`[${JSON.stringify(connector)},`)
   }
 
-  /** Throws `ConnectError` if it cannot be read, as `all` does. */
+  /** `get` and `all` throw `ConnectError` for an entry that is damaged or of a later version. */
   get(kind: Kind, id: JsonObject): JsonObject | undefined {
     const text = this.#stored.get(this.#keyOf(kind, id))
     return text === undefined ? undefined : this.#valueOf(text)
@@ -46,7 +45,7 @@ export class Entries {
     return this.#ids(kind).map(([id, text]) => ({ kind, id, value: this.#valueOf(text) }))
   }
 
-  /** Returns what removes all of these kinds, readable or not. */
+  /** Returns entries that remove all stored entries of these kinds, also unreadable ones. */
   removals(kinds: readonly Kind[] = KINDS): Entry[] {
     return kinds.flatMap((kind) => this.#ids(kind).map(([id]) => ({ kind, id, value: null })))
   }
@@ -89,7 +88,7 @@ export class Entries {
   }
 }
 
-/** The same partition has the same key, in whichever order a user writes its fields. */
+/** Sorts an object's fields, so that an id has one key however a user orders them. */
 function inOrder(json: Json): Json {
   if (!isObject(json)) return json
   const names = Object.keys(json).sort()

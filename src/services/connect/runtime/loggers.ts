@@ -1,7 +1,7 @@
 import { HttpError } from '../../../http/http-error.ts'
 import { LOG_LEVELS, type LogLevel } from './task.ts'
 
-/** As in Connect's REST API. */
+/** A logger's level, in the form of Connect's REST API. */
 export interface LoggerLevel {
   readonly level: LogLevel
   readonly last_modified: number | null
@@ -30,7 +30,7 @@ export class Loggers {
     return this.#levels.get(className)?.level ?? 'INFO'
   }
 
-  /** Returns the names of the loggers that have this level now. Throws `HttpError`. */
+  /** Sets the level of a logger and those below it, and returns their names. */
   set(name: string, text: string, nowMs: number): string[] {
     const level = LOG_LEVELS.find((each) => each === text.toUpperCase())
     if (level === undefined) throw new HttpError(400, `a level is one of ${LOG_LEVELS.join(', ')}`)

@@ -9,7 +9,7 @@ interface Row extends Omit<Metric, 'samples'> {
   of(connector: ConnectorDescription): readonly Sample[]
 }
 
-/** The most figures that one connector may report. */
+/** Limits the samples of `ottla_connector_progress` for one connector. */
 const MAX_FIGURES = 50
 
 const ROWS: readonly Row[] = [

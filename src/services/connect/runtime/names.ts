@@ -1,4 +1,4 @@
-/** What connectors are called in the cluster. docs/formats/connector-format.md has the details. */
+/** The names of connectors' topics, groups and transactions: docs/formats/connector-format.md. */
 
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { JobNames } from '../../jobs/store.ts'
@@ -12,7 +12,7 @@ export const CONNECTORS = {
 
 export const OFFSETS_TOPIC = OWN_TOPICS.connectOffsets.name
 
-/** As in Kafka Connect, so that a sink can move between the two. */
+/** A sink's group is named as in Kafka Connect, so that the sink can move between the two. */
 export function groupOf(connector: string): string {
   return `connect-${connector}`
 }

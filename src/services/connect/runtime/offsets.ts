@@ -17,7 +17,7 @@ import { Writer } from './writer.ts'
 
 export interface OffsetChange {
   readonly partition: JsonObject
-  /** Null removes it. */
+  /** The value null removes the partition's offset. */
   readonly offset: JsonObject | null
 }
 
@@ -41,7 +41,7 @@ export async function offsetsOf(
   }))
 }
 
-/** The topics that the changes of a sink name. Throws `HttpError`. */
+/** Returns the topics that the changes to a sink's offsets name. Throws `HttpError`. */
 export function topicsIn(changes: readonly OffsetChange[]): string[] {
   return [...new Set(changes.map((change) => sinkChange(change).topic))]
 }
@@ -94,7 +94,7 @@ async function alterGroup(client: KafkaClient, name: string, changes: readonly S
   const removed = await committedOffsets(client, groupId, unset)
   const results = removed.length === 0 ? [] : await deleteOffsets(client, groupId, removed)
   for (const { refusal } of results) if (refusal !== undefined) throw refusal
-  // The next worker then gives these partitions new versions, so the group's offsets count.
+  // Without these entries, the next run takes the group's offsets over those in the target.
   const entries = changes.map(
     ({ topic, partition }): Entry => ({ kind: 'input', id: { topic, partition }, value: null }),
   )
@@ -115,7 +115,7 @@ function sinkChange({ partition: id, offset }: OffsetChange): SinkChange {
   }
 }
 
-/** Connect takes them as text too. */
+/** Reads a whole number from a number or, as Kafka Connect allows, from text. */
 function wholeNumber(json: Json | undefined, name: string, max: number): number {
   const isDigits = typeof json !== 'object' && /^\d+$/.test(String(json))
   if (isDigits && Number(json) <= max) return Number(json)

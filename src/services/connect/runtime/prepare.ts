@@ -1,4 +1,4 @@
-/** From the config that a user wrote to what a worker needs, within the operator's limits. */
+/** Resolves and validates a user's config, and checks it against the operator's limits. */
 import type { PatternBudget } from '../../../base/pattern-size.ts'
 import { HIDDEN, passwordsIn } from '../../../base/secrets.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
@@ -29,7 +29,7 @@ export interface Prepared extends Validation {
 
 const REGISTRY_KEY = 'schema.registry.url'
 
-/** The converters of a connector that names none. */
+/** Returns the worker's converter keys, which apply to a connector that names no converter. */
 export function defaultsOf(config: BrokerConfig): Config {
   const registry = config.get('ottla.connect.schema.registry.url')
   return {

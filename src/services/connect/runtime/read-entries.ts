@@ -5,7 +5,7 @@ import { ConnectError } from '../errors.ts'
 import { Entries } from './entries.ts'
 import { OFFSETS_TOPIC } from './names.ts'
 
-/** As `readEntries`, before any connector has run too. */
+/** Like `readEntries`, but returns no entries if the offsets topic does not exist yet. */
 export async function readEntriesIfAny(client: KafkaClient, connector: string): Promise<Entries> {
   const exists = await topicExists(client, OFFSETS_TOPIC)
   return exists ? readEntries(client, connector) : new Entries(connector)

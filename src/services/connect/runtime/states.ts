@@ -1,4 +1,4 @@
-// It imports nothing, because the console's page uses these types too.
+// This file imports nothing, because the console's page uses these types too.
 export const STATES = [
   'UNASSIGNED',
   'RUNNING',
@@ -14,6 +14,6 @@ export type State = (typeof STATES)[number]
 export interface StateData {
   readonly state: State
   readonly worker_id: string
-  /** Why it has failed. */
+  /** The cause of the failure, if there is one. */
   readonly trace?: string
 }

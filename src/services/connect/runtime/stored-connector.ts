@@ -3,15 +3,15 @@ import type { Config } from '../plugins/definition.ts'
 
 /** The `definition` of a connector's job. */
 export type StoredConnector = {
-  /** As the user wrote it, with its references. */
+  /** The config as the user wrote it, with unresolved references. */
   readonly config: Config
   readonly type: 'source' | 'sink'
-  /** Tells PAUSED from STOPPED. Neither has a process. */
+  /** True if a stopped job is shown as PAUSED instead of STOPPED. Neither has a process. */
   readonly isPaused: boolean
   readonly topicsVersion: string
 }
 
-/** A config that is damaged comes out as one that fails validation. */
+/** Reads a job's definition. A damaged config is returned as one that fails validation. */
 export function storedConnector(definition: JsonObject): StoredConnector {
   const { config, type, isPaused, topicsVersion } = definition
   const entries = Object.entries(isObject(config) ? config : {})

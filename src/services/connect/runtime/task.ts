@@ -23,7 +23,7 @@ export const LOG_LEVELS = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', '
 
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** What may change while the process runs. */
+/** The settings that a node can change while the connector's process runs. */
 export interface Notice {
   readonly logLevel: LogLevel
   /** Changes when a user resets the list of the topics in use. */
@@ -36,9 +36,9 @@ export interface Task extends Notice {
   readonly plan: TaskSettings
   readonly limits: Limits
   readonly secrets: Secrets
-  /** As the last process has reported them. */
+  /** The counts that the previous process reported last. */
   readonly counts: Readonly<Counts>
-  /** Those of the last process, unless a user has ended it. */
+  /** The warnings of the previous process, unless a user stopped or restarted it. */
   readonly warnings: readonly string[]
 }
 
@@ -47,24 +47,24 @@ export interface Task extends Notice {
  * that are read again are counted again.
  */
 export type Counts = {
-  /** From the source, or from the topics of a sink. */
+  /** The records read from the source, or from the topics of a sink. */
   read: number
-  /** Committed by a source, or handed to a sink. */
+  /** The records that a source has committed, or that a sink was handed. */
   written: number
-  /** Of the keys and values in Kafka. */
+  /** The bytes of the keys and values in Kafka. */
   bytes: number
-  /** Records that were tolerated. */
+  /** The bad records that were tolerated. */
   errors: number
   deadLetters: number
 }
 
 export type Progress = {
   readonly counts: Readonly<Counts>
-  /** Of a sink: offsets that are in its topics, and not in its target yet. */
+  /** The number of offsets in a sink's topics that are not in its target yet. */
   readonly lag: number | null
-  /** Why it does nothing at the moment. */
+  /** What the connector is waiting for, if anything. */
   readonly waiting: string | null
-  /** What its plugin reports. */
+  /** The progress that the plugin has reported. */
   readonly task: JsonObject
 }
 

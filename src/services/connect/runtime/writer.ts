@@ -16,7 +16,7 @@ import { readEntries } from './read-entries.ts'
 /** What a transaction stores besides the records of a source. */
 export interface Commit {
   readonly entries?: readonly Entry[]
-  /** For the connector's group. */
+  /** The offsets to commit to the connector's group. */
   readonly offsets?: readonly OffsetToCommit[]
 }
 
@@ -29,7 +29,7 @@ const BUFFER_BYTES = 4 * MIB
 
 /** Writes the transactions of one connector, one at a time. After a failure it writes no more. */
 export class Writer {
-  /** As of the last commit. */
+  /** The connector's entries as of the last commit. */
   readonly entries: Entries
   readonly #connector: string
   readonly #producer: TransactionalProducer
@@ -84,14 +84,14 @@ export class Writer {
       await producer.commit()
       for (const record of records) this.entries.apply(record)
     } catch (error) {
-      // Readers would wait for its timeout. If this fails, the next writer ends it.
+      // The abort saves readers from waiting for the timeout. If it fails, the next writer aborts.
       await Promise.allSettled([producer.abort()])
       throw error
     }
   }
 }
 
-/** Takes a shorter timeout if the cluster's transaction.max.timeout.ms demands it. */
+/** Starts a producer, and halves its timeout until transaction.max.timeout.ms allows it. */
 async function fencing(
   client: KafkaClient,
   options: TransactionalProducerOptions & { readonly transactionTimeoutMs: number },

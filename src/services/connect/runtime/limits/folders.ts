@@ -16,7 +16,7 @@ export function refusePath(
   return undefined
 }
 
-/** A path that cannot be resolved is in no folder, so that errors reveal nothing about others. */
+/** True if the path is in one of the folders. An unresolvable path is not, to reveal nothing. */
 export function isAmong(folders: readonly string[], path: string): boolean {
   return folders.some((folder) => {
     try {

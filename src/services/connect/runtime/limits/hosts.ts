@@ -35,7 +35,7 @@ export class AllowedHosts {
     return isAllowed ? undefined : `is a ${kind} address, which ${KEY} does not allow`
   }
 
-  /** Refuses early what the name alone tells. Other names are checked at each connection. */
+  /** Checks an IP address or `localhost` early. Other names are checked at each connection. */
   refuseHost(host: string): string | undefined {
     const name = withoutBrackets(plain(host))
     const ofLiteral = addressBits(name) === undefined ? [] : [name]

@@ -5,9 +5,9 @@ import { servedListeners } from '../../../../config/node-roles.ts'
 /** What the operator lets connectors open. It is plain data, since their processes get it too. */
 export interface Limits {
   readonly hosts: readonly string[]
-  /** Null for any. */
+  /** The allowed folders, or null if all are allowed. */
   readonly folders: readonly string[] | null
-  /** Those of the broker. */
+  /** The broker's log.dirs, which connectors must never use. */
   readonly dataFolders: readonly string[]
   readonly variables: readonly string[]
   readonly files: readonly string[]
@@ -17,7 +17,7 @@ export interface Limits {
 /** `host` is the address of the REST API. */
 export function limitsOf(config: BrokerConfig, host: string, isStandalone: boolean): Limits {
   const listeners = isStandalone ? [] : servedListeners(config).ofClients
-  // Whoever can create a connector there is on this machine, and reaches all that it does.
+  // If all ports are on loopback, every user is local and can reach what a connector can.
   const isLocal = isLoopback(host) && listeners.every((listener) => isLoopback(listener.host))
   const usualHosts = isLocal ? ['public', 'private', 'loopback'] : ['public']
   return {

@@ -1,7 +1,7 @@
 import type { Json } from '../../../../base/json/json.ts'
 import { shortened } from '../../plugins/values.ts'
 
-/** References such as `${env:PASSWORD}`, with their values. */
+/** Pairs of what to show, such as `${env:PASSWORD}` or `[hidden]`, and the secret value. */
 export type Secrets = readonly (readonly [reference: string, value: string])[]
 
 export type Redact = (text: string) => string
@@ -32,7 +32,7 @@ export function redacted(json: Json, redact: Redact): Json {
   )
 }
 
-/** As it is, in a URL, and in JSON. */
+/** Returns the forms of a value in messages: plain, URL-encoded, and escaped for JSON. */
 function spellings(value: string): string[] {
   if (value.length < MIN_CHARACTERS) return []
   const wellFormed = Buffer.from(value).toString()

@@ -14,7 +14,7 @@ import type { Limits } from './limits.ts'
 import type { Secrets } from './redact.ts'
 
 export interface Resolved {
-  /** A reference with a problem is left as it is. */
+  /** The config with the values of its references. One that cannot be resolved stays. */
   readonly config: Config
   readonly secrets: Secrets
   readonly problems: readonly Problem[]
@@ -22,12 +22,12 @@ export interface Resolved {
 
 type Allowed = Pick<Limits, 'variables' | 'files'>
 
-/** `${provider:key}` or `${provider:path:key}` */
+/** Matches `${provider:key}` and `${provider:path:key}`. */
 const REFERENCE = /\$\{([^{}:]+):(?:([^{}]*):)?([^{}:]*)\}/g
-/** Each may read a file. */
+/** References are limited because each may read a file. */
 const MAX_REFERENCES = 100
 
-/** For a command whose user is the operator, and so allows what a config names. */
+/** Returns the variables and files that a config names, so that `ottla connect` allows them. */
 export function referencesIn(config: Config): Allowed {
   const all = Object.values(config).flatMap((value) => [...value.matchAll(REFERENCE)])
   return {

@@ -1,4 +1,4 @@
-/** What the overrides in a connector's config choose for its clients. */
+/** Reads `producer.override.*` and `consumer.override.*` from a connector's config. */
 import type { IsolationLevel } from '../../../../client/offsets.ts'
 import type { ProducerOptions } from '../../../../client/producer.ts'
 import type { Config } from '../../plugins/definition.ts'

@@ -1,10 +1,10 @@
 import { within } from '../../../../env/pause.ts'
 import type { RunContext } from './run.ts'
 
-/** The end of the process closes what is left. */
+/** How long a plugin may take to close. The exit of the process closes the rest. */
 const CLOSE_MS = 2_000
 
-/** Settles as `work` does, once the task of the plugin is told to end, and closed. */
+/** Runs `work`, then aborts the plugin's signal and closes its task, even after a failure. */
 export async function closing(
   { context, end }: RunContext,
   task: { close(): Promise<void> },

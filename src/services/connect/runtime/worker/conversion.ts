@@ -7,7 +7,7 @@ import type { Data, Schema } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
 import type { Converter, Transform } from '../../plugins/task.ts'
 
-/** Where a record has failed, in the words of Connect's headers. */
+/** The step in which a record has failed, named as in Connect's dead-letter headers. */
 export interface Stage {
   readonly name:
     | 'KEY_CONVERTER'
@@ -25,7 +25,7 @@ export interface Steps {
   readonly transforms: readonly (Stage & { readonly transform: Transform })[]
 }
 
-/** A promise is made only when a converter asks its registry. One for each record would be slow. */
+/** Conversion is synchronous unless it asks a registry, as a promise per record is slow. */
 type MaybePromise<Value> = Value | Promise<Value>
 
 const BYTES: Schema = { type: 'bytes', isOptional: true }
@@ -37,7 +37,7 @@ const HEADERS: Stage = {
 
 /** Takes records through the converters and transforms, one at a time. */
 export class Conversion {
-  /** The last that a record has entered. */
+  /** The stage that the latest record entered last, to which an error is attributed. */
   stage: Stage = HEADERS
   readonly #steps: Steps
   readonly #clock: Clock
@@ -47,7 +47,7 @@ export class Conversion {
     this.#clock = clock
   }
 
-  /** Undefined if a transform drops it. This and `decode` throw or reject with `DataError`. */
+  /** Returns undefined for a dropped record. `encode` and `decode` fail with `DataError`. */
   encode(given: ConnectRecord): MaybePromise<RecordToSend | undefined> {
     const record =
       this.#steps.transforms.length === 0 ? given : this.#transformed(this.#timed(given))
@@ -63,7 +63,7 @@ export class Conversion {
     return this.#decodeValue(raw, key)
   }
 
-  /** Transforms see the timestamp that the record gets in its topic. */
+  /** Gives a record the timestamp that it will have in its topic, so that transforms see it. */
   #timed(record: ConnectRecord): ConnectRecord {
     const { topic, partition, key, value, headers, timestampMs = this.#clock.now() } = record
     return { topic, partition, key, value, headers, timestampMs }

@@ -11,7 +11,7 @@ import type { RunContext } from './run.ts'
 type Options = NonNullable<Settings['errors']['deadLetters']>
 
 const PREFIX = '__connect.errors.'
-/** The class for which readers of dead letters look. */
+/** The Java exception that programs expect in the headers of a dead letter. */
 const EXCEPTION = 'org.apache.kafka.connect.errors.DataException'
 const MAX_MESSAGE_CHARACTERS = 2_000
 
@@ -36,7 +36,7 @@ export class DeadLetters {
     this.#producer = new Producer(client, { createsTopics: false, bufferBytes: 4 * MIB, codec })
   }
 
-  /** Resolves when it is stored. */
+  /** Resolves when the dead letter is stored. */
   async send(raw: ReceivedRecord, stage: Stage, error: DataError): Promise<void> {
     const { reporter } = this.#run
     const queued = this.#queued.then(() => this.#queue(raw, this.#letterOf(raw, stage, error)))

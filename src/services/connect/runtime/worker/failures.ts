@@ -11,7 +11,7 @@ import { type Failure, JobError } from '../../../jobs/messages.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import { FencedError, RetriableError } from '../../errors.ts'
 
-/** The topic or the transaction is gone. The next start finds out why. */
+/** These errors mean that a topic or transaction is gone. The next start finds the cause. */
 const GONE: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.UNKNOWN_TOPIC_ID,
@@ -25,7 +25,7 @@ const OF_THE_CLUSTER: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_SERVER_ERROR,
 ])
 
-/** `unavailable` starts the task again. All else, a bug too, leaves it FAILED. */
+/** Classifies an error. `unavailable` restarts the task, and other kinds leave it FAILED. */
 export function failureOf(error: unknown): Failure {
   if (error instanceof TransactionAbortableError) return failureOf(error.cause)
   if (error instanceof JobError) return error.failure
@@ -42,7 +42,7 @@ function isRetriable(error: unknown): boolean {
   if (error instanceof ObjectStoreError) return error.failure !== 'settings'
   if (error instanceof BrokerError && (GONE.has(error.code) || OF_THE_CLUSTER.has(error.code)))
     return true
-  // EACCES is an address that the operator does not allow.
+  // EACCES means that the operator does not allow the address.
   if (error instanceof NetworkError) return error.code !== 'EACCES'
   const kinds = [RetriableError, FencedError, ProducerFencedError]
   return kinds.some((kind) => error instanceof kind) || isTemporary(error)

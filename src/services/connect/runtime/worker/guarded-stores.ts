@@ -28,7 +28,7 @@ export function guardedStores(open: OpenObjectStore, limits: Limits): OpenObject
   }
 }
 
-/** A link within an allowed folder may lead out of it. */
+/** Checks the path of each access, because a symbolic link may lead out of the folder. */
 function checking(store: ObjectStore, check: (key: string) => void): ObjectStore {
   const checked =
     <More extends unknown[], Result>(call: (key: string, ...more: More) => Promise<Result>) =>

@@ -10,7 +10,7 @@ import { memoryOf } from './sink-reader.ts'
 const MAX_BYTES = 16 * MIB
 const READ_MS = 30_000
 
-/** Finds the bytes of a record that a sink rejects: among the last that it got, else in its topic. */
+/** Finds the original bytes of a rejected record, in a cache or else in its topic. */
 export class OriginalRecords {
   readonly #client: KafkaClient
   readonly #parts: { readonly records: readonly ReceivedRecord[]; readonly bytes: number }[] = []
@@ -21,7 +21,7 @@ export class OriginalRecords {
     this.#client = client
   }
 
-  /** Takes records of one partition, in order. */
+  /** Caches records of one partition, which must be in order. */
   keep(records: readonly ReceivedRecord[]): void {
     while (this.#bytes > MAX_BYTES) this.#bytes -= this.#parts.shift()?.bytes ?? this.#bytes
     const bytes = memoryOf(records)

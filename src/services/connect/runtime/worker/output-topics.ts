@@ -15,7 +15,7 @@ import { shortened } from '../../plugins/values.ts'
 import { COMPRESSION_KEY, REQUEST_SIZE_KEY } from '../../validation/client-overrides.ts'
 import type { RunContext } from './run.ts'
 
-/** A transform may take the name of a topic from the data. */
+/** Topics are limited because a transform may take their names from the data. */
 const MAX_TOPICS = 10_000
 const DEFAULT_LEVEL = -1
 
@@ -24,22 +24,22 @@ export class OutputTopics {
   readonly #run: RunContext
   readonly #shape: (topic: string) => Promise<Omit<TopicToCreate, 'name'>>
   readonly #maxRequestBytes: number
-  /** Their max.message.bytes. */
+  /** The max.message.bytes of each topic that has been opened. */
   readonly #maxBytes = new Map<string, number>()
 
-  /** `shape` is asked when one must be created. */
+  /** `shape` returns the partitions, replicas and configs for a topic that must be created. */
   constructor(run: RunContext, shape: (topic: string) => Promise<Omit<TopicToCreate, 'name'>>) {
     this.#run = run
     this.#shape = shape
     this.#maxRequestBytes = Number(run.context.config[REQUEST_SIZE_KEY] ?? Infinity)
   }
 
-  /** Whether `admit` is sure to accept it at once. */
+  /** True if the record's topic is open and the record fits, so that `admit` is not needed. */
   takes(record: RecordToSend): boolean {
     return sizeOf(record) <= Math.min(this.#maxBytes.get(record.topic) ?? 0, this.#maxRequestBytes)
   }
 
-  /** Resolves when its topic is there. Rejects with `DataError` if that would refuse it. */
+  /** Creates the record's topic if needed. Rejects with `DataError` if the record cannot go in. */
   async admit(record: RecordToSend): Promise<void> {
     const { topic } = record
     if (!this.#maxBytes.has(topic)) await this.#open(topic)
@@ -47,7 +47,7 @@ export class OutputTopics {
     if (sizeOf(record) > this.#maxRequestBytes) {
       throw new DataError(`it has ${sizeOf(record)} bytes. Raise ${REQUEST_SIZE_KEY}`)
     }
-    // The limit may have been raised since.
+    // The topic's limit is read again, because it may have been raised.
     const maxBytes = await this.#learnLimit(topic)
     const bytes = this.#storedBytes(record)
     if (bytes <= maxBytes) return
@@ -77,7 +77,7 @@ export class OutputTopics {
     await this.#learnLimit(topic)
   }
 
-  /** If the worker may not see the limit, there is none here, and the broker refuses the record. */
+  /** Reads a topic's max.message.bytes. If that is refused, only the broker checks sizes. */
   async #learnLimit(topic: string): Promise<number> {
     const resource = { type: ResourceType.topic, name: topic }
     const [entries] = await describeConfigs(this.#run.client, [resource]).catch(
@@ -100,7 +100,7 @@ export class OutputTopics {
   }
 }
 
-/** In a batch of its own. */
+/** Returns the size of an uncompressed batch that has only this record. */
 function sizeOf(record: RecordToSend): number {
   return HEADER_BYTES + recordBytes(record, 0, 0)
 }

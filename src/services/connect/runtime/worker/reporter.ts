@@ -12,7 +12,7 @@ const MAX_CHARACTERS = 16 * 1024
 const MAX_WARNING_CHARACTERS = 14 * 1024
 const EARLIER = 'Before the task started again: '
 const MORE_WARNINGS = 'The log has more warnings.'
-/** So that a topic full of bad records does not fill the node's disk with its log. */
+/** Log lines are limited so that a topic full of bad records cannot fill the node's disk. */
 const MAX_LINES_PER_SECOND = 100
 
 /** Sends the progress and the log of a connector to its node, without secrets. */
@@ -41,14 +41,14 @@ export class Reporter {
     this.#send = send
   }
 
-  /** Makes the task RUNNING. */
+  /** Reports that the task has started, which makes its state RUNNING. */
   start(): void {
     this.#isStarted = true
     this.#sent = ''
     this.flush()
   }
 
-  /** Reports a moment later. */
+  /** Schedules a report, so that many changes are sent together. */
   changed(): void {
     if (this.#isDue) return
     this.#isDue = true
@@ -60,7 +60,7 @@ export class Reporter {
 
   flush(): void {
     const isStarted = this.#isStarted
-    // A report would take the error of the last attempt out of the status.
+    // An empty report before the start would remove the last attempt's error from the status.
     if (!isStarted && Object.keys(this.task).length === 0) return
     const { counts, lag, waiting } = this
     const warnings = this.#warnings()
@@ -98,7 +98,7 @@ export class Reporter {
     return { ...logger, warn: at('warn'), error: at('error') }
   }
 
-  /** A value may have been altered only once, so a crash must not take the warning away. */
+  /** Includes the previous process's warnings, since their cause may not occur again. */
   #warnings(): string[] {
     const present = [...warningsIn(this.task), ...this.#ownWarnings].map(this.#redact)
     const earlier = this.#earlierWarnings.filter((each) => !present.includes(each))

@@ -1,9 +1,9 @@
-/** `errors.retry.*` (KIP-298), for a converter whose registry does not answer. */
+/** Implements `errors.retry.*` (KIP-298) for a converter whose registry does not answer. */
 import { ConnectError, RetriableError } from '../../errors.ts'
 import type { Converter } from '../../plugins/task.ts'
 import type { RunContext } from './run.ts'
 
-/** Both as in Connect. */
+/** The first and the longest delay are the same as in Kafka Connect. */
 const FIRST_DELAY_MS = 300
 const MAX_DELAY_MS = 60_000
 const MAX_TIMER_MS = 2 ** 31 - 1
@@ -11,8 +11,8 @@ const MAX_TIMER_MS = 2 ** 31 - 1
 type Run = Pick<RunContext, 'context' | 'reporter' | 'stopping'>
 
 /**
- * Without those keys it returns the converter itself, whose errors start the task again. When the
- * time is over, the task fails whatever `errors.tolerance` is: no record is to blame for an outage.
+ * Wraps a converter in retries, if a key `errors.retry.*` is set. After the timeout, the task fails
+ * whatever `errors.tolerance` is, because an outage is not the fault of a record.
  */
 export function retrying(converter: Converter, run: Run): Converter {
   const { 'errors.retry.timeout': timeout, 'errors.retry.delay.max.ms': delay } = run.context.config

@@ -10,7 +10,7 @@ import type { Conversion } from './conversion.ts'
 import type { Reporter } from './reporter.ts'
 import type { UsedTopics } from './used-topics.ts'
 
-/** The code of the plugins, and what it opens. */
+/** The loader of the plugins' code, and their access to HTTP and object stores. */
 export interface WorkerDependencies {
   readonly http: Pick<Http, 'client'>
   readonly openStore: OpenObjectStore
@@ -27,10 +27,10 @@ export interface RunContext {
   readonly reporter: Reporter
   readonly used: UsedTopics
   readonly redact: Redact
-  /** Aborted when it shall commit what it has, and end. */
+  /** Aborted when the task must commit what it has, and end. */
   readonly stopping: AbortSignal
   /** Aborts the plugin's signal, with the failure if there is one. */
   end(failure?: unknown): void
-  /** Resolves to why the connector's creator may not do that. */
+  /** Resolves to why the connector's owner or editors may not use the topic, or to undefined. */
   refusal(use: TopicUse, topic: string): Promise<string | undefined>
 }

@@ -16,20 +16,20 @@ import type { RunContext } from './run.ts'
 import type { InputPartition } from './subscription.ts'
 
 interface Input extends InputPartition, OpenedPartition {
-  /** All below it is in the target. */
+  /** All records below this offset are stored in the target. */
   offset: number
   committed: number
   end: number
 }
 
-/** A group without members forgets an offset some days after its last commit. */
+/** Offsets are committed again this often, because a group without members lets them expire. */
 const RENEWAL_MS = 60 * MINUTE_MS
 
 export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and resume it'
 
 /**
- * How far a sink has stored each partition, which its group gets. The metadata of a commit has the
- * `offsetsVersion` and the offset again, which tells whether a tool or a restore has changed it.
+ * Tracks how far a sink has stored each partition, and commits that to its group. A commit's
+ * metadata repeats the offset, which reveals a later change by a tool or a restore.
  */
 export class SinkPositions {
   readonly #run: RunContext
@@ -49,10 +49,10 @@ export class SinkPositions {
     return known !== undefined
   }
 
-  /** Resolves to where reading begins. */
+  /** Opens new partitions in the sink, and resolves to the positions at which reading begins. */
   async open(partitions: readonly InputPartition[], sink: SinkTask): Promise<Position[]> {
     const { client, context, writer } = this.#run
-    // The last commit of the worker before may not have reached the group yet.
+    // The previous worker's last commit may not have reached the group yet.
     const committed = byPartition(
       await committedOffsets(client, groupOf(context.name), partitions, { requireStable: true }),
     )
@@ -94,7 +94,7 @@ export class SinkPositions {
     this.#topics.add(topic)
   }
 
-  /** Gives the group what has changed. */
+  /** Commits the positions that have changed, and notes the topics in use. */
   async commit(): Promise<void> {
     const { context, writer, used } = this.#run
     const nowMs = context.clock.monotonicMs()
@@ -110,7 +110,7 @@ export class SinkPositions {
     await writer.commit({ entries, offsets: due.map(toCommit) })
   }
 
-  /** Takes the ends of the logs that are known. */
+  /** Takes the known end offsets of partitions, and returns the total lag. */
   lag(ends: readonly Position[]): number {
     for (const end of ends) {
       const input = this.#inputs.get(partitionKey(end))
@@ -136,7 +136,7 @@ export class SinkPositions {
       committed !== undefined && committed.metadata === `${version}@${committed.offset}`
     const isSameJob = known?.['jobId'] === task.jobId
     const isSameTopic = known?.['topicId'] === topicId
-    // Without an offset in the group, the target knows best, unless this is a new connector.
+    // If the group has no offset, the target's own position counts, unless the job is new.
     const goesOn = isOwnOffset || (committed === undefined && isSameJob)
     if (goesOn && isSameJob && !isSameTopic) throw recreated(input)
     const isKept = goesOn && isSameTopic

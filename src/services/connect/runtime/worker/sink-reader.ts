@@ -9,13 +9,13 @@ import { ConnectError } from '../../errors.ts'
 import { HOW_TO_MOVE } from './sink-positions.ts'
 
 export interface ReadResult {
-  /** Each has records of one partition. */
+  /** Each part has records of one partition. */
   readonly parts: readonly (readonly ReceivedRecord[])[]
-  /** Of the partitions that have advanced, also over markers and aborted records. */
+  /** The next offsets of the partitions that have advanced, also past aborted records. */
   readonly positions: readonly Position[]
 }
 
-/** An offset that its log does not have. */
+/** Thrown if the sink's offset is before the start or beyond the end of its log. */
 export class OutOfRange extends ConnectError {}
 
 const NOTHING: ReadResult = { parts: [], positions: [] }
@@ -25,7 +25,7 @@ const MAX_WAIT_MS = 5_000
 /** Estimated memory of a record without its bytes. */
 const OVERHEAD_BYTES = 200
 
-/** Reads the records of a sink in batches, and never past a gap. It must be closed. */
+/** Reads a sink's records in batches, and fails rather than skip any. It must be closed. */
 export class SinkReader {
   readonly #client: KafkaClient
   readonly #isolation: IsolationLevel
@@ -38,10 +38,10 @@ export class SinkReader {
     this.#isolation = isolation
   }
 
-  /** Reads these partitions too. */
+  /** Adds partitions to those that are read. */
   add(positions: readonly Position[]): void {
     for (const position of positions) this.#positions.set(partitionKey(position), position)
-    // The old one's long poll would hold up the first fetch.
+    // The reader is replaced, because its long poll would delay the new partitions.
     this.#reader?.close()
     this.#reader = new Reader(this.#client, {
       isolation: this.#isolation,

@@ -18,12 +18,10 @@ import { Subscription } from './subscription.ts'
 import { tolerate } from './tolerance.ts'
 
 const IDLE_MS = 1_000
-/**
- * The wait after records is short, so that an empty batch soon asks the sink what it has stored.
- */
+/** After records, the next read is short, so that the sink is soon asked what it has stored. */
 const SETTLE_MS = 100
 const COMMIT_INTERVAL_MS = 500
-/** Topics are looked for often after a change, since more tend to follow, and seldom later. */
+/** New topics are looked for often after a change, since more tend to follow, then seldom. */
 const MIN_REFRESH_MS = 200
 const MAX_REFRESH_MS = 5_000
 const NOTHING: SinkBatch = { records: [], positions: [] }
@@ -105,7 +103,7 @@ class SinkRun {
     const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#refreshMs - clock.monotonicMs())
     const read = await this.#reader.read(Math.max(1, waitMs)).catch(async (error: unknown) => {
       await this.#put(sink, NOTHING)
-      // The cause may be that the topic was created again, which has a better message.
+      // If the topic was created again, the refresh throws an error that explains this better.
       if (error instanceof OutOfRange) await this.#refreshPartitions(sink)
       throw error
     })
@@ -133,7 +131,7 @@ class SinkRun {
     this.#run.reporter.counts.written += batch.records.length
   }
 
-  /** Opens new partitions, and learns the ends of all. */
+  /** Opens new partitions, and reads the end offsets of all partitions for the lag. */
   async #refreshPartitions(sink: SinkTask): Promise<void> {
     const { client, context, reporter, stopping } = this.#run
     const partitions = await this.#subscription.partitions()
@@ -152,7 +150,7 @@ class SinkRun {
       nowMs + Math.min(MAX_REFRESH_MS, MIN_REFRESH_MS + (nowMs - this.#changedMs) / 8)
   }
 
-  /** Resolves when the bad records are among the dead letters. A failure ends the batch there. */
+  /** Converts records and stores dead letters. An intolerable error ends the batch there. */
   async #convert({
     parts,
     positions,
@@ -183,7 +181,7 @@ class SinkRun {
     return { batch: { records, positions } }
   }
 
-  /** Returns what fails the task, if the error is not tolerated. */
+  /** Skips a bad record if that is tolerated. Otherwise it returns the error for the task. */
   #skip(raw: ReceivedRecord, error: unknown, letters: Promise<void>[]): unknown {
     const { stage } = this.#run.conversion
     if (!(error instanceof DataError)) return error
@@ -200,7 +198,7 @@ class SinkRun {
     const letter = this.#deadLetters?.letters.send(raw, stage, error)
     if (letter === undefined) return undefined
     letters.push(letter)
-    // Avoids an unhandled rejection if it fails while a converter is awaited.
+    // This avoids an unhandled rejection if the dead letter fails while a converter waits.
     void Promise.allSettled([letter])
     return undefined
   }

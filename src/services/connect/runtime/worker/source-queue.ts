@@ -6,7 +6,7 @@ import type { SourceOffset } from '../../plugins/task.ts'
 
 export interface EncodedBatch {
   readonly records: readonly RecordToSend[]
-  /** Of their keys and values. */
+  /** The bytes of the records' keys and values. */
   readonly bytes: number
   readonly offset: SourceOffset | undefined
 }
@@ -45,14 +45,14 @@ export class SourceQueue {
     }
   }
 
-  /** What it has can still be taken. */
+  /** Stops accepting batches. The queued ones can still be taken. */
   end(): void {
     this.#isEnded = true
     this.#added()
     this.#taken()
   }
 
-  /** Resolves to the next batch without taking it; to undefined at the end, or after that time. */
+  /** Resolves to the next batch without taking it, or to undefined at the end or timeout. */
   async peek(timeoutMs?: number): Promise<EncodedBatch | undefined> {
     if (this.#batches.length === 0 && !this.#isEnded) {
       const added = new Promise<void>((resolve) => {

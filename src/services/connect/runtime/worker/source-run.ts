@@ -25,7 +25,7 @@ export async function runSource(run: RunContext, start: StartSource): Promise<vo
   await closing(run, source, () => new SourceRun(run, source).untilEnd())
 }
 
-/** Aborts the records that have no offset yet. */
+/** Thrown to abort a transaction whose last records have no source offset yet. */
 class NoOffset extends RetriableError {}
 
 class SourceRun {
@@ -74,7 +74,7 @@ class SourceRun {
         const batch = await this.#source.poll()
         if (batch === undefined) break
         await queue.add(await this.#encode(batch))
-        // The source may have the next one ready, and nothing would be sent meanwhile.
+        // Yielding lets the producer send, even if the source always has the next batch ready.
         await endOfTurn(this.#run.context.clock)
       }
     } catch (error) {
@@ -149,10 +149,9 @@ class SourceRun {
   }
 }
 
-/** What one transaction has sent. */
 interface Sent {
   records: number
   bytes: number
-  /** The last of each of the source's partitions. */
+  /** The last offset that was sent for each of the source's partitions. */
   readonly offsets: Map<string, SourceOffset>
 }

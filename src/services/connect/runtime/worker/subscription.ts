@@ -18,7 +18,7 @@ const MAX_PARTITIONS = 10_000
 export class Subscription {
   readonly #run: RunContext
   readonly #pattern: LinearPattern | undefined
-  /** These need no second question, since the node ends the process if a right is revoked. */
+  /** Caches allowed topics. That is safe, as the node ends the process if a right is revoked. */
   readonly #readable = new Set<string>()
 
   constructor(run: RunContext) {
@@ -27,7 +27,7 @@ export class Subscription {
     this.#pattern = topicsRegex === undefined ? undefined : topicPattern(topicsRegex)
   }
 
-  /** Also tells the status of those that are not there yet. */
+  /** Returns the partitions to read, and names a missing topic in the connector's status. */
   async partitions(): Promise<InputPartition[]> {
     const { client, task, reporter } = this.#run
     const named = this.#pattern === undefined ? task.plan.topics : undefined
@@ -38,7 +38,7 @@ export class Subscription {
       const { name, topicId, isInternal, errorCode, partitions } = topic
       if (name === null || errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       if (named === undefined && (isInternal || !(await this.#matches(name)))) continue
-      // A reference in `topics` may stand for another topic here than where it was checked.
+      // Rights are checked again, as `${env:…}` in `topics` may resolve differently here.
       deny(await this.#refusal(name))
       const error = errorIn(topic)
       if (error?.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {

@@ -1,4 +1,3 @@
-/** What becomes of a bad record (KIP-298). */
 import type { Origin } from '../../data/record.ts'
 import { ConnectError, type DataError } from '../../errors.ts'
 import type { Stage } from './conversion.ts'
@@ -18,7 +17,7 @@ const HOW_TO_SKIP = {
   sink: 'To go on without such records, set errors.tolerance=all, and errors.deadletterqueue.topic.name to keep them.',
 }
 
-/** Counts and logs a bad record, or throws `ConnectError` if it fails the task. */
+/** Counts and logs a bad record, or throws `ConnectError` if it fails the task (KIP-298). */
 export function tolerate(
   { task, reporter, context }: RunContext,
   place: Origin | { readonly topic: string },

@@ -1,6 +1,6 @@
 import type { Entries, Entry } from '../entries.ts'
 
-/** Notes the topics that a connector uses, once for each version of that list (KIP-558). */
+/** Records the topics that a connector uses, once after each reset of that list (KIP-558). */
 export class UsedTopics {
   version: string
   readonly #entries: Entries
@@ -10,7 +10,7 @@ export class UsedTopics {
     this.version = version
   }
 
-  /** Returns what must be stored for these. */
+  /** Returns the entries for those of the topics that are not yet recorded. */
   entriesFor(topics: Iterable<string>): Entry[] {
     const topicsVersion = this.version
     return [...topics]

@@ -21,7 +21,7 @@ import { UsedTopics } from './used-topics.ts'
 /** The time for a last commit. The node kills the process a second later. */
 const STOP_MS = 2_000
 
-/** Returns what runs a connector in its own process. */
+/** Returns the function that runs a connector inside its own process. */
 export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes> {
   return async (task, context) => {
     const { client, report } = context
