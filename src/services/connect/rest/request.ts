@@ -1,7 +1,5 @@
-import { checkJsonLimits, JsonLimitError } from '../../../base/json/json.ts'
-
-
 import { type ExactJson, parseExactJson } from '../../../base/json/exact-json.ts'
+import { checkJsonLimits, JsonLimitError } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { Method } from '../../../http/router.ts'
