@@ -86,14 +86,17 @@ function decimalType(logical: Extract<LogicalType, { kind: 'decimal' }>): Column
   return precision > MAX_PRECISION ? STRING : { kind: 'decimal', precision, scale }
 }
 
-/** The JSON style for buffered rows. It refuses a bad value early, before it fails a file. */
-export const ROW_STYLE: JsonStyle = {
-  hasNumericDecimals: true,
-  replacesNullWithDefault: false,
-  special(schema) {
+/**
+ * Returns the JSON style for buffered rows. It refuses a bad value early, before it fails a file.
+ * `cutsDigits` is called for a zoned timestamp that has more digits than its column.
+ */
+export function rowStyle(cutsDigits: () => void): JsonStyle {
+  const special = (schema: Schema): JsonWriter | undefined => {
     const logical = logicalTypeOf(schema)
     if (logical?.kind === 'decimal') return decimalWriter(decimalType(logical), logical.scale)
-    if (logical?.kind === 'zoned-timestamp') return (value) => String(microsOf(stringOf(value)))
+    if (logical?.kind === 'zoned-timestamp') {
+      return (value) => String(microsOf(stringOf(value), cutsDigits))
+    }
     if (logical?.kind === 'timestamp') return timeWriter(INFINITE_UNITS, MAX_LONG)
     if (logical?.kind === 'date') return timeWriter(INFINITE_DAYS, MAX_INT)
     if (logical?.kind !== 'variable-decimal') return undefined
@@ -101,7 +104,8 @@ export const ROW_STYLE: JsonStyle = {
       const [scale, bytes] = itemsOf(value)
       return `"${plainDecimal(unscaledOf(bytesOf(bytes)), numberOf(scale))}"`
     }
-  },
+  }
+  return { hasNumericDecimals: true, replacesNullWithDefault: false, special }
 }
 
 function decimalWriter(type: ColumnType, scale: number): JsonWriter {
@@ -124,8 +128,9 @@ function timeWriter(signs: typeof INFINITE_UNITS, infinity: bigint): JsonWriter 
   }
 }
 
-function microsOf(text: string): bigint {
+function microsOf(text: string, cutsDigits: () => void): bigint {
   const nanos = instantNanos(text)
+  if (nanos !== undefined && nanos % 1_000n !== 0n) cutsDigits()
   const micros =
     nanos === undefined ? INFINITIES.get(text) : nanos / 1_000n - (nanos % 1_000n < 0n ? 1n : 0n)
   if (micros !== undefined && BigInt.asIntN(64, micros) === micros) return micros

@@ -1,7 +1,8 @@
 import { isExactObject } from '../../../../base/json/exact-json.ts'
 import type { Clock } from '../../../../env/env.ts'
+import { memberOf } from '../../data/members.ts'
 import type { SinkRecord } from '../../data/record.ts'
-import type { Data } from '../../data/schema.ts'
+import { type Data, NO_DATA } from '../../data/schema.ts'
 import type { Content } from '../content.ts'
 import { Lines } from '../lines.ts'
 import { rowWriter } from '../row-writer.ts'
@@ -9,10 +10,12 @@ import type { AddedColumn } from '../settings.ts'
 import type { SharedState, Warn } from '../shared-state.ts'
 import { fullnessOf } from './cells.ts'
 import { type ColumnType, MIXED, merged, NULL } from './column-type.ts'
-import { declaredType, ROW_STYLE } from './declared-type.ts'
+import { declaredType, rowStyle } from './declared-type.ts'
 import { encodeParquet } from './encode.ts'
 import { holds, inferredType } from './inferred-type.ts'
 import { TopicColumns } from './topic-columns.ts'
+
+const CUT = 'loses digits, because a timestamp with a zone is stored in microseconds'
 
 interface Shared {
   readonly added: readonly AddedColumn[]
@@ -22,7 +25,7 @@ interface Shared {
   /** A file begins with the latest types of its topic, so that files seldom differ. */
   readonly columns: TopicColumns
   readonly warn: Warn
-  write(data: Data): string
+  write(data: Data, topic: string, name: string): string
 }
 
 export function parquet(
@@ -41,9 +44,31 @@ export function parquet(
     clock,
     columns,
     warn: state.warn,
-    write: rowWriter(ROW_STYLE),
+    write: warningWriter(state.warn),
   }
   return (key, topic) => new ParquetContent(shared, key, topic)
+}
+
+/** Returns the writer of a row or an added column, which warns of fields that lose digits. */
+function warningWriter(warn: Warn): Shared['write'] {
+  let isCut = false
+  const style = rowStyle(() => {
+    isCut = true
+  })
+  // A writer skips a field that repeats its last value, so the search needs a writer of its own.
+  const [write, writeField] = [rowWriter(style), rowWriter(style)]
+  return (data, topic, name) => {
+    isCut = false
+    const text = write(data)
+    if (!isCut) return text
+    if (data.schema?.type !== 'struct') warn(topic, name, CUT)
+    for (const field of data.schema?.type === 'struct' ? data.schema.fields : []) {
+      isCut = false
+      writeField(memberOf(data, field.name) ?? NO_DATA)
+      if (isCut) warn(topic, field.name, CUT)
+    }
+    return text
+  }
 }
 
 /** A Parquet file whose types are fixed only at the end, so that any records can share it. */
@@ -82,11 +107,11 @@ class ParquetContent implements Content {
     const { added, write } = this.#shared
     const row = rowOf(record.value)
     const parts = [row]
-    let line = `[${write(row)}`
+    let line = `[${write(row, this.#topic, 'value')}`
     for (const column of added) {
       const data = column.of(record)
       parts.push(data)
-      line += `,${write(data)}`
+      line += `,${write(data, this.#topic, column.name)}`
     }
     const add = () => this.#lines.add(`${line}]`)
     if (parts.every(this.#isHeld)) return add

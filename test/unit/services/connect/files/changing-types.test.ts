@@ -162,3 +162,14 @@ it('the warnings fit into the status, however many fields have one', async () =>
   expect(JSON.stringify(warnings).length).toBeLessThan(16_000)
   expect(warnings.at(-1)).toMatch('more warnings')
 })
+
+it('the status names each field whose zoned timestamps lose their nanoseconds', async () => {
+  const zoned = { ...optional('string'), name: 'io.debezium.time.ZonedTimestamp' }
+  const schema = struct({ kept: zoned, cut: zoned, nested: struct({ cut: zoned }) })
+  const [micros, nanos] = ['2024-01-01T00:00:00.123456Z', '2024-01-01T00:00:00.123456789Z']
+  const { warnings } = await lakeOf([[{ schema, value: [micros, nanos, [nanos]] }]])
+  expect(warnings).toEqual([
+    expect.stringContaining('"cut" of orders loses digits'),
+    expect.stringContaining('"nested" of orders loses digits'),
+  ])
+})
