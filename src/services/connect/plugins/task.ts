@@ -35,6 +35,13 @@ export interface SourceOffset {
   readonly offset: JsonObject
 }
 
+/** What a source remembers of its input, such as a table's columns. A reset of offsets keeps it. */
+export interface HistoryEntry {
+  readonly id: JsonObject
+  /** Null removes the entry. */
+  readonly value: JsonObject | null
+}
+
 export interface SourceBatch {
   /** The plugin limits the records in number and bytes. An empty batch only moves the offset. */
   readonly records: readonly ConnectRecord[]
@@ -43,6 +50,8 @@ export interface SourceBatch {
    * one are committed with the next batch that has one, which must come within about a minute.
    */
   readonly offset: SourceOffset | undefined
+  /** These entries are stored with the offset, so a batch without one must have none. */
+  readonly history?: readonly HistoryEntry[]
 }
 
 export interface SourceTask {
@@ -60,6 +69,7 @@ export interface SourceTask {
 export type StartSource = (
   context: TaskContext,
   offsets: readonly SourceOffset[],
+  history: readonly HistoryEntry[],
 ) => Promise<SourceTask>
 
 export interface SinkContext extends TaskContext {

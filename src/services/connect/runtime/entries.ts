@@ -7,11 +7,12 @@ import { OFFSETS_TOPIC } from './names.ts'
 
 /**
  *     offset   of a source, by its partition
+ *     history  what a source remembers of its input, by an id of its own
  *     input    what a sink knows of a partition, by `{topic, partition}`
  *     state    of a sink's plugin, by the same
  *     topic    that a topic is in use, by `{topic}`
  */
-export type Kind = 'offset' | 'input' | 'state' | 'topic'
+export type Kind = 'offset' | 'history' | 'input' | 'state' | 'topic'
 
 export interface Entry {
   readonly kind: Kind
@@ -21,7 +22,7 @@ export interface Entry {
 }
 
 const VERSION = 1
-const KINDS: readonly Kind[] = ['offset', 'input', 'state', 'topic']
+const KINDS: readonly Kind[] = ['offset', 'history', 'input', 'state', 'topic']
 
 export class Entries {
   /** The keys of this connector's records, and no others, begin with this prefix. */

@@ -2,13 +2,12 @@ import type { RecordToSend } from '../../../../client/producer.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import type { Clock } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
-import type { SourceOffset } from '../../plugins/task.ts'
+import type { SourceBatch } from '../../plugins/task.ts'
 
-export interface EncodedBatch {
+export interface EncodedBatch extends Omit<SourceBatch, 'records'> {
   readonly records: readonly RecordToSend[]
   /** The bytes of the records' keys and values. */
   readonly bytes: number
-  readonly offset: SourceOffset | undefined
 }
 
 const MAX_BYTES = 4 * MIB

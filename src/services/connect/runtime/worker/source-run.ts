@@ -20,7 +20,7 @@ const PRODUCE: Stage = { name: 'KAFKA_PRODUCE', className: 'Producer' }
 export async function runSource(run: RunContext, start: StartSource): Promise<void> {
   const stored = run.writer.entries.all('offset')
   const offsets = stored.map(({ id, value }) => ({ partition: id, offset: value }))
-  const source = await start(run.context, offsets)
+  const source = await start(run.context, offsets, run.writer.entries.all('history'))
   run.reporter.start()
   await closing(run, source, () => new SourceRun(run, source).untilEnd())
 }
@@ -83,7 +83,7 @@ class SourceRun {
     queue.end()
   }
 
-  async #encode({ records: given, offset }: SourceBatch): Promise<EncodedBatch> {
+  async #encode({ records: given, ...stored }: SourceBatch): Promise<EncodedBatch> {
     const { conversion, reporter } = this.#run
     const records: RecordToSend[] = []
     let bytes = 0
@@ -104,7 +104,7 @@ class SourceRun {
       bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0)
     }
     reporter.counts.read += given.length
-    return { records, bytes, offset }
+    return { records, bytes, ...stored }
   }
 
   async #commitNext(): Promise<void> {
@@ -122,6 +122,7 @@ class SourceRun {
   async #fill(send: Send, sent: Sent): Promise<Commit> {
     const { context, used } = this.#run
     const topics = new Set<string>()
+    const history: Entry[] = []
     for (let batch = await this.#queue.peek(); ; ) {
       if (batch === undefined) {
         throw this.#failure ?? new NoOffset('The source has ended where it cannot resume')
@@ -136,6 +137,7 @@ class SourceRun {
         batch = await this.#queue.peek()
         continue
       }
+      for (const entry of batch.history ?? []) history.push({ kind: 'history', ...entry })
       sent.offsets.set(JSON.stringify(offset.partition), offset)
       const leftMs = this.#dueMs - context.clock.monotonicMs()
       batch = leftMs > 0 ? await this.#queue.peek(leftMs) : undefined
@@ -145,7 +147,7 @@ class SourceRun {
     const offsets = [...sent.offsets.values()].map(
       ({ partition, offset }): Entry => ({ kind: 'offset', id: partition, value: offset }),
     )
-    return { entries: [...used.entriesFor(topics), ...offsets] }
+    return { entries: [...used.entriesFor(topics), ...history, ...offsets] }
   }
 }
 

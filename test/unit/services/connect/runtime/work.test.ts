@@ -21,7 +21,7 @@ import type {
   TaskContext,
 } from '../../../../../src/services/connect/plugins/task.ts'
 import { countsIn } from '../../../../../src/services/connect/runtime/description.ts'
-import { offsetsOf } from '../../../../../src/services/connect/runtime/offsets.ts'
+import { offsetsOf, resetOffsets } from '../../../../../src/services/connect/runtime/offsets.ts'
 import { taskSettingsOf } from '../../../../../src/services/connect/runtime/prepare.ts'
 import { workWith } from '../../../../../src/services/connect/runtime/worker/work.ts'
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
@@ -94,6 +94,27 @@ describe('a source', () => {
     await expect(result).rejects.toThrow(/TOO_LARGE/)
     expect(confirmed).toHaveLength(0)
     expect(await broker.records('atomic', { isolationLevel: 'read_committed' })).toEqual([])
+  })
+
+  it('gets its history back, also after a reset of its offsets', async () => {
+    const connector = { name: 'remembering', type: 'source' } as const
+    const history = [1, 2].map((table) => ({ id: { table }, value: { columns: table } }))
+    const batches = [history, [{ id: { table: 1 }, value: null }]].map((history) => ({
+      ...{ records: [], offset: { partition: {}, offset: {} }, history },
+    }))
+    const given: unknown[] = []
+    const source: StartSource = async (_, offsets, stored) => {
+      given.push([offsets, stored])
+      return { poll: async () => batches.shift(), committed: async () => {}, close: async () => {} }
+    }
+    const config = { name: connector.name, 'connector.class': 'Numbers' }
+    await run(config, { source })
+    await resetOffsets(client, connector)
+    await run(config, { source })
+    expect(given).toMatchObject([
+      [[], []],
+      [[], [history[1]]],
+    ])
   })
 
   it('creates no topic that its user may not create', async () => {
