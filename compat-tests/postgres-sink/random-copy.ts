@@ -97,7 +97,7 @@ async function copy(seed: number, client: pg.Client, source: Pipeline, sink: Sin
   return tables
 }
 
-function recordsOf({ events }: Pipeline, hasSchemas: boolean): Promise<Given[]> {
+export function recordsOf({ events }: Pipeline, hasSchemas: boolean): Promise<Given[]> {
   const converter = jsonConverter({ 'schemas.enable': `${hasSchemas}` }, 'value')
   return Promise.all(
     events.map(async ({ table, record }) => ({

@@ -5,6 +5,7 @@ import { runChecks } from './harness.ts'
 import { checkInWorker } from './in-worker.ts'
 import { offsetChecks } from './offsets.ts'
 import { orderChecks } from './order.ts'
+import { checkRandomAlters } from './random-alters.ts'
 import { checkRandomCopy } from './random-copy.ts'
 import { standInChecks } from './stand-ins.ts'
 import { tableChecks } from './tables.ts'
@@ -23,6 +24,7 @@ try {
   await runChecks(server, checks, process.argv[2])
   if ('random'.includes(process.argv[2] ?? '')) {
     for (const seed of [0, 1, 2]) await checkRandomCopy(server, seed)
+    for (const seed of [0, 1, 2]) await checkRandomAlters(server, seed)
   }
   if ('in a worker'.includes(process.argv[2] ?? '')) await checkInWorker(server)
 } finally {

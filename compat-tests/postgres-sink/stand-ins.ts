@@ -59,6 +59,14 @@ export const standInChecks: Checks = {
     match(told(sink), /"made".*"stock".*"amount": the sink has added/)
   },
 
+  async 'older rows get the initial value of a column that follows a dropped one'(scene) {
+    const sink = await scene.sink(CONFIG)
+    const headers = { '__ottla.columns': '{"initial":{"stock":3}}' }
+    await sink.put(event('c', [ID, FLAGS], { id: 1 }))
+    await sink.put({ ...event('c', [ID, STOCK], { id: 2, stock: 2 }), headers })
+    deepEqual(await scene.rows('select stock from t order by id'), ['3', '2'])
+  },
+
   async 'the header names the stand-ins of flat rows and of rewritten deletes'(scene) {
     const sink = await scene.sink(CONFIG, { isTolerant: true })
     const fields = [ID, STOCK, DELETED]

@@ -6,7 +6,11 @@ import { quietLogger } from '../../src/env/quiet-logger.ts'
 import type { ConnectRecord } from '../../src/services/connect/data/record.ts'
 import type { Schema, Value } from '../../src/services/connect/data/schema.ts'
 import type { Config } from '../../src/services/connect/plugins/definition.ts'
-import type { SourceOffset, SourceTask } from '../../src/services/connect/plugins/task.ts'
+import type {
+  HistoryEntry,
+  SourceOffset,
+  SourceTask,
+} from '../../src/services/connect/plugins/task.ts'
 import { startPostgresSource } from '../../src/services/connect/postgres/source/task.ts'
 import { validate } from '../../src/services/connect/validation/validate.ts'
 import { check } from '../runner/check.ts'
@@ -42,13 +46,16 @@ function eventOf(record: ConnectRecord): Event[] {
   ]
 }
 
-/** One connector with a database of its own. `events` and `offset` stand for what Kafka keeps. */
+/** One connector with a database of its own. `events`, `offset` and `history` stand for Kafka. */
 export class Pipeline {
   readonly server: Postgres
   readonly name: string
   readonly events: Event[] = []
   offset: SourceOffset | undefined
+  readonly history = new Map<string, HistoryEntry>()
   progress: { phase?: string; warnings?: string[]; slotLagBytes?: number; snapshot?: Fields } = {}
+  /** The warnings in the log of all tasks. */
+  readonly logged: string[] = []
   config: Config = {}
   #uncommitted: Event[] = []
   #task: SourceTask | undefined
@@ -76,7 +83,7 @@ export class Pipeline {
       clusterId: 'cluster',
       config: settings.connector.config,
       clock: new NodeClock(),
-      logger: quietLogger,
+      logger: { ...quietLogger, warn: (_: object, message: string) => this.logged.push(message) },
       signal,
       refuseAddress: () => undefined,
       openStore: openObjectStore,
@@ -86,7 +93,8 @@ export class Pipeline {
     }
     this.#uncommitted = []
     const stored: SourceOffset[] = JSON.parse(JSON.stringify(this.offset ? [this.offset] : []))
-    this.#task = await startPostgresSource(context, stored)
+    const history = JSON.parse(JSON.stringify([...this.history.values()]))
+    this.#task = await startPostgresSource(context, stored, history)
     this.#started.push(this.#task)
   }
 
@@ -102,6 +110,10 @@ export class Pipeline {
     )
     this.#uncommitted = []
     this.offset = batch.offset
+    for (const entry of batch.history ?? []) {
+      if (entry.value === null) this.history.delete(JSON.stringify(entry.id))
+      else this.history.set(JSON.stringify(entry.id), entry)
+    }
     if (acknowledges) await this.#task!.committed(batch.offset)
     return true
   }

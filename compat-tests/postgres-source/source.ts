@@ -2,6 +2,7 @@
 import { print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
 import { runChecks } from './harness.ts'
+import { historyChecks } from './history.ts'
 import { interruptionChecks } from './interruptions.ts'
 import { mistakeChecks } from './mistakes.ts'
 import { optionChecks } from './options.ts'
@@ -18,6 +19,7 @@ try {
       ...interruptionChecks,
       ...valueChecks,
       ...optionChecks,
+      ...historyChecks,
       ...signalChecks,
       ...tlsChecks,
       ...mistakeChecks,

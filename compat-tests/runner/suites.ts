@@ -563,15 +563,15 @@ export const suites: readonly Suite[] = [
     },
   },
   onPostgres('postgres-sink', 'the sink on PostgreSQL, batch by batch', 'postgres-sink/sink.ts'),
-  slow(
-    'src/services/connect/{postgres,converters/json}',
-    onPostgres(
+  slow('src/services/connect/{postgres,converters/json}', {
+    ...onPostgres(
       'postgres-random',
-      'random tables of every type through the source and the sink, with more seeds',
+      'random tables of every type, and random ALTER TABLE, through the source and the sink',
       'postgres-sink/random-seeds.ts',
       ...['3', '62'],
     ),
-  ),
+    limitMs: minutes(20),
+  }),
   slow(
     'src/services/connect/{postgres,runtime}',
     onPostgres(

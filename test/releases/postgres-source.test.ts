@@ -2,9 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import type { HistoryEntry } from '../../src/services/connect/plugins/task.ts'
+import { isKnownTable } from '../../src/services/connect/postgres/source/history/known-table.ts'
+import { warningsOfHistory } from '../../src/services/connect/postgres/source/history/warnings.ts'
 import { storedOffsetOf } from '../../src/services/connect/postgres/source/offset.ts'
+import { settingsOf } from '../../src/services/connect/postgres/source/settings.ts'
 import { built } from '../unit/cli/process.ts'
-import { extract } from './archives.ts'
+import { extract, recorded } from './archives.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
 it('format 8 opens with the offsets of a Postgres source', async () => {
@@ -27,4 +31,16 @@ it('format 8 opens with the offsets of a Postgres source', async () => {
     snapshot: { all_deletes: true },
     transaction: { events: { 'public.t': 1 } },
   })
+})
+
+it('format 9 opens with the history of a Postgres source', () => {
+  const values = recorded<HistoryEntry[]>('format-9', 'postgres-history').map(({ value }) => value)
+  const tables = values.filter(isKnownTable)
+  expect(tables).toEqual(values)
+  expect(tables.flatMap((table) => warningsOfHistory(settingsOf({}), table, Infinity))).toEqual([
+    expect.stringContaining('masked column public.t.email is now public.t.mail'),
+    expect.stringContaining('may have values in public.t.mail that'),
+    expect.stringContaining('No event has had public.t.n yet'),
+    expect.stringContaining('truncated'),
+  ])
 })

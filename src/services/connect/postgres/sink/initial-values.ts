@@ -37,8 +37,10 @@ export function newColumnsOf(
       next = column.index + 1
       continue
     }
-    // In the place of a column that is gone, it may be that column with a new name.
-    const initial = isGone[next] ? undefined : initialOf(field, event)
+    // A field in the place of a column that is gone may be that column with a new name, unless the
+    // header has an initial value for it.
+    const hasInitial = event.notes !== undefined && Object.hasOwn(event.notes.initial, field.name)
+    const initial = isGone[next] && !hasInitial ? undefined : initialOf(field, event)
     const isInDoubt = event.isChange && (initial === undefined || !isDescribed)
     added.set(field.name, { field, initial: initial ?? NO_DATA, isInDoubt })
   }

@@ -25,6 +25,12 @@ export interface Column {
   /** As SQL. */
   readonly collation?: string | undefined
   readonly sqlType?: string
+  /** The full names that the column has today, if a change is older. Their masks apply too. */
+  readonly laterNames?: readonly string[]
+  /** True if the config excludes the column under the name that it has today. */
+  readonly isExcluded?: boolean
+  /** True if the column has had a type that can be truncated. */
+  readonly hadText?: boolean
 }
 
 export interface TableDescription extends TableName {
@@ -41,13 +47,16 @@ export function sqlNameOf({ schema, name }: TableName): string {
   return `${pg.escapeIdentifier(schema)}.${pg.escapeIdentifier(name)}`
 }
 
-export function nameOf({ schema, name }: TableName): string {
+export function nameOf({ schema, name }: Omit<TableName, 'oid'>): string {
   return `${schema}.${name}`
 }
 
-/** Returns `schema.table.column` for the table and for each of its ancestors. */
-export function namesOfColumn(table: TableDescription, { name }: Column): string[] {
-  return [nameOf(table), ...table.ancestors].map((each) => `${each}.${name}`)
+/** Returns `schema.table.column` for the table and each of its ancestors, and the later names. */
+export function namesOfColumn(
+  table: Pick<TableDescription, 'schema' | 'name' | 'ancestors'>,
+  { name, laterNames = [] }: Pick<Column, 'name' | 'laterNames'>,
+): string[] {
+  return [...[nameOf(table), ...table.ancestors].map((each) => `${each}.${name}`), ...laterNames]
 }
 
 /** Returns the rows of a query with the types of JSON, which the caller states. */
@@ -77,13 +86,14 @@ const COLUMNS = `
   where a.attrelid = $1 and a.attnum > 0 and not a.attisdropped
   order by a.attnum`
 
-const KEY = `
+/** Returns the query for the key of the table whose OID is this SQL. */
+export const keyQuery = (oid: string) => `
   select i.indpred is null as "isTotal", array(
       select a.attname from unnest(i.indkey::int2[]) with ordinality as k (attnum, place)
         join pg_attribute a on a.attrelid = i.indrelid and a.attnum = k.attnum
       where k.place <= i.indnkeyatts order by k.place) as columns
   from pg_index i join pg_class c on c.oid = i.indexrelid
-  where i.indrelid = $1 and i.indisunique and i.indisvalid and i.indexprs is null
+  where i.indrelid = ${oid} and i.indisunique and i.indisvalid and i.indexprs is null
   order by i.indisprimary desc, i.indisreplident desc, i.indisclustered desc, c.relname
   limit 1`
 
@@ -107,6 +117,11 @@ interface ColumnRow extends Pick<Column, 'name' | 'modifier' | 'isRequired' | 'i
   readonly isAltered: boolean
   readonly sqlType: string
   readonly collation: string | null
+}
+
+interface KeyRow {
+  readonly isTotal: boolean
+  readonly columns: string[]
 }
 
 interface TypeRow extends Pick<SqlType, 'name' | 'isBuiltIn' | 'kind' | 'delimiter'> {
@@ -141,9 +156,7 @@ export class Catalog {
         ...rest,
       })
     }
-    const [key] = await jsonRows<{ isTotal: boolean; columns: string[] }>(this.connection, KEY, [
-      oid,
-    ])
+    const [key] = await jsonRows<KeyRow>(this.connection, keyQuery('$1'), [oid])
     const isKeyTotal = key?.isTotal ?? false
     const ancestors = (await jsonRows<TableName>(this.connection, ANCESTORS, [oid])).map(nameOf)
     return { oid, schema, name, columns, key: key?.columns ?? [], isKeyTotal, ancestors }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../env/env.ts'
 import type { ConnectRecord } from '../../data/record.ts'
-import type { AlteredColumns } from './altered-columns.ts'
+import type { TableHistory } from './history/table-history.ts'
 import type { Offset } from './offset.ts'
 import type { Progress } from './progress.ts'
 import type { Sessions } from './sessions.ts'
@@ -11,7 +11,7 @@ export interface SourceContext extends TableContext {
   readonly clock: Clock
   readonly sessions: Sessions
   readonly progress: Progress
-  readonly alteredColumns: AlteredColumns
+  readonly history: TableHistory
 }
 
 export interface Batch {

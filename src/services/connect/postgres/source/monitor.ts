@@ -13,12 +13,12 @@ const ANSWER_TIMEOUT_MS = 60_000
 const LOCKED = '55P03'
 
 /**
- * Shows the lag of the slot and what is amiss with the tables, on a connection of its own. Rejects
+ * Shows the lag of the slot and what is amiss with the tables, on the history's connection. Rejects
  * when the task cannot go on, and when its sessions are closed.
  */
 export async function monitor(source: SourceContext): Promise<never> {
-  const { sessions, settings, progress, clock } = source
-  const connection = await sessions.open({ settings: { lock_timeout: '1s' } })
+  const { settings, progress, clock, history } = source
+  const { connection } = history
   for (let listedMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
     const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
@@ -41,7 +41,7 @@ export async function monitor(source: SourceContext): Promise<never> {
       listedMs = clock.monotonicMs()
       const tables = await listTables(connection, settings)
       progress.warnOfTables(warningsOf(tables, publication, settings))
-      await source.alteredColumns.checkAll(connection, tables)
+      await history.checkAll(tables, slot.confirmedLsn ?? 0)
     } catch (error) {
       if (sqlStateOf(error) !== LOCKED) throw error
     } finally {

@@ -81,20 +81,20 @@ export function storedOffsetOf(prefix: string, all: readonly SourceOffset[]): Of
   )
 }
 
-type Check = (value: Json | undefined) => boolean
+export type Check = (value: Json | undefined) => boolean
 
-const isCount: Check = (value) => Number.isSafeInteger(value) && Number(value) >= 0
+export const isCount: Check = (value) => Number.isSafeInteger(value) && Number(value) >= 0
 const isTrue: Check = (value) => value === true
-const isText: Check = (value) => typeof value === 'string' && !value.includes('\0')
+export const isText: Check = (value) => typeof value === 'string' && !value.includes('\0')
 const orMissing =
   (check: Check): Check =>
   (value) =>
     value === undefined || check(value)
-const listOf =
+export const listOf =
   (check: Check): Check =>
   (value) =>
     Array.isArray(value) && value.every(check)
-const objectOf =
+export const objectOf =
   (checks: Readonly<Record<string, Check>>): Check =>
   (value) =>
     isObject(value) &&

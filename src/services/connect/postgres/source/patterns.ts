@@ -89,6 +89,17 @@ export function keyColumnsOf(rule: KeyRule, table: string, names: readonly strin
   return [...new Set([...ordered, ...chosen])]
 }
 
+/** Returns the columns of a table that its record keys have: those of the rules, or else `key`. */
+export function recordKeyOf(
+  rules: readonly KeyRule[],
+  table: string,
+  names: readonly string[],
+  key: readonly string[],
+): string[] {
+  const chosen = rules.flatMap((rule) => keyColumnsOf(rule, table, names))
+  return [...new Set(chosen.length > 0 ? chosen : key)].filter((name) => names.includes(name))
+}
+
 /** Reads `replica.identity.autoset.values`. Throws `SyntaxError`. */
 export function identityRulesOf(rules: string | undefined) {
   return listIn(rules).map((rule) => {
@@ -112,7 +123,11 @@ export class NameFilter {
   }
 
   has(name: string): boolean {
-    return this.rankOf(name) !== -1 && !this.#excluded.some((one) => one.matches(name))
+    return this.rankOf(name) !== -1 && !this.excludes(name)
+  }
+
+  excludes(name: string): boolean {
+    return this.#excluded.some((one) => one.matches(name))
   }
 
   /** Returns the place of the first pattern that includes it, or -1. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { JsonObject } from '../../../../base/json/json.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 
@@ -9,6 +10,8 @@ export class Progress {
   readonly #ofRows = new Set<string>()
   #latest: readonly string[] = []
   #ofTables: readonly string[] = []
+  /** The warnings of the history, for each table that has some. */
+  readonly #ofHistory = new Map<number, readonly string[]>()
   #facts: JsonObject = {}
 
   constructor(context: Pick<TaskContext, 'report' | 'logger'>) {
@@ -23,7 +26,10 @@ export class Progress {
 
   show(facts: JsonObject): void {
     this.#facts = { ...this.#facts, ...facts }
-    const warnings = [...this.#ofTables, ...this.#latest]
+    const ofHistory = [...this.#ofHistory.values()].flat()
+    const more = ofHistory.splice(MAX_SHOWN).length
+    const warnings = [...new Set([...this.#ofTables, ...ofHistory, ...this.#latest])]
+    if (more > 0) warnings.push(`The log has ${more} more warnings of tables.`)
     const earlier = this.#ofRows.size - this.#latest.length
     if (earlier > 0) warnings.push(`The log has ${earlier} earlier warnings.`)
     this.#context.report(warnings.length === 0 ? this.#facts : { ...this.#facts, warnings })
@@ -38,12 +44,27 @@ export class Progress {
     this.show({})
   }
 
-  /** These replace those of the last call. */
+  /** These warnings replace those of the last call. */
   warnOfTables(messages: readonly string[]): void {
-    for (const message of messages) {
-      if (!this.#ofTables.includes(message)) this.#context.logger.warn({}, message)
-    }
+    this.#logNew(messages, this.#ofTables)
     this.#ofTables = messages
     this.show({})
+  }
+
+  /** These warnings replace those of the last call for the same table. */
+  warnOfHistory(oid: number, messages: readonly string[]): void {
+    const shown = this.#ofHistory.get(oid) ?? []
+    if (isDeepStrictEqual(messages, shown)) return
+    this.#logNew(messages, shown)
+    if (messages.length === 0) this.#ofHistory.delete(oid)
+    else this.#ofHistory.set(oid, messages)
+    this.show({})
+  }
+
+  #logNew(messages: readonly string[], shown: readonly string[]): void {
+    for (const message of messages) {
+      if (!shown.includes(message) && !this.#ofRows.has(message))
+        this.#context.logger.warn({}, message)
+    }
   }
 }

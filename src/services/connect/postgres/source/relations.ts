@@ -4,7 +4,7 @@ import { type Catalog, type Column, nameOf, type TableDescription } from './cata
 import type { SourceContext } from './context.ts'
 import type { Relation } from './pgoutput.ts'
 import { captures } from './settings.ts'
-import { type Row, Table } from './table.ts'
+import type { Row, Table } from './table.ts'
 import { rootOf } from './types/table.ts'
 
 const VISIBLE_RETRY_MS = 10
@@ -15,12 +15,15 @@ export class StreamedTable {
   readonly table: Table
   /** Where old rows have real values. Undefined if everywhere. */
   readonly identity: ReadonlySet<number> | undefined
+  /** False if the table was loaded for a delete or a truncate, which has no new row. */
+  readonly #hasRow: boolean
   readonly #required: readonly number[]
   readonly #enums: readonly (readonly [number, Set<string>])[]
 
   /** The values of `row` count as valid, even if today's catalog would not allow them. */
   constructor(relation: Relation, table: Table, row: Row | undefined) {
     this.table = table
+    this.#hasRow = row !== undefined
     const { columns } = table.description
     const flagged = relation.columns.flatMap(({ isIdentity }, index) => (isIdentity ? index : []))
     this.identity = relation.identity === 'f' ? undefined : new Set(flagged)
@@ -33,6 +36,7 @@ export class StreamedTable {
 
   /** Whether the schema still fits a row. The log announces no change of NOT NULL or of an enum. */
   fits(row: Row): boolean {
+    if (!this.#hasRow) return false
     for (const index of this.#required) if (row[index] === null) return false
     for (const [index, labels] of this.#enums) {
       const label = row[index]
@@ -65,7 +69,11 @@ export class Relations {
   announce(relation: Relation): void {
     this.#relations.set(relation.oid, relation)
     if (captures(this.#source.settings, relation)) this.#tables.delete(relation.oid)
-    else this.#tables.set(relation.oid, null)
+    else {
+      this.#tables.set(relation.oid, null)
+      // If the table is captured under another name, its topic misses the change that follows.
+      this.#source.history.doubtAll(relation.oid)
+    }
   }
 
   /** Undefined if `load` must be asked. */
@@ -75,11 +83,15 @@ export class Relations {
   }
 
   /** `row` is a new row of the transaction with this id. */
-  async load(oid: number, row: Row | undefined, transactionId: number): Promise<StreamedTable> {
+  async load(
+    oid: number,
+    row: Row | undefined,
+    transactionId: number,
+    lsn: number,
+  ): Promise<StreamedTable> {
     const relation = this.#relations.get(oid)
     if (relation === undefined) throw new ConnectError(`PostgreSQL has not announced table ${oid}`)
     await this.#untilVisible(transactionId)
-    await this.#source.alteredColumns.check(this.#catalog.connection, [oid])
     const today = await this.#catalog.describe(relation)
     const older = this.#tables.get(oid)
     const columns: Column[] = []
@@ -101,7 +113,8 @@ export class Relations {
         collation: known?.collation,
       })
     }
-    const table = new Table({ ...today, columns, key: keyOf(relation, today) }, this.#source)
+    const logged = { ...today, columns, key: keyOf(relation, today) }
+    const table = await this.#source.history.tableOfChange(logged, lsn, row !== undefined)
     const streamed = new StreamedTable(relation, table, row)
     if (older) streamed.inherit(older)
     this.#tables.set(oid, streamed)

@@ -24,11 +24,14 @@ export interface ServerState {
   readonly slot: Slot | null
 }
 
+/** The SQL for the end of the log, as a number. */
+export const END_LSN = `case when pg_is_in_recovery() then pg_last_wal_replay_lsn()
+  else pg_current_wal_insert_lsn() end - '0/0'`
+
 const STATE = `
   select current_setting('server_version_num')::int as version,
     current_setting('wal_level') as "walLevel", scale(0::money::numeric) as "moneyScale",
-    case when pg_is_in_recovery() then pg_last_wal_replay_lsn()
-      else pg_current_wal_insert_lsn() end - '0/0' as lsn,
+    ${END_LSN} as lsn,
     (select json_build_object('plugin', plugin, 'database', database, 'pid', active_pid,
         'confirmedLsn', confirmed_flush_lsn - '0/0', 'restartLsn', restart_lsn - '0/0',
         'isLost', coalesce(to_jsonb(s)->>'wal_status' = 'lost', false))

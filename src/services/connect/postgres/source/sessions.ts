@@ -40,7 +40,7 @@ export class Sessions {
     this.#settings = settings
   }
 
-  async open({ isReplication = false, settings }: ConnectionOptions = {}): Promise<Connection> {
+  async open({ settings, ...kind }: ConnectionOptions = {}): Promise<Connection> {
     const { name, clusterId, clock, openStore } = this.#context
     const { slot, server } = this.#settings
     // The server keeps 63 characters, which must tell this connector's sessions from all others.
@@ -55,7 +55,7 @@ export class Sessions {
       refuseAddress: (host: string, address: string) => this.#context.refuseAddress(host, address),
       openStore,
     }
-    const options = { isReplication, settings: { ...SETTINGS, ...settings } }
+    const options = { ...kind, settings: { ...SETTINGS, ...settings } }
     const connection = await connect(context, server, options)
     this.#open.add(connection)
     connection.client.once('end', () => this.#open.delete(connection))

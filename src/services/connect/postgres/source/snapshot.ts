@@ -156,6 +156,7 @@ export class SnapshotReader {
       events.addRead(table, held, source)
     }
     this.#done = [...this.#done, oid]
+    this.#source.history.endSnapshot(oid)
     yield { records: batchAt(undefined).records, offset: this.#offsetAt() }
   }
 }

@@ -45,7 +45,7 @@ export class ChangeStream {
 
   /** Runs without end, or to the end of `catchUp`. The next call continues from there. */
   async *batches(catchUp?: CatchUp): AsyncGenerator<Batch, void> {
-    const { settings, clock } = this.#source
+    const { settings, clock, history } = this.#source
     let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]
     this.#endLsn = catchUp?.lsn ?? Infinity
     while (this.#lsn < this.#endLsn) {
@@ -64,7 +64,7 @@ export class ChangeStream {
         events.addHeartbeat()
       }
       const isDue = this.#lsn > yieldedLsn && nowMs - yieldedMs >= QUIET_INTERVAL_MS
-      if (events.records.length === 0 && !isDue && !hasChunk) continue
+      if (events.records.length === 0 && !isDue && !hasChunk && !history.hasChanges) continue
       ;[yieldedLsn, yieldedMs] = [this.#lsn, nowMs]
       yield { records: events.records, offset: this.#offset(catchUp?.sent) }
     }
@@ -104,7 +104,7 @@ export class ChangeStream {
       for (const oid of operation === 't' ? message.oids : [message.oid]) {
         let streamed = this.#relations.tableOf(oid, after)
         if (streamed === undefined)
-          streamed = await this.#relations.load(oid, after, transaction.id)
+          streamed = await this.#relations.load(oid, after, transaction.id, lsn)
         if (streamed === null) continue
         const { table, identity } = streamed
         changes.push({ operation, table, transaction, lsn, before, after, identity })

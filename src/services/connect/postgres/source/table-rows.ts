@@ -3,11 +3,12 @@ import pg from 'pg'
 import { RetriableError } from '../../errors.ts'
 import { sqlStateOf } from '../failures.ts'
 import { type Catalog, jsonRows, nameOf, sqlNameOf } from './catalog.ts'
+import type { SourceContext } from './context.ts'
 import { CopyReader } from './copy-reader.ts'
 import type { Order, PartOfTable } from './offset.ts'
 import { columnsOf, isAfter, orderOf, sortKeysOf } from './row-order.ts'
 import { overrideOf } from './select-override.ts'
-import { type Row, Table, type TableContext } from './table.ts'
+import type { Row, Table } from './table.ts'
 import type { ListedTable } from './tables.ts'
 
 export interface TableRows {
@@ -57,7 +58,7 @@ export function fromOf(table: ListedTable, condition = 'true', override?: string
 /** `sent` is what earlier snapshots have read of it. */
 export async function readTable(
   catalog: Catalog,
-  context: TableContext,
+  context: SourceContext,
   listed: ListedTable,
   { sent, isRepeated }: { sent: PartOfTable | undefined; isRepeated: boolean },
 ): Promise<TableRows> {
@@ -75,7 +76,8 @@ export async function readTable(
   const columns = whole.columns
     .filter(({ name }) => names?.includes(name) ?? true)
     .map((column) => ({ isSnapshotOnly: lacking.includes(column.name), ...column }))
-  const table = new Table({ ...whole, columns }, context)
+  const table = await context.history.tableOfSnapshot({ ...whole, columns })
+  if (sent === undefined) context.history.beginSnapshot(table.description)
   const isLarge = storage.bytes > (isRepeated ? REPEATED_TABLE_BYTES : SMALL_TABLE_BYTES)
   const order = sent ?? (isLarge ? orderOf(table) : undefined)
   if (sent !== undefined) columnsOf(sent, whole)

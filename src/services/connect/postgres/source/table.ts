@@ -5,7 +5,7 @@ import { type Column, nameOf, namesOfColumn, type TableDescription } from './cat
 import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
 import { masked, maskFor } from './masks.ts'
-import { keyColumnsOf } from './patterns.ts'
+import { recordKeyOf } from './patterns.ts'
 import type { Field, Row } from './row.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
@@ -15,7 +15,8 @@ export type { Row }
 
 export interface TableContext {
   readonly settings: TypeSettings
-  warn(message: string): void
+  /** With the OID of a table, the warning outlasts the task, until that table is sent again. */
+  warn(message: string, oid?: number): void
 }
 
 const MAX_TOPIC_LENGTH = 249
@@ -41,10 +42,14 @@ export class Table {
     this.#context = context
     const { settings } = context
     const { columns } = description
-    this.keyIndexes = keyIndexesOf(description, settings)
+    const names = columns.map(({ name }) => name)
+    const key = recordKeyOf(settings.keyRules, nameOf(description), names, description.key)
+    this.keyIndexes = key.map((name) => names.indexOf(name))
     this.#keyFields = this.keyIndexes.flatMap((index) => this.#fieldOf(columns[index]!, index))
     this.#fields = columns.flatMap((column, index) =>
-      settings.columns.has(this.#nameOf(index)) ? this.#fieldOf(column, index) : [],
+      !column.isExcluded && settings.columns.has(this.#nameOf(index))
+        ? this.#fieldOf(column, index)
+        : [],
     )
     if (new Set(this.#fields.map(({ name }) => name)).size < this.#fields.length) {
       throw new ConnectError(
@@ -77,7 +82,7 @@ export class Table {
   }
 
   warnOfSkippedTruncate(): void {
-    this.#context.warn(
+    this.#warnOfLoss(
       `The topic ${this.topic} still has the rows of a table that was truncated. Set ` +
         'skipped.operations=none to tell its readers of truncates.',
     )
@@ -117,7 +122,7 @@ export class Table {
     const loss = field.lossOf?.(text)
     if (loss !== undefined) {
       field.lossOf = undefined
-      this.#context.warn(`In events, the column ${this.#nameOf(field.index)} loses ${loss}.`)
+      this.#warnOfLoss(`In events, the column ${this.#nameOf(field.index)} loses ${loss}.`)
     }
     return value
   }
@@ -142,7 +147,7 @@ export class Table {
     }
     if (conversionFailureMode === 'warn' || !schema.isOptional) {
       const standIn = schema.isOptional ? 'null' : 'zero or an empty value'
-      this.#context.warn(`${fact} Events have ${standIn} in its place.`)
+      this.#warnOfLoss(`${fact} Events have ${standIn} in its place.`)
     }
     return schema.isOptional ? null : type.zero
   }
@@ -191,7 +196,7 @@ export class Table {
     if (type === whole) return clear
     const subject = `The column ${this.#nameOf(index)}`
     if (type === undefined) {
-      if (mask.kind !== 'truncate') {
+      if (mask.kind !== 'truncate' || column.hadText) {
         throw new ConnectError(`${subject} has no text to mask. Put it into column.exclude.list.`)
       }
       this.#context.warn(`${subject} is not truncated, as it has neither text nor bytes.`)
@@ -208,17 +213,13 @@ export class Table {
     return type
   }
 
+  #warnOfLoss(message: string): void {
+    this.#context.warn(message, this.description.oid)
+  }
+
   #nameOf(index: number): string {
     return `${nameOf(this.description)}.${this.description.columns[index]?.name}`
   }
-}
-
-function keyIndexesOf(description: TableDescription, { keyRules }: TypeSettings): number[] {
-  const names = description.columns.map(({ name }) => name)
-  const chosen = keyRules.flatMap((rule) => keyColumnsOf(rule, nameOf(description), names))
-  return [...new Set(chosen.length > 0 ? chosen : description.key)]
-    .map((name) => names.indexOf(name))
-    .filter((index) => index !== -1)
 }
 
 function forAvro(name: string, invalid: RegExp): string {

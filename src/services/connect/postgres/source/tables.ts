@@ -120,7 +120,7 @@ export function namesOf(tables: readonly TableName[]): string {
   return firstOf(tables.map(nameOf))
 }
 
-export function firstOf(names: readonly string[]): string {
-  const more = names.length > MAX_NAMES ? ` and ${names.length - MAX_NAMES} more` : ''
-  return names.slice(0, MAX_NAMES).join(', ') + more
+export function firstOf(names: readonly string[], most = MAX_NAMES): string {
+  const more = names.length > most ? ` and ${names.length - most} more` : ''
+  return names.slice(0, most).join(', ') + more
 }

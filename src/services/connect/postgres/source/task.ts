@@ -7,11 +7,12 @@ import type {
   TaskContext,
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
-import { AlteredColumns } from './altered-columns.ts'
 import { Catalog } from './catalog.ts'
 import { checkMasks } from './check-masks.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { runHeartbeatAction } from './heartbeat-action.ts'
+import { TableHistory } from './history/table-history.ts'
+import { databaseIdOf } from './history/table-states.ts'
 import { monitor } from './monitor.ts'
 import { NOTHING_SENT, sourceOffsetOf } from './offset.ts'
 import { prepare, type StartPlan } from './prepare.ts'
@@ -25,7 +26,7 @@ import { SnapshotReader } from './snapshot.ts'
 import { ChangeStream } from './stream.ts'
 import { listTables } from './tables.ts'
 
-export const startPostgresSource: StartSource = async (context, offsets) => {
+export const startPostgresSource: StartSource = async (context, offsets, stored) => {
   const settings = settingsOf(context.config)
   const sessions = new Sessions(context, settings)
   const progress = new Progress(context)
@@ -35,15 +36,20 @@ export const startPostgresSource: StartSource = async (context, offsets) => {
     const plan = await prepare(sessions, settings, progress, context.clock, offsets)
     const ofTables = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
-      warn: progress.warn,
+      warn(message: string, oid?: number) {
+        progress.warn(message)
+        if (oid !== undefined) history.keepWarning(oid, message)
+      },
     }
+    const shared = await sessions.open({ isPipelined: true, settings: { lock_timeout: '1s' } })
+    const database = await databaseIdOf(shared)
+    const history: TableHistory = new TableHistory(ofTables, progress, shared, database, stored)
     const tables = await listTables(plan.connection, settings)
     const catalog = new Catalog(plan.connection)
     await checkMasks(catalog, ofTables, tables)
     if (plan.willRead) await checkOverrides(catalog, ofTables, tables)
-    const alteredColumns = new AlteredColumns(ofTables)
-    await alteredColumns.checkAll(plan.connection, tables)
-    const source = { clock: context.clock, sessions, progress, alteredColumns, ...ofTables }
+    await history.checkAll(tables, 0)
+    const source = { clock: context.clock, sessions, progress, history, ...ofTables }
     return new PostgresSource(context, source, plan)
   } catch (error) {
     await sessions.close()
@@ -77,7 +83,8 @@ class PostgresSource implements SourceTask {
       this.#batches.next().then(({ value }) => {
         if (!value) return resolve(undefined)
         const offset = value.offset && sourceOffsetOf(this.#source.settings.prefix, value.offset)
-        resolve({ records: value.records, offset })
+        const history = offset ? this.#source.history.takeChanges() : []
+        resolve({ records: value.records, offset, history })
       }, this.#fail)
     })
   }

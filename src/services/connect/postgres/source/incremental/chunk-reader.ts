@@ -2,11 +2,12 @@ import { isDeepStrictEqual } from 'node:util'
 import pg from 'pg'
 import { pause } from '../../../../../env/pause.ts'
 import { ConnectError } from '../../../errors.ts'
-import { type Catalog, sqlNameOf } from '../catalog.ts'
+import { type Catalog, sqlNameOf, type TableDescription } from '../catalog.ts'
 import type { SourceContext } from '../context.ts'
 import type { KeyRange, RequestedTable } from '../offset.ts'
 import { isAfter, orderOf } from '../row-order.ts'
-import { type Row, Table } from '../table.ts'
+import { END_LSN } from '../server-state.ts'
+import type { Row, Table } from '../table.ts'
 import { fromOf } from '../table-rows.ts'
 import type { ListedTable } from '../tables.ts'
 import { Chunk, keyOf } from './chunk.ts'
@@ -30,8 +31,7 @@ const END_OF_LOG = `
   select lsn - case when rest <= 40 then rest else 0 end as lsn,
     case when pg_is_in_recovery() then null
       when pg_current_wal_flush_lsn() - '0/0' < lsn then pg_current_xact_id() end
-  from (select case when pg_is_in_recovery() then pg_last_wal_replay_lsn()
-      else pg_current_wal_insert_lsn() end - '0/0' as lsn) as log,
+  from (select ${END_LSN} as lsn) as log,
     mod(lsn, current_setting('wal_block_size')::int) as rest`
 
 export interface Read {
@@ -46,6 +46,8 @@ export class ChunkReader {
   readonly listed: ListedTable
   readonly #source: SourceContext
   readonly #catalog: Catalog
+  /** What the catalog said when `#table` was made. */
+  #description: TableDescription | undefined
   #table: Table | undefined
   /**
    * The log has a commit before other sessions see it, long before if it waits for a standby. A read
@@ -97,6 +99,7 @@ export class ChunkReader {
     const table = await this.#lock()
     if (table === undefined) return undefined
     const before = await this.#rangeOf(table, range)
+    if (before !== range && filter === 'true') this.#source.history.beginSnapshot(table.description)
     const { columns, through, last } = before
     if (last === undefined) return { table, rows: [], before, after: before }
     const keys = columns.map(pg.escapeIdentifier)
@@ -137,9 +140,9 @@ export class ChunkReader {
       ({ name }) => (names?.includes(name) ?? true) && !listed.unpublishedColumns.includes(name),
     )
     const description = { ...whole, columns }
-    if (!isDeepStrictEqual(description, this.#table?.description)) {
-      await this.#source.alteredColumns.check(connection, [listed.oid])
-      this.#table = new Table(description, this.#source)
+    if (!isDeepStrictEqual(description, this.#description)) {
+      this.#table = await this.#source.history.tableOfSnapshot(description)
+      this.#description = description
     }
     return this.#table
   }

@@ -85,8 +85,10 @@ export class IncrementalSnapshot {
     }
     events.addChunk(chunk.table, chunk.rows.values(), lsn)
     const moved = request.moved?.slice(this.#movedBefore) ?? []
-    if (moved.length === 0 && isDeepStrictEqual(range.through, range.last)) this.#endTable()
-    else this.#update({ ...request, range, moved, rows: (request.rows ?? 0) + chunk.rows.size })
+    if (moved.length === 0 && isDeepStrictEqual(range.through, range.last)) {
+      if (request.filter === undefined) this.#source.history.endSnapshot(request.table)
+      this.#endTable()
+    } else this.#update({ ...request, range, moved, rows: (request.rows ?? 0) + chunk.rows.size })
     return true
   }
 

@@ -1,0 +1,219 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ConnectError } from '../../../errors.ts'
+import type { HistoryEntry } from '../../../plugins/task.ts'
+import type { Connection } from '../../connection.ts'
+import {
+  type Column,
+  nameOf,
+  namesOfColumn,
+  type TableDescription,
+  type TableName,
+} from '../catalog.ts'
+import type { Progress } from '../progress.ts'
+import { captures } from '../settings.ts'
+import { Table, type TableContext } from '../table.ts'
+import { compare, emptyTableOf, firstKnownOf } from './compare.ts'
+import { checkHidden } from './hidden-columns.ts'
+import {
+  isKnownTable,
+  type KnownColumn,
+  type KnownTable,
+  liveColumnsOf,
+  withDoubts,
+} from './known-table.ts'
+import { afterChange, candidatesOf } from './logged-columns.ts'
+import { withLostInitial } from './lost-initial.ts'
+import { observe } from './table-states.ts'
+import { warningsOfHistory } from './warnings.ts'
+
+/** Beyond this many for a table, a warning lasts only until the task ends. */
+const MAX_KEPT_WARNINGS = 50
+
+/**
+ * Remembers the captured tables from one task to the next. The log has no changes for what ALTER
+ * TABLE does to rows, so only a comparison finds values that were not sent, or a mask that is lost.
+ */
+export class TableHistory {
+  /** This connection is never in a transaction, so no observation is older than the one before. */
+  readonly connection: Connection
+  readonly #context: TableContext
+  readonly #progress: Progress
+  readonly #database: string
+  readonly #tables = new Map<number, KnownTable>()
+  /** The entries that the next batch stores, by their database and table. */
+  readonly #changes = new Map<string, HistoryEntry>()
+  /** True once the tables have been listed. A table that is unknown then has appeared since. */
+  #hasListed: boolean
+  #sentLsn = 0
+
+  constructor(
+    context: TableContext,
+    progress: Progress,
+    connection: Connection,
+    database: string,
+    stored: readonly HistoryEntry[],
+  ) {
+    this.connection = connection
+    this.#context = context
+    this.#progress = progress
+    this.#database = database
+    for (const { id, value } of stored) {
+      if (id['database'] !== database) this.#changes.set(JSON.stringify(id), { id, value: null })
+      else if (isKnownTable(value)) this.#tables.set(value.oid, value)
+      else throw new ConnectError('A later release has stored the tables. Run that release again.')
+    }
+    this.#hasListed = this.#tables.size > 0
+  }
+
+  get hasChanges(): boolean {
+    return this.#changes.size > 0
+  }
+
+  /** Returns the entries that have changed since the last call. */
+  takeChanges(): HistoryEntry[] {
+    const changes = [...this.#changes.values()]
+    this.#changes.clear()
+    return changes
+  }
+
+  /** Checks all tables, and forgets the dropped ones that have no changes after `sentLsn`. */
+  async checkAll(all: readonly TableName[], sentLsn: number): Promise<void> {
+    this.#sentLsn = sentLsn
+    const captured = all.filter((table) => captures(this.#context.settings, table))
+    await this.check([...new Set([...captured.map(({ oid }) => oid), ...this.#tables.keys()])])
+    this.#hasListed = true
+    for (const { oid, columns } of this.#tables.values()) {
+      if (columns.some(({ droppedLsn }) => (droppedLsn ?? Infinity) > sentLsn)) continue
+      this.#tables.delete(oid)
+      this.#store(oid, null)
+    }
+  }
+
+  /** Compares these tables in the catalog with what is remembered of them. */
+  async check(oids: readonly number[]): Promise<void> {
+    const { settings } = this.#context
+    const observations = await observe(this.connection, oids)
+    const hasNew = oids.some((oid) => !this.#tables.has(oid))
+    const names = new Set(hasNew ? [...this.#tables.values()].map(nameOf) : [])
+    for (const now of observations) {
+      const known = this.#tables.get(now.oid)
+      if (known === undefined && !now.exists) continue
+      if (known === undefined && !this.#hasListed) this.#set(firstKnownOf(settings, now))
+      else this.#set(compare(settings, known ?? emptyTableOf(now), now))
+      // The topic still has the rows of the table that had this name before.
+      if (known === undefined && names.has(nameOf(now))) this.doubtAll(now.oid)
+    }
+  }
+
+  /** Notes that the topic of a table may be wrong in every column. */
+  doubtAll(oid: number): void {
+    this.#update(oid, (table) =>
+      withDoubts(
+        table,
+        table.columns.map(({ number }) => number),
+      ),
+    )
+  }
+
+  /** Keeps a warning about a table's events until a snapshot has sent that table again. */
+  keepWarning(oid: number, message: string): void {
+    const table = this.#tables.get(oid)
+    if (!table || (table.doubts.includes(message) && !table.resending.includes(message))) return
+    const count = table.doubts.filter((doubt) => typeof doubt === 'string').length
+    if (count < MAX_KEPT_WARNINGS) this.#set(withDoubts(table, [message]))
+  }
+
+  /** Notes that a snapshot, which holds the table's lock, is about to read its first row. */
+  beginSnapshot({ oid, columns }: TableDescription): void {
+    this.#update(oid, (table) => {
+      const isRead = (number: number) => {
+        const column = table.columns[number - 1]
+        return column?.droppedLsn !== null || columns.some(({ name }) => name === column.name)
+      }
+      const resending = table.doubts.filter((doubt) => typeof doubt === 'string' || isRead(doubt))
+      return { ...table, resending }
+    })
+  }
+
+  /** Notes that the next batch has the last row of that snapshot. */
+  endSnapshot(oid: number): void {
+    this.#update(oid, (table) => {
+      const doubts = table.doubts.filter((doubt) => !table.resending.includes(doubt))
+      return { ...table, doubts, resending: [] }
+    })
+  }
+
+  /** Returns the table for a snapshot that holds its lock. Throws if a mask is lost. */
+  async tableOfSnapshot(description: TableDescription): Promise<Table> {
+    await this.check([description.oid])
+    const known = this.#tables.get(description.oid)
+    const live = known === undefined ? [] : liveColumnsOf(known)
+    const candidates = description.columns.map(({ name }) => live.filter((of) => of.name === name))
+    return this.#tableOf(description, candidates, Infinity, true)
+  }
+
+  /** Returns the table for the change at `lsn` and those after it. Throws if a mask is lost. */
+  async tableOfChange(logged: TableDescription, lsn: number, hasRow: boolean): Promise<Table> {
+    await this.check([logged.oid])
+    const known = this.#tables.get(logged.oid)
+    if (known === undefined) return new Table(logged, this.#context)
+    const names = logged.columns.map(({ name }) => name)
+    const found = candidatesOf(known, names, lsn)
+    const table = afterChange(this.#context.settings, known, logged, found)
+    this.#set(table)
+    const candidates = found.map((all) => all.map(({ number }) => table.columns[number - 1]!))
+    const columns: Column[] = []
+    for (const [index, column] of logged.columns.entries()) {
+      const isInDoubt = candidates[index]!.some(({ number }) => table.doubts.includes(number))
+      columns.push(isInDoubt ? await withLostInitial(this.connection, table, column) : column)
+    }
+    return this.#tableOf({ ...logged, columns }, candidates, lsn, hasRow)
+  }
+
+  #tableOf(
+    description: TableDescription,
+    candidates: readonly (readonly KnownColumn[])[],
+    lsn: number,
+    hasRow: boolean,
+  ): Table {
+    const { settings } = this.#context
+    const known = this.#tables.get(description.oid)
+    if (known === undefined) return new Table(description, this.#context)
+    const columns = description.columns.map((column, index): Column => {
+      const all = candidates[index]!
+      const names = all.map(({ name }) => namesOfColumn(known, { name: name! }))
+      return {
+        ...column,
+        laterNames: names.flat(),
+        isExcluded: names.some(([own]) => settings.columns.excludes(own!)),
+        hadText: all.some(({ textLsn }) => textLsn !== null && textLsn <= lsn),
+        // A sink would add the column under its new name, and give every row the initial value.
+        initialText: all.some(({ isRenamed }) => isRenamed) ? undefined : column.initialText,
+      }
+    })
+    const table = new Table({ ...description, columns }, this.#context)
+    checkHidden(settings, table, candidates)
+    const sent = new Set(hasRow ? candidates.flat().map(({ number }) => number) : [])
+    const asSent = (of: KnownColumn) => (sent.has(of.number) ? { ...of, isUnsent: false } : of)
+    this.#set({ ...known, columns: known.columns.map(asSent) })
+    return table
+  }
+
+  #update(oid: number, change: (table: KnownTable) => KnownTable): void {
+    const table = this.#tables.get(oid)
+    if (table !== undefined) this.#set(change(table))
+  }
+
+  #set(table: KnownTable): void {
+    const { oid } = table
+    if (!isDeepStrictEqual(table, this.#tables.get(oid))) this.#store(oid, table)
+    this.#tables.set(oid, table)
+    const warnings = warningsOfHistory(this.#context.settings, table, this.#sentLsn)
+    this.#progress.warnOfHistory(oid, warnings)
+  }
+
+  #store(oid: number, value: KnownTable | null): void {
+    const id = { database: this.#database, table: oid }
+    this.#changes.set(JSON.stringify(id), { id, value })
+  }
+}
