@@ -13,9 +13,9 @@ export type ConnectionContext = Pick<
 >
 
 export interface ConnectionOptions {
-  /** For the commands of logical replication. Its queries take no parameters. */
+  /** True opens a session for logical replication, whose queries take no parameters. */
   readonly isReplication?: boolean
-  /** Queries are sent without waiting for the answers to earlier ones. COPY is not possible. */
+  /** True sends queries without waiting for earlier answers. COPY is then not possible. */
   readonly isPipelined?: boolean
   /** More settings of the session. Those that the server does not know are left out. */
   readonly settings?: Readonly<Record<string, string>>
@@ -27,7 +27,7 @@ export type TextRow = Readonly<Record<string, string | null>>
 const LOGIN_TIMEOUT_MS = 30_000
 const GOODBYE_TIMEOUT_MS = 1_000
 
-/** Whatever the server, the database or the role have set, values are written in one way. */
+/** These settings fix the text of values, whatever the server, database or role has set. */
 const SESSION = {
   DateStyle: 'ISO, MDY',
   TimeZone: 'UTC',
@@ -36,7 +36,7 @@ const SESSION = {
   extra_float_digits: '3',
   standard_conforming_strings: 'on',
   idle_session_timeout: '0',
-  // So that the server ends the session of a machine that has vanished, and frees its locks.
+  // Keepalives let the server end the session of a machine that has vanished, and free its locks.
   tcp_keepalives_idle: '30',
   tcp_keepalives_interval: '10',
   tcp_keepalives_count: '3',
@@ -44,13 +44,13 @@ const SESSION = {
 
 const AS_TEXT = { getTypeParser: () => (text: string) => text }
 
-/** One session. It ends with the task's `signal`. All errors are `ConnectError`. */
+/** A session with PostgreSQL, which ends with the task's `signal` and throws `ConnectError`. */
 export class Connection {
-  /** For COPY and replication. Pass its errors through `explain`. */
+  /** The driver's client, for COPY and replication. Pass its errors through `explain`. */
   readonly client: pg.Client
   readonly server: Server
   readonly #context: ConnectionContext
-  /** Why the session has ended, which later queries would not tell. */
+  /** The error that has ended the session. The errors of later queries do not name that cause. */
   #failure: unknown
 
   constructor(context: ConnectionContext, server: Server, client: pg.Client) {
@@ -70,7 +70,7 @@ export class Connection {
     return rows ?? []
   }
 
-  /** For the count of rows, or a prepared statement. */
+  /** Runs a query and returns the driver's whole result, which has the count of rows. */
   async run(query: pg.QueryConfig): Promise<pg.QueryResult> {
     try {
       return await this.client.query(query)
@@ -83,14 +83,14 @@ export class Connection {
     return explained(this.#failure ?? error, this.server)
   }
 
-  /** Never rejects, and does not wait for a server that hangs. */
+  /** Ends the session. It never rejects, and does not wait for a server that hangs. */
   async close(): Promise<void> {
     const timer = this.#context.clock.after(GOODBYE_TIMEOUT_MS, this.destroy)
     await Promise.allSettled([this.client.end()])
     timer.cancel()
   }
 
-  /** Queries in progress reject with `RetriableError`. */
+  /** Cuts the connection, so that queries in progress reject with `RetriableError`. */
   readonly destroy = (): void => {
     this.client.connection.stream.destroy()
   }
@@ -118,7 +118,7 @@ function lacksTls(error: unknown): boolean {
   return error instanceof Error && error.cause instanceof Error && error.cause.message === NO_TLS
 }
 
-/** pg_hba.conf may have a line only for connections with TLS, or only for those without. */
+/** True if the other choice of TLS may work, as pg_hba.conf can allow only one of the two. */
 function refusesThatWay(error: unknown): boolean {
   return lacksTls(error) || sqlStateOf(error) === '28000'
 }
@@ -142,7 +142,7 @@ async function logIn(
     host: server.host,
     port: server.port,
     user: server.user,
-    // Without a function, `pg` would look at PGPASSWORD and ~/.pgpass.
+    // The password is a function, because `pg` would otherwise read PGPASSWORD and ~/.pgpass.
     password: () => {
       if (server.password) return server.password
       throw new ConnectError(`PostgreSQL asks for a password. Set ${server.keys.password}.`)
@@ -193,7 +193,7 @@ function settingsQuery(settings: Readonly<Record<string, string>>): string {
     where pg_catalog.current_setting(name, true) is not null`
 }
 
-/** Sends these parameters and no others. `pg` would add those of PGOPTIONS and its like. */
+/** A client that sends only the given startup parameters. `pg` would add PGOPTIONS and others. */
 class Client extends pg.Client {
   readonly #startup: Readonly<Record<string, string>>
 

@@ -4,12 +4,12 @@ import { ConnectError, RetriableError } from '../errors.ts'
 import type { Server } from './server.ts'
 
 /**
- * Classes and codes of SQLSTATE that pass by themselves: connections, conflicts between
- * transactions, resources, shutdowns and cancelled statements, locks, a standby after a failover.
+ * The SQLSTATEs of errors that pass by themselves: lost connections, conflicts, lack of resources,
+ * shutdowns, cancelled statements, locks, and a standby after a failover.
  */
 const RETRIABLE = /^(08(?!P01)|40|53(?!400)|57(?!P04)|58030|55P03|55006|25006|25P0[34])/
 const BAD_CERTIFICATE = /CERT|SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|^ERR_(SSL|OSSL)_/
-/** `pg` has no codes for these. */
+/** `pg` gives these two errors no code, so they are recognized by their messages. */
 export const NO_TLS = 'The server does not support SSL connections'
 const NOT_POSTGRES = 'There was an error establishing an SSL connection'
 

@@ -1,4 +1,4 @@
-/** Which server a connector uses, and how. It loads no driver, so definitions may import it. */
+/** The address and login of a server. This file loads no driver, so definitions may import it. */
 import { posix } from 'node:path'
 import type { Location, Problem } from '../plugins/definition.ts'
 
@@ -20,12 +20,12 @@ export interface Server {
   readonly user: string
   readonly password: string | undefined
   readonly sslMode: SslMode
-  /** Each of these three is text in PEM, or the absolute path of a file. */
+  /** Each certificate and the key is text in PEM, or the absolute path of a file. */
   readonly rootCertificate?: string | undefined
   readonly certificate?: string | undefined
   readonly key?: string | undefined
   readonly keyPassword?: string | undefined
-  /** The keys of the connector that have set it, for messages. */
+  /** The names of the config keys that these settings come from, for messages. */
   readonly keys: ServerKeys
 }
 
@@ -44,7 +44,6 @@ export function isPem(text: string): boolean {
   return text.includes('-----BEGIN ')
 }
 
-/** For `check` of a definition. */
 export function problemsOfServer(server: Server): Problem[] {
   const problems: Problem[] = []
   const { keys } = server
@@ -67,7 +66,7 @@ export function problemsOfServer(server: Server): Problem[] {
   return problems
 }
 
-/** For `locations` of a definition. */
+/** Returns the host and the folders that the connector uses, which the operator must allow. */
 export function locationsOfServer(server: Server): Location[] {
   const folders = CREDENTIALS.flatMap((name) => {
     const text = server[name]

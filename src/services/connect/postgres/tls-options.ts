@@ -10,11 +10,11 @@ import { type Credential, isPem, type Server } from './server.ts'
 export type TlsOptions = Exclude<pg.ClientConfig['ssl'], boolean | undefined>
 type Files = Pick<TaskContext, 'openStore'>
 
-/** More than all public authorities together. */
+/** This limit is larger than the certificates of all public authorities together. */
 const MAX_FILE_BYTES = 1 << 20
 const PEM_BLOCK = /-----BEGIN ([A-Z ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----/g
 
-/** Reads the files at each connection, so that renewed certificates are used. */
+/** Returns the TLS options. Each connection reads the files anew, to get renewed certificates. */
 export async function tlsOptionsOf(files: Files, server: Server): Promise<TlsOptions> {
   const read = async (name: Credential, toPem: (bytes: Buffer) => string) => {
     const source = server[name]
@@ -71,7 +71,7 @@ function certificatesOf(bytes: Buffer): string {
   }
 }
 
-/** The driver of Java wants keys in DER, so users of Debezium have such files. */
+/** Returns a private key in PEM. It also reads DER, which the JDBC driver of Debezium needs. */
 function keyOf(bytes: Buffer, passphrase = ''): string {
   const [pem] = blocksOf(bytes, /PRIVATE KEY$/)
   try {

@@ -8,19 +8,19 @@ import { classifyError, Refusal } from './refusals.ts'
 import { changesOf, type Entry, isMismatch, type RowMismatch } from './translator.ts'
 
 export interface Bisected {
-  /** Those that are written or skipped. */
+  /** The entries that were written or skipped. */
   readonly done: readonly Entry[]
   readonly unmatched: number
-  /** If a record must fail the task: its error, and the records that are left, beginning with it. */
+  /** The error of a record that fails the task, and the unwritten records from that one on. */
   readonly stop?: { readonly error: unknown; readonly left: readonly SinkRecord[] }
 }
 
-/** Deferred constraints are checked while the part can still be rolled back. */
+/** This SQL checks the deferred constraints while a part of the batch can still be rolled back. */
 const CHECK = 'set constraints all immediate; set constraints all deferred'
 
 /**
- * Works in the open transaction. The size of a part is halved after a refusal and doubled after a
- * success. So a few bad records cost a few statements each, and if all are bad, they cost one each.
+ * Writes the entries in parts, in the open transaction. A part is halved after a refusal and
+ * doubled after a success. So a bad record costs a few statements, or one if all are bad.
  */
 export async function bisect(
   context: Pick<SinkContext, 'reject'>,
@@ -65,7 +65,7 @@ export async function bisect(
   return { done, unmatched }
 }
 
-/** Ends before a record that is known not to fit. */
+/** Returns up to `size` entries, and stops before a record that is known not to fit. */
 function partOf(entries: readonly Entry[], from: number, size: number): Entry[] {
   const part: Entry[] = []
   for (

@@ -1,4 +1,3 @@
-/** Reads tables from the catalog. */
 import { ConnectError, DataError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import { qualified, refuseReserved, shown, type TableName } from './names.ts'
@@ -22,10 +21,10 @@ type ColumnRow = Texts<
   | 'is_deterministic'
 >
 
-/** Plain, partitioned and foreign tables, and views. */
+/** The values of `relkind` for plain, partitioned and foreign tables, and for views. */
 const WRITABLE_KINDS = 'rpfv'
 const CANONICAL_TEXT = new Set(['int2', 'int4', 'int8', 'text', 'varchar', 'uuid', 'bytea', 'date'])
-/** Such as `now()` and `CURRENT_DATE`. */
+/** Matches a default that is a function, such as `now()` or `CURRENT_DATE`. */
 const CALL = /^\(*(?:[a-z_][\w.]*\(|CURRENT_|LOCALTIME)/
 
 const TABLE = `
@@ -78,7 +77,7 @@ const COLUMNS = `
   where attrelid = $1
   order by attnum, depth desc`
 
-/** Resolves to null if there is none. Throws `DataError` for what no record may write to. */
+/** Resolves to null if there is no such table. Throws `DataError` if no record may write to it. */
 export async function readTable(connection: Connection, name: TableName): Promise<Table | null> {
   refuseReserved(name)
   const { database } = connection.server
@@ -89,7 +88,7 @@ export async function readTable(connection: Connection, name: TableName): Promis
   }
   const [found] = await connection.query<TableRow>(TABLE, [qualified(name)])
   if (found === undefined) return null
-  // The search path begins with pg_catalog.
+  // A name without a schema may find a system table, as the search path begins with pg_catalog.
   refuseReserved(found)
   if (!WRITABLE_KINDS.includes(found.kind)) {
     throw new DataError(`${qualified(found)} is not a table. Send the record to another name`)

@@ -66,7 +66,7 @@ export const postgresSink: ConnectorDefinition = {
     optional('pk.mode', 'STRING', OF_CONFLUENT),
     optional('pk.fields', 'LIST', OF_CONFLUENT),
   ],
-  // There is one connection, and what may pass by itself is retried until it does.
+  // These keys tune pools and retries. The sink has one connection, and retries without limit.
   ignored: [
     ...['connection.pool.*', 'connection.provider', 'connection.restart.on.errors'],
     ...['flush.max.retries', 'flush.retry.delay.ms', 'use.reduction.buffer'],
@@ -108,7 +108,7 @@ export const confluentPostgresSink: ConnectorDefinition = {
   ignored: [
     ...['connection.attempts', 'connection.backoff.ms', 'max.retries', 'retry.backoff.ms'],
     'table.types',
-    // They tune the JDBC source, and are often copied from its config.
+    // These keys tune the JDBC source, and are often copied from its config.
     ...['poll.interval.ms', 'batch.max.rows'],
   ],
   unsupported: {

@@ -15,15 +15,13 @@ import { FULL_IDENTITY } from './warnings.ts'
 export interface Event {
   readonly action: 'write' | 'delete' | 'truncate'
   readonly key: readonly Field[]
-  /**
-   * All fields of a written row, including those of the key and those that the config leaves out.
-   */
+  /** All fields of a written row, including the key's and those that the config leaves out. */
   readonly fields: readonly Field[]
-  /** Debezium's, if the record is in its envelope. */
+  /** The field `source`, if the record is in Debezium's envelope. */
   readonly source: Data | undefined
-  /** Debezium's. In a write, `d` is a delete that ExtractNewRecordState has rewritten as a row. */
+  /** Debezium's `op`. In a write, `d` is a delete that ExtractNewRecordState has made a row. */
   readonly op?: string | undefined
-  /** Whether it is known to be a row of a source's table, in the envelope or taken out of it. */
+  /** True if the record is known to be a row of a source's table, with or without the envelope. */
   readonly isChange: boolean
   readonly notes?: RowNotes | undefined
 }
@@ -38,7 +36,7 @@ const INT64: Schema = { type: 'int64', isOptional: false }
 const OPERATIONS = new Set(['r', 'c', 'u', 'd', 't', 'm'])
 const NONE: readonly Field[] = []
 
-/** Throws `DataError`. */
+/** Returns what a record asks for, or why it is skipped. Throws `DataError`. */
 export function eventOf(record: SinkRecord, options: Options): Event | Skipped {
   const { value } = record
   if (value.value === null) return tombstoneOf(record, options)
@@ -62,13 +60,13 @@ export function eventOf(record: SinkRecord, options: Options): Event | Skipped {
   return { action: 'delete', key, fields: NONE, source, isChange: true }
 }
 
-/** A null without a schema has none. Its column is added when it, or an older row, has a value. */
+/** False for a null without a schema or an initial value, which gets no column yet. */
 export function hasType({ name, schema, value }: Field, { notes }: Event): boolean {
   if (schema !== null || value !== null) return true
   return notes !== undefined && (member(notes.initial, name) ?? null) !== null
 }
 
-/** Undefined for a flat record that happens to have a field `op`. */
+/** Returns the envelope's `source`, or undefined for a flat record that has a field `op`. */
 function sourceOf(value: Data, op: string): Data | undefined {
   const source = memberOf(value, 'source')
   const hasRow = memberOf(value, 'after') !== undefined || memberOf(value, 'before') !== undefined
@@ -84,7 +82,7 @@ function tombstoneOf(record: SinkRecord, options: Options): Event | Skipped {
   const needsSource = options.nameFormat.some(({ text }) => text.includes('${source.'))
   if (needsSource || (options.deletes && options.keyMode !== 'record_key')) return 'tombstone'
   if (!options.deletes) return 'delete'
-  // It follows the delete event of a table without a key.
+  // A tombstone without a key follows the delete event of a table without a key.
   if (record.key.value === null) return 'tombstone'
   const key = keyOf(record, options, NONE)
   return { action: 'delete', key, fields: NONE, source: undefined, isChange: false }
@@ -161,7 +159,7 @@ function fieldsOfKey(key: Data, { keyFields, keyNames }: Options): readonly Fiel
   throw new DataError(`its key is a single value. Name its one column in ${keyNames.keyFields}`)
 }
 
-/** Headers are bytes, which the column's type reads as text. */
+/** Returns the headers as fields. Bytes that are valid UTF-8 become text. */
 function headersOf({ headers }: SinkRecord): Field[] {
   return headers.map(({ key: name, data }) => {
     const text =

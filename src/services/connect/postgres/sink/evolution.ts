@@ -15,12 +15,12 @@ import { Encoder } from './values/encoder.ts'
 
 /** The SQLSTATEs which say that another session has just created the table or column. */
 const EXISTS = ['23505', '42P07']
-/** Too many columns, the name of a system column or of a type, a key that cannot be sorted. */
+/** The SQLSTATEs for too many columns, a reserved or taken name, and a key without an order. */
 const FAULT_OF_RECORD = ['54011', '42701', '42710', '42704']
 
 /**
- * Columns other than the key may be null: the source can drop a column or its NOT NULL, and no
- * record says so.
+ * Creates a table in which all columns but the key may be null. The source can drop a column or its
+ * NOT NULL, and no record says so.
  */
 export async function createTable(
   connection: Connection,
@@ -31,7 +31,7 @@ export async function createTable(
 ): Promise<void> {
   const others = fields.filter((field) => !key.some((each) => each.name === field.name))
   const names = columnNamesOf([...key, ...others], options)
-  // The order of the row, which is that of the source's table.
+  // The columns get the order of the record's fields, which is that of the source's table.
   const ordered = [
     ...key.filter((each) => !fields.some((field) => field.name === each.name)),
     ...fields.map((field) => key.find((each) => each.name === field.name) ?? field),
@@ -45,7 +45,7 @@ export async function createTable(
   await runDdl(connection.query(`create table if not exists ${qualified(name)} (${parts})`))
 }
 
-/** The initial value stays the default, for older records that are still to be written. */
+/** Adds columns. Their initial values stay their defaults, for older records still to come. */
 export async function addColumns(
   connection: Connection,
   table: Table,
@@ -60,11 +60,11 @@ export async function addColumns(
   const add = async (column: NewColumn) => {
     const type = columnTypeOf(column.field, false)
     const initial = await defaultOf(column, type)
-    // DDL takes no parameters.
+    // The value is a literal, because DDL takes no parameters.
     const rule = initial === null ? '' : `default ${pg.escapeLiteral(initial)}`
     return alter(`add column if not exists ${names.get(column.field.name)} ${type} ${rule}`)
   }
-  /** The text of a default depends on its column, so the column is added and rolled back first. */
+  /** Returns the text of a default. That depends on the column, which is added and rolled back. */
   const defaultOf = async ({ field, initial }: NewColumn, type: string) => {
     if (initial.value === null) return null
     await connection.query('savepoint trial')

@@ -5,7 +5,6 @@ import { itemsOf } from '../../data/values.ts'
 
 export type Field = Data & { readonly name: string }
 
-/** Undefined if the data is no struct or object. */
 export function fieldsOf(data: Data): Field[] | undefined {
   if (data.schema === null) {
     const { value } = data

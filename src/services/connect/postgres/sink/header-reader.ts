@@ -18,10 +18,10 @@ export interface Notes {
   readonly after: RowNotes
 }
 
-/** Most records have the header of the one before. */
+/** The header that was parsed last, since most records have the same as the one before. */
 let last: { readonly bytes: Buffer; readonly notes: Notes } | undefined
 
-/** Undefined without the header. Throws `DataError`. */
+/** Returns what the header says, or undefined if the record has none. Throws `DataError`. */
 export function notesOf({ headers }: SinkRecord): Notes | undefined {
   if (headers.length === 0) return undefined
   const bytes = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.data.value
@@ -30,7 +30,7 @@ export function notesOf({ headers }: SinkRecord): Notes | undefined {
   return last.notes
 }
 
-/** Puts null in place of its stand-ins, and leaves out absent fields. */
+/** Returns the fields with null in place of its stand-ins, and without the absent ones. */
 export function realFields(
   fields: readonly Field[],
   notes: RowNotes | undefined,

@@ -47,7 +47,7 @@ export function newColumnsOf(
   return [...added.values()]
 }
 
-/** Undefined if it is unknown. */
+/** Returns the value that older rows have in a new column, or undefined if it is unknown. */
 function initialOf({ name, schema }: Field, { notes, source, isChange }: Event): Data | undefined {
   const json = notes && member(notes.initial, name)
   if (json === undefined) {

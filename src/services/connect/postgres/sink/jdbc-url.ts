@@ -1,4 +1,4 @@
-/** `connection.url`, as the JDBC driver of PostgreSQL reads it. No message quotes a secret in it. */
+/** Reads `connection.url` as PostgreSQL's JDBC driver does. No message quotes a secret in it. */
 import { withoutBrackets } from '../../../../base/host-port.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
@@ -7,7 +7,7 @@ import { type Server, SSL_MODES, type SslMode, sslModeOf } from '../server.ts'
 
 export interface Login {
   readonly server: Server
-  /** Of the session. */
+  /** The PostgreSQL settings of the session, such as `search_path`. */
   readonly settings: Readonly<Record<string, string>>
 }
 
@@ -20,19 +20,19 @@ const USED = [
   ...['user', 'password', 'currentSchema', 'options', 'ApplicationName'],
   ...['ssl', 'sslmode', 'sslfactory', 'sslrootcert', 'sslcert', 'sslkey', 'sslpassword'],
 ]
-/** They tune the Java driver, and change no result. */
+/** These parameters tune the Java driver, and change no result. */
 const IGNORED = [
   ...['stringtype', 'reWriteBatchedInserts', 'prepareThreshold', 'binaryTransfer', 'loggerLevel'],
   ...['connectTimeout', 'socketTimeout', 'loginTimeout', 'tcpKeepAlive', 'defaultRowFetchSize'],
   ...['assumeMinServerVersion', 'targetServerType'],
 ]
-/** Others, such as DateStyle, would change what values mean. */
+/** The settings that a URL may choose. Others, such as DateStyle, would change what values mean. */
 const SETTINGS = [
   ...['search_path', 'role', 'session_replication_role', 'synchronous_commit'],
   ...['statement_timeout', 'lock_timeout', 'work_mem'],
 ]
 
-/** Throws `ConnectError` about `connection.url`. Its parameters win over the keys, as in Java. */
+/** Parses the URL, or throws `ConnectError`. Its parameters win over config keys, as in Java. */
 export function loginOf(config: Config, userKey: string): Login {
   const url = config[URL_KEY] ?? ''
   const [, user, password, host, port = '5432', database, query = ''] = PARTS.exec(url) ?? []
@@ -88,7 +88,7 @@ function parametersOf(query: string): Map<string, string> {
   for (const pair of query.split('&').filter((each) => each !== '')) {
     const [name = '', ...rest] = pair.split('=')
     if (!USED.includes(name) && !IGNORED.includes(name)) {
-      // It may be the second half of a password with an ampersand.
+      // The name is not quoted after a password, as it may be the rest of one with an ampersand.
       const followsSecret = parameters.has('password') || parameters.has('sslpassword')
       const which = followsSecret ? 'after the password' : shortened(name)
       throw new ConnectError(

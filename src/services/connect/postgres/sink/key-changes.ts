@@ -11,7 +11,7 @@ import type { SinkRecord } from '../../data/record.ts'
 import type { Data } from '../../data/schema.ts'
 
 export interface Ordered {
-  /** Each partition keeps its order. */
+  /** The records of the batch, reordered only across partitions. */
   readonly records: readonly SinkRecord[]
   /** The deletes that move their row, with its new key. */
   readonly newKeys: ReadonlyMap<SinkRecord, Data>

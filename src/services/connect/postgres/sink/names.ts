@@ -5,7 +5,7 @@ import { shortened } from '../../plugins/values.ts'
 export const OFFSETS_TABLE = 'ottla_connect_offsets'
 /** PostgreSQL cuts longer names off without an error, so that two could become one. */
 const MAX_NAME_BYTES = 63
-/** NUL, and half of a surrogate pair: text in PostgreSQL can have neither. */
+/** Matches NUL and half of a surrogate pair, which text in PostgreSQL cannot have. */
 export const UNSTORABLE = /[\0\p{Surrogate}]/u
 
 export interface TableName {
@@ -14,7 +14,7 @@ export interface TableName {
   readonly table: string
 }
 
-/** What stands between the dots of `collection.name.format`. */
+/** One of the parts between the dots of `collection.name.format`. */
 export interface NamePart {
   readonly text: string
   readonly isQuoted: boolean
@@ -31,17 +31,17 @@ export function qualified({ schema, table }: TableName): string {
   return schema === undefined ? quoted(table) : `${quoted(schema)}.${quoted(table)}`
 }
 
-/** As PostgreSQL reads a name without quotes. */
+/** Returns the name in lower case, as PostgreSQL reads a name without quotes. */
 export function folded(name: string): string {
   return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }
 
-/** For a message. */
+/** Returns the text shortened and in quotes, for a message. */
 export function shown(text: string): string {
   return JSON.stringify(shortened(text))
 }
 
-/** Returns what keeps the text from being a name. */
+/** Returns why the text cannot name a table or column, or undefined if it can. */
 export function problemOfName(name: string): string | undefined {
   if (name === '') return 'is empty'
   if (UNSTORABLE.test(name)) return 'has a NUL character or half of a surrogate pair'
@@ -49,7 +49,7 @@ export function problemOfName(name: string): string | undefined {
   return isLong ? `is longer than the ${MAX_NAME_BYTES} bytes that PostgreSQL keeps` : undefined
 }
 
-/** Throws `ConnectError` about `key`. */
+/** Splits a format for table names at its dots. Throws a `ConnectError` that names `key`. */
 export function partsOf(format: string, key: string): NamePart[] {
   const parts: NamePart[] = []
   for (let rest = format; rest !== '' || parts.length === 0; ) {
@@ -77,7 +77,7 @@ export function tableNameOf(names: readonly string[], key: string): TableName {
   return { database: names.at(-3), schema: names.at(-2), table: names.at(-1) ?? '' }
 }
 
-/** Whatever the rights of the connector's user are, records do not choose these. */
+/** Throws for system tables and the table of offsets, whatever rights the sink's user has. */
 export function refuseReserved({ schema = '', table }: TableName): void {
   const isSystem = schema.startsWith('pg_') || schema === 'information_schema'
   if (!isSystem && table !== OFFSETS_TABLE) return

@@ -9,7 +9,7 @@ import { OFFSETS_TABLE } from './names.ts'
 import { inTransaction } from './session.ts'
 
 interface Claim extends Position {
-  /** Each start of a task raises it. */
+  /** Each start of a task raises the epoch, which fences earlier workers. */
   readonly epoch: string
 }
 
@@ -21,7 +21,7 @@ const CREATE = `create table if not exists ${OFFSETS_TABLE} (cluster text, conne
 topic text, partition integer, next_offset bigint not null, offsets_version text not null, \
 epoch bigint not null, format integer not null, primary key (cluster, connector, topic, partition))`
 
-/** The stored offset holds, unless a user has moved the group's or the topic is a new one. */
+/** Raises the epochs. A stored offset is kept, unless a user moved it or the topic is new. */
 const CLAIM = `
   insert into ${OFFSETS_TABLE} as stored
     (cluster, connector, topic, partition, next_offset, offsets_version, epoch, format)
@@ -114,7 +114,7 @@ export class Offsets {
     if (rowCount !== positions.length) throw changed()
   }
 
-  /** Their transaction is committed. */
+  /** Notes that the transaction that has set these offsets is committed. */
   committed(positions: readonly Position[]): void {
     for (const position of positions) {
       const claim = this.#claims.get(partitionKey(position))
@@ -122,7 +122,7 @@ export class Offsets {
     }
   }
 
-  /** Where the partitions are now. */
+  /** Returns the last committed offsets of these partitions. */
   current(positions: readonly Position[]): Position[] {
     return positions.map((each) => ({
       ...each,
@@ -139,7 +139,7 @@ export class Offsets {
       const ended = await this.#connection.query(END_HOLDER, this.#lock)
       if (ended.length > 0) this.#context.logger.warn({}, 'ended the session of an earlier worker')
     } catch (error) {
-      // It is that of another role. The server ends it when it has been idle for long.
+      // The session is another role's. The server ends it when it has been idle for long.
       if (sqlStateOf(error) !== '42501') throw error
     }
   }
@@ -164,7 +164,7 @@ export class Offsets {
       await this.#connection.query(CREATE)
     } catch (error) {
       const { code = '', message } = serverErrorOf(error) ?? {}
-      // Another sink has just created it.
+      // Another sink has just created the table.
       if (['23505', '42P07', '42710'].includes(code)) return
       if (code !== '42501' && code !== '3F000') throw error
       throw new ConnectError(

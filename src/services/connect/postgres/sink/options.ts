@@ -1,4 +1,4 @@
-/** The config of either class, in one form. */
+/** The config of Debezium's or Confluent's JDBC sink class, in one form for both. */
 import type { Config } from '../../plugins/definition.ts'
 import { listIn } from '../../plugins/values.ts'
 import { type NamePart, partsOf } from './names.ts'
@@ -9,7 +9,7 @@ export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record
 export const ZONE_KEYS = ['db.timezone', 'use.time.zone', 'database.time_zone']
 export const SAME_TYPES = 'column.types.match.source'
 
-/** What the class calls its keys, for messages. */
+/** The names that the connector class gives its config keys, for messages. */
 export interface KeyNames {
   readonly user: string
   readonly nameFormat: string
@@ -29,14 +29,14 @@ export interface Options {
   readonly createsTables: boolean
   readonly addsColumns: boolean
   readonly nameFormat: readonly NamePart[]
-  /** Confluent takes the dots of a topic for those between database, schema and table. */
+  /** True if the dots of a topic separate database, schema and table, as in Confluent's sink. */
   readonly splitsTopic: boolean
   readonly keepsCase: boolean
   /** Whether the user has declared that columns have the scales and precisions of the source's. */
   readonly hasSourceTypes: boolean
   /** Whether the user has declared that no converter has put a default in place of null. */
   readonly hasRealNulls: boolean
-  /** Undefined for UTC. */
+  /** The zone of the times that have none, or undefined for UTC. */
   readonly timeZone: TimeZone | undefined
   readonly batchSize: number
   readonly placeholder: string
@@ -70,7 +70,7 @@ export function keyNamesOf(config: Config): KeyNames {
   return hasOlderName ? { ...DEBEZIUM, nameFormat: 'table.name.format' } : DEBEZIUM
 }
 
-/** Throws `ConnectError` about the format of names. */
+/** Throws `ConnectError` if the format for table names is invalid. */
 export function optionsOf(config: Config): Options {
   const keyNames = keyNamesOf(config)
   const evolves = config['schema.evolution'] === 'basic'

@@ -13,7 +13,7 @@ export interface Statement {
   readonly kind: Change['kind'] | 'move'
   readonly table: Table
   readonly key: readonly Column[]
-  /** Those that the rows have, with the key. */
+  /** The columns that the rows have values for, including the key. */
   readonly columns: readonly Column[]
   readonly rows: Row[]
   /** For a move: the new key of each row. */
@@ -24,7 +24,7 @@ export interface Statement {
 
 interface Planned extends Statement {
   readonly position: number
-  /** Whether its rows are independent of all with another key. */
+  /** True if a row of this statement cannot affect any row with another key. */
   readonly commutes: boolean
 }
 
@@ -38,10 +38,10 @@ const NOWHERE: Slot = { position: -1, row: 0 }
 interface TableState {
   /** The last statement of each kind and set of columns. */
   readonly latest: Map<string, Planned>
-  /** Where the last change of each key is. */
+  /** The statement and row that hold the last change of each key. */
   readonly ofKey: Map<string, Slot>
   previous: Planned | undefined
-  /** No change of the table may go before this statement. */
+  /** The position of the earliest statement that a change of the table may join. */
   floor: number
 }
 
@@ -58,7 +58,7 @@ class Planner {
   readonly statements: Planned[] = []
   readonly #states = new Map<string, TableState>()
   readonly #maxRows: number
-  /** A trigger may read any table. */
+  /** True if no change may be reordered, because a trigger may read any table. */
   readonly #keepsAllOrder: boolean
 
   constructor(maxRows: number, keepsAllOrder: boolean) {
@@ -76,7 +76,7 @@ class Planner {
     this.#place(change.kind, change, state)
   }
 
-  /** Tables that refer to each other can only be emptied together. */
+  /** Joins consecutive truncates, as tables that refer to each other must be emptied together. */
   #truncate(change: Change, state: TableState): void {
     const last = this.statements.at(-1)
     const statement = last?.kind === 'truncate' ? last : this.#begin('truncate', change)
@@ -121,7 +121,10 @@ class Planner {
     statement.rows.push(row)
   }
 
-  /** UPDATE takes any one of two rows whose keys are equal, and those may be spelt differently. */
+  /**
+   * Returns the most rows for a statement. That is 1 for an update whose equal keys may be spelt
+   * differently, because UPDATE would take any one of the two rows.
+   */
   #limitOf({ kind, key, commutes }: Planned): number {
     const isUpdate = kind === 'update' || kind === 'patch' || kind === 'move'
     if (commutes || !isUpdate) return this.#maxRows
@@ -158,7 +161,7 @@ function placeOf({ ofKey }: TableState, key: string | undefined): Slot {
   return key === undefined ? NOWHERE : (ofKey.get(key) ?? NOWHERE)
 }
 
-/** No value has a NUL. */
+/** Returns the values of a key as one text. NUL separates them, since no value can have one. */
 function textOfKey(key: readonly Column[], row: Row): string {
   if (key.length === 1) return row[key[0]?.index ?? 0] ?? ''
   return key.map(({ index }) => row[index]).join('\0')
@@ -169,7 +172,7 @@ function shapeOf(kind: Statement['kind'], { table, key, row }: Change): string {
   return `${kind} ${key.map(({ index }) => index)} ${present}`
 }
 
-/** Quicker than `shapeOf`, for the usual case that a change is like the one before. */
+/** True if a change has the statement's kind and columns. It is quicker than `shapeOf`. */
 function isLike(statement: Planned | undefined, kind: Statement['kind'], change: Change): boolean {
   const first = statement?.rows[0]
   if (first === undefined || statement?.kind !== kind || statement.key !== change.key) return false

@@ -5,7 +5,7 @@ import type { Bisected } from './bisect.ts'
 import { shown } from './names.ts'
 import { WARNINGS, type Warn, type Warning } from './warnings.ts'
 
-/** Of the names in one warning. A status that is too long would be left out as a whole. */
+/** The limit for the column names in one warning. A status that is too long is left out whole. */
 const MAX_CHARACTERS = 1_500
 const MORE = 'and more'
 
@@ -37,7 +37,7 @@ export class Progress {
     this.#report()
   }
 
-  /** It stays until the task ends. */
+  /** Adds a warning about a column to the status, where it stays until the task ends. */
   readonly warn: Warn = (table, name, warning) => {
     const columns = getOrMake(this.#warned, warning, () => new Set())
     const column = `${table.sql}.${shown(name)}`

@@ -10,9 +10,9 @@ export interface Query {
   readonly values: string[]
 }
 
-/** Read as another type: a timestamp would ignore an offset, and money depends on the locale. */
+/** These types are read as others: timestamp ignores an offset, and money depends on the locale. */
 const READ_AS: Readonly<Record<string, string>> = { timestamp: 'timestamptz', money: 'numeric' }
-/** Their text is checked to be digits, or a UUID. */
+/** Values of these types need no quotes, as they are checked to be digits or a UUID. */
 const NEVER_QUOTED = new Set(['int2', 'int4', 'int8', 'uuid'])
 
 export function queryOf(statement: Statement): Query {
@@ -60,19 +60,25 @@ function textOf({ kind, table, key, columns }: Statement): string {
   }
 }
 
-/** TRUNCATE refuses a table that others refer to, and CASCADE would empty those too. */
+/**
+ * Returns SQL that empties the tables. With foreign keys it uses DELETE, because TRUNCATE refuses a
+ * table that others refer to, and CASCADE would empty those too.
+ */
 function truncateText(tables: readonly Table[]): string {
   const names = tables.map(({ sql }) => sql)
   if (!tables.some(({ hasForeignKeys }) => hasForeignKeys)) return `truncate ${names}`
   return `with ${names.map((name, at) => `emptied${at} as (delete from ${name})`)} select`
 }
 
-/** The server says which parameter it could not read, so most are arrays of the column's type. */
+/**
+ * Returns the SQL that unnests a column's parameter. Most are arrays of the column's type, so that
+ * the server's error says which parameter it could not read.
+ */
 function unnested({ type, isArray }: Column, index: number): string {
   const other = Object.hasOwn(READ_AS, type.name) ? READ_AS[type.name] : undefined
   const casts = other === undefined ? [type.sql] : [other, type.sql]
   if (isArray) return `unnest($${index + 1}::text[])::${casts.join('[]::')}[]`
-  // Arrays of boxes have another delimiter.
+  // Boxes are sent as text, because arrays of boxes have another delimiter.
   const [first, ...rest] = type.name === 'box' ? ['text', ...casts] : casts
   return [`unnest($${index + 1}::${first}[])`, ...rest].join('::')
 }

@@ -13,7 +13,7 @@ import { FULL_IDENTITY } from './warnings.ts'
  * column.
  */
 const OF_ROWS = /^(22|23|21000|44|5400[01]|P000[14]|428C9)/
-/** Those that the text of a parameter can cause: bad syntax, or an unknown name, as for `regclass`. */
+/** The SQLSTATEs that a parameter's text can cause: bad syntax, or an unknown `regclass` name. */
 const OF_TEXT = /^(4260[12]|42P01|42704|42883|3F000)/
 const ADVICE: Readonly<Record<string, string>> = {
   '23502': 'Give the column a default or drop its NOT NULL, or correct the record',
@@ -22,7 +22,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   '23505': 'Use insert.mode=upsert with that key, or correct the record',
 }
 
-/** Some row of the statements does not fit. Its message is about a statement of one record. */
+/** The server has refused a row. The message is written for a statement with a single record. */
 export class Refusal extends ConnectError {
   override readonly name = 'Refusal'
 }
@@ -54,7 +54,7 @@ export function classifyError(error: unknown, statement: Statement | undefined):
   const place = column
     ? `column ${shown(column.name)} (${column.declared}): `
     : arraysOf(statement, code)
-  // Only these details are shown: those of other errors quote the whole row.
+  // Only details that name a key are shown, since those of other errors quote the whole row.
   const hasKey = detail !== undefined && /^23(503|505|P01)/.test(code)
   const more = hasKey ? ` (${shortened(detail).replace(/\.$/, '')})` : ''
   const advice = ADVICE[code] ?? 'Change the table, or correct the record'

@@ -1,4 +1,4 @@
-/** What the keys of the sink must say together. */
+/** Checks the rules that involve several config keys of the sink. */
 import { ConnectError } from '../../errors.ts'
 import type { Config, Location, Problem } from '../../plugins/definition.ts'
 import { locationsOfServer, problemsOfServer } from '../server.ts'
@@ -33,7 +33,7 @@ function about(key: string, problems: () => Problem[]): Problem[] {
   }
 }
 
-/** Debezium's class ignores these. They may stay in a config whose own keys do the same. */
+/** Refuses Confluent's keys in Debezium's class, unless that class's own keys say the same. */
 function problemsOfConfluentKeys(config: Config): Problem[] {
   const evolves = String(config['schema.evolution'] === 'basic')
   // The whole key of a record tells rows apart, whichever of its fields pk.fields names.

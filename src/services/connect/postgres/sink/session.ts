@@ -9,7 +9,7 @@ const SETTINGS = {
   default_transaction_isolation: 'read committed',
   // A worker that hangs gives up its locks, also if its successor may not end its session.
   idle_in_transaction_session_timeout: '30s',
-  // The status then says why nothing moves, and others do not queue behind an ALTER TABLE.
+  // With this timeout the status says why nothing moves, and no query queues behind an ALTER.
   lock_timeout: '10s',
   jit: 'off',
 }

@@ -19,10 +19,10 @@ export interface Change {
   /** A patch is an upsert that lacks TOAST values, so its row must exist. */
   readonly kind: 'insert' | 'upsert' | 'update' | 'patch' | 'delete' | 'truncate'
   readonly table: Table
-  /** In the order of the table. The same object for the same columns. */
+  /** The key's columns, in the table's order. Consecutive changes with one key share this array. */
   readonly key: readonly Column[]
   readonly row: Row
-  /** Of a delete: the key that the row gets instead, unless another row has it. */
+  /** The new key for the row of a delete, which moves the row unless that key is taken. */
   readonly newKey?: Row | undefined
 }
 
@@ -52,7 +52,7 @@ export class TargetTable {
     return exact ?? (this.#options.keepsCase ? undefined : this.#encoders.get(folded(field)))
   }
 
-  /** Throws `DataError`. */
+  /** Returns the change that an event makes to the table. Throws `DataError`. */
   changeOf(event: Event, topic: string, newKey: Data | undefined): Change {
     const { table } = this
     const row: Row = new Array(table.columns.length)
@@ -110,7 +110,7 @@ export class TargetTable {
     return this.#lastKey
   }
 
-  /** Returns a column whose value is the placeholder. */
+  /** Fills the row. Returns a column whose unchanged value the source did not send, if any. */
   #putFields(row: Row, event: Event, key: readonly Column[], topic: string): Column | undefined {
     let unavailable: Column | undefined
     const { isWritten } = this.#options
@@ -133,7 +133,7 @@ export class TargetTable {
     return notes?.fields.get(name) === 'unchanged' || (op !== 'r' && this.#placeholder.is(value))
   }
 
-  /** Judges a value of Debezium itself, whose events have no header that names stand-ins. */
+  /** Warns of a value that may be a stand-in, in Debezium's own events, which have no header. */
   #withoutStandIn(field: Field, { isChange, notes, op = 'u' }: Event): Field {
     if (!isChange || notes !== undefined) return field
     if (op === 'u' && mayBeUnchanged(field)) this.#warn(this.table, field.name, 'nullArray')
@@ -189,7 +189,7 @@ export class TargetTable {
     )
   }
 
-  /** Undefined if the row cannot move. It is deleted then, and its successor is checked as usual. */
+  /** Returns the new key of a row, or undefined if it must be deleted and inserted instead. */
   #moved(event: Event, key: readonly Column[], newKey: Data): Row | undefined {
     const isFixed = key.some((column) => column.isAlwaysIdentity || column.isGenerated)
     if (isFixed || this.#options.insertMode !== 'upsert') return undefined
@@ -198,7 +198,7 @@ export class TargetTable {
       for (const { name, schema } of event.key) {
         const data = memberOf(newKey, name)
         if (data === undefined || data.value === null) return undefined
-        // The header has no schema, and so not the unit of a time.
+        // The header has no schema, so the old key's schema gives the unit of a time.
         const field: Field =
           schema?.type.startsWith('int') && data.value instanceof JsonNumber
             ? { name, schema, value: BigInt(fitInteger(data.value.text)) }

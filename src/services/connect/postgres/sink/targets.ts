@@ -26,7 +26,7 @@ export class TargetTables {
   readonly #placeholder: Placeholder
   readonly #warn: Warn
   readonly #sourceFields: readonly string[]
-  /** By what the name is made of. Null if there is no such table. */
+  /** The tables by topic and the `source` fields in their name. Null if a table does not exist. */
   readonly #known = new Map<string, TargetTable | null>()
   #readAtMs = 0
 
@@ -50,7 +50,7 @@ export class TargetTables {
     this.#readAtMs = this.#context.clock.monotonicMs()
   }
 
-  /** Undefined if the server must be asked. */
+  /** Returns the cached table of an event, or undefined if the server must be asked. */
   known(topic: string, event: Event): TargetTable | null | undefined {
     return this.#known.get(this.#idOf(topic, event))
   }
@@ -75,7 +75,6 @@ export class TargetTables {
     )
   }
 
-  /** Adds the columns that the event needs. */
   async extend(topic: string, event: Event, target: TargetTable): Promise<TargetTable> {
     const { table } = target
     const columns = newColumnsOf([...event.key, ...this.#typedFields(topic, event)], event, target)
@@ -95,7 +94,7 @@ export class TargetTables {
     }
   }
 
-  /** Those that get a column. Without a schema, null takes the type of what older rows have. */
+  /** Returns the fields that get a column. An untyped null gets its initial value's type. */
   #typedFields(topic: string, event: Event): Field[] {
     const { fields, key, notes } = event
     return fields
@@ -111,7 +110,7 @@ export class TargetTables {
       )
   }
 
-  /** Other topics may go to the same table. */
+  /** Reads a table again, and drops it from the cache for all topics that go to it. */
   #readAgain(topic: string, event: Event): Promise<TargetTable | null> {
     const oid = this.known(topic, event)?.table.oid
     for (const [id, target] of this.#known) {
@@ -136,7 +135,7 @@ export class TargetTables {
     return JSON.stringify([topic, ...this.#sourceFields.map((name) => this.#source(event, name))])
   }
 
-  /** The format is split at its dots first, so a dot from a record cannot choose a schema. */
+  /** Returns the table's name, folded and as written. A dot from `source` chooses no schema. */
   #namesOf(topic: string, event: Event): [usual: TableName, asWritten: TableName] {
     const { nameFormat, splitsTopic, keepsCase, keyNames } = this.#options
     const nameOf = (isFolded: boolean) => {

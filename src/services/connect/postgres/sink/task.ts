@@ -22,9 +22,9 @@ class PostgresSink implements SinkTask {
   readonly #offsets: Offsets
   readonly #writer: Writer
   readonly #partitionedTopics = new Set<string>()
-  /** Never rejects. */
+  /** The write in progress. This promise never rejects. */
   #writing: Promise<void> = Promise.resolve()
-  /** Stored, and not yet returned. */
+  /** The positions that are stored, but that `put` has not returned yet. */
   readonly #stored = new Map<string, Position>()
   #failure: Written['failure']
 
@@ -41,7 +41,7 @@ class PostgresSink implements SinkTask {
       if (partition > 0) this.#partitionedTopics.add(topic)
     }
     const positions = await this.#offsets.claim(partitions, committed)
-    // The group may be behind the table.
+    // The consumer group gets these offsets too, as it may be behind the table of offsets.
     this.#keep({ positions })
     return positions
   }

@@ -1,4 +1,3 @@
-/** Turns the records of a batch into changes. */
 import type { SinkRecord } from '../../data/record.ts'
 import { DataError } from '../../errors.ts'
 import { eventOf, type Skipped } from './events.ts'
@@ -40,7 +39,7 @@ export class Translator {
     this.#options = options
   }
 
-  /** Undefined unless all records fit what is known of their tables. It does not use the session. */
+  /** Translates without a query. Returns undefined unless all records fit the cached tables. */
   withKnownTables({ records, newKeys }: Ordered): Entry[] | undefined {
     if (this.#targets.areStale) return undefined
     const entries: Entry[] = []
@@ -63,7 +62,7 @@ export class Translator {
     }
   }
 
-  /** Reads the tables anew, and creates and extends them. */
+  /** Translates after reading the tables anew, and creates or extends them as needed. */
   async withCurrentTables(ordered: Ordered): Promise<Entry[]> {
     this.#targets.forget()
     const entries: Entry[] = []

@@ -20,7 +20,7 @@ import { type Entry, isMismatch, Translator } from './translator.ts'
 export interface Prepared {
   readonly ordered: Ordered
   readonly positions: readonly Position[]
-  /** If all records fit what was known of their tables. */
+  /** The queries of the batch, if all its records fit the cached tables. */
   readonly ready: Ready | undefined
 }
 
@@ -31,13 +31,13 @@ interface Ready {
 
 export interface Written {
   readonly positions: readonly Position[]
-  /** Fails the task. The records before its cause are stored. */
+  /** An error that fails the task. The records before the one that caused it are stored. */
   readonly failure?: { readonly error: unknown }
 }
 
 /** After this many deadlocks, the task starts again. */
 const MAX_DEADLOCKS = 3
-/** Gives the other transaction time to take the rows that it has waited for. */
+/** This pause lets the other transaction of a deadlock take the rows that it has waited for. */
 const DEADLOCK_PAUSE_MS = 200
 const DEADLOCK = /^40/
 /** The SQLSTATEs that a changed, dropped or replaced table causes. */
@@ -67,7 +67,7 @@ export class Writer {
     return { ordered, positions, ready: entries && this.#readyOf(entries) }
   }
 
-  /** Calls `onSent` when the server has its work. */
+  /** Writes a batch, and calls `onSent` once its statements have been sent to the server. */
   async write(batch: Prepared, onSent: () => void): Promise<Written> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -122,7 +122,7 @@ export class Writer {
 
   async #writeInParts(entries: readonly Entry[], all: readonly Position[]): Promise<Written> {
     const { bisected, positions } = await inTransaction(this.#connection, async () => {
-      // Else a worker that is fenced would take the rows of its successor for duplicates.
+      // Check the fence first, or a fenced worker would take its successor's rows for duplicates.
       await this.#offsets.advance(this.#offsets.current(all))
       const bisected = await bisect(this.#context, this.#connection, entries, this.#maxRows)
       const positions = before(bisected.stop?.left ?? [], all)
@@ -135,7 +135,7 @@ export class Writer {
   }
 }
 
-/** No partition moves past the first of its records that are left. */
+/** Returns the positions, each moved back to its partition's first record in `left`. */
 function before(left: readonly SinkRecord[], positions: readonly Position[]): Position[] {
   const first = new Map(
     left.toReversed().map(({ origin }) => [partitionKey(origin), origin.offset]),

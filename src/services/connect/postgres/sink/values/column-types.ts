@@ -1,4 +1,4 @@
-/** The types of new columns. Nothing but numbers that are checked here comes from the record. */
+/** Chooses the SQL types of new columns. Only checked numbers from a record get into that SQL. */
 import { JsonNumber } from '../../../../../base/json/exact-json.ts'
 import { type LogicalType, logicalTypeOf } from '../../../data/logical-types.ts'
 import type { Data, Schema } from '../../../data/schema.ts'
@@ -34,7 +34,7 @@ const OF_LOGICAL: Readonly<Record<LogicalType['kind'], string>> = {
   'iso-date': 'date',
   'iso-time': 'time',
   'iso-timestamp': 'timestamp',
-  // As in Debezium. It keeps the text of both json and jsonb.
+  // Debezium chooses json too, which keeps the text of both json and jsonb.
   json: 'json',
   uuid: 'uuid',
   xml: 'xml',

@@ -20,7 +20,7 @@ export class Encoder {
     this.#envelope = hasSourceTypes ? 'of its type' : 'of any type'
   }
 
-  /** Throws `DataError`. */
+  /** Returns the text of a value for the server, or null for NULL. Throws `DataError`. */
   encode(data: Data, isDebezium: boolean): string | null {
     if (data.value === null) return null
     if (data.schema !== null) {
@@ -30,7 +30,7 @@ export class Encoder {
       )(value)
     }
     if (isDebezium) {
-      // It gets no zone, since Z does not say here that a time is an instant.
+      // This encoder gets no zone, since Debezium's Z does not say that a time is an instant.
       this.#ofDebezium ??= jsonEncoder(this.column, this.#envelope)
       return this.#ofDebezium(data.value)
     }

@@ -4,11 +4,11 @@ import { shortestFloat } from '../../../data/java-numbers.ts'
 import { DataError } from '../../../errors.ts'
 import { shown } from '../names.ts'
 
-/** Returns the text for the server. Throws `DataError`. */
+/** Checks that a text fits a column, and returns it for the server. Throws `DataError`. */
 export type Fit = (text: string) => string
 
 const INTEGER = /^(?:0|-?[1-9]\d*)$/
-/** Also as Debezium writes them with decimal.handling.mode=string. */
+/** Matches NaN and infinity, also as Debezium writes them with decimal.handling.mode=string. */
 const NOT_FINITE = /^(?:nan|(?:[-+]|positive_|negative_)?inf(?:inity)?)$/i
 const NUMBER = /^[-+]?(\d*)(?:\.(\d*))?(?:e[-+]?\d+)?$/i
 const MAX_PRECISION_OF_JAVASCRIPT = 100
@@ -36,7 +36,7 @@ function notFinite(text: string): string | undefined {
   return text.replace(/^positive_/i, '').replace(/^negative_/i, '-')
 }
 
-/** It has the lowest 11 bits of a numeric's modifier, with a sign. */
+/** Returns the scale of a numeric, which is signed and in the lowest 11 bits of its modifier. */
 export function scaleOf(modifier: number): number {
   return (((modifier - 4) & 0x7ff) ^ 0x400) - 0x400
 }
@@ -57,7 +57,7 @@ export function decimalFit(precision: number, scale: number): Fit {
   }
 }
 
-/** A number fits if it is read back with the digits that it has. */
+/** Returns the check for floats: a number fits if it is read back with the same digits. */
 export function floatFit(bits: 32 | 64): Fit {
   const safeLength = bits === 32 ? 6 : 15
   return (text) => {
@@ -76,7 +76,7 @@ export function floatFit(bits: 32 | 64): Fit {
   }
 }
 
-/** The significant ones. */
+/** Returns the significant digits of a number. */
 function digitsOf(text: string): string {
   const [, whole = '', fraction = ''] = NUMBER.exec(text) ?? []
   const digits = whole + fraction

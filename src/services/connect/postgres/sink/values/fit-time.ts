@@ -15,7 +15,7 @@ const TIMESTAMP = new RegExp(
 )
 const TIME_OF_DAY = new RegExp(`^${TIME} ?(${ZONE})?$`, 'i')
 const USUAL_DATE = /^[1-9]\d{3}-\d\d-\d\d$/
-/** Also the days that Debezium's ISO texts have for it, which are beyond those of PostgreSQL. */
+/** Matches infinity, and the dates beyond PostgreSQL's range that Debezium writes for it. */
 const INFINITY = /^(?:[-+]?infinity$|[-+]5877611-06-2|\+292278994-08-16|-292275055-05-16)/i
 const NOT_ZERO = /[1-9]/
 const MAX_DIGITS = 6
@@ -41,7 +41,7 @@ export function fitDate(text: string): string {
   return date + era
 }
 
-/** Text without a zone is in UTC. */
+/** Returns the check for timestamps. Text without a zone is in UTC. */
 export function timestampFit(modifier: number): Fit {
   const digits = modifier < 0 ? MAX_DIGITS : modifier
   const fraction = digits > 0 ? String.raw`(?:\.\d{1,${digits}}0{0,9})?` : ''
@@ -55,7 +55,7 @@ export function timestampFit(modifier: number): Fit {
   }
 }
 
-/** Takes what `timestampFit` returns. Text without an offset is counted as if it were in UTC. */
+/** Parses a result of `timestampFit`. Text without an offset counts as UTC. */
 export function readTimestamp(text: string): { nanos: bigint; hasOffset: boolean } {
   const { date, time, zone, era } = partsOf(text)
   const year = Number.parseInt(date, 10)
@@ -100,7 +100,7 @@ function fractionFit(digits: number): Fit {
   }
 }
 
-/** In ISO 8601 the year 0 is 1 BC. */
+/** Splits a timestamp into parts for PostgreSQL. In ISO 8601 the year 0 is 1 BC. */
 function partsOf(text: string) {
   const [, year, monthAndDay, time = '', zone = '', era] = TIMESTAMP.exec(text) ?? []
   const number = Number(year)

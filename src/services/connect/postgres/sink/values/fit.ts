@@ -9,9 +9,9 @@ const MONEY_DIGITS = 19
 const NAME_BYTES = 63
 /** The modifier of `varchar(n)` counts the bytes of its header too. */
 const HEADER_BYTES = 4
-/** Types whose check lets no arbitrary character pass. */
+/** The check of these types allows only certain characters, so it needs no test for NUL. */
 const HAVE_A_FORM = /^(int\d|numeric|money|float\d|time|timetz|uuid)$/
-/** How PostgreSQL writes a `"char"` beyond ASCII. */
+/** Matches the octal escape that PostgreSQL writes for a `"char"` beyond ASCII. */
 const OCTAL_BYTE = /^\\[23][0-7]{2}$/
 const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/
 
@@ -97,7 +97,7 @@ function bytesFit(limit: number): Fit {
   }
 }
 
-/** In one spelling, so that equal keys are recognized. */
+/** Returns a UUID in its standard spelling, so that equal keys are recognized. */
 function fitUuid(text: string): string {
   if (UUID.test(text)) return text
   const digits = text.toLowerCase().replace(/^\{|-|\}$/g, '')

@@ -1,6 +1,6 @@
 /**
- * Makes the text for a column of a value without a schema. Debezium's envelope then lacks the scale
- * of a decimal and the unit of a time. The column gives them only if the user says that it may.
+ * Converts a value without a schema to the text for a column. Debezium's envelope then lacks the
+ * scale of a decimal and the unit of a time. The column's type gives them if the user allows it.
  */
 import {
   type ExactJson,
@@ -23,7 +23,7 @@ import { SHAPES } from './shapes.ts'
 import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-text.ts'
 import { fitInZone, type TimeZone } from './time-zone.ts'
 
-/** The value is not null. Throws `DataError`. */
+/** Converts a value that is not null to the text for its column. Throws `DataError`. */
 export type EncodeJson = (json: ExactJson) => string
 
 /** Whether the value is in Debezium's envelope, and what the source's column is known to be. */
@@ -68,7 +68,7 @@ function plainWriter({ name }: BaseType): EncodeJson {
   }
 }
 
-/** The function returns undefined for a value that means what it says. */
+/** Returns a converter for Debezium's encoding of a type. It gives undefined for a plain value. */
 function debeziumWriter({ name, modifier }: BaseType, isSourceType: boolean) {
   const digits = modifier >= 0 && modifier <= 3 ? 3 : 6
   const ofInteger = (write: (integer: bigint) => string) => (json: ExactJson) =>
@@ -154,7 +154,7 @@ function base64Bytes(text: string): Buffer {
   throw new DataError(`${excerpt(text)} is not text in base64`)
 }
 
-/** Debezium sends an hstore as the text of a JSON object. */
+/** Converts the JSON object that Debezium sends for an hstore. Other text stays as it is. */
 export function hstoreOfText(text: string): string {
   if (!text.startsWith('{')) return text
   try {

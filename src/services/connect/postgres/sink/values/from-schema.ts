@@ -1,4 +1,4 @@
-/** Makes the text for a column of a value that has a schema. */
+/** Converts a value that has a schema to the text for a column. */
 import { isUtf8 } from 'node:buffer'
 import { plainDecimal, unscaledOf } from '../../../data/decimals.ts'
 import { shortestFloat } from '../../../data/java-numbers.ts'
@@ -14,10 +14,10 @@ import { SHAPES } from './shapes.ts'
 import { textOfDays, textOfDuration, textOfTime, textOfTimestamp } from './time-text.ts'
 import { fitInZone, type TimeZone } from './time-zone.ts'
 
-/** The value is not null. Throws `DataError`. */
+/** Converts a value that is not null to the text for its column. Throws `DataError`. */
 export type Encode = (value: Value) => string
 
-/** Of `bit(n)`. Debezium has a larger length for a `bit varying` without one. */
+/** The largest n of `bit(n)`. Debezium gives a larger length to a `bit varying` without a limit. */
 const MAX_BITS = 83_886_080
 const JSON_STYLE = { hasNumericDecimals: true, replacesNullWithDefault: false }
 const NUMBER_TYPES = new Set(['int2', 'int4', 'int8', 'numeric', 'float4', 'float8'])
@@ -41,7 +41,7 @@ function arrayEncoder(items: Schema, type: BaseType, zone?: TimeZone): Encode {
 
 function scalarEncoder(schema: Schema, type: BaseType, zone?: TimeZone): Encode {
   const isInteger = schema.type.startsWith('int')
-  // Also the number of a time: a bigint can hold nanoseconds, which a timestamp cannot.
+  // A time also goes to a number column as its integer: bigint holds nanoseconds, timestamp not.
   const text = isInteger && NUMBER_TYPES.has(type.name) ? integerText : textWriter(schema, type)
   const checked = fitInZone(type, schema, zone)
   return (value) => checked(text(value))
@@ -119,7 +119,7 @@ function integerText(value: Value): string {
   return `${integerOf(value)}`
 }
 
-/** Debezium sends the text of a type that it does not know as bytes. */
+/** Returns bytes as text, because Debezium sends the text of an unknown type as bytes. */
 function utf8Text(value: Value): string {
   const bytes = bytesOf(value)
   if (isUtf8(bytes)) return bytes.toString()

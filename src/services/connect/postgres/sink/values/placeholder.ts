@@ -5,11 +5,11 @@ import { nameUuid } from '../../name-uuid.ts'
 
 export class Placeholder {
   readonly #bytes: Buffer
-  /** As text, as bytes in base64 and hex, and as an hstore. */
+  /** The placeholder as text, in base64 and hex, and as the JSON of an hstore. */
   readonly #texts: readonly string[]
   readonly #uuid: string
 
-  /** Takes text, or `hex:` and bytes. */
+  /** `setting` is the value of unavailable.value.placeholder: text, or `hex:` and bytes. */
   constructor(setting: string) {
     const hex = /^hex:((?:[\da-f]{2})+)$/i.exec(setting)?.[1]
     const bytes = hex === undefined ? Buffer.from(setting) : Buffer.from(hex, 'hex')
@@ -20,7 +20,7 @@ export class Placeholder {
     this.#uuid = nameUuid(bytes)
   }
 
-  /** Takes values with and without a schema. */
+  /** True if a value, with or without a schema, is the placeholder. */
   is(value: unknown): boolean {
     if (typeof value === 'string') {
       return value.length >= this.#bytes.length / 3 && this.#texts.includes(value)

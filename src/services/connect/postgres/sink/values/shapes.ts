@@ -4,12 +4,12 @@ import { type Data, NO_DATA } from '../../../data/schema.ts'
 import { DataError } from '../../../errors.ts'
 import { floatText } from './literals.ts'
 
-/** In Well-Known Binary with the lowest byte first: a line string, and a polygon with one ring. */
+/** How a line string and a polygon with one ring begin in little-endian Well-Known Binary. */
 const LINE_STRING = Buffer.from('0102000000', 'hex')
 const POLYGON = Buffer.from('010300000001000000', 'hex')
 const POINT_BYTES = 16
 
-/** By the type of the column. Each throws `DataError`. */
+/** The converter for each geometric column type. Each throws `DataError`. */
 export const SHAPES: ReadonlyMap<string, (shape: Data) => string> = new Map([
   ['point', point],
   ['line', (shape) => `{${numbers(shape, 'a', 'b', 'c')}}`],
@@ -34,7 +34,7 @@ function box(shape: Data): string {
   return extension(shape, 'type') === 'box' ? `${corner},${opposite}` : refuse()
 }
 
-/** A ring ends with its first point. */
+/** Returns the text of a polygon, without the last point of the ring, which repeats the first. */
 function polygon(shape: Data): string {
   const ring = points(shape, POLYGON)
   return `(${ring.length > 1 && ring[0] === ring.at(-1) ? ring.slice(0, -1) : ring})`

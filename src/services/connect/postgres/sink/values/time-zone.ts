@@ -11,16 +11,16 @@ import { readTimestamp } from './fit-time.ts'
 
 export interface TimeZone {
   offsetMsAt(instantMs: number): number
-  /** Confluent's sink takes Connect's Time and Timestamp for UTC, and Debezium's for local times. */
+  /** True if Connect's Time and Timestamp are UTC, as for Confluent, and not local times. */
   readonly shiftsConnectTypes: boolean
 }
 
-/** As Java's `ZoneId` writes a fixed offset. */
+/** Matches a fixed offset as Java's `ZoneId` writes it. */
 const OFFSET = /^(?:UTC?|GMT)?([-+])(1[0-8]|0?\d)(?::?([0-5]\d))?$/
 const MAX_DATE_MS = 8.64e15
 const NANOS_OF_MS = 1_000_000n
 
-/** Undefined for an unknown name. */
+/** Returns the function that gives a zone's offset, or undefined if the name is unknown. */
 export function offsetsOf(name: string): TimeZone['offsetMsAt'] | undefined {
   const [, sign, hours, minutes = 0] = OFFSET.exec(name === 'Z' ? '+0' : name) ?? []
   if (sign) return () => Number(`${sign}60000`) * (Number(hours) * 60 + Number(minutes))
@@ -32,7 +32,7 @@ export function offsetsOf(name: string): TimeZone['offsetMsAt'] | undefined {
   }
 }
 
-/** As `fitOf`, and converts between instants and local times where the column has the other kind. */
+/** Like `fitOf`, but converts between instants and local times if the column has the other kind. */
 export function fitInZone(type: BaseType, schema: Schema | null, zone: TimeZone | undefined): Fit {
   const check = fitOf(type)
   if (zone === undefined) return check
@@ -57,7 +57,10 @@ export function fitInZone(type: BaseType, schema: Schema | null, zone: TimeZone 
   }
 }
 
-/** Undefined if each text says it. Debezium's ISO texts end with Z though they have no zone. */
+/**
+ * Returns whether a schema's values are instants, or undefined if each text says so itself.
+ * Debezium's ISO texts end with Z though they have no zone.
+ */
 function hasInstants(schema: Schema | null): boolean | undefined {
   const logical = schema && logicalTypeOf(schema)
   if (logical?.kind === 'timestamp') return logical.isUtc
