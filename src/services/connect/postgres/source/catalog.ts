@@ -16,13 +16,13 @@ export interface Column {
   readonly isRequired: boolean
   readonly isGenerated: boolean
   readonly defaultExpression?: string | undefined
-  /** Whether it was added or altered after its table was created. */
+  /** True if the column was added or altered after its table was created. */
   readonly isAltered?: boolean | undefined
-  /** What rows that are older than the column have in it. A rewrite of the table forgets that. */
+  /** The value that ADD COLUMN gave the older rows. PostgreSQL forgets it at a rewrite. */
   readonly initialText?: string | undefined
-  /** Whether it is generated, and the changes that follow the snapshot lack it. */
+  /** True if the column is generated, and the changes that follow the snapshot lack it. */
   readonly isSnapshotOnly?: boolean
-  /** As SQL. */
+  /** The qualified name of the column's collation, as SQL. */
   readonly collation?: string | undefined
   readonly sqlType?: string
   /** The full names that the column has today, if a change is older. Their masks apply too. */
@@ -37,9 +37,9 @@ export interface TableDescription extends TableName {
   readonly columns: readonly Column[]
   /** The columns of the primary key, or else of a unique index. */
   readonly key: readonly string[]
-  /** False if that index is partial. */
+  /** False if the key comes from a partial index. */
   readonly isKeyTotal: boolean
-  /** The names of the tables of which it is a partition. */
+  /** The names of the tables of which this table is a partition. */
   readonly ancestors: readonly string[]
 }
 
@@ -59,7 +59,7 @@ export function namesOfColumn(
   return [...[nameOf(table), ...table.ancestors].map((each) => `${each}.${name}`), ...laterNames]
 }
 
-/** Returns the rows of a query with the types of JSON, which the caller states. */
+/** Returns the rows of a query as parsed JSON. Their type is not checked. */
 export async function jsonRows<Row>(
   connection: Connection,
   query: string,
@@ -131,19 +131,19 @@ interface TypeRow extends Pick<SqlType, 'name' | 'isBuiltIn' | 'kind' | 'delimit
   readonly labels: string[]
 }
 
-/** The log may still have values of a type that was dropped. */
+/** Text stands in for a type that was dropped, whose values the log may still have. */
 const DROPPED_TYPE: SqlType = { name: 'text', isBuiltIn: true, kind: 'b', delimiter: ',' }
 
 export class Catalog {
   readonly connection: Connection
-  /** Only these never change. */
+  /** The built-in types by OID. Other types are not cached, because they can change. */
   readonly #builtIn = new Map<number, SqlType>()
 
   constructor(connection: Connection) {
     this.connection = connection
   }
 
-  /** A table that does not exist has no columns. */
+  /** Reads a table's columns and key. A table that does not exist has no columns. */
   async describe({ oid, schema, name }: TableName): Promise<TableDescription> {
     const columns: Column[] = []
     for (const row of await jsonRows<ColumnRow>(this.connection, COLUMNS, [oid])) {

@@ -15,7 +15,7 @@ import type { ListedTable } from './tables.ts'
  * deleted row, so deletes stay if the topics may have their rows from an earlier one.
  */
 export class CatchUp {
-  /** The later point in the log, which the catalog's transaction shows. */
+  /** The position in the log at which the snapshot continues. */
   readonly lsn: number
   readonly sent: Snapshot
   readonly #catalog: Catalog
@@ -43,7 +43,7 @@ export class CatchUp {
     for (const change of changes) {
       const { table, before, after } = change
       const listed = this.#unfinished.get(table.description.oid)
-      // A user's SELECT may never read the row, so its changes are needed.
+      // A custom SELECT for the snapshot may never read the row, so its changes are needed.
       const isNeeded = listed === undefined || this.#settings.overrides.has(nameOf(listed))
       if (!isSent || listed?.oid !== part.table) {
         kept.push(...(isNeeded ? [change] : this.#deletesOf(change)))
@@ -51,7 +51,7 @@ export class CatchUp {
       }
       const [old, next] = [before && isSent.get(before), after && isSent.get(after)]
       const [isOldSent, isNewSent] = [old ?? next ?? true, next ?? old ?? true]
-      // An update may have moved the row into the part, or out of it.
+      // An update may have moved the row into the part of the table that was sent, or out of it.
       if (!isOldSent && isNewSent && after) {
         const whole = await this.#completed(after, table, listed, part)
         kept.push(...(isNeeded ? [asDelete(change)] : this.#deletesOf(change)))
@@ -70,7 +70,7 @@ export class CatchUp {
     return before && hasNewKey(change, before, after) ? [asDelete(change)] : []
   }
 
-  /** Returns whether each row is in the part, as far as its values tell. */
+  /** Returns for each row that has the sort columns whether the snapshot has already sent it. */
   async #locate(changes: readonly Change[], part: PartOfTable): Promise<Map<Row, boolean>> {
     const isSent = new Map<Row, boolean>()
     for (const table of new Set(changes.map((change) => change.table))) {
@@ -124,7 +124,7 @@ function asDelete(change: Change): Change {
   return { ...change, operation: 'd', after: undefined }
 }
 
-/** Returns where rows have the columns of the order, and its keys for those in `found.texts`. */
+/** Returns the indexes of the sort columns, and the SQL sort keys for values in `found.texts`. */
 function placesOf({ description }: Table, part: PartOfTable) {
   const columns = columnsOf(part, description)
   const values = columns.map((column, at) => fromText(part, column, `(found.texts->>${at})`))

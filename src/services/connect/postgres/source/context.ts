@@ -6,7 +6,6 @@ import type { Progress } from './progress.ts'
 import type { Sessions } from './sessions.ts'
 import type { TableContext } from './table.ts'
 
-/** What the parts of a task share. */
 export interface SourceContext extends TableContext {
   readonly clock: Clock
   readonly sessions: Sessions
@@ -16,6 +15,6 @@ export interface SourceContext extends TableContext {
 
 export interface Batch {
   readonly records: readonly ConnectRecord[]
-  /** Undefined if no task could go on from here. */
+  /** Undefined if no task could resume after this batch. */
   readonly offset: Offset | undefined
 }

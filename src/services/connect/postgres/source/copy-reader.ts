@@ -3,7 +3,7 @@ import { errorText } from '../../../../base/error-text.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 
-/** Above this, the socket is not read, so the server waits. */
+/** With more bytes than this in the queue, the socket is paused, so the server waits. */
 const MAX_QUEUED_BYTES = 256 * 1024
 
 /**
@@ -32,7 +32,6 @@ export class CopyReader<Item> implements pg.Submittable {
     connection.client.query(this)
   }
 
-  /** Resolves when `take` would not wait. */
   async ready(): Promise<void> {
     while (this.#items.length === 0 && !this.#hasEnded && this.#failure === undefined) {
       await new Promise<void>((resolve) => {

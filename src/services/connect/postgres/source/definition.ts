@@ -128,7 +128,7 @@ export const postgresSource: ConnectorDefinition = {
   type: 'source',
   keys: KEYS,
   ignored: [
-    // Often copied from other connectors. Debezium's has no use for them either.
+    // These keys are often copied from other connectors. Debezium ignores them too.
     'database.server.id',
     'database.include.list',
     'database.whitelist',
@@ -137,7 +137,7 @@ export const postgresSource: ConnectorDefinition = {
     'schema.history.internal',
     'schema.history.internal.*',
     'include.schema.changes',
-    // These tune queues, threads and timers that this one does not have.
+    // These keys tune queues, threads and timers that this connector does not have.
     'max.queue.size',
     'max.queue.size.in.bytes',
     'poll.interval.ms',

@@ -11,13 +11,13 @@ export interface Transaction {
   readonly id: number
   readonly time: Instant
   readonly beginLsn: number
-  /** Where it has committed. */
+  /** The position of the transaction's commit in the log. */
   readonly commitLsn: number
-  /** Set when all its changes are received. */
+  /** The position after the commit. It is set when all changes have been received. */
   endLsn?: number
-  /** Where the one before it has ended. Null for a snapshot. */
+  /** The position at which the previous transaction ended, or null for a snapshot. */
   readonly previousLsn: number | null
-  /** If it was replicated from another server. */
+  /** The replication origin, if the transaction was replicated from another server. */
   origin?: { readonly name: string; readonly lsn: number }
 }
 
@@ -28,7 +28,7 @@ export interface Change {
   readonly lsn: number
   readonly before: Row | undefined
   readonly after: Row | undefined
-  /** Where `before` has real values. Undefined if everywhere. */
+  /** The indexes at which `before` has real values, or undefined if all its values are real. */
   readonly identity: ReadonlySet<number> | undefined
 }
 
@@ -42,10 +42,9 @@ export function instantOf(us: number): Instant {
   return { ms: Math.floor(us / 1000), us, ns: BigInt(us) * 1000n }
 }
 
-/** An incremental snapshot has no transaction. */
+/** The facts of a transaction that `source` shows. An incremental snapshot has no id. */
 type Moment = Pick<Transaction, 'time' | 'previousLsn' | 'origin'> & { readonly id: number | null }
 
-/** A row of a snapshot. */
 type Read = { readonly after: Row }
 
 export interface EventCounter {
@@ -53,7 +52,6 @@ export interface EventCounter {
   count(change: Change, records: ConnectRecord[]): Value
 }
 
-/** Collects the records of one batch. */
 export class EventBatch {
   readonly records: ConnectRecord[] = []
   readonly #settings: Settings
@@ -148,7 +146,7 @@ export class EventBatch {
   }
 }
 
-/** Its fields are those of `SOURCE` in envelope.ts. */
+/** Returns an event's field `source`, with the fields of `SOURCE` in envelope.ts. */
 export function sourceOf(
   settings: Settings,
   { description }: Table,
@@ -178,7 +176,7 @@ export function sourceOf(
 
 export function hasNewKey({ table, identity }: Change, before: Row, after: Row): boolean {
   const { keyIndexes } = table
-  // What the log does not say of the old key cannot be deleted.
+  // If the log lacks a column of the old key, no delete can be sent for that key.
   if (identity !== undefined && keyIndexes.some((index) => !identity.has(index))) return false
   return keyIndexes.some((index) => before[index] !== after[index])
 }

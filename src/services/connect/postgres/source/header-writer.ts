@@ -8,18 +8,18 @@ import { isConstant } from './types/defaults.ts'
 
 export const NO_HEADERS: readonly Header[] = []
 
-/** Every event of a table repeats its initial values. */
+/** The limit for the JSON of an initial value, which every event of the table repeats. */
 export const MAX_INITIAL_LENGTH = 1000
 const STRING = plain('string')
 const STYLE = { hasNumericDecimals: false, replacesNullWithDefault: false }
 
-/** Writes the header that tells real values from Debezium's stand-ins, for the events of a table. */
+/** Writes the header that tells real values from Debezium's stand-ins, for one table. */
 export class HeaderWriter {
-  /** Each with a comma and its name in JSON. */
+  /** The fields, each with an `item` for the header's lists: a comma and its name in JSON. */
   readonly #fields: readonly (Field & { readonly item: string })[]
-  /** The members that all new rows have. Each member begins with a comma. */
+  /** The JSON members that the header of every new row has. Each begins with a comma. */
   readonly #ofTable: string
-  /** An empty header says that a default, or a null array, is no stand-in. */
+  /** The headers of an event without members. `{}` says that a default or a null array is real. */
   readonly #whenEmpty: readonly Header[]
   #lastMembers = ''
   #lastHeaders = NO_HEADERS
@@ -40,7 +40,7 @@ export class HeaderWriter {
       (initial.length === 0 ? '' : `,"initial":{${initial.join()}}`)
   }
 
-  /** Returns the members for a new row, and the values that it was converted to. */
+  /** Returns the header's JSON members for a new row, given the values it was converted to. */
   ofAfter(row: Row, values: readonly Value[]): string {
     let nulls = ''
     let unchanged = ''
@@ -56,7 +56,7 @@ export class HeaderWriter {
     return ofRow + member('unconverted', unconverted) + this.#ofTable
   }
 
-  /** The same for an old row. `identity` is as in `Change`. */
+  /** Returns the header's JSON members for an old row, which has real values at `identity`. */
   ofBefore(row: Row, values: readonly Value[], identity: ReadonlySet<number> | undefined): string {
     const isReal = ({ index }: Field) => row[index] !== undefined && (identity?.has(index) ?? true)
     let real = ''
@@ -97,7 +97,7 @@ function hidesNull({ schema, type }: Field): boolean {
   return (schema.defaultValue !== undefined || !schema.isOptional) && type.forNull === undefined
 }
 
-/** Returns the JSON of what older rows have, if it is known or the schema's default may mislead. */
+/** Returns a column's initial value as JSON, or undefined if the schema's default is right. */
 function initialOf({ column, schema, type }: Field): string | undefined {
   const { initialText, defaultExpression = '', isAltered } = column
   if (initialText === undefined) {

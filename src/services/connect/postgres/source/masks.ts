@@ -15,7 +15,7 @@ const ALGORITHM = /^(MD5|SHA-?1|SHA3?-(224|256|384|512))$/i
 /** Of several masks for a column, the one that hides most applies. */
 const KINDS = ['asterisks', 'hash', 'truncate']
 
-/** Throws `SyntaxError`. */
+/** Parses a config key of a mask and its list of columns. Throws `SyntaxError`. */
 export function maskOf(key: string, list: string | undefined): Mask {
   const columns = patternsOf(list)
   const [, asterisks, kept] =
@@ -47,8 +47,8 @@ export function maskFor(masks: readonly Mask[], names: readonly string[]): Mask 
 }
 
 /**
- * Returns the type whose every value is masked, or undefined if it has no text. `maxLength` is that
- * of the column, to which Debezium cuts a hash.
+ * Returns the type with a mask on every value, or undefined if it has no text. `maxLength` is the
+ * column's length, to which Debezium cuts a hash.
  */
 export function masked(type: ColumnType, mask: Mask, maxLength: number): ColumnType | undefined {
   const { schema, read, zero, unchanged = null } = type
@@ -70,7 +70,7 @@ export function masked(type: ColumnType, mask: Mask, maxLength: number): ColumnT
     return { schema: { ...schema, parameters }, ...through(cut) }
   }
   if (schema.type !== 'string') return undefined
-  // What was JSON, a UUID or a label of an enum no longer is.
+  // The schema is a plain string, since a masked value is no valid JSON, UUID or enum label.
   const text = { ...plain('string'), parameters: { masked: 'true' } }
   if (mask.kind === 'hash') {
     return { schema: text, ...through((value) => mask.hash(`${value}`).slice(0, maxLength)) }

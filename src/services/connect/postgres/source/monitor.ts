@@ -26,7 +26,7 @@ export async function monitor(source: SourceContext): Promise<never> {
       const { slot, lsn } = state
       const gap = gapOf(state, undefined, settings)
       if (gap !== undefined && settings.snapshotMode !== 'when_needed') throw gapError(gap)
-      // The next start finds out why. A broken network may not have told this end.
+      // The next start finds the cause. After a network failure, the stream may not have noticed.
       if (gap !== undefined || slot === null || slot.pid === null) {
         throw new RetriableError(`PostgreSQL no longer sends the changes of slot ${settings.slot}`)
       }
@@ -34,7 +34,7 @@ export async function monitor(source: SourceContext): Promise<never> {
         slotLagBytes: Math.max(lsn - (slot.confirmedLsn ?? lsn), 0),
         slotRetainedBytes: Math.max(lsn - (slot.restartLsn ?? lsn), 0),
       })
-      // PostgreSQL 18 passes over all changes without it, with a mere warning.
+      // Without the publication, PostgreSQL 18 skips all changes and gives only a warning.
       const publication = await findPublication(connection, settings)
       if (publication === undefined) throw missingPublication(settings)
       if (clock.monotonicMs() - listedMs < TABLES_INTERVAL_MS) continue

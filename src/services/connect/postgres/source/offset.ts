@@ -1,4 +1,4 @@
-/** Where a source stands. docs/formats/postgres-source-offsets.md describes the format. */
+/** The offset of the Postgres source. docs/formats/postgres-source-offsets.md has its format. */
 import { isObject, type Json } from '../../../../base/json/json.ts'
 import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
@@ -7,9 +7,9 @@ export type Offset = {
   /** All transactions that have committed before this position are sent. */
   readonly lsn: number
   readonly transaction?: PartOfTransaction
-  /** Present until all tables are read. Changes have been sent only for the rows that it covers. */
+  /** The progress of an unfinished snapshot. Changes have been sent only for the rows it covers. */
   readonly snapshot?: Snapshot
-  /** Present while tables that signals have asked for are not read. */
+  /** The incremental snapshots that signals have asked for, until all are read. */
   readonly incremental?: Incremental
 }
 
@@ -23,12 +23,12 @@ export type PartOfTransaction = {
 }
 
 export type Snapshot = {
-  /** The OIDs of the tables that it has read to their end. */
+  /** The OIDs of the tables that the snapshot has read to their end. */
   readonly tables: readonly number[]
   readonly part?: PartOfTable
-  /** How many it has sent. */
+  /** The number of rows that the snapshot has sent. */
   readonly rows: number
-  /** The topics may have rows from before this snapshot, so every delete is sent. */
+  /** Set if the topics may have rows from before this snapshot, so that every delete is sent. */
   readonly all_deletes?: true
 }
 
@@ -38,7 +38,7 @@ export type Order = {
   readonly types: readonly string[]
 }
 
-/** The rows of a table up to a place in an order. */
+/** The rows of a table that are sent: those whose sort keys are at most `through`. */
 export type PartOfTable = Order & { readonly table: number; readonly through: readonly string[] }
 
 export type Incremental = { readonly tables: readonly RequestedTable[]; readonly paused?: true }
@@ -66,7 +66,7 @@ export function sourceOffsetOf(prefix: string, offset: Offset): SourceOffset {
   return { partition: { server: prefix }, offset: { version: VERSION, ...offset } }
 }
 
-/** Users can change offsets, so nothing is taken for granted. */
+/** Returns the stored offset. It checks every field, because users can change offsets. */
 export function storedOffsetOf(prefix: string, all: readonly SourceOffset[]): Offset | undefined {
   const stored = all.find(({ partition }) => partition['server'] === prefix)?.offset
   if (stored === undefined) return undefined

@@ -3,12 +3,12 @@ import type { LinearPattern } from '../../../../base/linear-pattern.ts'
 import { compileRe2, RE2JSException } from '../../../../base/re2.ts'
 import { listIn } from '../../plugins/values.ts'
 
-/** It is compiled at the first match, in the process of its connector. Validating only parses it. */
+/** A pattern is compiled at its first match, in the connector's process. Validation only parses. */
 export class Pattern {
   readonly text: string
   #compiled: LinearPattern | undefined
 
-  /** Throws `SyntaxError`. */
+  /** Throws `SyntaxError` if the text is not a regular expression. */
   constructor(text: string) {
     this.text = text
     try {
@@ -24,18 +24,17 @@ export class Pattern {
   }
 }
 
-/** A rule of `message.key.columns`. */
 export interface KeyRule {
-  /** For `schema.table.column`. */
+  /** Matches the `schema.table.column` of each column of the key. */
   readonly pattern: Pattern
-  /** In the order of the key. */
+  /** The patterns for the names of the columns, in the order of the key. */
   readonly columns: readonly Pattern[]
 }
 
-/** A comma within brackets or after a backslash is part of its pattern. */
+/** Matches one pattern of a list. A comma in brackets or after a backslash belongs to it. */
 const ITEM = /(?:\\.|\[(?:\\.|[^\]\\[])*\]|\{\d*,\d*\}|[^,])+/gs
 
-/** Throws `SyntaxError`. */
+/** Parses a list of patterns with commas between them. Throws `SyntaxError`. */
 export function patternsOf(list: string | undefined): Pattern[] {
   return (list?.match(ITEM) ?? [])
     .flatMap((item) => item.trim() || [])
@@ -49,8 +48,8 @@ function sourceOf(text: string): string {
 }
 
 /**
- * JavaScript's engine gets what RE2 cannot run, such as lookaround. It also gets plain names, where
- * it cannot backtrack and is much faster, since a list may have thousands of them.
+ * Compiles a pattern with RE2. JavaScript's engine gets what RE2 cannot run, such as lookaround,
+ * and plain names, where it cannot backtrack and is much faster for a list of thousands.
  */
 function compiled(source: string): LinearPattern {
   try {
@@ -62,7 +61,7 @@ function compiled(source: string): LinearPattern {
   return { matches: (name) => expression.test(name) }
 }
 
-/** Throws `SyntaxError`. */
+/** Parses `message.key.columns`. Throws `SyntaxError`. */
 export function keyRulesOf(rules: string | undefined): KeyRule[] {
   return (rules ?? '').split(';').flatMap((rule) => {
     if (rule.trim() === '') return []
@@ -130,7 +129,7 @@ export class NameFilter {
     return this.#excluded.some((one) => one.matches(name))
   }
 
-  /** Returns the place of the first pattern that includes it, or -1. */
+  /** Returns the index of the first pattern that includes the name, or -1. */
   rankOf(name: string): number {
     if (this.included.length === 0) return 0
     return this.included.findIndex((pattern) => pattern.matches(name))

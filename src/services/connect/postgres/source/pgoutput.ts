@@ -5,7 +5,7 @@ import type { Row } from './table.ts'
 
 export interface Relation extends TableName {
   readonly kind: 'relation'
-  /** As `relreplident`: default, nothing, full or index. */
+  /** The replica identity, as the letter in `relreplident`: default, nothing, full or index. */
   readonly identity: string
   readonly columns: readonly {
     readonly name: string
@@ -41,10 +41,10 @@ export type Message =
 /** The server counts microseconds from 2000. */
 const EPOCH_US = 946_684_800_000_000
 const WORD = 2 ** 32
-/** Of the type, two positions and a time, before the message of the plugin. */
+/** The length of a message's type, two positions and time, which precede pgoutput's data. */
 const HEADER_BYTES = 25
 
-/** A position is a number, which is exact for the first 9 PB of the log. */
+/** Parses an LSN into a number, which is exact for the first 9 PB of the log. */
 export function lsnOf(text: string): number {
   const [high = '', low = ''] = text.split('/')
   return Number.parseInt(high, 16) * WORD + Number.parseInt(low, 16)
@@ -54,7 +54,7 @@ export function lsnText(lsn: number): string {
   return `${Math.floor(lsn / WORD).toString(16)}/${(lsn % WORD).toString(16)}`.toUpperCase()
 }
 
-/** Tells the server that all before `lsn` is stored. */
+/** Returns the message that tells the server that all before `lsn` is stored. */
 export function statusUpdate(lsn: number, nowMs: number, wantsAnswer: boolean): Buffer {
   const bytes = Buffer.alloc(34)
   bytes.write('r')
@@ -65,8 +65,8 @@ export function statusUpdate(lsn: number, nowMs: number, wantsAnswer: boolean): 
 }
 
 /**
- * The result keeps nothing of `bytes`. Undefined for a message that does not matter here. Throws
- * `ConnectError`.
+ * Decodes a message, and keeps no reference to `bytes`. Returns undefined for a kind that the
+ * source does not use. Throws `ConnectError`.
  */
 export function decode(bytes: Buffer): Message | undefined {
   const reader = new Reader(bytes)

@@ -16,21 +16,21 @@ import { checkReadable, snapshotTablesOf } from './tables.ts'
 
 export interface StartPlan {
   readonly connection: Connection
-  /** Undefined if no changes are wanted. */
+  /** The connection for replication, or undefined with snapshot.mode=initial_only. */
   readonly replication: Connection | undefined
   readonly state: ServerState
-  /** Undefined to begin anew. */
+  /** The offset to resume from, or undefined to begin anew. */
   readonly stored: Offset | undefined
   /** Whether a snapshot comes first. */
   readonly willRead: boolean
-  /** Undefined if the slot must be created. */
+  /** The confirmed position of the slot, or undefined if the slot must be created. */
   readonly slotLsn: number | undefined
 }
 
-/** A connector that was just deleted lets go of its slot a moment later. */
+/** A start waits this long for the slot, which a connector that was just deleted still holds. */
 const [RELEASE_ROUNDS, RELEASE_ROUND_MS] = [20, 100]
 
-/** Finds all that would fail the task before there is a slot, which would hold the server's log. */
+/** Checks the server and plans the start. It fails before a slot exists, which would retain WAL. */
 export async function prepare(
   sessions: Sessions,
   settings: Settings,
@@ -81,7 +81,7 @@ export async function prepare(
           'deletes from before this snapshot may be missing.',
       )
     }
-    // Older servers fail at a change from before the publication.
+    // Servers before version 18 fail at a change from before the publication.
     if (!isUnsure || state.version >= 180_000) {
       stored = { lsn: slotLsn, ...reached, snapshot: { all_deletes: true, ...NOTHING_SENT } }
     }

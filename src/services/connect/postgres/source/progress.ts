@@ -18,7 +18,7 @@ export class Progress {
     this.#context = context
   }
 
-  /** Forgets the facts of the phase before. */
+  /** Shows a new phase in the status, and removes the figures of the phase before. */
   enter(phase: string): void {
     this.#facts = {}
     this.show({ phase })
@@ -35,7 +35,7 @@ export class Progress {
     this.#context.report(warnings.length === 0 ? this.#facts : { ...this.#facts, warnings })
   }
 
-  /** It stays until the task ends. */
+  /** Logs a warning and adds it to the status, where it stays until the task ends. */
   readonly warn = (message: string): void => {
     if (this.#ofRows.has(message) || this.#ofRows.size >= MAX_WARNINGS) return
     this.#ofRows.add(message)

@@ -90,7 +90,7 @@ export async function preparePublication(
   return all
 }
 
-/** Refuses to publish what would break an application, as far as the statistics tell. */
+/** Throws if a table without a replica identity gets updates, which publishing it would break. */
 async function protectUpdates(connection: Connection, tables: readonly ListedTable[]) {
   const unsafe = tables.filter((table) => !table.hasIdentity)
   const query = `select oid::int8 from unnest($1::oid[]) as oid
@@ -111,7 +111,7 @@ async function runAsOwner(connection: Connection, statement: string): Promise<vo
     await connection.query(statement)
   } catch (error) {
     const { code, message } = serverErrorOf(error) ?? {}
-    // Another connector has been quicker.
+    // Another connector has just created or extended the publication.
     if (code === '42710' || code === '23505') return
     if (code !== '42501') throw error
     const shortened = statement.length > 500 ? `${statement.slice(0, 500)}…` : statement
@@ -123,7 +123,7 @@ async function runAsOwner(connection: Connection, statement: string): Promise<vo
   }
 }
 
-/** A pattern that finds tables, of which the server would send nothing, is a mistake. */
+/** Throws if a pattern of table.include.list matches only tables that are not published. */
 function checkIncluded(all: readonly ListedTable[], settings: Settings): void {
   const captured = all.filter((table) => captures(settings, table))
   const unpublished = new Set(unpublishedOf(captured, all))

@@ -13,7 +13,7 @@ const MAX_VISIBLE_RETRIES = 200
 /** A captured table as the log has it at this point. */
 export class StreamedTable {
   readonly table: Table
-  /** Where old rows have real values. Undefined if everywhere. */
+  /** The indexes at which old rows have real values, or undefined if all values are real. */
   readonly identity: ReadonlySet<number> | undefined
   /** False if the table was loaded for a delete or a truncate, which has no new row. */
   readonly #hasRow: boolean
@@ -45,7 +45,7 @@ export class StreamedTable {
     return true
   }
 
-  /** Takes over the labels that were found only in the log, as renamed ones are. */
+  /** Takes over the enum labels of `older`, since renamed labels are found only in the log. */
   inherit(older: StreamedTable): void {
     for (const [index, labels] of this.#enums) {
       for (const label of older.#enums.find(([at]) => at === index)?.[1] ?? []) labels.add(label)
@@ -58,7 +58,7 @@ export class Relations {
   readonly #source: SourceContext
   readonly #catalog: Catalog
   readonly #relations = new Map<number, Relation>()
-  /** Null for a table that is not captured. */
+  /** The loaded tables by OID, with null for a table that is not captured. */
   readonly #tables = new Map<number, StreamedTable | null>()
 
   constructor(source: SourceContext, catalog: Catalog) {
@@ -76,13 +76,13 @@ export class Relations {
     }
   }
 
-  /** Undefined if `load` must be asked. */
+  /** Returns null if the table is not captured, and undefined if `load` must read it first. */
   tableOf(oid: number, row: Row | undefined): StreamedTable | null | undefined {
     const streamed = this.#tables.get(oid)
     return row === undefined || streamed?.fits(row) !== false ? streamed : undefined
   }
 
-  /** `row` is a new row of the transaction with this id. */
+  /** Reads a table for the change at `lsn`, whose new row, if it has one, is `row`. */
   async load(
     oid: number,
     row: Row | undefined,
@@ -128,7 +128,7 @@ export class Relations {
     return streamed
   }
 
-  /** The log has a commit a moment before other sessions see what it did to the catalog. */
+  /** Waits until queries see a transaction, whose commit is in the log a moment earlier. */
   async #untilVisible(id: number): Promise<void> {
     for (let round = 0; round < MAX_VISIBLE_RETRIES; round++) {
       if ((await this.#catalog.visibility())(id)) return
@@ -137,7 +137,7 @@ export class Relations {
   }
 }
 
-/** The log knows the primary key of its time, but not the order of its columns. */
+/** Returns a table's key at the time of a change. The log has its columns, but no order. */
 function keyOf(relation: Relation, { key }: TableDescription): readonly string[] {
   const names = relation.columns.map(({ name }) => name)
   const flagged = relation.columns.flatMap(({ name, isIdentity }) => (isIdentity ? name : []))

@@ -29,7 +29,7 @@ export async function setReplicaIdentities(
     const { identity, index } = rule
     if ((await connection.query(IS_SET, [table.oid, identity, index])).length > 0) continue
     const wanted = index === undefined ? identity : `using index ${pg.escapeIdentifier(index)}`
-    // While it waits for its lock, all other queries of the table wait behind it.
+    // The timeout is short, because all queries of the table wait behind a waiting ALTER TABLE.
     await connection.query(`set local lock_timeout = '2s';
       alter table ${sqlNameOf(table)} replica identity ${wanted}`)
   }

@@ -10,7 +10,7 @@ const STATUS_INTERVAL_MS = 1_000
 const URGENT_MS = 5
 const SHORTEST_INTERVAL_MS = 20
 
-/** The stream of a slot. It stays alive however long nobody takes its messages. */
+/** The stream of a slot. Status updates keep it alive while nobody takes its messages. */
 export class Replication {
   readonly #source: SourceContext
   readonly #connection: Connection
@@ -34,7 +34,7 @@ export class Replication {
     })
   }
 
-  /** Resolves when it has the slot. Transactions that have committed before `lsn` are left out. */
+  /** Resolves once the slot streams. Transactions that have committed before `lsn` are left out. */
   static async start(
     source: SourceContext,
     connection: Connection,
@@ -45,7 +45,7 @@ export class Replication {
     return replication
   }
 
-  /** Resolves within a second, or soon if it is urgent, with a keepalive if there is nothing else. */
+  /** Resolves to messages or a keepalive within a second, or within milliseconds if `isUrgent`. */
   async take(most: number, isUrgent: boolean): Promise<Message[]> {
     const ask = () => this.#sendStatus(true)
     const timer = isUrgent ? this.#source.clock.after(URGENT_MS, ask) : undefined

@@ -9,12 +9,12 @@ import type { Order } from './offset.ts'
 import type { Table } from './table.ts'
 import { rootOf } from './types/table.ts'
 
-/** A function takes at most 100 arguments. */
+/** The limit for hashed columns, since a function of PostgreSQL takes at most 100 arguments. */
 const MAX_HASHED_COLUMNS = 99
 
 const rootTypeOf = ({ type, modifier }: Column) => rootOf(type, modifier).type
 
-/** By a unique index, else by a hash of its columns, of the records' key or of the whole row. */
+/** Returns the order to read a table in: its unique index, or else a hash of a key or the row. */
 export function orderOf({ description, keyIndexes, usedIndexes, maskedIndexes }: Table): Order {
   const { columns, key, isKeyTotal } = description
   // The log has no generated columns.
@@ -41,13 +41,13 @@ function typeTextOf(by: Order['by'], column: Column): string {
   return modifier < 0 || type.name === 'varchar' ? type.name : `${type.name} ${modifier}`
 }
 
-/** The operators of other types depend on the search path. */
+/** True for a NOT NULL column of a built-in type. Other operators depend on the search path. */
 function isComparable(column: Column): boolean {
   const type = rootTypeOf(column)
   return column.isRequired && type.isBuiltIn && type.item === undefined
 }
 
-/** Throws if the table no longer has these columns with these types. */
+/** Returns the columns of an order. Throws if the table lacks them, or their types have changed. */
 export function columnsOf(order: Order, description: TableDescription): Column[] {
   const found = order.columns.flatMap((name, at) =>
     description.columns.filter(
@@ -61,7 +61,7 @@ export function columnsOf(order: Order, description: TableDescription): Column[]
   )
 }
 
-/** Returns the expressions to sort by, for those of the columns. */
+/** Returns the SQL expressions to sort by, given an expression for each column of the order. */
 export function sortKeysOf({ by }: Order, values: readonly string[]): readonly string[] {
   if (by === 'key') return values
   // Unlike a cast, concat_ws gives the text that the log has too.
@@ -69,7 +69,7 @@ export function sortKeysOf({ by }: Order, values: readonly string[]): readonly s
   return [`pg_catalog.hashtextextended(${text} collate "C", 0)`]
 }
 
-/** Returns an expression that is ordered as the column is, for one that has its text. */
+/** Returns SQL that turns the expression `text` into a value that sorts like the column. */
 export function fromText({ by }: Order, column: Column, text: string): string {
   if (by === 'hash') return text
   const cast = `${text}::pg_catalog.${pg.escapeIdentifier(rootTypeOf(column).name)}`

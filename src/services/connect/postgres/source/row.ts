@@ -10,12 +10,12 @@ export interface Field {
   readonly column: Column
   readonly name: string
   readonly schema: Schema
-  /** In a `Row`. */
+  /** The index of the column's value in a `Row`. */
   readonly index: number
   readonly type: ColumnType
   readonly whenNull: Value
-  /** Whether a converter may write a default for null, until a warning has said so. */
+  /** True if converters may write a default for NULL here, and no warning has said so yet. */
   warnsOfNull: boolean
-  /** That of its type, until it has found a loss. */
+  /** The type's `lossOf`. It is removed after the first loss, so that one warning is given. */
   lossOf: ColumnType['lossOf']
 }

@@ -6,7 +6,7 @@ import { OVERRIDES } from './settings.ts'
 import { Table, type TableContext } from './table.ts'
 import { firstOf } from './tables.ts'
 
-/** Throws if a statement is wrong, or if its table is misspelt and so would be read whole. */
+/** Throws if a custom SELECT is wrong, or names an unknown table, so that a whole one is read. */
 export async function checkOverrides(
   catalog: Catalog,
   context: TableContext,
@@ -25,8 +25,8 @@ export async function checkOverrides(
 }
 
 /**
- * Returns the user's SELECT for a table, if there is one, as a subquery with the table's columns and
- * types. The transaction then has the role's search path, until it is rolled back.
+ * Returns a table's custom SELECT, if it has one, as a subquery with the table's columns and types.
+ * The transaction then has the role's search path, until it is rolled back.
  */
 export async function overrideOf(
   catalog: Catalog,
@@ -38,7 +38,7 @@ export async function overrideOf(
   const { connection } = catalog
   const key = `${OVERRIDES}.${nameOf(table)}`
   const { description, keyIndexes, usedIndexes } = new Table(await catalog.describe(table), context)
-  // It may end with a comment.
+  // The newline ends a comment that the statement may end with.
   const from = `from (${statement.replace(/;$/, '')}\n) as given`
   await connection.query('set local search_path to default')
   const { fields } = await connection

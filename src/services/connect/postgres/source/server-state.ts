@@ -19,7 +19,7 @@ export interface ServerState {
   readonly version: number
   readonly walLevel: string
   readonly moneyScale: number
-  /** The end of the log. */
+  /** The position of the end of the server's log. */
   readonly lsn: number
   readonly slot: Slot | null
 }
@@ -67,7 +67,7 @@ export function checkServer(
     throw new ConnectError(`The slot ${settings.slot} is one for ${use}. ${advice}`)
   }
   if (slot.pid !== null) {
-    // A new connector that kept trying would take the slot at the next restart of its owner.
+    // A new connector fails for good, or it would take the slot at the next restart of its owner.
     throw new (isNew ? ConnectError : RetriableError)(
       `The slot ${settings.slot} is in use by process ${slot.pid} of PostgreSQL, which does not ` +
         `serve this connector. ${advice}`,

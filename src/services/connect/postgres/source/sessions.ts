@@ -6,13 +6,13 @@ import { type Connection, type ConnectionOptions, connect } from '../connection.
 import type { Settings } from './settings.ts'
 
 const SETTINGS = {
-  // A snapshot takes as long as Kafka needs.
+  // There are no timeouts, because a snapshot takes as long as Kafka needs for its rows.
   statement_timeout: '0',
   lock_timeout: '0',
   transaction_timeout: '0',
   idle_in_transaction_session_timeout: '0',
   wal_sender_timeout: '60s',
-  // Policies then cause an error, and not a snapshot without some rows.
+  // With row security off, a policy causes an error instead of a snapshot without some rows.
   row_security: 'off',
   // Whoever may create functions in `public` must not be able to replace those of our queries.
   search_path: 'pg_catalog, pg_temp',
@@ -28,7 +28,7 @@ const FORMER_SESSIONS = `
 const RETRY_MS = 20
 const MAX_RETRIES = 250
 
-/** The connections of one task. They outlive its signal, and are ended by `close` or `destroy`. */
+/** The connections of one task. They outlive the task's signal, until `close` or `destroy`. */
 export class Sessions {
   readonly #context: TaskContext
   readonly #settings: Settings
@@ -43,7 +43,7 @@ export class Sessions {
   async open({ settings, ...kind }: ConnectionOptions = {}): Promise<Connection> {
     const { name, clusterId, clock, openStore } = this.#context
     const { slot, server } = this.#settings
-    // The server keeps 63 characters, which must tell this connector's sessions from all others.
+    // The server keeps 63 characters of the name, so a hash tells this connector's sessions apart.
     const hash = createHash('sha256')
       .update(`${clusterId} ${slot} ${name}`)
       .digest('hex')
@@ -64,7 +64,7 @@ export class Sessions {
 
   /** Ends this connector's other sessions. A worker that hangs would keep its slot otherwise. */
   async endOthers(connection: Connection): Promise<void> {
-    // One that is blocked in writing needs a second signal.
+    // The loop repeats, as a session that is blocked in a write needs a second signal.
     for (let round = 0; round < MAX_RETRIES; round++) {
       if ((await connection.query(FORMER_SESSIONS)).length === 0) return
       await pause(this.#context.clock, RETRY_MS)
@@ -72,7 +72,7 @@ export class Sessions {
     throw new RetriableError('Earlier sessions of this connector in PostgreSQL have not ended yet')
   }
 
-  /** Whatever waits for a connection rejects. */
+  /** Cuts all connections, so that whatever waits for one of them rejects. */
   readonly destroy = (): void => this.#ending.abort()
 
   async close(): Promise<void> {

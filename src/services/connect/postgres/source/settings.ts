@@ -21,7 +21,7 @@ export const OLDER_NAMES: ReadonlyMap<string, string> = new Map([
 export const HEARTBEAT_PREFIX = '__debezium-heartbeat'
 export const PLACEHOLDER = '__debezium_unavailable_value'
 
-/** Of the keys that have an older name. */
+/** The defaults of the keys that have an older name. */
 const DEFAULTS: Config = {
   'topic.heartbeat.prefix': HEARTBEAT_PREFIX,
   'unavailable.value.placeholder': PLACEHOLDER,
@@ -60,7 +60,7 @@ export function serverOf(config: Config): Server {
 
 export type Settings = Readonly<ReturnType<typeof settingsOf>>
 
-/** The config is valid, and has its defaults. definition.ts says what each key means. */
+/** Reads a valid config that has its defaults. definition.ts says what each key means. */
 export function settingsOf(config: Config) {
   const text = (key: string) => config[givenNameOf(config, key)] ?? ''
   const isOn = (key: string) => config[key] === 'true'
@@ -116,7 +116,7 @@ export function settingsOf(config: Config) {
   }
 }
 
-/** The sink's table of offsets would let a source and a sink feed each other for ever. */
+/** These tables are never captured. With the sink's offsets, a source and a sink would loop. */
 const NEVER_CAPTURED = new Set(['ottla_connect_offsets', 'spatial_ref_sys'])
 
 export function captures(settings: Settings, table: { schema: string; name: string }): boolean {

@@ -12,13 +12,13 @@ export async function dropSlot(connection: Connection, { slot }: Settings): Prom
 
 export interface CreatedSlot {
   readonly lsn: number
-  /** Shows the database at `lsn`, until the connection that has made it gets another command. */
+  /** An exported snapshot at `lsn`. It is valid until the connection gets another command. */
   readonly snapshotName: string
-  /** Call it when the snapshot is in use. A temporary slot would hold the server's log. */
+  /** Drops a temporary slot, which would retain WAL. Call it once the snapshot is in use. */
   release(): Promise<void>
 }
 
-/** Waits for the transactions that are open. Without a name, the slot is temporary. */
+/** Creates a slot, which waits for all open transactions. Without a name, the slot is temporary. */
 export async function createSlot(replication: Connection, name?: string): Promise<CreatedSlot> {
   const [session] = await replication.query('select pg_backend_pid() as pid')
   const temporary = `ottla_snapshot_${session?.['pid']}`

@@ -13,7 +13,7 @@ import { checkReadable, type ListedTable, listTables, snapshotTablesOf } from '.
 
 export interface SnapshotStart {
   readonly lsn: number
-  /** Without one, the snapshot is taken now. */
+  /** The exported snapshot to read from. Without one, the tables are read as they are now. */
   readonly snapshotName?: string
   /** What interrupted snapshots have sent. */
   readonly sent: Snapshot | undefined
@@ -40,7 +40,7 @@ export class SnapshotReader {
     this.#rows = start.sent?.rows ?? 0
   }
 
-  /** The catalog shows that point in time until all batches are taken. */
+  /** Begins the snapshot's transaction on the catalog's connection. It ends with the last batch. */
   static async open(source: SourceContext, catalog: Catalog, start: SnapshotStart) {
     const { connection } = catalog
     const { snapshotName } = start
@@ -53,7 +53,7 @@ export class SnapshotReader {
     return new SnapshotReader(source, catalog, start, Number(row?.['id']))
   }
 
-  /** With `stream`, the rows that are sent first get their changes up to the time of the others. */
+  /** Yields the rows. With `stream`, the rows that were sent earlier first get their changes. */
   async *batches(stream?: ChangeStream): AsyncGenerator<Batch, void> {
     const { settings, progress } = this.#source
     const { connection } = this.#catalog
@@ -69,7 +69,7 @@ export class SnapshotReader {
       const counts = { rows: this.#rows, estimatedRows, tablesDone, tables: all.length }
       progress.show({ snapshot: { table: nameOf(table), ...counts } })
     }
-    // An offset has room for one unfinished table, and a new table may be listed before it.
+    // The table that was begun is read first, as an offset has room for one unfinished table.
     const isBegun = ({ oid }: ListedTable) => Number(oid === sent?.part?.table)
     tables.sort((one, other) => isBegun(other) - isBegun(one))
     let [current] = tables
@@ -88,7 +88,7 @@ export class SnapshotReader {
       }
       for (current of tables) {
         show(current)
-        // Lets others alter the tables that are not being read.
+        // This frees the locks, so that others can alter the tables that are not being read.
         await connection.query('rollback to unlocked')
         for await (const batch of this.#read(current, current === last)) {
           show(current)

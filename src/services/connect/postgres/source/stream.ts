@@ -20,13 +20,13 @@ export class ChangeStream {
   readonly #replication: Replication
   readonly #relations: Relations
   readonly #metadata: TransactionMetadata | undefined
-  /** Messages that were received, but lie beyond the end of a catch-up. */
+  /** The messages that were received, but lie beyond the position where a `CatchUp` ends. */
   #ahead: Message[] | undefined
   #endLsn = Infinity
   #lsn: number
   #previousLsn: number
   #transaction: Transaction | undefined
-  /** The server sends a transaction from its start, also if a part of it is stored. */
+  /** What was sent of the current transaction, which the server repeats from its start. */
   #sent: PartOfTransaction | undefined
   #changeLsn = 0
   #changesAtLsn = 0
@@ -43,7 +43,7 @@ export class ChangeStream {
     this.#sent = from.transaction
   }
 
-  /** Runs without end, or to the end of `catchUp`. The next call continues from there. */
+  /** Yields batches without end, or to the end of `catchUp`. The next call continues from there. */
   async *batches(catchUp?: CatchUp): AsyncGenerator<Batch, void> {
     const { settings, clock, history } = this.#source
     let [yieldedLsn, yieldedMs, heartbeatMs] = [this.#lsn, -Infinity, -Infinity]
@@ -153,7 +153,7 @@ export class ChangeStream {
         this.#advance(message.endLsn)
         break
       case 'keepalive':
-        // Between transactions, it says that the log up to here has nothing more for this slot.
+        // Between transactions, a keepalive says that the slot has nothing more up to its position.
         if (this.#transaction === undefined) this.#advance(message.lsn)
     }
   }

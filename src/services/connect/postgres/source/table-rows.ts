@@ -13,17 +13,17 @@ import type { ListedTable } from './tables.ts'
 
 export interface TableRows {
   readonly table: Table
-  /** Undefined for a small table, which is sent in one transaction. */
+  /** The order of the rows. It is undefined for a small table, which is sent in one transaction. */
   readonly order: Order | undefined
-  /** Lines for `rowOf`. */
+  /** The rows as lines of COPY's text format, which `rowOf` parses. */
   readonly lines: CopyReader<string>
-  /** Returns the place of a row in the order. */
+  /** Returns the sort keys of a row. */
   placeOf(row: Row): string[]
 }
 
 /** Up to this size, rows come in the order of their storage, as Debezium's do. */
 const SMALL_TABLE_BYTES = 4 << 20
-/** The limit after an interruption, as a small table may have been too much for one transaction. */
+/** The limit for a small table after an interruption, which its size may have caused. */
 const REPEATED_TABLE_BYTES = 128 << 10
 
 /** Finds the size, and whether the table was rewritten: an older snapshot would see it as empty. */
@@ -36,7 +36,7 @@ const STORAGE = `
   where c.relkind = 'r'
     and c.oid = any (array(select relid::oid from pg_partition_tree($1::oid)) || $1::oid)`
 
-/** No such table, column or schema. */
+/** The SQLSTATEs which say that a table, a column or a schema does not exist. */
 const ALTERED = new Set(['42P01', '42703', '3F000'])
 
 function changedTable(table: ListedTable): RetriableError {
@@ -48,14 +48,14 @@ export function orChanged(error: unknown, table: ListedTable): unknown {
   return ALTERED.has(sqlStateOf(error) ?? '') ? changedTable(table) : error
 }
 
-/** Returns what follows SELECT and its columns. */
+/** Returns the FROM and WHERE clauses that select a table's published rows. */
 export function fromOf(table: ListedTable, condition = 'true', override?: string): string {
   // Tables that inherit have their own changes, and so their own topics.
   const name = override ?? `${table.isPartitioned ? '' : 'only '}${sqlNameOf(table)}`
   return `from ${name} where (${table.published?.rowfilter ?? 'true'}) and ${condition}`
 }
 
-/** `sent` is what earlier snapshots have read of it. */
+/** Starts to copy a table's rows, without the part `sent` that earlier snapshots have read. */
 export async function readTable(
   catalog: Catalog,
   context: SourceContext,
@@ -63,7 +63,7 @@ export async function readTable(
   { sent, isRepeated }: { sent: PartOfTable | undefined; isRepeated: boolean },
 ): Promise<TableRows> {
   const { connection } = catalog
-  // Takes the lock that keeps it as it is.
+  // This query takes the lock that keeps the table from being altered.
   await connection.query(`select ${fromOf(listed)} limit 0`)
   const [storage] = await jsonRows<{ bytes: number; hasChanged: boolean }>(connection, STORAGE, [
     listed.oid,
@@ -109,7 +109,6 @@ const ESCAPES: Readonly<Record<string, string>> = {
   v: '\v',
 }
 
-/** Parses a line of COPY's text format. */
 export function rowOf(line: string): Row {
   const row: Row = line.split('\t')
   if (!line.includes('\\')) return row

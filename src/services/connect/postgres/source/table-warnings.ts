@@ -12,7 +12,7 @@ import {
   withPartitions,
 } from './tables.ts'
 
-/** Returns what users should know of their tables. */
+/** Returns the warnings about tables whose changes are refused, not published or incomplete. */
 export function warningsOf(
   all: readonly ListedTable[],
   publication: Publication,

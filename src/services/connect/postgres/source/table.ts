@@ -21,14 +21,14 @@ export interface TableContext {
 
 const MAX_TOPIC_LENGTH = 249
 
-/** The topic and the schemas of a table while its columns stay the same. It converts its rows. */
+/** Converts the rows of a table, and has its topic and schemas while its columns stay the same. */
 export class Table {
   readonly description: TableDescription
   readonly topic: string
   readonly envelope: StructSchema
-  /** Where a `Row` has the columns of the key. */
+  /** The indexes in a `Row` of the key's columns. */
   readonly keyIndexes: readonly number[]
-  /** The same for all columns that events have. */
+  /** The indexes in a `Row` of all columns that events have. */
   readonly usedIndexes: ReadonlySet<number>
   readonly maskedIndexes = new Set<number>()
   readonly header: HeaderWriter
@@ -154,7 +154,7 @@ export class Table {
 
   #fieldOf(column: Column, index: number): Field[] {
     const { settings } = this.#context
-    // Without a column of its key, different rows would share a key.
+    // A key column of an unknown type is sent as text, or different rows would share a key.
     const clear =
       columnTypeOf(column.type, column.modifier, settings) ??
       (this.keyIndexes.includes(index) ? textual() : undefined)
@@ -202,7 +202,7 @@ export class Table {
       this.#context.warn(`${subject} is not truncated, as it has neither text nor bytes.`)
       return clear
     }
-    // Masked keys would not tell rows apart, and the offsets of snapshots have the table's key.
+    // A key is not masked: it would not tell rows apart, and snapshot offsets would show it.
     if (this.keyIndexes.includes(index) || this.description.key.includes(column.name)) {
       throw new ConnectError(
         `${subject} is part of a key, which would show it. Take it out of column.mask and ` +

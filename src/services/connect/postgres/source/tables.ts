@@ -6,21 +6,21 @@ import { captures, type Settings } from './settings.ts'
 
 export interface ListedTable extends TableName {
   readonly isPartitioned: boolean
-  /** Of its tree of partitions, or its own OID. */
+  /** The OID of the root of the table's partition tree, or else the table's own OID. */
   readonly root: number
   readonly isLogged: boolean
-  /** Without one, the server refuses to update or delete its rows once it is published. */
+  /** False without a replica identity. The server then refuses updates and deletes if published. */
   readonly hasIdentity: boolean
   readonly isReadable: boolean
   readonly estimatedRows: number
-  /** Null unless its changes are published under its own name. */
+  /** The table's row filter and columns, or null unless it is published under its own name. */
   readonly published: {
     readonly rowfilter?: string | null
     readonly attnames?: readonly string[] | null
   } | null
   /** Whether the publication leaves rows or columns out. */
   readonly isNarrowed: boolean
-  /** The generated columns that its changes lack. */
+  /** The generated columns that the table's changes lack. */
   readonly unpublishedColumns: readonly string[]
 }
 
@@ -31,7 +31,7 @@ export interface Publication {
   readonly pubdelete: boolean
 }
 
-/** Columns that only some versions have are read through JSON. */
+/** Lists all tables. Catalog columns that only some server versions have are read through JSON. */
 const TABLES = `
   with published as materialized (
     select schemaname, tablename, to_jsonb(p) as facts from pg_publication_tables p where pubname = $1

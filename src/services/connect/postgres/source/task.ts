@@ -64,7 +64,6 @@ class PostgresSource implements SourceTask {
   readonly #source: SourceContext
   readonly #batches: AsyncGenerator<Batch, void>
   #replication: Replication | undefined
-  /** Settles the poll in progress. */
   #interrupt: (() => void) | undefined
   #failure: unknown
 

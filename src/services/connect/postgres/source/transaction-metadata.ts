@@ -7,10 +7,10 @@ import { NO_HEADERS } from './header-writer.ts'
 import type { PartOfTransaction } from './offset.ts'
 import { inOrderOfJava } from './types/collections.ts'
 
-/** Counts the events of each transaction, and puts BEGIN before the first and END after the last. */
+/** Counts the events of each transaction, and puts BEGIN before them and END after them. */
 export class TransactionMetadata implements EventCounter {
   readonly #topic: string
-  /** The transaction whose BEGIN is sent, and its events by table. */
+  /** The transaction whose BEGIN is sent, and whose END is not. */
   #open: Transaction | undefined
   #counts: Map<string, number>
   #total: number
@@ -21,12 +21,12 @@ export class TransactionMetadata implements EventCounter {
     this.#total = [...this.#counts.values()].reduce((sum, count) => sum + count, 0)
   }
 
-  /** For the offset. */
+  /** The counts of the open transaction, which the offset stores. */
   get sent(): Pick<PartOfTransaction, 'events'> {
     return this.#total === 0 ? {} : { events: Object.fromEntries(this.#counts) }
   }
 
-  /** Takes the transaction of which an earlier task has sent a part. */
+  /** Continues the transaction of which an earlier task has sent a part. */
   resume(transaction: Transaction): void {
     if (this.#total > 0) this.#open = transaction
   }
@@ -43,7 +43,7 @@ export class TransactionMetadata implements EventCounter {
     return [`${transaction.id}:${lsn}`, ++this.#total, count]
   }
 
-  /** Call it when all changes that were received are counted. */
+  /** Adds END if the open transaction has committed. Call it after counting all changes. */
   endIfCommitted(records: ConnectRecord[]): void {
     const open = this.#open
     if (open?.endLsn === undefined) return

@@ -24,8 +24,8 @@ const WRITERS = `
       and relation = any (array(select relid::oid from pg_partition_tree($1::oid)) || $1::oid))`
 
 /**
- * The server sends only what it has flushed, and a transaction with an id makes it flush soon. At the
- * start of a page, the position for inserts lies after a header of up to 40 bytes, where no record ends.
+ * Returns the end of the log, and takes a transaction id so that the server soon flushes and sends
+ * it. At the start of a page it subtracts the header of up to 40 bytes, where no record ends.
  */
 const END_OF_LOG = `
   select lsn - case when rest <= 40 then rest else 0 end as lsn,
@@ -36,7 +36,7 @@ const END_OF_LOG = `
 
 export interface Read {
   readonly chunk: Chunk
-  /** What is left to read before the chunk is sent, and after. */
+  /** The range of keys that is left to read before the chunk is sent, and after it. */
   readonly before: KeyRange
   readonly after: KeyRange
 }
@@ -50,8 +50,8 @@ export class ChunkReader {
   #description: TableDescription | undefined
   #table: Table | undefined
   /**
-   * The log has a commit before other sessions see it, long before if it waits for a standby. A read
-   * must see these transactions, whose changes may be sent, or its rows would undo those changes.
+   * The transactions that a read must wait for, or its rows would undo changes that were sent. The
+   * log has a commit before other sessions see it, long before if it waits for a standby.
    */
   #unseen: Set<number> | undefined
   #isVisible: (id: number) => boolean = () => false
@@ -67,7 +67,6 @@ export class ChunkReader {
     if (!this.#isVisible(id)) this.#unseen?.add(id)
   }
 
-  /** Resolves to whether `read` may be called. */
   async isReady(): Promise<boolean> {
     if (this.#unseen === undefined) {
       const writers = await this.#catalog.connection.query(WRITERS, [this.listed.oid])
@@ -82,7 +81,7 @@ export class ChunkReader {
     return false
   }
 
-  /** Resolves to undefined if the table has lost its name. */
+  /** Reads the next chunk. Resolves to undefined if the table was renamed or dropped. */
   async read(request: RequestedTable): Promise<Read | undefined> {
     const { connection } = this.#catalog
     await connection.query(`begin isolation level read committed, read only;
@@ -147,7 +146,7 @@ export class ChunkReader {
     return this.#table
   }
 
-  /** Begins anew if the key has changed. Rows after the last key of now come as changes. */
+  /** Returns the keys left to read, anew if the key has changed. Higher keys come as changes. */
   async #rangeOf(table: Table, range: KeyRange | undefined): Promise<KeyRange> {
     const { by, columns, types } = orderOf(table)
     if (by !== 'key') throw new ConnectError('It needs a primary key of built-in types.')

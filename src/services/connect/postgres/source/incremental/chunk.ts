@@ -2,16 +2,16 @@ import type { Change } from '../events.ts'
 import type { Row, Table } from '../table.ts'
 
 /**
- * Rows that are read, but not yet sent. They get every change that is sent meanwhile, whether or not
- * the read has seen it. So once the stream has reached `lsn`, they are as the changes have left them.
+ * Rows that are read, but not yet sent. Every change that is sent meanwhile is applied to them,
+ * whether or not the read saw it. So they are current once the stream has reached `lsn`.
  */
 export class Chunk {
   readonly table: Table
   /** The end of the log after the read. */
   readonly lsn: number
-  /** By their keys, as JSON. */
+  /** The rows, by the JSON of their keys. */
   readonly rows: Map<string, Row>
-  /** Set by a change with other columns. The rows must then be read again. */
+  /** True once a change has had other columns than the chunk. The rows must then be read again. */
   isStale = false
   #matching: Table | undefined
 
@@ -29,7 +29,7 @@ export class Chunk {
     const old = before ? this.#nameOf(before) : name
     if (old !== undefined && old !== name) this.rows.delete(old)
     if (after === undefined || name === undefined) return
-    // A row that takes another key does not get the large values of the one that was read there.
+    // A row that moves to a key must not get the large values of the row that was read there.
     if (old !== name && after.includes(undefined)) this.rows.delete(name)
     const row = this.rows.get(name)
     if (row)

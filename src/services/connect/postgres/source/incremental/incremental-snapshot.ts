@@ -20,10 +20,10 @@ export class IncrementalSnapshot {
   readonly #source: SourceContext
   readonly #catalog: Catalog
   #state: Incremental
-  /** These are for the first table of the state. */
+  /** The reader and its unsent chunk belong to the first table in `#state`. */
   #reader: ChunkReader | undefined
   #read: Read | undefined
-  /** How many rows had moved before that read. */
+  /** The number of keys in `moved` when the unsent chunk was read. */
   #movedBefore = 0
   #retryMs = -Infinity
 
@@ -33,12 +33,12 @@ export class IncrementalSnapshot {
     this.#state = stored.incremental ?? { tables: [] }
   }
 
-  /** For the offset. */
+  /** The unfinished incremental snapshots, which the offset stores. */
   get sent(): Pick<Offset, 'incremental'> {
     return this.#state.tables.length === 0 ? {} : { incremental: this.#state }
   }
 
-  /** Reads a chunk if one is due. Resolves to the position from which `send` sends it. */
+  /** Reads a chunk if one is due. Resolves to the LSN that the stream must reach to send it. */
   async read(): Promise<number | undefined> {
     const { clock } = this.#source
     const [request] = this.#state.tables
@@ -58,7 +58,7 @@ export class IncrementalSnapshot {
     return read?.chunk.lsn
   }
 
-  /** Takes all changes, in their order. */
+  /** Applies changes to the unsent chunk and obeys signals. It must get all changes, in order. */
   async follow(changes: readonly Change[]): Promise<void> {
     const { signalTable } = this.#source.settings
     if (signalTable === undefined && this.#state.tables.length === 0) return
@@ -119,7 +119,7 @@ export class IncrementalSnapshot {
     if (columns.some(({ name }, at) => identity?.has(at) === false && key.includes(name))) {
       this.#giveUp('Its replica identity must have the columns of its primary key.')
     } else if (before && after?.includes(undefined)) {
-      // No chunk may have the new key, and no event has had the large values.
+      // The row is read again, since no chunk may have its new key and no event its large values.
       const now = keyOf(table, after)
       if (isDeepStrictEqual(keyOf(table, before), now)) return
       if (moved.length < MAX_MOVED) this.#update({ ...request, moved: [...moved, now] })
@@ -130,7 +130,7 @@ export class IncrementalSnapshot {
     }
   }
 
-  /** A table that cannot be read does not stop the changes. */
+  /** Gives up a table that cannot be read, so that the changes go on. Other errors are thrown. */
   #failed(error: unknown): undefined {
     const code = sqlStateOf(error)
     if (code === LOCKED) return

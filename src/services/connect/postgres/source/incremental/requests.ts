@@ -7,7 +7,7 @@ import type { Row, TableContext } from '../table.ts'
 import { type ListedTable, listTables } from '../tables.ts'
 import { type Selection, selectionOf } from './signals.ts'
 
-/** Of the tables that wait, as JSON. Every offset has them. */
+/** The limit for the JSON of the waiting tables, which every offset repeats. */
 const MAX_WAITING_LENGTH = 65_536
 
 /** Returns what is to be read after a signal. One that cannot be followed gives a warning. */
@@ -20,7 +20,7 @@ export async function afterSignal(
   const { tables } = state
   if (type === 'pause-snapshot') return tables.length === 0 ? state : { tables, paused: true }
   if (type === 'resume-snapshot') return { tables }
-  // A Debezium on the same database writes these.
+  // A Debezium on the same database writes these signals as its watermarks.
   if (type?.startsWith('snapshot-window-')) return state
   try {
     if (type !== 'execute-snapshot' && type !== 'stop-snapshot') {

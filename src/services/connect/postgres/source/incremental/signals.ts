@@ -8,7 +8,7 @@ export interface Selection {
 }
 
 const MAX_SIGNAL_LENGTH = 16_384
-/** A surrogate key only chooses the order of rows. */
+/** The members that a signal may have. `surrogate-key` is ignored, as it only orders rows. */
 const MEMBERS = /^(type|data-collections|additional-conditions?|surrogate-key)$/
 
 /** Reads the data of `execute-snapshot` or `stop-snapshot`. Throws `SyntaxError`. */

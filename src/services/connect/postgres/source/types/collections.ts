@@ -18,7 +18,7 @@ function quotedAt(text: string, start: number): [string, number] {
   return [text.slice(start + 1, end).replace(/\\(.)/gs, '$1'), end + 1]
 }
 
-/** Debezium makes the items required unless it knows their type by name. */
+/** Returns an array type. Debezium makes the items required unless it knows their type by name. */
 export function arrayOf(item: ColumnType, hasNulls: boolean, delimiter: string): ColumnType {
   const map = <Item>(text: string, convert: (text: string) => Item) => {
     const values: (Item | null)[] = []
@@ -75,7 +75,7 @@ export function hstore({ hstoreMode, placeholder }: Settings): ColumnType {
   }
 }
 
-/** Debezium has the keys of maps, such as an hstore, in the order of a `java.util.HashMap`. */
+/** Sorts entries as a `java.util.HashMap` does, which is Debezium's order for maps and hstores. */
 export function inOrderOfJava<Entry extends [string, unknown]>(entries: Entry[]): Entry[] {
   let buckets = 16
   while (entries.length > 0.75 * buckets) buckets *= 2
@@ -90,7 +90,7 @@ export function inOrderOfJava<Entry extends [string, unknown]>(entries: Entry[])
     .map(({ entry }) => entry)
 }
 
-/** Of the extension pgvector. */
+/** Returns the type for a vector of the extension pgvector. */
 export function vector(name: string, type: 'float32' | 'float64'): ColumnType {
   const schema: Schema = { type: 'array', isOptional: false, name, version: 1, items: plain(type) }
   return { schema, read: (text) => text.slice(1, -1).split(',').map(Number), zero: [] }

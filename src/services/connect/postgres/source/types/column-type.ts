@@ -2,7 +2,7 @@ import type { PrimitiveType, Schema, StructSchema, Value } from '../../../data/s
 
 /** How the values of one type of PostgreSQL appear in events. */
 export interface ColumnType {
-  /** That of a column with NOT NULL and no default. */
+  /** The schema of a column with NOT NULL and no default. */
   readonly schema: Schema
   /** Converts the server's text. Throws `UnconvertibleValue`. */
   read(text: string): Value
@@ -16,7 +16,7 @@ export interface ColumnType {
   readonly lossOf?: ((text: string) => string | undefined) | undefined
 }
 
-/** The schema of its column cannot hold a value. The message has none of its text. */
+/** A value does not fit the schema of its column. The message never quotes the value. */
 export class UnconvertibleValue extends Error {}
 
 export function plain(type: PrimitiveType): Schema {
@@ -61,7 +61,7 @@ export function lossy(
   return { ...type, lossOf: (text) => (isLost(text) ? loss : undefined) }
 }
 
-/** `zero` is given as the server would write it. */
+/** Returns a type whose `zero` is read from that text of the server. */
 export function columnType(schema: Schema, read: ColumnType['read'], zero: string): ColumnType {
   return { schema, read, zero: read(zero) }
 }

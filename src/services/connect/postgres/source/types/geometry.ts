@@ -46,7 +46,7 @@ function numbersOf(text: string): number[] {
   return (text.match(/[^()[\]<>{},]+/g) ?? []).map(Number)
 }
 
-/** `integers` are the code of the shape and its counts. */
+/** Returns a shape in Well-Known Binary. `integers` are the code of the shape and its counts. */
 function wkbOf(integers: readonly number[], coordinates: readonly number[]): Buffer {
   const bytes = Buffer.allocUnsafe(1 + 4 * integers.length + 8 * coordinates.length)
   let at = bytes.writeUInt8(1)

@@ -48,7 +48,7 @@ const VARIABLE_SCALE = columnType(
   '0',
 )
 
-/** Undefined for a numeric without a precision. */
+/** Returns the precision and scale in a numeric's modifier, or undefined if it has none. */
 export function precisionOf(modifier: number): { precision: number; scale: number } | undefined {
   if (modifier < 4) return undefined
   return { precision: (modifier - 4) >>> 16, scale: (((modifier - 4) & 0x7ff) ^ 1024) - 1024 }
@@ -65,7 +65,7 @@ export function numeric(modifier: number, { decimalMode }: Settings): ColumnType
   return columnType(decimalSchema(scale, precision), read, '0')
 }
 
-/** `serverScale` is the number of decimals in the server's `lc_monetary`. */
+/** Returns the type for money. `serverScale` is the number of decimals in `lc_monetary`. */
 export function money(serverScale: number, { decimalMode, moneyScale }: Settings): ColumnType {
   const decimalOf = (text: string) => {
     const digits = text.replace(/\D/g, '').padStart(serverScale + 1, '0')
@@ -118,7 +118,7 @@ function bytesOf(integer: string): Buffer {
   return bytes
 }
 
-/** Readers give a value the length of its type, or without one begin at its first 1. */
+/** Returns the type for bits. Readers pad a value to its type's length, or begin at its first 1. */
 export function bits(length: number): ColumnType {
   const isLost = (text: string) => (length < 0 ? !text.startsWith('1') : text.length < length)
   return lossy(bitsUpTo(length < 0 ? 2 ** 31 - 1 : length), 'the lengths of its values', isLost)

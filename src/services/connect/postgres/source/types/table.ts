@@ -13,14 +13,14 @@ import { date, interval, time, timestamp, ZONED_TIME, zonedTimestamp } from './t
 export interface SqlType {
   readonly name: string
   readonly isBuiltIn: boolean
-  /** As `typtype`: `b` for a base type, also of an extension. */
+  /** The type's `typtype`, which is `b` for a base type, also for one of an extension. */
   readonly kind: string
   readonly delimiter: string
-  /** Of an array. */
+  /** The type of the items, if this is an array. */
   readonly item?: SqlType | undefined
-  /** Of a domain. */
+  /** The underlying type, if this is a domain. */
   readonly base?: { readonly type: SqlType; readonly modifier: number } | undefined
-  /** Of an enum. */
+  /** The labels, if this is an enum. */
   readonly labels?: readonly string[] | undefined
 }
 
@@ -69,17 +69,17 @@ const MADE = new Map<string, Maker>([
   ['bytea', (_, settings) => binary(settings, (text) => Buffer.from(text.slice(2), 'hex'))],
 ])
 
-/** Debezium leaves columns with arrays of these out, whatever it is told. */
+/** Debezium leaves out columns with arrays of these types, whatever its config says. */
 const NO_ARRAYS = new Set(['money', 'name', 'interval', 'varbit', 'xml', 'point', 'refcursor'])
 
-/** Returns the type below all domains. */
+/** Returns the base type of a domain, through all levels, or else the type itself. */
 export function rootOf(type: SqlType, modifier: number): { type: SqlType; modifier: number } {
   const { base } = type
   if (base === undefined) return { type, modifier }
   return rootOf(base.type, modifier < 0 ? base.modifier : modifier)
 }
 
-/** Undefined if columns of this type are left out. */
+/** Returns how events have a type, or undefined if columns of this type are left out. */
 export function columnTypeOf(
   declared: SqlType,
   declaredModifier: number,
@@ -99,7 +99,7 @@ function knownTypeOf(type: SqlType, modifier: number, settings: TypeSettings) {
   if (type.labels !== undefined) {
     return textual(named('string', `${DATA}Enum`, { allowed: type.labels.join() }))
   }
-  // A table's row type may be called `date` too.
+  // Only base types are known by name, since a table's row type may be called `date` too.
   if (!type.isBuiltIn && type.kind !== 'b') return undefined
   return FIXED.get(type.name) ?? MADE.get(type.name)?.(modifier, settings)
 }

@@ -29,7 +29,7 @@ function numberAt(text: string, start: number, length: number): number {
   return value
 }
 
-/** 1 BC is the year 0. */
+/** Returns the year as ISO 8601 counts it, where 1 BC is the year 0. */
 function yearOf(text: string, digits: number): number {
   const year = numberAt(text, 0, digits)
   return text.endsWith('C') ? 1 - year : year
@@ -45,13 +45,13 @@ function isoDateOf(text: string): string {
   return text[4] === '-' && !text.endsWith('C') ? text.slice(0, 10) : dateText(daysOf(text))
 }
 
-/** Of the HH:MM:SS at `start`. */
+/** Returns the HH:MM:SS at `start` in seconds. */
 function secondsAt(text: string, start: number): number {
   const minutes = 60 * numberAt(text, start, 2) + numberAt(text, start + 3, 2)
   return 60 * minutes + numberAt(text, start + 6, 2)
 }
 
-/** In a timestamp, whose date has at least ten characters. */
+/** Returns the index of the time in a timestamp, whose date has at least ten characters. */
 function startOfTime(text: string): number {
   const start = text.indexOf(' ') + 1
   if (start > 10) return start
@@ -134,7 +134,7 @@ export function timestamp(precision: number, { timeMode }: Settings): ColumnType
   return cutIn(timeMode, columnType(schema, read, EPOCH))
 }
 
-/** The fraction gets at least `digits` digits. */
+/** Returns a timestamp in ISO 8601, with at least `digits` digits in its fraction. */
 function isoTimestampOf(text: string, digits: number): string {
   const start = startOfTime(text)
   const clock = text.slice(start, endOfTime(text, start))
@@ -173,7 +173,7 @@ export const ZONED_TIME = lossy(
 
 const DURATION =
   /^P(?:(-?\d+)Y)?(?:(-?\d+)M)?(?:(-?\d+)D)?(?:T(?:(-?\d+)H)?(?:(-?\d+)M)?(?:(-?[\d.]+)S)?)?$/
-/** A month has a twelfth of 365.25 days. */
+/** The seconds of a year, month, day, hour and minute. A month is a twelfth of 365.25 days. */
 const SECONDS_OF_PARTS = [31_557_600n, 2_629_800n, 86_400n, 3600n, 60n]
 
 export function interval({ intervalMode }: Settings): ColumnType {
