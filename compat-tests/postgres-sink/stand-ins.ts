@@ -1,5 +1,6 @@
 /** Events of Debezium itself, and rows that transforms have changed. */
 import { deepEqual, match } from 'node:assert/strict'
+import { DATE } from '../../src/services/connect/data/logical-types.ts'
 import { type Checks, EVOLVE, field, type Given, type Sink, struct, UPSERT } from './harness.ts'
 
 const ID = field('id', 'int32')
@@ -65,6 +66,16 @@ export const standInChecks: Checks = {
     await sink.put(event('c', [ID, FLAGS], { id: 1 }))
     await sink.put({ ...event('c', [ID, STOCK], { id: 2, stock: 2 }), headers })
     deepEqual(await scene.rows('select stock from t order by id'), ['3', '2'])
+  },
+
+  async 'older rows get the initial day of a flat row, unless it may have another unit'(scene) {
+    const sink = await scene.sink(CONFIG)
+    const day = (name: string) => field(name, 'int32', { name: DATE, default: 1 })
+    await sink.put(
+      flat([ID], { id: 1 }, {}),
+      flat([ID, day('a'), day('b')], { id: 2 }, { initial: { a: 1, b: 86_400_000 } }),
+    )
+    deepEqual(await scene.rows('select a, b from t where id = 1'), ['1970-01-02|NULL'])
   },
 
   async 'the header names the stand-ins of flat rows and of rewritten deletes'(scene) {

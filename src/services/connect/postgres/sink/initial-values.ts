@@ -56,11 +56,13 @@ function initialOf({ name, schema }: Field, { notes, source, isChange }: Event):
   }
   if (json === null) return undefined
   if (schema === null) return { schema, value: json }
-  // Transforms change a flat row but not the header, which may then have another unit or type.
-  if (source === undefined && [DATE, TIME, TIMESTAMP].includes(schema.name ?? '')) return undefined
   try {
-    const read = valueReader(schema, { replacesNull: false })
-    return { schema, value: read(new JsonScanner(schemalessText(json))) }
+    const value = valueReader(schema, { replacesNull: false })(
+      new JsonScanner(schemalessText(json)),
+    )
+    // Transforms change a flat row and its default, but not the header, whose unit may then differ.
+    const mayDiffer = source === undefined && [DATE, TIME, TIMESTAMP].includes(schema.name ?? '')
+    return mayDiffer && value !== schema.defaultValue ? undefined : { schema, value }
   } catch (error) {
     if (error instanceof DataError) return undefined
     throw error
