@@ -11,6 +11,8 @@ import {
   NameFilter,
 } from '../../../../../src/services/connect/postgres/source/patterns.ts'
 import { settingsOf } from '../../../../../src/services/connect/postgres/source/settings.ts'
+import { arrayOf } from '../../../../../src/services/connect/postgres/source/types/collections.ts'
+import { textual } from '../../../../../src/services/connect/postgres/source/types/column-type.ts'
 import { columnTypeOf } from '../../../../../src/services/connect/postgres/source/types/table.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
 
@@ -183,6 +185,38 @@ describe('the values of the Postgres source', () => {
     ['￥1,234', 0, '1234'],
   ])('reads the money %s', (text, scale, expected) => {
     expect(readerOf('money', -1, { 'decimal.handling.mode': 'string' }, scale)(text)).toBe(expected)
+  })
+
+  it('has every entry of an hstore, and every item of an array', () => {
+    const text = fc.string({ unit: fc.constantFrom(...'a"\\, =>{}', 'NULL') })
+    const orNull = fc.option(text)
+    const quoted = (each: string | null) => (each === null ? 'NULL' : JSON.stringify(each))
+    const readHstore = readerOf('hstore')
+    const readArray = arrayOf(textual(), true, ',').read
+    fc.assert(
+      fc.property(fc.dictionary(text, orNull), fc.array(orNull), (map, items) => {
+        const entries = Object.entries(map).map((entry) => entry.map(quoted).join('=>'))
+        expect(JSON.parse(`${readHstore(entries.join(', '))}`)).toEqual(map)
+        expect(readArray(`{${items.map(quoted)}}`)).toEqual(items)
+      }),
+    )
+  })
+
+  it.each([
+    ['vector', '[1,-2.5]', [1, -2.5]],
+    [
+      'sparsevec',
+      '{1:2,30:-0.5}/40',
+      [
+        40,
+        [
+          [1, 2],
+          [30, -0.5],
+        ],
+      ],
+    ],
+  ])('reads a %s', (type, text, expected) => {
+    expect(readerOf(type)(text)).toEqual(expected)
   })
 
   it('has every microsecond of a timestamp', () => {
