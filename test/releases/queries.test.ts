@@ -4,16 +4,28 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../src/embed/index.ts'
 import { clientOf } from '../unit/client/with-client.ts'
-import { BOUNDED, printed, recordsIn, send } from '../unit/services/sql/continuous/with-query.ts'
+import {
+  BOUNDED,
+  printed,
+  recordOf,
+  recordsIn,
+  rowsIn,
+  send,
+  store,
+} from '../unit/services/sql/continuous/with-query.ts'
 import { extract } from './archives.ts'
 import { SETTINGS } from './deployments.ts'
-import { EVENTS, QUERIES, RECORDED, scriptOf } from './queries.ts'
+import { EVENTS, exactScriptOf, keyOf, QUERIES, RECORDED, scriptOf } from './queries.ts'
 
-it('queries go on from the state of format 8, and end like new ones', async () => {
+async function recorded(format: string) {
   const dir = mkdtempSync(join(tmpdir(), 'ottla-release-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
-  extract('format-8', 'queries', dir)
-  const client = await clientOf(await startBroker({ storage: { dir }, properties: SETTINGS }))
+  extract(format, 'queries', dir)
+  return clientOf(await startBroker({ storage: { dir }, properties: SETTINGS }))
+}
+
+it('queries go on from the state of format 8, and end like new ones', async () => {
+  const client = await recorded('format-8')
   await send(client, 't', EVENTS.slice(RECORDED))
   await printed(client, scriptOf('out', BOUNDED))
   await printed(client, scriptOf('fresh', BOUNDED), { name: 'fresh' })
@@ -24,4 +36,18 @@ it('queries go on from the state of format 8, and end like new ones', async () =
     expect(expected, query).not.toEqual([])
     expect(await textsIn(`out${index}`), query).toEqual(expected)
   }
+})
+
+it('a query goes on from the state of format 9, and takes back the rows that it gave', async () => {
+  const client = await recorded('format-9')
+  const keys = new Set(EVENTS.map(keyOf))
+  await store(
+    client,
+    [...keys].map((key) => recordOf('t', null, 0, key)),
+  )
+  expect((await printed(client, exactScriptOf('out', BOUNDED))).status.warning).toBeUndefined()
+  expect((await rowsIn(client, 'out0')).at(-1)).toMatchObject({
+    after: { total: 0, kinds: 0, high: null },
+  })
+  expect(await rowsIn(client, 'out1')).toHaveLength(1)
 })

@@ -39,3 +39,14 @@ export const EVENTS = Array.from({ length: 16 }, (_, at) => ({
 
 /** So many are in the archive. */
 export const RECORDED = 8
+
+/** A query of format 9 keeps volatile values and record keys, and lists its statements. */
+export function exactScriptOf(output: string, options = ''): string {
+  return `CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED, n INT) ${options};
+    CREATE TABLE ${output}0 WITH ('format' = 'debezium-json')
+    AS SELECT COUNT(*) AS total, COUNT(DISTINCT UUID()) AS kinds, MAX(n) AS high FROM t;
+    INSERT INTO ${output}1 VALUES (1)`
+}
+
+/** The keys of these records are not their primary keys. */
+export const keyOf = ({ id }: { id: number }) => `order-${id}`

@@ -1,6 +1,7 @@
 // npx tsx test/releases/record-queries.ts FOLDER
 //
-// Records one node with a query that has a snapshot of each operator, and a log after it.
+// Records one node with a query whose operators have a snapshot, and a log after it. The query of
+// format 8 has each operator of that format, and the later one has what format 9 adds.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,8 +11,10 @@ import { runScript } from '../../src/services/sql/continuous/runtime/run.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { archive } from './archives.ts'
 import { SETTINGS } from './deployments.ts'
-import { EVENTS, RECORDED, scriptOf } from './queries.ts'
+import { EVENTS, exactScriptOf, keyOf, RECORDED, scriptOf } from './queries.ts'
 
+const folder = process.argv[2] ?? ''
+const isFormat8 = folder.includes('format-8')
 const dir = mkdtempSync(join(tmpdir(), 'ottla-release-'))
 const broker = await startBroker({
   storage: { dir },
@@ -21,7 +24,7 @@ const broker = await startBroker({
 const client = await clusterClient(broker.bootstrapServers)
 const stopping = new AbortController()
 let read = 0
-const run = runScript(scriptOf('out'), {
+const run = runScript((isFormat8 ? scriptOf : exactScriptOf)('out'), {
   client,
   name: 'test',
   signal: stopping.signal,
@@ -35,14 +38,14 @@ for (const [start, end] of [
 ] as const) {
   await broker.produce(
     't',
-    EVENTS.slice(start, end).map((value) => ({ value })),
+    EVENTS.slice(start, end).map((value) => ({ value, key: isFormat8 ? null : keyOf(value) })),
   )
-  // Two tables read the topic.
-  await Promise.race([run, until('the records are read', () => read === 2 * end)])
+  // In format 8, two tables read the topic.
+  await Promise.race([run, until('the records are read', () => read === (isFormat8 ? 2 : 1) * end)])
 }
 stopping.abort()
 await run
 client.close()
 await broker.close()
-archive(process.argv[2] ?? '', 'queries', dir)
+archive(folder, 'queries', dir)
 rmSync(dir, { recursive: true })

@@ -255,6 +255,15 @@ describe('the SQL service of a broker with users', () => {
     await as('ann').call('DELETE', '/queries/typed')
   })
 
+  it('refuses a new query whose result cannot be exact', async () => {
+    const sql = `CREATE TABLE orders (id INT PRIMARY KEY NOT ENFORCED);
+      CREATE TABLE copies WITH ('format' = 'debezium-json') AS SELECT id FROM orders, (SELECT now())`
+    expect(await as('ann').call('PUT', '/queries/inexact', sql)).toMatchObject({
+      error_code: 400,
+      message: expect.stringContaining('cannot be joined with rows that depend on the clock'),
+    })
+  })
+
   it('kills a worker that stands still', async () => {
     const clock = new ManualClock()
     const client = await clusterClient(broker.bootstrapServers, { clock })

@@ -68,7 +68,10 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
   },
 
   async check({ sql }) {
-    const { reads, writes, groups, prints } = await checkScript(sql, { isSandboxed: true })
+    const { reads, writes, groups, prints } = await checkScript(sql, {
+      isSandboxed: true,
+      isNew: true,
+    })
     if (!prints) return { reads, writes, groups }
     throw new SqlError('a query in the cluster cannot print rows; put INSERT INTO before SELECT')
   },
@@ -77,6 +80,7 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
     const last = await runScript(sql, {
       client,
       name: stateName,
+      isJob: true,
       isSandboxed: true,
       limits: {
         memoryBytes: task.memoryBytes,

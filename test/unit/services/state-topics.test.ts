@@ -203,7 +203,7 @@ describe('after a loss of records', () => {
 
   it('a query that stores rows fails, unless it is told to go on', async () => {
     const { goOn } = await queryAfterLoss(SESSIONS)
-    await expect(goOn()).rejects.toThrow('may have lost rows of its open windows')
+    await expect(goOn()).rejects.toThrow('may have lost stored rows and totals')
     const { status } = await goOn("SET 'ottla.fail-on-data-loss' = 'false';")
     expect(status).toMatchObject({ phase: 'finished', read: 2 })
   })

@@ -73,6 +73,9 @@ export class StatusReport {
 
   end(status: QueryStatus): void {
     this.close()
+    const warning = status.warning && `warning: ${status.warning}`
+    if (warning && warning !== this.#told.get('warning')?.text)
+      this.#context.complain(escapeControls(warning))
     const outcome = status.phase === 'finished' ? 'finished' : 'stopped'
     this.#context.complain(`${outcome}: ${counts(status)}`)
   }

@@ -27,9 +27,13 @@ export interface QueryLimits {
 export interface CheckOptions {
   /** For SQL from the network: see `Database`. */
   readonly isSandboxed?: boolean | undefined
+  /** Whether the query has no state yet. It is then refused if its result could not be exact. */
+  readonly isNew?: boolean | undefined
 }
 
-export interface RunOptions extends CheckOptions {
+export interface RunOptions extends Pick<CheckOptions, 'isSandboxed'> {
+  /** Whether the query is a stored job. It then runs with a warning where a new one is refused. */
+  readonly isJob?: boolean | undefined
   /** The run does not close it. */
   readonly client: KafkaClient
   /** A run goes on where the last one of this name ended, and fences it. See `isQueryName`. */
@@ -68,7 +72,7 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly stateBytes: number
   /** The place of the last unreadable record of this run, and why. It may quote the record. */
   readonly lastUnreadable: string | undefined
-  /** A doubt about values that this run has read all the same. It quotes no record. */
+  /** Says why the result may not be what the user expects. It quotes no record. */
   readonly warning?: string | undefined
   /** A temporary error, while the query retries. */
   readonly problem: string | undefined

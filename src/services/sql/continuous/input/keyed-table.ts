@@ -143,19 +143,36 @@ export class KeyedTable {
     await this.#workspace.run(`TRUNCATE ${this.#parser.parsed}`)
   }
 
+  /**
+   * A record's key need not contain the primary key. So a tombstone is replaced by a delete of each
+   * row that its key wrote, unless another record has replaced that row before the tombstone.
+   */
+  async #resolveTombstones(): Promise<void> {
+    const [changes, deletes] = [`${this.#name}_changes`, `${this.#name}_deletes`]
+    const keys = this.table.primaryKey.map(quoteName)
+    const written = `(${[`${this.#name}_rows`, changes]
+      .map((table) => `SELECT ${keys}, ${KEY_TEXT}, ${ORDER} FROM ${table} WHERE NOT ${IS_DELETED}`)
+      .join(' UNION ALL ')})`
+    const isKeyed = `${IS_DELETED} AND ${KEY_TEXT} <> '{}'`
+    await this.#workspace.run(`
+      CREATE OR REPLACE TABLE ${deletes} AS
+      SELECT tombstone.* REPLACE (${keys.map((name) => `known.${name} AS ${name}`)})
+      FROM ${changes} AS tombstone JOIN (
+        SELECT *, lead(${ORDER}, 1, 'Infinity') OVER (PARTITION BY ${keys} ORDER BY ${ORDER}) AS ${UNTIL}
+        FROM ${written} SEMI JOIN (
+          FROM ${written} WHERE ${KEY_TEXT} IN (SELECT ${KEY_TEXT} FROM ${changes} WHERE ${isKeyed})
+        ) USING (${keys})
+      ) AS known USING (${KEY_TEXT})
+      WHERE ${isKeyed} AND tombstone.${ORDER} BETWEEN known.${ORDER} AND ${UNTIL};
+      DELETE FROM ${changes} WHERE ${isKeyed} AND ${KEY_TEXT} IN (SELECT ${KEY_TEXT} FROM ${written});
+      INSERT INTO ${changes} FROM ${deletes}`)
+  }
+
   async #merge(keptFromMs: number): Promise<void> {
     const [rows, changes] = [`${this.#name}_rows`, `${this.#name}_changes`]
     const keys = this.table.primaryKey.map(quoteName)
     const key = keys.join(', ')
-    if (this.#hasTombstones) {
-      // A tombstone's key need not contain the primary key, so it takes that of the row it deletes.
-      const known = (table: string) =>
-        `SELECT ${key}, ${KEY_TEXT} FROM ${table} WHERE NOT ${IS_DELETED}`
-      await this.#workspace.run(`
-        UPDATE ${changes} AS tombstone SET ${keys.map((name) => `${name} = known.${name}`).join(', ')}
-        FROM (${known(rows)} UNION ALL ${known(changes)}) AS known
-        WHERE tombstone.${IS_DELETED} AND tombstone.${KEY_TEXT} = known.${KEY_TEXT} AND known.${KEY_TEXT} <> '{}'`)
-    }
+    if (this.#hasTombstones) await this.#resolveTombstones()
     const isChanged = `EXISTS (SELECT 1 FROM ${changes} AS change
       WHERE ${keys.map((name) => `change.${name} = ${rows}.${name}`).join(' AND ')})`
     const horizon = this.#versions.length > 0 ? keptFromMs : LAST_WATERMARK - 1

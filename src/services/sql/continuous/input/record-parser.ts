@@ -6,7 +6,7 @@ import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { anyOf, anyPartSql, DOUBTS, hasWrongKindSql, IS_LOST } from '../plan/json-checks.ts'
 import { fieldSql, millisSql, shapeOf, valueSql } from '../plan/json-fields.ts'
-import { UNCHANGED } from '../plan/relation.ts'
+import { OWN_KEY, RECORD_KEY, UNCHANGED } from '../plan/relation.ts'
 import { EVENT_METADATA, hasChangeEvents, OWN_PREFIX } from '../plan/topic-table.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
@@ -92,21 +92,21 @@ export class RecordParser {
       ? this.#used.map(({ name }) => name).filter((name) => !inputs.has(name))
       : []
     this.#rows = new ConnectRows(withInputs(source, this.#used), remembered)
-    const unchanged = source.isRemembered ? [UNCHANGED] : []
+    const ofUpserts = source.isRemembered ? [UNCHANGED, RECORD_KEY] : []
     this.#texts = new RecordTexts(decoder, table, this.#rows)
     const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
     this.#stored = [
       PROBLEM,
       WEIGHT,
       ...keyText,
-      ...unchanged,
+      ...ofUpserts,
       ...this.#used.map(({ name }) => quoteName(name)),
     ].join(', ')
     // Names are qualified, since a field may be called rowid, like DuckDB's hidden column.
     const from = (column: Column) => (this.#used.includes(column) ? `${this.parsed}.` : 'NULL AS ')
     this.columns = [
       ...table.columns.map((column) => from(column) + quoteName(column.name)),
-      ...unchanged,
+      ...ofUpserts,
     ].join(', ')
     this.#insert = this.#insertSql()
   }
@@ -121,7 +121,7 @@ export class RecordParser {
     const { table } = this.#source
     await this.#workspace.run(`CREATE TABLE ${this.parsed} AS SELECT ${this.#stored}
       FROM (SELECT *, 0 AS ${PROBLEM}, 1::DOUBLE AS ${WEIGHT}, '' AS ${KEY_TEXT},
-        [''] AS ${UNCHANGED} FROM ${quoteName(table.name)})`)
+        [''] AS ${UNCHANGED}, '' AS ${RECORD_KEY} FROM ${quoteName(table.name)})`)
     if (this.#places === undefined) return
     const columns = ['timestamp', 'partition', 'offset', 'weight'].map(
       (key) => `${OWN_PREFIX}_${key} DOUBLE`,
@@ -179,7 +179,7 @@ export class RecordParser {
   #insertSql(): string {
     this.#checks = []
     this.#doubts = []
-    const { table, computed } = this.#source
+    const { table, computed, isRemembered } = this.#source
     const hasKey = table.key.fields.length > 0
     const headers = this.#headers.map((_, index) => HEADERS + index)
     const texts = [TEXT, ...(hasKey ? [KEY_TEXT] : []), ...headers]
@@ -216,12 +216,20 @@ export class RecordParser {
         return `${value} AS ${quoteName(column.name)}`
       }),
     )
-    for (const [index, { name, sql: expression }] of computed.entries()) {
+    for (const [index, { name, sql: expression, isRandom }] of computed.entries()) {
       const boxed = `${OWN_PREFIX}_computed_${index}`
-      add([`try(struct_pack(content := ${expression})) AS ${boxed}`])
+      add([`${isRandom ? '' : 'try'}(struct_pack(content := ${expression})) AS ${boxed}`])
       add([`${boxed}.content AS ${quoteName(name)}`])
       this.#checks.push({ sql: `${boxed} IS NULL`, reason: `${name} cannot be computed` })
     }
+    if (isRemembered) add([`${this.#recordKeySql()} AS ${RECORD_KEY}`])
+    return `INSERT INTO ${this.parsed}
+      SELECT ${this.#stored} FROM (SELECT *, ${this.#problemSql()} AS ${PROBLEM} FROM ${sql})`
+  }
+
+  /** Adds the checks of whole rows, and returns SQL for the index of the first check that fails. */
+  #problemSql(): string {
+    const { table, isRemembered } = this.#source
     for (const column of table.columns) {
       const isTime = column.name === table.watermark?.column
       const isNeeded = column.kind !== 'computed' && column.isNotNull
@@ -237,7 +245,8 @@ export class RecordParser {
     }
     const cases = this.#checks.map((check, index) => `WHEN ${check.sql} THEN ${index}`)
     if (table.primaryKey.length > 0) {
-      const sql = table.primaryKey.map((name) => `${quoteName(name)} IS NULL`).join(' OR ')
+      const isNull = table.primaryKey.map((name) => `${quoteName(name)} IS NULL`).join(' OR ')
+      const sql = isRemembered ? `(${isNull}) AND ${RECORD_KEY} IS NULL` : isNull
       cases.unshift(`WHEN ${WEIGHT} < 0 THEN if(${sql}, ${this.#checks.length}, -1)`)
       this.#checks.push({ sql, reason: KEYLESS_DELETE })
     }
@@ -247,19 +256,44 @@ export class RecordParser {
       this.#doubts.push({ sql, reason: NO_FIELDS })
     }
     for (const { sql } of this.#doubts) cases.push(`WHEN ${sql} THEN ${cases.length}`)
-    const problem = `CASE WHEN ${WEIGHT} = 0 THEN -1 ${cases.join(' ')} ELSE -1 END`
-    return `INSERT INTO ${this.parsed}
-      SELECT ${this.#stored} FROM (SELECT *, ${problem} AS ${PROBLEM} FROM ${sql})`
+    return `CASE WHEN ${WEIGHT} = 0 THEN -1 ${cases.join(' ')} ELSE -1 END`
+  }
+
+  /** SQL for the field of a column in the record's value and in its key, where these have one. */
+  #fieldsSql(name: string): (string | undefined)[] {
+    const { value, key } = this.#source.table
+    return [value, key].map(({ fields }, index) => {
+      const field = fields.find(({ column }) => column.name === name)
+      return field && fieldSql(index === 0 ? VALUE : KEY, field.name)
+    })
+  }
+
+  #recordKeySql(): string {
+    const { primaryKey, key } = this.#source.table
+    const inValue = primaryKey.flatMap((name) => this.#fieldsSql(name)[0] ?? [])
+    const differences = key.fields.map(({ column: { name, type } }) => {
+      const [value, inKey = ''] = this.#fieldsSql(name)
+      if (!primaryKey.includes(name)) return 'true'
+      const differs = `${valueSql(type, inKey, 'true')} IS DISTINCT FROM ${quoteName(name)}`
+      return value !== undefined && `CASE WHEN ${value} = ${inKey} THEN false ELSE ${differs} END`
+    })
+    // A key that Kafka Connect has written has all its fields in the member with the empty name.
+    const fieldCount = `try(len(json_keys(coalesce(json_extract(${KEY_TEXT}, '/'), ${KEY_TEXT}::JSON))))`
+    const isOther = anyOf([
+      ...differences,
+      `${key.fields.length < primaryKey.length}`,
+      `CASE WHEN contains(${KEY_TEXT}, ',') THEN ${fieldCount} > ${primaryKey.length} END`,
+    ])
+    const isTombstone = `coalesce(${[...inValue.map((sql) => `${sql}::VARCHAR`), 'NULL']}) IS NULL`
+    return `CASE WHEN ${KEY_TEXT} = '{}' OR ${WEIGHT} < 0 AND NOT (${isTombstone}) THEN NULL
+      WHEN ${isOther} THEN ${KEY_TEXT} ELSE '${OWN_KEY}' || if(${WEIGHT} < 0, ${KEY_TEXT}, '') END`
   }
 
   /** The value wins over the key. */
   #physicalSql(column: PhysicalColumn): string {
     const { value, key, watermark } = this.#source.table
     const { name, type, typeSql } = column
-    const [inValue, inKey] = [value, key].map(({ fields }, index) => {
-      const field = fields.find((each) => each.column === column)
-      return field && fieldSql(index === 0 ? VALUE : KEY, field.name)
-    })
+    const [inValue, inKey] = this.#fieldsSql(name)
     const json = inValue && inKey ? `coalesce(${inValue}, ${inKey})` : `${inValue ?? inKey}`
     if (!(inValue ? value : key).ignoresErrors) {
       const wrongKind = inValue !== undefined && hasWrongKindSql(type, inValue, TEXT, name)

@@ -92,7 +92,10 @@ export class RecordTexts {
       if (typeof text !== 'string' || text.includes('\x1e') || text.includes('\0')) {
         const isObject = typeof text === 'object' && key[0] === OPENING_BRACE && isUtf8(key)
         const raw = fields.length === 1 && !isObject ? rawObject(key, encoding) : undefined
-        return typeof raw === 'string' ? raw : unknown()
+        if (typeof raw !== 'string') return unknown()
+        // Two keys that are not UTF-8 can have the same text, so their bytes tell them apart.
+        const isLossy = fields[0]?.column.type.kind === 'string' && !isUtf8(key)
+        return isLossy ? `${raw.slice(0, -1)},${unknown().slice(1)}` : raw
       }
       if (text.startsWith('{')) return text
       return `{${name}:${/^"([^"\\]|\\.)*"$/.test(text) ? text : JSON.stringify(text)}}`

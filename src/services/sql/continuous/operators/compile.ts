@@ -1,15 +1,17 @@
 import { quoteText } from '../../engine/quoting.ts'
 import { childOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
 import type { OperatorSpec, PlannedOperator, TimeBound } from '../plan/reads.ts'
-import { RECORD, UNCHANGED } from '../plan/relation.ts'
+import { RECORD, RECORD_KEY, UNCHANGED } from '../plan/relation.ts'
 import type { Workspace } from '../workspace.ts'
 import { type Call, compileCall, sortKeySql } from './calls.ts'
+import { GivenRows } from './given-rows.ts'
 import { GroupBy } from './group-by.ts'
 import { type Column, comparable, InputQuery, storedType } from './input-query.ts'
 import { IntervalJoin, RegularJoin } from './joins.ts'
+import { LatestRows } from './latest-rows.ts'
 import type { Operator } from './operator.ts'
 import { Over } from './over.ts'
-import { lineSql, NULL_CELL } from './rows.ts'
+import { cellsSql, lineSql, NULL_CELL } from './rows.ts'
 import { OneRow, TopN } from './top-n.ts'
 
 /** An operator, and how its rows come and go. */
@@ -54,7 +56,8 @@ export async function compile(
     for (const item of own) items.push(item)
     const columns = own.flat().flatMap(({ sql }) => sql ?? [])
     const isDistinct = plan.spec.kind === 'distinct'
-    const keys = isDistinct ? columns : await query.print(each.keys)
+    const isByRow = isDistinct || (plan.spec.kind === 'given' && each.keys.length === 0)
+    const keys = isByRow ? columns : await query.print(each.keys)
     const keyTypes: string[] = []
     for (const key of keys) keyTypes.push(storedType(await query.typeOf(key)))
     const names = own.flat().flatMap(({ name, sql }) => (sql ? name : []))
@@ -106,11 +109,16 @@ async function logicOf(
     input.values = [
       "''",
       `array_to_string([list_position(${names}, x) FOR x IN ${UNCHANGED}], ' ')`,
+      `to_json(${RECORD_KEY})::VARCHAR`,
     ]
-    return {
-      description: 'the latest rows',
-      operator: new OneRow({ lastWins: true, showsRank: false, ...options }),
-    }
+    return { description: 'the latest rows', operator: new LatestRows(options) }
+  }
+  if (spec.kind === 'given') {
+    const calls = await input.query.print(spec.calls)
+    const resultTypes: string[] = []
+    for (const call of calls) resultTypes.push(storedType(await input.query.typeOf(call)))
+    input.values = [cellsSql(calls)]
+    return { description: 'the rows as given', operator: new GivenRows(), resultTypes }
   }
   if (spec.kind === 'top') {
     const { orders, lastWins } = spec
@@ -119,7 +127,7 @@ async function logicOf(
     input.values = [sortKeySql(sorted)]
     const operator =
       limit === 1 && !options.changes
-        ? new OneRow({ lastWins, showsRank: true, ...options })
+        ? new OneRow(options, lastWins)
         : new TopN({ limit, lastWins, showsRank: rank !== 'hidden', ...options })
     const order = [...sorted.flat(), lastWins ? 'newest first' : 'oldest first'].join(' ')
     return {

@@ -14,7 +14,7 @@ export class GroupBy extends Updating<Group> {
   }
 
   protected update({ key, weight, values }: Row, known: Group | undefined): void {
-    if (known === undefined && weight < 0) {
+    if (weight < 0 && !known?.[0]) {
       this.output.unknown++
       return
     }
@@ -27,7 +27,7 @@ export class GroupBy extends Updating<Group> {
       if (state === undefined) this.output.unknown++
       else group[index + 1] = state
     }
-    if (group[0] === 0) this.states.delete(key)
+    if (group[0] === 0 && !this.keepsEmpty) this.states.delete(key)
   }
 
   protected rowsOf(key: string, group: Group): string[] {

@@ -3,7 +3,7 @@ import { foldName, quoteName } from '../../engine/quoting.ts'
 import { printExpression, printQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
 import { typeText } from '../../engine/values.ts'
 import { type OperatorInput, WHOLE_ROWS } from '../plan/reads.ts'
-import { RECORD, UNCHANGED } from '../plan/relation.ts'
+import { RECORD, RECORD_KEY, UNCHANGED } from '../plan/relation.ts'
 import { OWN_PREFIX } from '../plan/topic-table.ts'
 import type { Workspace } from '../workspace.ts'
 
@@ -67,7 +67,7 @@ export class InputQuery {
       const columns = await this.#workspace.columnsOf(`SELECT ${quoteName(alias)}.* ${this.from}`)
       items.push(
         columns
-          .filter(({ name }) => name !== RECORD && name !== UNCHANGED)
+          .filter(({ name }) => ![RECORD, UNCHANGED, RECORD_KEY].includes(name))
           .map(({ name, type }) => ({
             name,
             type: storedType(type),

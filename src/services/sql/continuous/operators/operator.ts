@@ -8,7 +8,7 @@ export type Timer = [time: number, key: string, ...rest: unknown[]]
 
 /** The lines that are not rows. See docs/formats/query-state-format.md. */
 export type Event<State = unknown, Of = Timer> =
-  | [kind: 'clock', nowMs: number, ttlMs: number]
+  | [kind: 'clock', nowMs: number, ttlMs: number, keepsEmpty?: boolean]
   | [kind: 'watermark', watermark: number]
   | [kind: 'key', key: string, state: State]
   | [kind: 'used', key: string, usedMs: number]
@@ -33,6 +33,8 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   readonly expires: boolean = true
   protected readonly states = new NameMap<State>()
   protected readonly timers: SortedList<Of> = emptyList()
+  /** Whether a group stays after its last row is taken back, as the last clock event has said. */
+  protected keepsEmpty = false
   /** When each key had its last row, the oldest first. It is empty without a time to live. */
   readonly #usedMs = new NameMap<number>()
   #nowMs: number | undefined
@@ -77,6 +79,14 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   /** The rows so far are whole changes. */
   protected settle?(): void
 
+  protected keep(key: string, state: State): void {
+    this.states.set(key, state)
+  }
+
+  protected forget(key: string): void {
+    this.states.delete(key)
+  }
+
   #onRow(row: Row): void {
     this.apply(row)
     if (this.#nowMs === undefined || this.#usedMs.get(row.key) === this.#nowMs) return
@@ -86,11 +96,13 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
 
   *#onEvent(event: Event<State, Of>): Generator<void> {
     this.settle?.()
-    if (event[0] === 'key') this.states.set(event[1], event[2])
+    if (event[0] === 'key') this.keep(event[1], event[2])
     else if (event[0] === 'used') this.#usedMs.set(event[1], event[2])
     else if (event[0] === 'timer') insert(this.timers, event[1])
-    else if (event[0] === 'clock') this.#expire(event[1], this.expires ? event[2] : 0)
-    else {
+    else if (event[0] === 'clock') {
+      this.keepsEmpty = event[3] === true
+      this.#expire(event[1], this.expires ? event[2] : 0)
+    } else {
       this.watermark = event[1]
       const upTo = lastMicrosecondOf(this.watermark)
       for (let timer = takeFirst(this.timers, upTo); timer; timer = takeFirst(this.timers, upTo)) {
@@ -109,7 +121,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     for (const [key, ms] of used) {
       if (ms > nowMs - ttlMs) break
       used.delete(key)
-      this.states.delete(key)
+      this.forget(key)
     }
   }
 }

@@ -157,6 +157,8 @@ export class Output {
   late: Origin[] = []
   /** How many rows were taken back that the operator did not have. */
   unknown = 0
+  /** Whether a delete has found no row. */
+  hasIdleTombstone = false
   readonly #parts: Buffer[] = []
   #text = ''
 
@@ -178,6 +180,7 @@ export class Output {
     this.take()
     this.late = []
     this.unknown = 0
+    this.hasIdleTombstone = false
   }
 
   #endPart(): void {

@@ -1,5 +1,6 @@
 import { TextTable } from '../output/text-table.ts'
 import type { PlannedOperator, Reads } from '../plan/reads.ts'
+import { hasOneKey } from '../plan/time-to-live.ts'
 import { StoredLines } from '../state/stored-lines.ts'
 import type { Store } from '../state/stored-rows.ts'
 import type { Workspace } from '../workspace.ts'
@@ -9,6 +10,8 @@ import { OutputTable } from './output-table.ts'
 
 /** What a stage needs of its statement while it runs. */
 export interface Downstream {
+  /** Whether the query has read all records that its topics have at the moment. */
+  readonly isCaughtUp: boolean
   /** Runs the part of the statement that reads the stage, whose views show some rows meanwhile. */
   read(stage: Stage): Promise<void>
   /** Throws if the query cannot go on. */
@@ -17,6 +20,8 @@ export interface Downstream {
 
 /** About the most memory that one byte of input can come to take. */
 export const GROWTH = 12
+/** A row with the weight 0, which creates the group of an aggregate without GROUP BY. */
+const NO_ROW = Buffer.from('0\t0\t-1\t0\t0\t0\t\t\n')
 
 /** A running operator: the lines that wait for it, its stored state, and the table of its output. */
 export class Stage {
@@ -33,6 +38,7 @@ export class Stage {
   readonly #input: TextTable
   readonly #output: OutputTable
   readonly #stored: StoredLines
+  readonly #isTotal: boolean
 
   constructor(
     workspace: Workspace,
@@ -50,6 +56,7 @@ export class Stage {
     this.#input = new TextTable(workspace, `${plan.name}_input`)
     this.#output = new OutputTable(workspace, plan, compiled)
     this.#stored = new StoredLines(keyPrefix)
+    this.#isTotal = plan.spec.kind === 'aggregate' && hasOneKey(plan)
   }
 
   async create(): Promise<void> {
@@ -70,10 +77,22 @@ export class Stage {
     return watermark > operator.watermark && (!this.#input.isEmpty || operator.firesAt(watermark))
   }
 
+  /** Whether it is an aggregate without GROUP BY that has not given its one row yet. */
+  get lacksRow(): boolean {
+    return this.#isTotal && this.operator.rowCount === 0
+  }
+
   /** Works off the rows that were collected, and then moves to the watermark. */
-  async run(clock: Event, watermark: number, downstream: Downstream): Promise<void> {
+  async run(
+    nowMs: number,
+    ttlMs: number,
+    watermark: number,
+    downstream: Downstream,
+  ): Promise<void> {
     const { operator } = this
-    if (this.#input.isEmpty && watermark <= operator.watermark) return
+    const needsRow = () => downstream.isCaughtUp && this.lacksRow
+    if (this.#input.isEmpty && watermark <= operator.watermark && !needsRow()) return
+    const clock: Event = this.#isTotal ? ['clock', nowMs, 0, true] : ['clock', nowMs, ttlMs]
     const passOn = async () => {
       const rows = operator.output.take()
       if (rows.length > 0) await this.#output.show(rows, () => downstream.read(this))
@@ -86,6 +105,7 @@ export class Stage {
     }
     await read(Buffer.from(eventLine(clock)))
     for await (const lines of this.#input.takeJoined()) await read(lines)
+    if (needsRow()) await read(NO_ROW)
     await read(Buffer.from(eventLine(['watermark', Math.max(watermark, operator.watermark)])))
     await passOn()
   }
@@ -96,14 +116,14 @@ export class Stage {
   }
 
   /** An earlier run has passed on all that these lines cause. */
-  restore(key: string, value: Buffer): void {
-    const lines = this.#stored.restore(key, value)
+  restore(key: string, value: Buffer, mayLackStart: boolean): void {
+    const lines = this.#stored.restore(key, value, mayLackStart)
     if (lines === undefined) return
     for (const _ of this.operator.read(lines)) this.operator.output.clear()
     this.operator.output.clear()
   }
 
-  save(store: Store): Promise<void> {
-    return this.#stored.save(() => this.operator.snapshot(), store)
+  save(store: Store, isWhole: boolean): Promise<void> {
+    return this.#stored.save(() => this.operator.snapshot(), store, isWhole)
   }
 }

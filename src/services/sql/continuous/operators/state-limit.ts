@@ -1,5 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import { QueryError } from '../contract.ts'
+import { mayForget } from '../plan/time-to-live.ts'
 import { GROWTH, type Stage } from './stage.ts'
 
 const MIB = 1024 * 1024
@@ -19,7 +20,9 @@ export function checkStateLimit(stages: readonly Stage[], memoryBytes: number): 
   for (const stage of stages) if (stage.growthBytes > 0) stage.measure()
   if (total('sizeBytes') <= limit) return
   const reason = `the keys and rows that the query remembers need more than its ${Math.round(limit / MIB)} MiB of memory`
-  const advice =
-    "Raise the limit, forget idle keys with SET 'table.exec.state.ttl' = '1 d', or move to Flink (ottla sql --for flink)"
+  const largest = stages.reduce((most, stage) => (stage.sizeBytes > most.sizeBytes ? stage : most))
+  const ttl = mayForget(largest.plan) && largest.operator.expires
+  const forget = ttl ? " forget idle keys with SET 'table.exec.state.ttl' = '1 d'," : ''
+  const advice = `Raise the limit,${forget} or move to Flink (ottla sql --for flink)`
   throw new QueryError(`${reason}. ${advice}`)
 }

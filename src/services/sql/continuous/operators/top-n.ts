@@ -1,6 +1,6 @@
 // The first value of a row is its sort key: a text that sorts as its ORDER BY says.
 import { getOrMake } from '../../../../base/get-or-make.ts'
-import { type Row, withFormerCells } from './rows.ts'
+import type { Row } from './rows.ts'
 import { emptyList, insert, itemAt, remove, type SortedList, scan } from './sorted-list.ts'
 import { type UpdateOptions, Updating } from './updating.ts'
 
@@ -36,7 +36,7 @@ export class TopN extends Updating<Ranking> {
     { key, cells, weight, values: [sortKey = ''] }: Row,
     known: Ranking | undefined,
   ): void {
-    const { limit, lastWins, changes } = this.#options
+    const { limit, lastWins, changes, upserts } = this.#options
     const ranking =
       known ?? getOrMake(this.states, key, () => [0, emptyList(), changes ? emptyList() : null])
     const [, rows, positions] = ranking
@@ -46,8 +46,11 @@ export class TopN extends Updating<Ranking> {
       weight > 0
         ? `${sortKey} ${FIRST_ARRIVAL + (lastWins ? --ranking[0] : ++ranking[0])}`
         : positions && remove(positions, cells + sortKey)?.[1]
-    if (!position) this.output.unknown++
-    else {
+    if (!position) {
+      this.output.unknown++
+      // The target still has the row of a key that the time to live has removed here.
+      if (known === undefined && upserts) this.beforeChange(key, [0, [[['', cells]]], null])
+    } else {
       if (last === undefined || position <= last) this.beforeChange(key, ranking)
       if (weight < 0) remove(rows, position)
       else insert(rows, [position, cells])
@@ -69,29 +72,23 @@ export class TopN extends Updating<Ranking> {
   }
 }
 
-/**
- * One row for each key: the first by its sort key, or the latest upsert. A weight of -1 deletes it.
- * A second value lists the cells that an update leaves as they are.
- */
+/** Keeps the first row of each key by its sort key, for an input that takes no rows back. */
 export class OneRow extends Updating<[sortKey: string, cells: string]> {
-  readonly #options: Omit<TopOptions, 'limit'>
+  readonly #lastWins: boolean
 
-  constructor(options: Omit<TopOptions, 'limit'>) {
+  constructor(options: UpdateOptions, lastWins: boolean) {
     super(options)
-    this.#options = options
+    this.#lastWins = lastWins
   }
 
-  protected update({ key, cells, weight, values }: Row, known: [string, string] | undefined): void {
+  protected update({ key, cells, values }: Row, known: [string, string] | undefined): void {
     const sortKey = values[0] ?? ''
-    if (known && (this.#options.lastWins ? sortKey > known[0] : sortKey >= known[0])) return
+    if (known && (this.#lastWins ? sortKey > known[0] : sortKey >= known[0])) return
     this.beforeChange(key, known)
-    if (weight < 0) this.states.delete(key)
-    else if (!values[1]) this.states.set(key, [sortKey, cells])
-    else if (known) known[1] = withFormerCells(cells, known[1], values[1].split(' ').map(Number))
-    else this.output.unknown++
+    this.states.set(key, [sortKey, cells])
   }
 
   protected rowsOf(_: string, known: [string, string]): string[] {
-    return [this.#options.showsRank ? `${known[1]},1` : known[1]]
+    return [`${known[1]},1`]
   }
 }

@@ -1,7 +1,9 @@
 // Fits a result whose rows change to its target.
-import type { SyntaxNode } from '../../engine/syntax-tree.ts'
+import { foldName } from '../../engine/quoting.ts'
+import { childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import type { OperatorPlanner, Place } from './operator-planner.ts'
 import { RANK, RECORD, type Relation } from './relation.ts'
+import type { Sink } from './sink.ts'
 
 /**
  * Makes sure that the result has one row at most for each key of the target, since a tombstone
@@ -36,6 +38,30 @@ export function planUpserts(
   newest.limit = 1
   newest.upserts = true
   return true
+}
+
+/**
+ * Returns the nodes of a planned query whose values are never taken back, because the target
+ * replaces or deletes its row by the key alone. `upserts` is the result of `planUpserts`.
+ */
+export function replacedNodes(
+  query: SyntaxNode,
+  { columns }: Relation,
+  { keyColumns }: Sink,
+  upserts: boolean,
+): SyntaxNode[] {
+  if (keyColumns === undefined) return []
+  if (upserts) return nodesIn(query)
+  const items = childrenOf(query, 'select_list')
+  const used = new Set(
+    nodesIn(query).flatMap((node) => textsOf(node, 'column_names').map(foldName)),
+  )
+  const computedKeys = keyColumns.filter((index) => columns[index]?.role === undefined)
+  // A `*` shifts the positions of the items after it.
+  if (computedKeys.length > 0 && items.some((item) => item['class'] === 'STAR')) return []
+  return nodesIn(
+    items.filter(({ alias }, at) => !computedKeys.includes(at) && !used.has(foldName(`${alias}`))),
+  )
 }
 
 /**

@@ -1,8 +1,18 @@
-import { quoteName } from '../../engine/quoting.ts'
-import { nodesIn } from '../../engine/syntax-tree.ts'
+import { foldName, quoteName } from '../../engine/quoting.ts'
+import type { SqlText } from '../../engine/sql-text.ts'
+import { nodesIn, textsOf } from '../../engine/syntax-tree.ts'
+import { tokensOf } from '../../engine/tokens.ts'
 import type { Binder } from './binder.ts'
 import { placeOf } from './refusals.ts'
 import type { TopicTable } from './topic-table.ts'
+import { hasVolatile, isRandomFunction } from './volatile.ts'
+
+export interface Computed {
+  readonly name: string
+  readonly sql: string
+  /** Whether this is only a call such as RAND(), which a declared column uses by this name. */
+  readonly isRandom?: boolean
+}
 
 /** A declared table that can be read. */
 export interface Source {
@@ -10,7 +20,9 @@ export interface Source {
   /** The name of the view that queries read, and the prefix of the tables behind it. */
   readonly name: string
   /** For DuckDB, in the order in which they can be computed. */
-  readonly computed: readonly { readonly name: string; readonly sql: string }[]
+  readonly computed: readonly Computed[]
+  /** The columns that can differ between two records with the same fields, such as metadata. */
+  readonly volatileColumns: readonly string[]
   /** Whether its event time is a TIMESTAMPTZ. */
   readonly hasInstants: boolean
   /** Whether an operator keeps its rows, and so has the values that an update leaves out. */
@@ -27,17 +39,36 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
   if (stored.length === 0)
     throw sql.errorAt(table.at, 'a table needs a column that is not computed')
   await workspace.run(`CREATE TABLE ${own} (${stored.join(', ')})`)
-  const computed: { name: string; sql: string }[] = []
+  const computed: Computed[] = []
+  const volatileColumns = table.columns.flatMap((column) =>
+    column.kind === 'metadata' && column.key !== 'topic' ? column.name : [],
+  )
+  const columns = table.columns.map(({ name }) => ({ name, role: undefined }))
   for (const column of table.columns) {
     if (column.kind !== 'computed') continue
     const { length } = column.expression.text
-    // TRY also refuses aggregates, and functions whose result would differ after a restart.
+    const draws = randomCalls(column.expression, computed.length)
+    for (const { name, sql } of draws) {
+      await workspace.run(
+        `CREATE OR REPLACE TABLE ${own} AS SELECT *, ${sql} AS ${quoteName(name)} FROM ${own}`,
+      )
+      computed.push({ name, sql, isRandom: true })
+    }
+    // TRY also refuses aggregates.
     const [before, after] = ['SELECT try(', `) FROM ${own}`]
     const query = column.expression.edited([
       { start: 0, end: 0, text: before },
+      ...draws.map(({ start, end, name }) => ({ start, end, text: quoteName(name) })),
       { start: length, end: length, text: after },
     ])
     const bound = await binder.bind(query)
+    const used = nodesIn(bound.node).flatMap((node) => textsOf(node, 'column_names').map(foldName))
+    if (
+      draws.length > 0 ||
+      hasVolatile(bound.node, { kind: 'table', columns, items: [] }) ||
+      volatileColumns.some((name) => used.includes(foldName(name)))
+    )
+      volatileColumns.push(column.name)
     const subquery = nodesIn(bound.node).find((node) => node['class'] === 'SUBQUERY')
     if (subquery !== undefined) {
       throw bound.sql.errorAt(placeOf(bound.sql, subquery), 'a computed column has no subquery')
@@ -60,6 +91,19 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
     const reason = `a WATERMARK needs a TIMESTAMP; for milliseconds, add a column ${example}`
     throw sql.errorAt(watermark.at, reason)
   }
-  const source: Source = { table, name, computed, hasInstants: String(time?.type).endsWith('ZONE') }
+  const hasInstants = String(time?.type).endsWith('ZONE')
+  const source: Source = { table, name, computed, volatileColumns, hasInstants }
   return source
+}
+
+/** TRY refuses calls such as RAND(), so each of them is computed first, as a hidden column. */
+function randomCalls({ text }: SqlText, firstNumber: number) {
+  const tokens = tokensOf(text)
+  return tokens.flatMap(({ kind, text: name, start }, at) => {
+    const [opening, closing] = [tokens[at + 1], tokens[at + 2]]
+    const isCall = kind === 'word' && opening?.text === '(' && closing?.text === ')'
+    if (!isCall || !isRandomFunction(name)) return []
+    const sql = name === 'rand' ? 'random()' : `${name}()`
+    return { name: `${sql} ${firstNumber} ${at}`, sql, start, end: closing.end }
+  })
 }

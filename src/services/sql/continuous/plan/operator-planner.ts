@@ -1,5 +1,6 @@
+import { pushAll } from '../../../../base/push-all.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
-import type { SyntaxNode } from '../../engine/syntax-tree.ts'
+import { type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import {
   followsWatermark,
   type OperatorInput,
@@ -22,6 +23,7 @@ import {
 } from './relation.ts'
 import { OWN_PREFIX } from './topic-table.ts'
 import { overwrite, selectFrom, star, subquery, tableReference } from './trees.ts'
+import { volatileCallsIn } from './volatile.ts'
 
 /** Begins the names of the columns that operators compute. */
 export const RESULT = `${OWN_PREFIX}_result_`
@@ -50,15 +52,48 @@ export interface Output {
 export class OperatorPlanner {
   /** Each comes after those that it reads. */
   readonly all: PlannedOperator[] = []
+  /** The volatile calls over changing rows whose values no operator keeps. */
+  readonly volatileCalls: SyntaxNode[] = []
+  /** Whether it adds the operators that keep such values. */
+  readonly isExact: boolean
   readonly #prefix: string
 
-  constructor(prefix: string) {
+  constructor(prefix: string, isExact: boolean) {
     this.#prefix = prefix
+    this.isExact = isExact
   }
 
-  /** The name of a column that the next operator computes. */
+  /** The name of a column that the next operator computes. `stable` does not change that name. */
   resultName(index: number): string {
-    return `${RESULT}${this.all.length}_${index}`
+    return `${RESULT}${this.all.filter(({ spec }) => spec.kind !== 'given').length}_${index}`
+  }
+
+  /**
+   * Replaces the volatile calls in `clauses` by columns that have the same value when a row is
+   * added and when it is taken back. Returns what the clauses must read in place of `input`.
+   */
+  stable<Input extends Pick<Side, 'from' | 'scope'>>(
+    place: Place,
+    input: Input,
+    clauses: SyntaxNode,
+  ): Input {
+    const found = input.scope.changes ? volatileCallsIn(clauses, input.scope) : []
+    if (found[0] === undefined || !this.isExact) {
+      pushAll(this.volatileCalls, found)
+      return input
+    }
+    const { reads } = place
+    const { hasJoin } = reads
+    const spec = { kind: 'given', calls: found.map((call) => ({ ...call })) } as const
+    const side = { from: input.from, scope: input.scope, keys: [], reads }
+    const { operator, from, scope } = this.#add(place, found[0], spec, [side])
+    // A subquery in the clauses is still a join.
+    reads.hasJoin = hasJoin
+    for (const [index, call] of found.entries()) {
+      const alias = call['alias'] || (textsOf(call, 'column_names')[0] ?? '')
+      overwrite(call, { ...columnReference(operator.results[index]!), alias })
+    }
+    return { ...input, from, scope }
   }
 
   /** The operator whose ROW_NUMBER() a column is. */
@@ -67,7 +102,20 @@ export class OperatorPlanner {
   }
 
   /** The tables of the input keep their aliases and columns, unless the operator aggregates. */
-  add({ sql, reads }: Place, node: SyntaxNode, spec: OperatorSpec, sides: readonly Side[]): Output {
+  add(place: Place, node: SyntaxNode, spec: OperatorSpec, sides: readonly Side[]): Output {
+    const inputs = sides.map((side) => {
+      const { where, keys, conditions, reads } = side
+      return this.stable({ ...place, reads }, side, { where, keys, conditions, spec })
+    })
+    return this.#add(place, node, spec, inputs)
+  }
+
+  #add(
+    { sql, reads }: Place,
+    node: SyntaxNode,
+    spec: OperatorSpec,
+    sides: readonly Side[],
+  ): Output {
     const [name, at] = [`${this.#prefix}_operator_${this.all.length}`, placeOf(sql, node)]
     const carried = ({ scope }: Side) => (spec.kind === 'aggregate' ? [] : scope.items)
     for (const side of sides) {
@@ -85,8 +133,11 @@ export class OperatorPlanner {
       conditions: side.conditions ?? [],
     }))
     const parts = resultParts(spec, sides[0]?.keys.length ?? 0)
-    const results = parts.map((_, index) => this.resultName(index))
-    const operator = { name, spec, inputs, results, sql, at, limit: Infinity, upserts: false }
+    const results = parts.map((_, index) =>
+      spec.kind === 'given' ? `${RESULT}given_${this.all.length}_${index}` : this.resultName(index),
+    )
+    const undecided = { limit: Infinity, upserts: false, forgets: true }
+    const operator = { name, spec, inputs, results, sql, at, ...undecided }
     this.all.push(operator)
     reads.operators.add(operator)
 
@@ -97,6 +148,7 @@ export class OperatorPlanner {
     const items: Item[] = sides.flatMap((side) => {
       const keys = spec.kind === 'join' ? [] : side.keys.map((key) => columnOf(side.scope, key))
       const roleAfter = (column: PlannedColumn) => {
+        if (spec.kind === 'given') return column.role
         if (keepsTimes) return /time|clock/.test(column.role?.kind ?? '') ? column.role : undefined
         return keys.includes(column) ? keyRole(keys.indexOf(column)) : undefined
       }
@@ -154,7 +206,7 @@ export class OperatorPlanner {
   }
 }
 
-function takesRowsBack(spec: OperatorSpec): boolean {
+export function takesRowsBack(spec: OperatorSpec): boolean {
   if (spec.kind === 'join') return spec.bounds.length === 0 && spec.isOuter.includes(true)
   return spec.kind === 'aggregate' ? spec.calls.length > 0 : /^(top|upserts)$/.test(spec.kind)
 }

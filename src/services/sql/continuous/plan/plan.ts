@@ -1,11 +1,13 @@
+import type { Database } from '../../engine/database.ts'
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
-import { nodesIn, printQuery } from '../../engine/syntax-tree.ts'
+import { nodesIn, printQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
 import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import { Binder } from './binder.ts'
-import { changelogSql, planUpserts } from './changelog.ts'
+import { changelogSql, planUpserts, replacedNodes } from './changelog.ts'
 import { declareTable, type Source } from './declare-table.ts'
+import { digestOf } from './digest.ts'
 import { CREATE_MACROS } from './flink-functions.ts'
 import { Options } from './options.ts'
 import {
@@ -16,10 +18,11 @@ import {
 } from './query-planner.ts'
 import { boundTable } from './query-table.ts'
 import { followsWatermark, type PlannedOperator, type PlannedWindow, Reads } from './reads.ts'
-import { isBound, RECORD } from './relation.ts'
+import { isBound, RECORD, type Relation } from './relation.ts'
 import { checkLimit } from './row-numbers.ts'
 import { type Settings, settingsOf } from './settings.ts'
 import { type Sink, sinkOf } from './sink.ts'
+import { hasOneKey, limitTimeToLive, mayForget } from './time-to-live.ts'
 import { setTimeZone } from './time-zone.ts'
 import { OWN_PREFIX, refuseReservedName, type TopicTable, topicTable } from './topic-table.ts'
 
@@ -31,6 +34,18 @@ export interface Plan {
   readonly statements: readonly StatementPlan[]
   /** After so long without a row, an operator forgets a key. 0 for never. */
   readonly stateTtlMs: number
+  /** Says which statement can give a wrong result, or is not subject to the time to live. */
+  readonly warning: string | undefined
+}
+
+export interface PlanOptions {
+  readonly isSandboxed: boolean
+  /**
+   * An exact plan takes back exactly the rows that it has given. It keeps volatile values, and
+   * limits the time to live. The other plan fits the state of a query that began in format 8. The
+   * two plans are the same if the other has no `warning` and no time to live.
+   */
+  readonly isExact: boolean
 }
 
 export interface StatementPlan {
@@ -51,6 +66,23 @@ export interface StatementPlan {
   readonly versions: readonly PlannedVersions[]
   /** The folded names of the columns that it may use. Undefined for all. */
   readonly usedColumns: ReadonlySet<string> | undefined
+  /** Whether its result takes rows back. */
+  readonly changes: boolean
+  /** Whether a row may be taken back with other volatile values than it was given with. */
+  readonly isVolatile: boolean
+  readonly digest: string
+}
+
+/** What all attempts to plan one statement share. */
+interface StatementContext {
+  readonly binder: Binder
+  readonly catalog: Catalog
+  /** Begins the names of its tables and views in DuckDB. */
+  readonly prefix: string
+  readonly statement: Statement
+  readonly digest: string
+  /** Collects the tables that the script reads. */
+  readonly used: Set<TopicTable>
 }
 
 export interface WindowPlan extends PlannedWindow {
@@ -72,7 +104,7 @@ let aggregates: ReadonlySet<string> | undefined
 export async function planScript(
   workspace: Workspace,
   script: Script,
-  isSandboxed: boolean,
+  { isSandboxed, isExact }: PlanOptions,
 ): Promise<Plan> {
   const { sql } = script
   const settings = settingsOf(script)
@@ -80,21 +112,76 @@ export async function planScript(
   if (script.statements.length === 0) {
     throw sql.errorAt(sql.text.trimEnd().length, 'the script has no INSERT and no SELECT')
   }
-  const derived = [...script.views, ...script.queryTables].sort((left, right) => left.at - right.at)
-  for (const declared of [...tables, ...derived]) refuseReservedName(sql, declared)
+  for (const declared of [...tables, ...derivedOf(script)]) refuseReservedName(sql, declared)
   await workspace.run(CREATE_MACROS)
   await setTimeZone(workspace, script)
   aggregates ??= new Set((await workspace.database.rows(AGGREGATES)).map(([name]) => String(name)))
   const binder = new Binder(workspace, script, isSandboxed)
+  const { sources, catalog } = await declareAll(binder, script, settings, tables, aggregates)
+  const statements: StatementPlan[] = []
+  const used = new Set<TopicTable>()
+  for (const [index, statement] of script.statements.entries()) {
+    const prefix = `${OWN_PREFIX}_query_${index}`
+    const context = {
+      binder,
+      catalog,
+      prefix,
+      statement,
+      digest: digestOf(script, statement),
+      used,
+    }
+    let planned = await planStatement(context, false)
+    if (isExact && planned.isVolatile) planned = await planStatement(context, true)
+    if (isExact) limitTimeToLive(planned.operators, planned.sink)
+    statements.push(planned)
+  }
+  const circular = [...used].find(({ topic }) =>
+    [settings.lateTopic, settings.unreadableTopic].includes(topic),
+  )
+  if (circular !== undefined) {
+    throw sql.errorAt(
+      circular.at,
+      `${circular.topic} gets late or unreadable records, so it cannot be read`,
+    )
+  }
+  const hasOperators = statements.some(({ operators }) => operators.length > 0)
+  const options = new Options(sql, hasOperators ? script.settings : [])
+  const stateTtlMs = options.duration('table.exec.state.ttl') ?? 0
+  const warnings = statements.flatMap((statement) => {
+    const reason = warningOf(statement, stateTtlMs > 0, isExact)
+    return reason === undefined ? [] : sql.errorAt(statement.at, reason).message
+  })
+  return {
+    stateTtlMs,
+    warning: warnings[0],
+    sql,
+    settings,
+    statements,
+    sources: new Map([...sources].filter(([table]) => used.has(table))),
+  }
+}
+
+function derivedOf({ views, queryTables }: Script) {
+  return [...views, ...queryTables].sort((left, right) => left.at - right.at)
+}
+
+/** Creates the tables and views of a script in DuckDB. `tables` are those that it declares. */
+async function declareAll(
+  binder: Binder,
+  script: Script,
+  settings: Settings,
+  tables: TopicTable[],
+  aggregates: ReadonlySet<string>,
+) {
   const sources = new Map<TopicTable, Source>()
   for (const table of tables) {
     sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
   }
   const views = new Map<string, NamedQuery>()
-  for (const { name, columns: names, query } of derived) {
+  for (const { name, columns: names, query } of derivedOf(script)) {
     const created = script.queryTables.find((each) => each.query === query)
     if (created !== undefined) {
-      const table = topicTable(sql, await boundTable(binder, created), settings)
+      const table = topicTable(script.sql, await boundTable(binder, created), settings)
       tables.push(table)
       sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
       continue
@@ -103,7 +190,7 @@ export async function planScript(
     const columns = names.map((column) => column.name)
     const list = columns.length > 0 ? `(${columns.map(quoteName).join(', ')})` : ''
     await binder.explained(text, () =>
-      workspace.run(`CREATE VIEW ${quoteName(name)}${list} AS ${text.text}`),
+      binder.workspace.run(`CREATE VIEW ${quoteName(name)}${list} AS ${text.text}`),
     )
     views.set(foldName(name), { node, sql: text, columns, visible: new Map() })
   }
@@ -125,45 +212,38 @@ export async function planScript(
     aggregates,
     changelogs,
     nameOf: (table) => sources.get(table)?.name ?? '',
+    volatileColumns: (table) => sources.get(table)?.volatileColumns ?? [],
   }
-  const statements: StatementPlan[] = []
-  const used = new Set<TopicTable>()
-  for (const [index, statement] of script.statements.entries()) {
-    const prefix = `${OWN_PREFIX}_query_${index}`
-    statements.push(await planStatement(binder, catalog, prefix, statement, used))
+  return { sources, catalog }
+}
+
+function warningOf(statement: StatementPlan, hasTtl: boolean, isExact: boolean) {
+  const RESET = 'Reset the query to get exact results'
+  if (statement.isVolatile) {
+    const cause = 'a value of this statement depends on the clock, on chance or on metadata'
+    return `${cause}, so an update or a delete may take back the wrong row. ${RESET}`
   }
-  const circular = [...used].find(({ topic }) =>
-    [settings.lateTopic, settings.unreadableTopic].includes(topic),
-  )
-  if (circular !== undefined) {
-    throw sql.errorAt(
-      circular.at,
-      `${circular.topic} gets late or unreadable records, so it cannot be read`,
-    )
+  const unsafe = statement.operators.filter((each) => !hasOneKey(each) && !mayForget(each))
+  if (!hasTtl || unsafe.length === 0) return undefined
+  const setting = "the time to live ('table.exec.state.ttl')"
+  if (!isExact) {
+    return `with ${setting} this statement forgets rows that may change, and can count them twice. ${RESET}`
   }
-  const hasOperators = statements.some(({ operators }) => operators.length > 0)
-  const options = new Options(sql, hasOperators ? script.settings : [])
-  return {
-    stateTtlMs: options.duration('table.exec.state.ttl') ?? 0,
-    sql,
-    settings,
-    statements,
-    sources: new Map([...sources].filter(([table]) => used.has(table))),
-  }
+  return unsafe.every(({ forgets }) => forgets)
+    ? `the rows that were printed for a key are not taken back when ${setting} forgets it`
+    : `this statement keeps the rows that it may have to take back, also beyond ${setting}`
 }
 
 async function planStatement(
-  binder: Binder,
-  catalog: Catalog,
-  prefix: string,
-  statement: Statement,
-  used: Set<TopicTable>,
+  context: StatementContext,
+  isExact: boolean,
   readsChanges = false,
 ): Promise<StatementPlan> {
+  const { binder, catalog, prefix, statement, used } = context
   const { database } = binder.workspace
   const { node, sql, columns } = await binder.bind(statement.query)
   const reads = new Reads()
-  const planner = new QueryPlanner(catalog, prefix)
+  const planner = new QueryPlanner(catalog, prefix, isExact)
   const relation = planner.plan(node, { sql, reads }, readsChanges)
   const operators = planner.operators.all
   for (const operator of operators) checkLimit(operator)
@@ -179,7 +259,7 @@ async function planStatement(
   const tables = all.flatMap((each) => [...each.tables])
   if (streams.size === 0 && tables.length > 0 && !readsChanges) {
     // No stream looks these tables up, so the statement follows their changes.
-    return planStatement(binder, catalog, prefix, statement, used, true)
+    return planStatement(context, isExact, true)
   }
   for (const table of [...streams, ...tables]) used.add(table)
   const isKnown = relation.columns.length === columns.length
@@ -201,13 +281,7 @@ async function planStatement(
   const waits =
     planner.waits || operators.some((operator) => windows.length > 0 || followsWatermark(operator))
   const kind = streams.size === 0 ? 'constant' : waits ? 'windows' : 'rows'
-  // A reader of the output needs the windows in the order of time. A join may change any order.
-  const bound = isKnown ? relation.columns.findIndex(({ role }) => isBound(role)) : -1
-  const isOrdered = nodesIn(node['modifiers']).some(({ type }) => type === 'ORDER_MODIFIER')
-  const byWindow = kind === 'windows' && bound >= 0 && !isOrdered ? `#${bound + 1}` : undefined
-  const order = relation.kind === 'rows' && reads.hasJoin ? `${RECORD}.index` : byWindow
-  const printed = await printQuery(database, node)
-  const query = order === undefined ? printed : `SELECT * FROM (${printed}) ORDER BY ${order}`
+  const query = await orderedQuery(database, node, result, kind, reads)
   return {
     kind,
     at: statement.at,
@@ -219,5 +293,24 @@ async function planStatement(
     windows,
     versions: planner.versions,
     usedColumns: planner.usedColumns,
+    changes,
+    isVolatile: !isExact && planner.isVolatile(replacedNodes(node, result, sink, upserts)),
+    digest: context.digest,
   }
+}
+
+/** A reader of the output needs the windows in the order of time. A join may change any order. */
+async function orderedQuery(
+  database: Database,
+  node: SyntaxNode,
+  result: Relation,
+  kind: StatementPlan['kind'],
+  reads: Reads,
+): Promise<string> {
+  const bound = result.columns.findIndex(({ role }) => isBound(role))
+  const isOrdered = nodesIn(node['modifiers']).some(({ type }) => type === 'ORDER_MODIFIER')
+  const byWindow = kind === 'windows' && bound >= 0 && !isOrdered ? `#${bound + 1}` : undefined
+  const order = result.kind === 'rows' && reads.hasJoin ? `${RECORD}.index` : byWindow
+  const printed = await printQuery(database, node)
+  return order === undefined ? printed : `SELECT * FROM (${printed}) ORDER BY ${order}`
 }

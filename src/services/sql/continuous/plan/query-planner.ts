@@ -1,11 +1,13 @@
+import { pushAll } from '../../../../base/push-all.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import type { Column } from '../../script/script.ts'
 import type { AsOf, Dialect } from './dialect.ts'
 import { isGroupWindowInput } from './group-windows.ts'
 import { equatesAll, joinedScope } from './joins.ts'
 import { OperatorPlanner, type Place, RESULT } from './operator-planner.ts'
-import { type PlannedWindow, Reads } from './reads.ts'
+import { type OperatorSpec, type PlannedWindow, Reads } from './reads.ts'
 import { placeOf, unboundedState, undeclared } from './refusals.ts'
 import {
   areSameBound,
@@ -28,6 +30,7 @@ import {
   checkOrder,
   expressionsOf,
   hideColumns,
+  hideOperatorColumns,
   modifierOf,
   onlyAddsOver,
   reachOf,
@@ -37,6 +40,7 @@ import { planStreamJoin } from './stream-join.ts'
 import { hasChangeEvents, OWN_PREFIX, type TopicTable } from './topic-table.ts'
 import { allOf, subquery, tableReference } from './trees.ts'
 import { UnwindowedSelect } from './unwindowed.ts'
+import { hasVolatile } from './volatile.ts'
 import { checkWindowInput, type WindowCall, windowColumns } from './window-call.ts'
 
 /** A view, or a query of WITH. */
@@ -58,6 +62,8 @@ export interface Catalog {
   nameOf(table: TopicTable): string
   /** For each table with a key, a copy that stands for the stream of its changes. */
   readonly changelogs: ReadonlyMap<TopicTable, TopicTable>
+  /** The columns of a table that can differ between two records with the same fields. */
+  volatileColumns(table: TopicTable): readonly string[]
 }
 
 /** A view with all versions of a table, and the times from which and until which each is valid. */
@@ -76,6 +82,9 @@ interface Context extends Place {
 const MAX_RELATIONS = 1_000
 /** Begins the alias of a subquery that has none. */
 const UNNAMED = `${OWN_PREFIX}_unnamed_`
+const VOLATILE_TABLE =
+  'rows that change cannot be joined with rows that depend on the clock or on chance, since those ' +
+  'differ when a row is taken back. Call now(), RAND() or UUID() in the SELECT, WHERE or ON instead'
 
 /**
  * Plans one statement. It checks that the query can run over a stream in pieces, and changes its
@@ -94,16 +103,27 @@ export class QueryPlanner {
   readonly #prefix: string
   /** The subqueries and views whose columns another SELECT chooses from. */
   readonly #inFrom = new Set<SyntaxNode>()
+  /** The volatile columns of the change events that it reads without a primary key. */
+  readonly #volatileColumns: string[] = []
   #relations = 0
 
-  constructor(catalog: Catalog, prefix: string) {
+  /** With `isExact`, a row is taken back with the volatile values that it was given with. */
+  constructor(catalog: Catalog, prefix: string, isExact: boolean) {
     this.#catalog = catalog
     this.#prefix = prefix
-    this.operators = new OperatorPlanner(prefix)
+    this.operators = new OperatorPlanner(prefix, isExact)
   }
 
   plan(node: SyntaxNode, place: Place, readsChanges: boolean): Relation {
     return this.#query(node, { ...place, visible: new Map(), readsChanges })
+  }
+
+  /** Whether a row that is taken back can have other values, outside the `replaced` nodes. */
+  isVolatile(replaced: readonly SyntaxNode[]): boolean {
+    return (
+      this.operators.volatileCalls.some((call) => !replaced.includes(call)) ||
+      this.#volatileColumns.some((name) => this.usedColumns?.has(foldName(name)) ?? true)
+    )
   }
 
   /** `outer` is the FROM around a subquery in an expression. */
@@ -179,6 +199,12 @@ export class QueryPlanner {
         select[step](aggregates)
       }
       scope = select.scope
+    }
+    const stable = this.operators.stable(context, { from: node['from_table'], scope }, node)
+    if (stable.scope !== scope) {
+      node['from_table'] = stable.from
+      scope = stable.scope
+      hideOperatorColumns(node, scope)
     }
     const filters = noteRowNumbers(this.operators, node, scope)
     const unnests = expressionsOf(node).some((each) => each['function_name'] === 'unnest')
@@ -325,31 +351,56 @@ export class QueryPlanner {
     const table = tables.get(key)
     if (table === undefined) throw undeclared(context.sql, placeOf(context.sql, node), name, [])
     const changelog = context.readsChanges ? this.#catalog.changelogs.get(table) : undefined
-    if (changelog !== undefined) return this.#changelog(node, changelog, context)
+    if (changelog !== undefined) {
+      // Rows with equal values keep their own volatile values, since their keys tell them apart.
+      for (const name of this.operators.isExact ? table.primaryKey : [])
+        this.usedColumns?.add(foldName(name))
+      return this.#byKey(node, changelog, context, { kind: 'upserts' }, table.primaryKey)
+    }
     const isKeyed = table.primaryKey.length > 0
-    context.reads[isKeyed ? 'tables' : 'streams'].add(table)
     const columns = table.columns.map((column) => {
-      const isClock = column.kind === 'computed' && /^proctime\s*\(/i.test(column.expression.text)
-      const kind = column.name === table.watermark?.column ? 'time' : isClock ? 'clock' : undefined
+      const clock = isClock(column) ? 'clock' : undefined
+      const kind = column.name === table.watermark?.column ? 'time' : clock
       return { name: column.name, role: kind && !isKeyed ? ({ kind } as const) : undefined }
     })
     const changes = !isKeyed && hasChangeEvents(table)
+    const volatile = changes ? this.#catalog.volatileColumns(table) : []
+    pushAll(this.#volatileColumns, volatile)
+    if (changes && this.operators.isExact) {
+      const fields = table.columns.flatMap(({ kind, name }) => (kind === 'physical' ? name : []))
+      for (const name of fields) this.usedColumns?.add(foldName(name))
+      if (volatile.length > 0) {
+        return this.#byKey(node, table, context, { kind: 'given', calls: [] }, fields)
+      }
+    }
+    context.reads[isKeyed ? 'tables' : 'streams'].add(table)
     const relation: Relation = { kind: isKeyed ? 'table' : 'rows', changes, columns }
     return { relation, replacement: tableReference(this.#catalog.nameOf(table)) }
   }
 
-  #changelog(node: SyntaxNode, table: TopicTable, context: Context) {
+  /** Reads the records of a table through an operator that keeps a row for each of these keys. */
+  #byKey(
+    node: SyntaxNode,
+    table: TopicTable,
+    context: Context,
+    spec: OperatorSpec,
+    keys: readonly string[],
+  ) {
     const reads = new Reads()
     reads.streams.add(table)
-    const columns = table.columns.map(({ name }) => ({ name, role: undefined }))
+    const changes = spec.kind === 'given'
+    const columns = table.columns.map((column) => ({
+      name: column.name,
+      role: changes && isClock(column) ? ({ kind: 'clock' } as const) : undefined,
+    }))
     const alias = table.name
     const input = {
       from: { ...tableReference(this.#catalog.nameOf(table)), alias },
-      scope: { kind: 'rows', columns, items: [{ alias, columns, hidden: [] }] },
-      keys: table.primaryKey.map((name) => columnReference(name)),
+      scope: { kind: 'rows', changes, columns, items: [{ alias, columns, hidden: [] }] },
+      keys: keys.map((name) => columnReference(name)),
       reads,
     } as const
-    const { from, scope } = this.operators.add(context, node, { kind: 'upserts' }, [input])
+    const { from, scope } = this.operators.add(context, node, spec, [input])
     return { relation: scope, replacement: from }
   }
 
@@ -399,7 +450,7 @@ export class QueryPlanner {
       reads: new Reads(),
       readsChanges: context.readsChanges || left.changes === true,
     }
-    const right =
+    let right =
       (asOf && this.#versions(node, asOf, left, second)) ?? this.#from(node, 'right', second, [])
     if (right.changes && left.kind === 'table') {
       node['left'] = written
@@ -433,6 +484,8 @@ export class QueryPlanner {
       this.#expressions(expressions, scope, context)
       return scope
     }
+    if (left.changes) left = this.#stableSide(node, 'left', left, first)
+    if (right.changes) right = this.#stableSide(node, 'right', right, second)
     for (const { reads } of [first, second]) reads.moveTo(context.reads)
     context.reads.hasJoin = true
     const scope = joinedScope(context.sql, node, [left, right], filters)
@@ -440,6 +493,19 @@ export class QueryPlanner {
     if (node['ref_type'] === 'NATURAL') this.usedColumns = undefined
     for (const name of textsOf(node, 'using_columns')) this.usedColumns?.add(foldName(name))
     this.#expressions(expressionsOf({ condition: node['condition'] }), scope, context)
+    return scope
+  }
+
+  /** Plans the volatile calls in a join of changing rows, its side `key`, with constant rows. */
+  #stableSide(join: SyntaxNode, key: 'left' | 'right', side: Scope, place: Place): Scope {
+    const other = childOf(join, key === 'left' ? 'right' : 'left') ?? {}
+    if (hasVolatile(other, side)) {
+      this.operators.volatileCalls.push({ ...other })
+      if (this.operators.isExact) throw place.sql.errorAt(placeOf(place.sql, other), VOLATILE_TABLE)
+    }
+    const input = { from: join[key], scope: side }
+    const { from, scope } = this.operators.stable(place, input, { on: join['condition'] })
+    join[key] = from
     return scope
   }
 
@@ -502,6 +568,10 @@ export class QueryPlanner {
     context.reads.tables.add(table)
     return scope
   }
+}
+
+function isClock(column: Column): boolean {
+  return column.kind === 'computed' && /^proctime\s*\(/i.test(column.expression.text)
 }
 
 /** The table may differ when a row is taken back, so the wrong result would be taken back. */

@@ -68,6 +68,8 @@ export interface PlannedOperator {
   rank?: 'used' | 'hidden'
   /** Whether its reader needs no retraction of a row that another with its key replaces. */
   upserts: boolean
+  /** Whether the time to live applies to its keys. */
+  forgets: boolean
 }
 
 export interface OperatorInput {
@@ -95,6 +97,8 @@ export type OperatorSpec =
   | { readonly kind: 'distinct' }
   /** Turns upserts and tombstones into changes with the former row. */
   | { readonly kind: 'upserts' }
+  /** Keeps the values of volatile calls for each row. Without keys, the whole row is the key. */
+  | { readonly kind: 'given'; readonly calls: readonly SyntaxNode[] }
   | { readonly kind: 'top'; readonly orders: readonly SyntaxNode[]; readonly lastWins: boolean }
   | { readonly kind: 'over'; readonly calls: readonly SyntaxNode[]; readonly isByClock: boolean }
   | {

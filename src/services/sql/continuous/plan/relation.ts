@@ -12,6 +12,14 @@ export const RECORD = `${OWN_PREFIX}_record`
 /** In the changes of a table with a key: the columns whose TOAST values an update has left out. */
 export const UNCHANGED = `${OWN_PREFIX}_unchanged`
 
+/**
+ * A column in the changes of a keyed table: the record's key as JSON, by which a tombstone finds
+ * its rows. It is NULL for a record without a key, and for a delete event that names its row.
+ */
+export const RECORD_KEY = `${OWN_PREFIX}_record_key`
+/** Begins a `RECORD_KEY` that is the primary key. Only a tombstone has the JSON after this mark. */
+export const OWN_KEY = '='
+
 /** The part of an operator's key that is its ROW_NUMBER(). */
 export const RANK = -1
 

@@ -8,6 +8,7 @@ import {
   isBound,
   itemNamed,
   type PlannedColumn,
+  RECORD,
   type Relation,
   roleOf,
   type Scope,
@@ -44,6 +45,14 @@ export function hideColumns(star: SyntaxNode, scope: Scope): void {
     : scope.items
   const hidden = items.flatMap((item) => item?.hidden ?? [])
   star['exclude_list'] = [...new Set([...textsOf(star, 'exclude_list'), ...hidden])]
+}
+
+/** Changes each `*` of a SELECT whose FROM has become the output of an operator. */
+export function hideOperatorColumns(select: SyntaxNode, scope: Scope): void {
+  for (const star of expressionsOf(select).filter((each) => each['class'] === 'STAR')) {
+    star['exclude_list'] = textsOf(star, 'exclude_list').filter((name) => name !== RECORD)
+    hideColumns(star, scope)
+  }
 }
 
 /** How a clause puts rows together: only within a window, or also those that arrive apart. */

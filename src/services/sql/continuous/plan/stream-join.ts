@@ -82,7 +82,7 @@ export function planStreamJoin(
       others[0],
     )
   }
-  const { from, scope } = operators.add(
+  const pairs = operators.add(
     place,
     join,
     { kind: 'join', isOuter, bounds },
@@ -93,6 +93,7 @@ export function planStreamJoin(
       reads,
     })),
   )
+  const { from, scope } = operators.stable(place, pairs, { others })
   overwrite(join, others.length === 0 ? from : filtered(from, others))
   place.reads.hasJoin ||= others.length > 0
   return scope

@@ -4,16 +4,8 @@ import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/synt
 import type { OperatorPlanner, Output, Place, Side } from './operator-planner.ts'
 import type { OperatorSpec } from './reads.ts'
 import { placeOf, unboundedState } from './refusals.ts'
-import {
-  columnIn,
-  columnOf,
-  columnReference,
-  isEventTime,
-  RECORD,
-  roleOf,
-  type Scope,
-} from './relation.ts'
-import { expressionsOf, hideColumns, isAggregate, modifierOf } from './select.ts'
+import { columnIn, columnOf, columnReference, isEventTime, roleOf, type Scope } from './relation.ts'
+import { expressionsOf, hideOperatorColumns, isAggregate, modifierOf } from './select.ts'
 import { integerOf, replaceExpressions } from './trees.ts'
 
 /** One SELECT. Each step moves its FROM and WHERE into the input of an operator. */
@@ -168,16 +160,11 @@ export class UnwindowedSelect {
     const output = this.#operators.add(this.#place, at, spec, [input])
     node['from_table'] = output.from
     this.scope = output.scope
-    for (const each of expressionsOf(node)) {
-      if (each['class'] === 'STAR') {
-        each['exclude_list'] = textsOf(each, 'exclude_list').filter((name) => name !== RECORD)
-        hideColumns(each, output.scope)
-      } else if (each['class'] === 'SUBQUERY') {
-        throw this.#refusal(
-          each,
-          'without a window, a subquery cannot follow GROUP BY or OVER. Use a join',
-        )
-      }
+    hideOperatorColumns(node, output.scope)
+    const inner = expressionsOf(node).find((each) => each['class'] === 'SUBQUERY')
+    if (inner !== undefined) {
+      const reason = 'without a window, a subquery cannot follow GROUP BY or OVER. Use a join'
+      throw this.#refusal(inner, reason)
     }
     return output
   }

@@ -1,9 +1,9 @@
 import { parseScript } from '../../script/parse-script.ts'
 import type { SchemaFinder } from '../../topics/schema-finder.ts'
 import type { CheckedScript, CheckOptions } from '../contract.ts'
-import { type Plan, planScript } from '../plan/plan.ts'
+import type { Plan } from '../plan/plan.ts'
 import { Workspace } from '../workspace.ts'
-import { createDataflow } from './dataflow.ts'
+import { openDataflow } from './dataflow.ts'
 
 const NO_SCHEMAS: SchemaFinder = {
   refresh: async () => undefined,
@@ -17,14 +17,15 @@ export async function checkScript(
   options: CheckOptions = {},
 ): Promise<CheckedScript> {
   const script = parseScript(text)
-  const workspace = await Workspace.open()
-  try {
-    const plan = await planScript(workspace, script, options.isSandboxed ?? false)
-    await createDataflow(workspace, plan, NO_SCHEMAS)
-    return summaryOf(plan)
-  } finally {
-    workspace.close()
-  }
+  const { isSandboxed = false, isNew: isExact = false } = options
+  const flow = await openDataflow(
+    await Workspace.open(),
+    script,
+    { isSandboxed, isExact },
+    NO_SCHEMAS,
+  )
+  flow.workspace.close()
+  return summaryOf(flow.plan)
 }
 
 export function summaryOf({ sources, statements, settings }: Plan): CheckedScript {

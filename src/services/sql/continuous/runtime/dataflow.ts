@@ -1,3 +1,4 @@
+import type { Script } from '../../script/script.ts'
 import type { SchemaFinder } from '../../topics/schema-finder.ts'
 import { TopicDecoder } from '../../topics/topic-decoder.ts'
 import { KeyedTable } from '../input/keyed-table.ts'
@@ -5,9 +6,10 @@ import { RecordParser } from '../input/record-parser.ts'
 import { Stream } from '../input/stream.ts'
 import type { Stage } from '../operators/stage.ts'
 import { TextTable } from '../output/text-table.ts'
-import type { Plan, StatementPlan } from '../plan/plan.ts'
+import { type Plan, type PlanOptions, planScript, type StatementPlan } from '../plan/plan.ts'
 import { ZONE_STEP_MS } from '../plan/time-zone.ts'
 import type { TopicTable } from '../plan/topic-table.ts'
+import type { StoredStatement } from '../state/checkpoint.ts'
 import { immediateViewSql } from '../windows/fixed-windows.ts'
 import { WindowedStatement } from '../windows/windowed-statement.ts'
 import type { Workspace } from '../workspace.ts'
@@ -26,10 +28,29 @@ export interface Dataflow {
   readonly stages: readonly Stage[]
   /** What a stored state depends on, in words. */
   readonly layout: readonly string[]
+  /** The statements of the plan, as a checkpoint lists them. */
+  readonly statements: readonly StoredStatement[]
 }
 
-/** Needs no cluster. Rejects with `SqlError` if DuckDB cannot run a statement as it is planned. */
-export async function createDataflow(
+/**
+ * Plans a script in a new workspace, which the caller must close if this resolves. It needs no
+ * cluster. Rejects with `SqlError` if the script is wrong, or DuckDB cannot run it as it is planned.
+ */
+export async function openDataflow(
+  workspace: Workspace,
+  script: Script,
+  options: PlanOptions,
+  schemas: SchemaFinder,
+): Promise<Dataflow> {
+  try {
+    return await createDataflow(workspace, await planScript(workspace, script, options), schemas)
+  } catch (error) {
+    workspace.close()
+    throw error
+  }
+}
+
+async function createDataflow(
   workspace: Workspace,
   plan: Plan,
   schemas: SchemaFinder,
@@ -81,7 +102,17 @@ export async function createDataflow(
     ...streams.map(({ table }) => `the stream ${table.topic}`),
     ...[...windowed, ...stages].map((part) => part.layout),
   ]
-  return { plan, workspace, texts, streams, tables, windowed, chains, stages, layout }
+  const statements = chains.map(storedStatementOf)
+  return { plan, workspace, texts, streams, tables, windowed, chains, stages, layout, statements }
+}
+
+function storedStatementOf({ statement, stages, windowed }: OperatorChain): StoredStatement {
+  return {
+    target: statement.sink.topic ?? '',
+    inputs: [...new Set([...statement.streams].map(({ topic }) => topic))].sort().join(', '),
+    digest: statement.digest,
+    hasState: stages.length > 0 || (windowed?.windows.some(({ stored }) => stored) ?? false),
+  }
 }
 
 async function createImmediateViews(workspace: Workspace, { windows }: StatementPlan) {

@@ -4,6 +4,7 @@ import { QueryError, type QueryStatus, type RunOptions } from '../contract.ts'
 import type { Feed } from '../input/feed.ts'
 import { Fetcher, type OnGap, untilEnd } from '../input/fetcher.ts'
 import type { Writer } from '../output/writer.ts'
+import { hasChangeEvents } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import {
   CHECKPOINT_KEY,
@@ -11,7 +12,8 @@ import {
   checkLayout,
   encodeCheckpoint,
 } from '../state/checkpoint.ts'
-import { QueryState } from '../state/query-state.ts'
+import type { QueryState } from '../state/query-state.ts'
+import { additionsTo, checkOwners } from '../state/stored-statements.ts'
 import { alignWatermarks, NO_PROGRESS, slowest } from '../windows/watermarks.ts'
 import type { Dataflow } from './dataflow.ts'
 import { Processor } from './processor.ts'
@@ -28,6 +30,18 @@ const KEEP_ALIVE_MS = 3_600_000
 const MAX_WAIT_MS = 500
 /** After this time without records, the status names a partition that holds windows open. */
 const HOLDING_MS = 5_000
+const IDLE_TOMBSTONE =
+  'a tombstone has found no row. If the keys of the records differ from the PRIMARY KEY, it cannot ' +
+  'delete a row that an earlier release has read. Reset the query to get exact results'
+
+/** What an attempt begins with. */
+export interface Start {
+  /** A script that only prints, or reads no stream, has no state and always begins anew. */
+  readonly state?: QueryState | undefined
+  readonly stored?: Checkpoint | undefined
+  /** The value for `Checkpoint.isExact`. */
+  readonly isExact: boolean
+}
 
 /** One attempt to run a script: from its last checkpoint to its end, a stop or an error. */
 export class Execution {
@@ -35,8 +49,9 @@ export class Execution {
   readonly #flow: Dataflow
   readonly #writer: Writer | undefined
   readonly #options: RunOptions
-  /** A script that only prints, or reads no stream, has no state and always begins anew. */
-  readonly #state: QueryState | undefined
+  readonly #start: Start
+  /** The warnings about the script and its state, which last for the whole run. */
+  readonly #warnings: (string | undefined)[]
   readonly #results: Results
   readonly #processor: Processor
   readonly #fetcher: Fetcher
@@ -49,6 +64,7 @@ export class Execution {
   constructor(
     client: KafkaClient,
     flow: Dataflow,
+    start: Start,
     writer: Writer | undefined,
     options: RunOptions,
   ) {
@@ -56,9 +72,8 @@ export class Execution {
     this.#flow = flow
     this.#writer = writer
     this.#options = options
-    const inserts = flow.plan.statements.some(({ sink }) => sink.topic !== undefined)
-    this.#state =
-      inserts && flow.streams.length > 0 ? new QueryState(client, options.name) : undefined
+    this.#start = start
+    this.#warnings = [flow.plan.warning, start.state?.loss]
     this.#results = new Results(client, flow, writer, options.onRows)
     const idleTimes = flow.streams.map(({ table }) => Math.ceil(table.idleMs / 4) || MAX_WAIT_MS)
     this.#fetcher = new Fetcher(client, {
@@ -70,7 +85,7 @@ export class Execution {
   }
 
   get isRestartable(): boolean {
-    return this.#state !== undefined && this.#phase !== 'restoring'
+    return this.#start.state !== undefined && this.#phase !== 'restoring'
   }
 
   get status(): QueryStatus {
@@ -92,9 +107,7 @@ export class Execution {
         memoryBytes + spilledBytes,
       ),
       lastUnreadable: this.#results.lastUnreadable,
-      warning: [...this.#flow.streams.map(({ parser }) => parser), ...tables].find(
-        ({ warning }) => warning,
-      )?.warning,
+      warning: this.#warning,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,
     }
@@ -111,6 +124,20 @@ export class Execution {
     }
   }
 
+  get #warning(): string | undefined {
+    const { streams, tables, stages } = this.#flow
+    const ofRecords = [...streams.map(({ parser }) => parser), ...tables].find((it) => it.warning)
+    const mayMissRows =
+      !this.#start.isExact &&
+      stages.some(
+        ({ operator, plan }) =>
+          operator.output.hasIdleTombstone &&
+          ![...plan.inputs[0]!.reads.streams].some(hasChangeEvents),
+      )
+    const all = [ofRecords?.warning, mayMissRows ? IDLE_TOMBSTONE : undefined, ...this.#warnings]
+    return all.filter((each) => each !== undefined).join('. ') || undefined
+  }
+
   get #feeds(): Feed[] {
     return this.#flow.streams.flatMap(({ partitions }) => partitions.map(({ feed }) => feed))
   }
@@ -121,15 +148,11 @@ export class Execution {
 
   /** Resolves to false if it was stopped. */
   async #restore(): Promise<boolean> {
-    const { streams, tables, windowed, stages, layout, workspace, plan } = this.#flow
-    const stored = await this.#state?.readCheckpoint({
-      storesRows:
-        stages.length > 0 ||
-        windowed.some(({ windows }) => windows.some((window) => window.stored)),
-      failsOnDataLoss: plan.settings.failsOnDataLoss,
-    })
+    const { streams, tables, windowed, stages, layout, statements, workspace } = this.#flow
+    const { state, stored } = this.#start
     if (stored !== undefined) {
       checkLayout(stored.layout, layout)
+      checkOwners(stored.statements ?? statements, statements)
       this.#results.counts = { ...stored.counts }
       this.#committed = stored.counts
       if (stored.isFinished && windowed.length > 0) {
@@ -153,10 +176,10 @@ export class Execution {
       const hasNewEnd = stored?.isFinished === true && windowed.length === 0
       await stream.start(this.#client, metadata, stored?.streams[index], hasNewEnd, this.#refuseGap)
     }
-    for await (const { key, value } of this.#state?.liveRecords() ?? []) {
+    for await (const { key, value } of state?.liveRecords() ?? []) {
       for (const window of windowed.flatMap(({ windows }) => windows))
         await window.restore(key, value)
-      for (const stage of stages) stage.restore(key, value)
+      for (const stage of stages) stage.restore(key, value, state?.loss !== undefined)
       if (this.#isStopped) return false
     }
     for (const stage of stages) stage.measure()
@@ -175,7 +198,9 @@ export class Execution {
     }
     await this.#processor.findPartitions()
     await this.#processor.readTables()
-    if (stored === undefined) await this.#processor.runConstants()
+    const { constants, warning } = await additionsTo(this.#client, this.#flow.plan, stored)
+    this.#warnings.push(warning)
+    await this.#processor.runConstants(constants)
     // The first checkpoint fixes where `latest-offset` was.
     await this.#commit('running')
     return true
@@ -212,10 +237,13 @@ export class Execution {
         discoveredMs = nowMs
         await this.#writer?.checkFence()
         await this.#processor.findPartitions()
+        if (await this.#start.state?.isDeleted()) await this.#commit('running')
       }
       if (!hasChanged) this.#report()
     }
-    if (hasChanged) await this.#commit('running')
+    // A stop must not wait for a cluster that is away, unless there is something to commit.
+    const state = this.#fetcher.problem === undefined ? this.#start.state : undefined
+    if (hasChanged || (await state?.isDeleted())) await this.#commit('running')
   }
 
   #isAtEnd(): boolean {
@@ -227,13 +255,20 @@ export class Execution {
   }
 
   async #commit(phase: QueryStatus['phase']): Promise<void> {
-    const [state, writer] = [this.#state, this.#writer]
+    const [{ state }, writer] = [this.#start, this.#writer]
     const { windowed, stages, workspace } = this.#flow
+    const isDeleted = (await state?.isDeleted()) ?? false
+    if (isDeleted) {
+      // A reset deletes the topic too, after it has fenced this run.
+      await writer?.checkFence()
+      await state?.renew()
+    }
     const checkpoint = this.#checkpoint(phase === 'finished')
     if (state !== undefined && writer !== undefined) {
       const store = (key: string, value: Buffer | null) => writer.send([state.record(key, value)])
-      for (const window of windowed.flatMap(({ windows }) => windows)) await window.save(store)
-      for (const stage of stages) await stage.save(store)
+      for (const window of windowed.flatMap(({ windows }) => windows))
+        await window.save(store, isDeleted)
+      for (const stage of stages) await stage.save(store, isDeleted)
       await store(CHECKPOINT_KEY, encodeCheckpoint(checkpoint))
     }
     await writer?.commit()
@@ -251,7 +286,7 @@ export class Execution {
   }
 
   #checkpoint(isFinished: boolean): Checkpoint {
-    const { layout, streams, windowed, tables } = this.#flow
+    const { layout, streams, windowed, tables, statements } = this.#flow
     return {
       layout,
       counts: { ...this.#results.counts },
@@ -261,6 +296,9 @@ export class Execution {
       ),
       progress: windowed.map(({ progress }) => progress),
       tables: tables.map(({ table, counted }) => ({ topic: table.topic, offsets: counted })),
+      statements,
+      isExact: this.#start.isExact,
+      wholeFrom: this.#start.state?.wholeFrom ?? 0,
     }
   }
 

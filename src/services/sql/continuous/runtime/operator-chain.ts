@@ -2,10 +2,10 @@ import { errorText } from '../../../../base/error-text.ts'
 import { pushAll } from '../../../../base/push-all.ts'
 import type { Clock } from '../../../../env/env.ts'
 import { compile } from '../operators/compile.ts'
-import type { Event } from '../operators/operator.ts'
 import { type Downstream, Stage } from '../operators/stage.ts'
 import type { Plan, StatementPlan } from '../plan/plan.ts'
 import { followsWatermark, type PlannedOperator, type Reads } from '../plan/reads.ts'
+import { hasOneKey } from '../plan/time-to-live.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 import { NO_PROGRESS, progressOf } from '../windows/watermarks.ts'
@@ -17,7 +17,7 @@ const NOT_LATERAL =
   'A subquery that ranks or aggregates a stream cannot use the tables around it, even with LATERAL. ' +
   'Give it PARTITION BY or GROUP BY, and join it by that key'
 
-export interface ChainContext {
+export interface ChainContext extends Pick<Downstream, 'isCaughtUp'> {
   readonly clock: Pick<Clock, 'now'>
   /** Runs the statement's own query, and writes its rows. */
   emit(): Promise<void>
@@ -105,12 +105,13 @@ export class OperatorChain {
   /** Works off the rows that were collected, and closes windows. Returns the late records. */
   async advance(to: Progress, context: ChainContext): Promise<RecordPosition[]> {
     const { statement, windowed } = this
-    const clock: Event = ['clock', context.clock.now(), this.#plan.stateTtlMs]
+    const nowMs = context.clock.now()
     const passOn = async (isReader: (reads: Reads) => boolean) => {
       if (isReader(statement.reads)) await context.emit()
       for (const collect of this.collectors(isReader)) await collect()
     }
     const downstream: Downstream = {
+      isCaughtUp: context.isCaughtUp,
       read: async ({ plan }) => {
         await passOn(({ operators }) => operators.has(plan))
         const window = windowed?.windows.find((each) => each.plan.reads.operators.has(plan))
@@ -124,7 +125,7 @@ export class OperatorChain {
     const late: RecordPosition[] = []
     for (const isAfter of [false, true]) {
       for (const stage of this.stages.filter(({ plan }) => isAfterWindows(plan) === isAfter)) {
-        await stage.run(clock, this.#watermarkOf(stage, to), downstream)
+        await stage.run(nowMs, this.#ttlMsOf(stage.plan), this.#watermarkOf(stage, to), downstream)
         for (const { slot, offset } of stage.operator.output.late.splice(0))
           late.push([slot, offset])
       }
@@ -147,14 +148,24 @@ export class OperatorChain {
     return Math.max(0, ...read.map(({ outputDelayMs }) => outputDelayMs))
   }
 
+  #ttlMsOf(plan: PlannedOperator): number {
+    return plan.forgets && !hasOneKey(plan) ? this.#plan.stateTtlMs : 0
+  }
+
   #refuseUnknownRows({ operator, plan }: Stage): void {
     const { settings, stateTtlMs } = this.#plan
-    if (operator.output.unknown === 0 || stateTtlMs > 0 || !settings.failsOnDataLoss) return
+    const mayHaveForgotten = plan.forgets && stateTtlMs > 0
+    if (operator.output.unknown === 0 || mayHaveForgotten || !settings.failsOnDataLoss) return
     const reason =
-      'a row is updated or deleted that the query has not seen in that form. The topic may lack its beginning, or a column may depend on the clock or on metadata'
-    const advice =
-      "Declare the PRIMARY KEY of the table, or SET 'ottla.fail-on-data-loss' = 'false' to go on"
-    throw plan.sql.errorAt(plan.at, `${reason}. ${advice}`)
+      'a row is updated or deleted that the query has not seen in that form. The topic may lack its beginning, or repeat events'
+    const key =
+      plan.spec.kind === 'upserts'
+        ? ''
+        : 'Declare the PRIMARY KEY of the table and reset the query, or '
+    throw plan.sql.errorAt(
+      plan.at,
+      `${reason}. ${key}SET 'ottla.fail-on-data-loss' = 'false' to go on`,
+    )
   }
 }
 

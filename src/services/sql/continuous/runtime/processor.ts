@@ -69,11 +69,9 @@ export class Processor {
     }
   }
 
-  async runConstants(): Promise<void> {
-    for (const statement of this.#flow.plan.statements) {
-      if (statement.kind === 'constant')
-        await this.#explained(statement, () => this.#emit(statement))
-    }
+  async runConstants(statements: readonly StatementPlan[]): Promise<void> {
+    for (const statement of statements)
+      await this.#explained(statement, () => this.#emit(statement))
   }
 
   /** Puts records that an earlier run has read into the windows that are rebuilt from them. */
@@ -104,7 +102,11 @@ export class Processor {
     const moving = chains.filter(
       (chain) => chain.windowed && chain.nextProgress() !== chain.windowed.progress,
     )
-    if (!hasRecords && moving.length === 0) return false
+    const isCaughtUp = streams.every(({ partitions }) =>
+      partitions.every(({ feed }) => feed.lag === 0),
+    )
+    const lacksRow = isCaughtUp && stages.some((stage) => stage.lacksRow)
+    if (!hasRecords && moving.length === 0 && !lacksRow) return false
     if (moving.some((chain) => chain.changesAt(chain.nextProgress()))) {
       await this.#recheckPartitions()
       if (!hasRecords) await this.readTables()
@@ -113,6 +115,7 @@ export class Processor {
       const to = chain.nextProgress()
       const context = {
         clock: this.#client.world.clock,
+        isCaughtUp,
         emit: () => this.#emit(chain.statement),
         checkMemory: () => checkStateLimit(stages, workspace.memoryBytes),
       }

@@ -8,7 +8,7 @@ import {
 import type { Timer } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
-import { duckDbFailure } from '../../engine/sql-error.ts'
+import { duckDbFailure, SqlError } from '../../engine/sql-error.ts'
 import { parseScript } from '../../script/parse-script.ts'
 import type { Script } from '../../script/script.ts'
 import { schemasInCluster } from '../../topics/schema-finder.ts'
@@ -21,11 +21,13 @@ import {
 } from '../contract.ts'
 import { topicMetadata } from '../input/topic-offsets.ts'
 import { Writer } from '../output/writer.ts'
-import { type Plan, planScript } from '../plan/plan.ts'
+import type { Plan } from '../plan/plan.ts'
+import type { Checkpoint } from '../state/checkpoint.ts'
+import { QueryState } from '../state/query-state.ts'
 import { Workspace } from '../workspace.ts'
 import { summaryOf } from './check.ts'
-import { createDataflow } from './dataflow.ts'
-import { Execution } from './execution.ts'
+import { type Dataflow, openDataflow } from './dataflow.ts'
+import { Execution, type Start } from './execution.ts'
 
 const RESTART_PAUSE_MS = 500
 /** How long a stop waits for the cluster to take the last commit. */
@@ -104,24 +106,60 @@ class Run {
 
   async #attempt(): Promise<QueryStatus> {
     const client = this.#client
-    const { limits, isSandboxed = false, schemas, name } = this.#options
-    const workspace = await Workspace.open(limits, client.world.clock)
+    const { name } = this.#options
+    let flow = await this.#open(false)
     let execution: Execution | undefined
     try {
-      const plan = await planScript(workspace, this.#script, isSandboxed)
-      const flow = await createDataflow(workspace, plan, schemas ?? schemasInCluster(client))
-      if (this.#writer === undefined && summaryOf(plan).writes.length > 0) {
-        await prepareTopics(client, plan)
+      if (this.#writer === undefined && summaryOf(flow.plan).writes.length > 0) {
+        await prepareTopics(client, flow.plan)
         this.#writer = await Writer.takeOver(client, name)
       }
-      execution = new Execution(client, flow, this.#writer, this.#options)
+      const start = await this.#start(flow)
+      const { warning, stateTtlMs } = flow.plan
+      const needsExact = start.isExact && (warning !== undefined || stateTtlMs > 0)
+      const exact = needsExact ? await this.#openExact(start.stored) : flow
+      if (exact !== undefined && exact !== flow) {
+        flow.workspace.close()
+        flow = exact
+      }
+      const isExact = start.isExact && exact !== undefined
+      execution = new Execution(client, flow, { ...start, isExact }, this.#writer, this.#options)
       await execution.run()
       await this.#writer?.untilVisible()
       return execution.status
     } finally {
       this.#hasRun ||= execution?.isRestartable ?? false
-      workspace.close()
+      flow.workspace.close()
     }
+  }
+
+  async #open(isExact: boolean): Promise<Dataflow> {
+    const client = this.#client
+    const { limits, isSandboxed = false, schemas = schemasInCluster(client) } = this.#options
+    const workspace = await Workspace.open(limits, client.world.clock)
+    return openDataflow(workspace, this.#script, { isSandboxed, isExact }, schemas)
+  }
+
+  /** Resolves to undefined for a job that was accepted, although it has no exact plan. */
+  #openExact(stored: Checkpoint | undefined): Promise<Dataflow | undefined> {
+    return this.#open(true).catch((error: unknown) => {
+      if (error instanceof SqlError && this.#options.isJob && stored === undefined) return undefined
+      throw error
+    })
+  }
+
+  async #start({ plan, streams, statements }: Dataflow): Promise<Start> {
+    const inserts = plan.statements.some(({ sink }) => sink.topic !== undefined)
+    if (!inserts || streams.length === 0) return { isExact: true }
+    const { failsOnDataLoss } = plan.settings
+    const storesRows = statements.some(({ hasState }) => hasState)
+    const state = new QueryState(this.#client, this.#options.name)
+    const stored = await state.readCheckpoint({ storesRows, failsOnDataLoss })
+    if (stored === undefined && this.#hasRun && failsOnDataLoss) {
+      const reason = 'the state of the query was deleted before it could store that again'
+      throw new QueryError(`${reason}. The next run starts over, and writes all results again`)
+    }
+    return { state, stored, isExact: stored === undefined || stored.isExact === true }
   }
 }
 

@@ -13,6 +13,18 @@ export interface Progress {
   readonly turn: number
 }
 
+/** What a checkpoint records of one statement, to recognize it after the script was edited. */
+export interface StoredStatement {
+  /** The topic that it writes, or an empty text for a bare SELECT. */
+  readonly target: string
+  /** The topics of its streams, sorted and separated by commas. */
+  readonly inputs: string
+  /** A hash of its query, and of the views that the query names. */
+  readonly digest: string
+  /** Whether the state topic has rows or totals of it, which are found by its position. */
+  readonly hasState: boolean
+}
+
 /** Is committed with each transaction of a query. */
 export interface Checkpoint {
   /** What the rest depends on: the streams and the windows of the script, in words. */
@@ -23,6 +35,12 @@ export interface Checkpoint {
   readonly progress: readonly Progress[]
   /** For the topic of each keyed table, the offsets before which it was read once. */
   readonly tables: readonly { readonly topic: string; readonly offsets: readonly number[] }[]
+  /** The statements of the script. A checkpoint of format 8 lacks this and the next two fields. */
+  readonly statements?: readonly StoredStatement[]
+  /** Whether the query has had the plan of `PlanOptions.isExact` since its first record. */
+  readonly isExact?: boolean
+  /** The state topic has all of the state from this offset on. */
+  readonly wholeFrom?: number
 }
 
 export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {
@@ -51,11 +69,17 @@ export function decodeCheckpoint(bytes: Buffer, topic: string): Checkpoint {
 
 /** Throws `QueryError` if the stored state does not fit the script. */
 export function checkLayout(stored: readonly string[], planned: readonly string[]): void {
-  const at = [...stored, ...planned].findIndex((_, index) => stored[index] !== planned[index])
+  const at = [...stored, ...planned].findIndex((_, index) => !fits(stored[index], planned[index]))
   if (at < 0) return
   const change = `it had ${stored[at] ?? 'nothing'} where it now has ${planned[at] ?? 'nothing'}`
   const advice = 'Undo the change, reset the query, or give it a new name'
   throw new QueryError(
     `the script has changed too much for the query to go on: ${change}. ${advice}`,
   )
+}
+
+/** The error of a failing expression advises `TRY(…)`, so adding that must not change a layout. */
+function fits(stored = '', planned = ''): boolean {
+  const bare = (text: string) => text.replace(/\bTRY\b|[()]/g, '')
+  return stored === planned || (/\bTRY\(/.test(planned) && bare(stored) === bare(planned))
 }

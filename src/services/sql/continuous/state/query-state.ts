@@ -1,10 +1,12 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { RecordToSend } from '../../../../client/producer.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import { type OffsetRange, rangeOf, readState } from '../../../state/read-state.ts'
 import { ensureStateTopic } from '../../../state/topics.ts'
 import { QueryError, resourcesOf } from '../contract.ts'
+import { topicMetadata } from '../input/topic-offsets.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
 
 interface StateUse {
@@ -15,6 +17,11 @@ interface StateUse {
 
 /** The compacted topic with the checkpoint of a query, and with the rows that it stores. */
 export class QueryState {
+  /** The topic has all of the state from this offset on. Earlier records may be deleted. */
+  wholeFrom = 0
+  /** Says what `readCheckpoint` has found to be lost, if the script accepts a loss of data. */
+  loss: string | undefined
+  #topicId: string | undefined
   readonly #client: KafkaClient
   readonly #topic: string
   /** The offsets of the records with rows that are not replaced or deleted. */
@@ -31,7 +38,7 @@ export class QueryState {
    */
   async readCheckpoint({ storesRows, failsOnDataLoss }: StateUse): Promise<Checkpoint | undefined> {
     const [client, topic] = [this.#client, this.#topic]
-    await ensureStateTopic(client, topic)
+    await this.#ensureTopic()
     // Up to the high watermark, since the markers of the last transaction may still be on their way.
     const range = await rangeOf(client, topic)
     let latest: Buffer | null = null
@@ -41,14 +48,31 @@ export class QueryState {
       else if (value === null) this.#live.delete(name)
       else this.#live.set(name, offset)
     }
-    // A checkpoint does not tell which records have its rows.
-    if (range.start > 0 && (latest === null || storesRows) && failsOnDataLoss) {
+    const checkpoint = latest === null ? undefined : decodeCheckpoint(latest, topic)
+    this.wholeFrom = checkpoint?.wholeFrom ?? 0
+    if (range.start > this.wholeFrom && (checkpoint === undefined || storesRows)) {
       const reason = `the records of ${topic} before offset ${range.start} were deleted`
-      const loss = latest === null ? 'its checkpoint' : 'rows of its open windows'
+      const lost = checkpoint === undefined ? 'its checkpoint' : 'stored rows and totals'
+      this.loss = `${reason}, so the query may have lost ${lost}`
       const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on, or reset the query"
-      throw new QueryError(`${reason}, so the query may have lost ${loss}. ${advice}`)
+      if (failsOnDataLoss) throw new QueryError(`${this.loss}. ${advice}`)
     }
-    return latest === null ? undefined : decodeCheckpoint(latest, topic)
+    return checkpoint
+  }
+
+  /** Resolves to true if the topic, or a part of the state in it, was deleted. */
+  async isDeleted(): Promise<boolean> {
+    const metadata = await topicMetadata(this.#client, this.#topic)
+    if (metadata?.topicId !== this.#topicId) return true
+    const question = { topic: this.#topic, partition: 0, time: OffsetTime.earliest }
+    const [start] = await listOffsets(this.#client, [question])
+    return (start?.offset ?? 0) > this.wholeFrom
+  }
+
+  /** Prepares the topic for a transaction that stores all of the state again. */
+  async renew(): Promise<void> {
+    await this.#ensureTopic()
+    this.wholeFrom = (await rangeOf(this.#client, this.#topic)).end
   }
 
   /** Yields the other records that `readCheckpoint` has found. */
@@ -64,6 +88,11 @@ export class QueryState {
 
   record(key: string, value: Buffer | null): RecordToSend {
     return { topic: this.#topic, partition: 0, key: Buffer.from(key), value }
+  }
+
+  async #ensureTopic(): Promise<void> {
+    await ensureStateTopic(this.#client, this.#topic)
+    this.#topicId = (await topicMetadata(this.#client, this.#topic))?.topicId
   }
 
   async *#records(range: OffsetRange): AsyncGenerator<ReceivedRecord> {

@@ -19,15 +19,24 @@ export class StoredLines {
   #unsaved: Buffer[] = []
   /** While restoring, the start of a line that goes on in the next record. */
   #partial: Buffer[] = []
+  #lacksStart = false
 
   /** `prefix` begins the keys of the records, and their number follows. */
   constructor(prefix: string) {
     this.#prefix = prefix
   }
 
-  /** Returns the lines that a record completes, if it is one of these. */
-  restore(key: string, value: Buffer): Buffer | undefined {
+  /**
+   * Returns the lines that a record completes, if it is one of these. With `mayLackStart`, the
+   * user has accepted a loss of data, and all records are skipped if the first one is missing.
+   */
+  restore(key: string, value: Buffer, mayLackStart: boolean): Buffer | undefined {
     if (!key.startsWith(this.#prefix)) return undefined
+    this.#lacksStart ||= mayLackStart && this.#records === 0 && key !== `${this.#prefix}0`
+    if (this.#lacksStart) {
+      this.#records = Number(key.slice(this.#prefix.length)) + 1
+      return undefined
+    }
     if (key !== this.#prefix + this.#records++) {
       throw new QueryError(
         'a part of the stored state is missing. Reset the query, or give it a new name',
@@ -46,9 +55,9 @@ export class StoredLines {
     else this.#unsaved.push(lines)
   }
 
-  /** The lines of `snapshot` have one character for each byte. */
-  async save(snapshot: () => Iterable<string>, store: Store): Promise<void> {
-    if (this.#roomBytes >= 0) {
+  /** The lines of `snapshot` have one character for each byte. `isWhole` forces a snapshot. */
+  async save(snapshot: () => Iterable<string>, store: Store, isWhole: boolean): Promise<void> {
+    if (this.#roomBytes >= 0 && !isWhole) {
       if (this.#unsaved.length === 0) return
       this.#roomBytes -= LEAST_RECORD_BYTES
       await this.#write(Buffer.concat(this.#unsaved.splice(0)), store)
@@ -57,6 +66,7 @@ export class StoredLines {
     const former = this.#records
     let [text, sizeBytes] = ['', 0]
     this.#records = 0
+    this.#unsaved = []
     for (const line of snapshot()) {
       text += line
       sizeBytes += line.length

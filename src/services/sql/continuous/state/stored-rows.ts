@@ -88,10 +88,10 @@ export class StoredRows {
     }
   }
 
-  /** Stores the changes. The table has no id from `nextId` on. */
-  async save(nextId: number, store: Store): Promise<void> {
+  /** Stores the changes, or all rows if `isWhole`. The table has no id from `nextId` on. */
+  async save(nextId: number, store: Store, isWhole: boolean): Promise<void> {
     const sparse = this.#chunks.filter(({ live, stored }) => live > 0 && live < stored * SPARSE)
-    for (const chunk of sparse.slice(0, MAX_REWRITES)) {
+    for (const chunk of isWhole ? this.#chunks : sparse.slice(0, MAX_REWRITES)) {
       for await (const { rows } of this.#rows(chunk.firstId, chunk.lastId, Infinity)) {
         await this.#store(chunk, rows, store)
       }

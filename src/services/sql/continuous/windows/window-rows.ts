@@ -106,8 +106,8 @@ export abstract class WindowRows {
     this.nextId = this.stored.nextId
   }
 
-  async save(store: Store): Promise<void> {
-    await this.stored?.save(this.nextId, store)
+  async save(store: Store, isWhole: boolean): Promise<void> {
+    await this.stored?.save(this.nextId, store, isWhole)
   }
 
   /** Defines the view. With `isSorted`, its order does not depend on the order of the fetches. */

@@ -1,14 +1,30 @@
 // Each query must end with the rows that DuckDB gives for the whole input at once. The input comes
 // in parts, and runs end between them and in their commits.
+//
+// A query costs about half a second, for the statements that plan it in each run and that move each
+// part through it. The number of records hardly counts. OTTLA_TEST_RUNS=n draws more scripts.
 import { expect, it, onTestFinished, vi } from 'vitest'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
+import type { RecordToSend } from '../../../../../src/client/producer.ts'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
-import { checkScript } from '../../../../../src/services/sql/continuous/runtime/check.ts'
+import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
 import { Workspace } from '../../../../../src/services/sql/continuous/workspace.ts'
 import { SeededRandom } from '../../../../sim/seeded-random.ts'
-import { clusterWith, printed, recordOf, recordsIn, started, store } from './with-query.ts'
+import {
+  clusterWith,
+  deleteState,
+  printed,
+  recordOf,
+  recordsIn,
+  started,
+  store,
+} from './with-query.ts'
 
 const SEED = Number(process.env['OTTLA_TEST_SEED'] ?? 1)
+const RUNS = Number(process.env['OTTLA_TEST_RUNS'] ?? 2)
+const STEPS = 200
+/** The rows from this id on are deleted in the end, so no result shows their volatile values. */
+const FIRST_DOOMED = 22
 const COLUMNS = 'id INT, k STRING, n INT, x DOUBLE, d DECIMAL(30, 2), ts TIMESTAMP'
 const TEXTS = [null, '', 'null', 'a', 'a\t"\n,', 'Zürich 🦦, a longer name']
 const WITHIN = "b.ts BETWEEN a.ts - INTERVAL '1' SECOND AND a.ts + INTERVAL '2' SECOND"
@@ -58,8 +74,7 @@ const QUERIES: Record<string, Query[]> = {
   ],
   'of change events': [...overAnyTable('events'), ['SELECT id, k FROM events WHERE n > 0', 1]],
   'of a table with a key': [
-    ...overAnyTable('keyed').slice(0, 3),
-    ['SELECT * FROM keyed', 1],
+    ['SELECT * EXCLUDE (lot, arrived, at_offset) FROM keyed', 1],
     ['SELECT l.id, r.k FROM keyed l LEFT JOIN keyed r ON l.n = r.id AND r.x > 0', 1],
     ['SELECT l.id, r.id FROM keyed l FULL JOIN events r ON l.x = r.n'],
     [
@@ -100,7 +115,52 @@ const QUERIES: Record<string, Query[]> = {
   ],
 }
 
-function inputOf(random: SeededRandom) {
+const VOLATILE = [
+  '(RAND() * 5)::INT',
+  'hash(UUID()) % 5',
+  'epoch_us(now()) % 5',
+  'epoch_us(CURRENT_TIMESTAMP) % 5',
+  '(SELECT epoch_us(PROCTIME()) % 5)',
+  'lot',
+  'arrived',
+  'at_offset % 5',
+]
+
+/** `v` is the column `n` of `t`, except that it is volatile in the doomed rows. */
+const withVolatile = (t: string, v: string): Query[] => [
+  [`SELECT COUNT(*), MAX(n) FROM ${t} WHERE ${v} > 1`],
+  [`SELECT id, k, ${v} AS v FROM ${t}`],
+  [`SELECT id, ${v} AS v FROM ${t} WHERE ${v} > 1`, 1],
+  [`SELECT if(id < ${FIRST_DOOMED}, id, 100 + ${v}) AS m, k FROM ${t}`, 1],
+  [`SELECT k, SUM(${v}), MIN(${v}) FROM ${t} GROUP BY k`, 1],
+  [`SELECT ${v} AS v, COUNT(*) FROM ${t} GROUP BY 1`, 1],
+  [`SELECT DISTINCT ${v} FROM ${t}`],
+  [`SELECT id, COUNT(*) FROM ${t} GROUP BY id HAVING id < ${FIRST_DOOMED} OR RAND() < 0.5`, 1],
+  [
+    `SELECT id, place FROM ${ranked(`(SELECT *, ${v} AS v FROM ${t})`, 'ORDER BY v, id')} WHERE place <= 2`,
+  ],
+  [`SELECT id FROM ${t} ORDER BY ${v}, id LIMIT 3`],
+  [`SELECT id, ${v} FROM ${ranked(t, 'PARTITION BY k ORDER BY id DESC')} WHERE place <= 2`],
+  [`SELECT id, m FROM ${t} LEFT JOIN (SELECT id AS m FROM keyed) r ON ${v} = m`],
+  [`SELECT id, m FROM ${t} JOIN (SELECT id AS m, k AS j FROM events) r ON k = j AND ${v} > m`],
+  [`SELECT id, m FROM (VALUES (1), (3)) AS r(m) RIGHT JOIN ${t} ON ${v} > m`],
+]
+
+/** Draws a query whose result is exact also under a time to live. */
+function drawnQuery(random: SeededRandom): Query {
+  const table = random.pick(['keyed', 'events', 'keyed_events'])
+  const v = `if(id < ${FIRST_DOOMED}, n, (${random.pick(VOLATILE)})::INT)`
+  if (random.oneIn(2)) return random.pick(withVolatile(table, v))
+  if (random.oneIn(4)) {
+    // The time to live does apply to DISTINCT of a stream, and to totals that a key replaces.
+    return [random.pick(overAnyTable('a').filter(([sql]) => !sql.startsWith('SELECT DISTINCT')))[0]]
+  }
+  const [sql, keys] = random.pick(overAnyTable('v'))
+  const view = `SELECT id, k, ${random.pick([v, 'n'])} AS n, x, d, ts FROM ${table}`
+  return [`WITH v AS (${view}) ${sql}`, keys]
+}
+
+function inputOf(random: SeededRandom, endsEmpty: boolean) {
   const rowOf = (id: number, ms: number) => ({
     id,
     k: random.pick(TEXTS),
@@ -109,24 +169,46 @@ function inputOf(random: SeededRandom) {
     d: `${random.pick(['', '-', '9007199254740993'])}${random.below(300) / 100}`,
     ts: new Date(Date.UTC(2024, 0) + ms).toISOString(),
   })
-  const [a, b, table] = [[] as object[], [] as object[], new Map<number, object>()]
-  const records = Array.from({ length: 300 }, (_, step) => {
+  const usual = random.pick([String, (id: number) => JSON.stringify({ id })])
+  const keyOf = (id: number) =>
+    random.pick([usual(id), usual(id), usual(id + 2), `order-${id}`, `{"id":${id},"shop":"a"}`])
+  const [a, b] = [[] as object[], [] as object[]]
+  const table = new Map<number, { row: object; key: string }>()
+  const event = (id: number, after?: object) => {
+    const before = table.get(id)?.row
+    const value = { before, after, op: !before ? 'c' : after ? 'u' : 'd' }
+    return ['events', 'keyed_events'].map((topic) => recordOf(topic, value, id % 2, usual(id)))
+  }
+  const tombstone = (key: string, partition: number) => {
+    const records = [recordOf('keyed', null, partition, key)]
+    for (const [id, written] of table) {
+      if (written.key !== key) continue
+      records.push(...event(id))
+      table.delete(id)
+    }
+    return records
+  }
+  const steps = Array.from({ length: STEPS }, (_, step): RecordToSend[] => {
     // The times of `a` differ, and those of `b` repeat. Both are out of order.
     a.push(rowOf(step, 500 * (step ^ 3)))
     b.push(rowOf(step, 500 * (step - random.below(4))))
-    const id = random.below(30)
-    const before = table.get(id)
-    const after = before && random.oneIn(4) ? undefined : rowOf(id, step)
-    if (after) table.set(id, after)
-    else table.delete(id)
-    return [
+    const streams = [
       recordOf('a', a[step], random.below(2)),
       recordOf('b', b[step], random.below(2)),
-      recordOf('events', { before, after, op: !before ? 'c' : after ? 'u' : 'd' }, id % 2),
-      recordOf('keyed', after ?? null, id % 2, JSON.stringify({ id })),
     ]
-  }).flat()
-  return { records, tables: { a, b, events: [...table.values()], keyed: [...table.values()] } }
+    const id = random.below(30)
+    const key = keyOf(id)
+    if (random.oneIn(3)) return [...streams, ...tombstone(key, id % 2)]
+    const row = rowOf(id, step)
+    const records = [...streams, ...event(id, row), recordOf('keyed', row, id % 2, key)]
+    table.set(id, { row, key })
+    return records
+  })
+  for (const [id, { key }] of table) {
+    if (endsEmpty || id >= FIRST_DOOMED) steps.at(-1)?.push(...tombstone(key, id % 2))
+  }
+  const rows = [...table.values()].map(({ row }) => row)
+  return { steps, tables: { a, b, events: rows, keyed: rows, keyed_events: rows } }
 }
 
 /** Applies the records of a target. */
@@ -145,74 +227,143 @@ async function tableIn(client: KafkaClient, topic: string, isKeyed: boolean): Pr
   return rows
 }
 
+/** Returns the result of each query over the final tables, and the number of its columns. */
+async function resultsOf(queries: readonly Query[], tables: Record<string, object[]>) {
+  const reference = await Workspace.open()
+  onTestFinished(() => reference.close())
+  await reference.run('CREATE MACRO rand() AS random(); CREATE MACRO proctime() AS now()')
+  for (const [name, rows] of Object.entries(tables)) {
+    const fields = `unnest(from_json($1, '["STRUCT(${COLUMNS})"]'), recursive := true)`
+    const more = name.length > 1 ? ', 0 AS lot, 0 AS arrived, 0 AS at_offset' : ''
+    await reference.database.run(`CREATE TABLE ${name} AS SELECT ${fields}${more}`, [
+      JSON.stringify(rows),
+    ])
+  }
+  const results: { rows: string[]; columnCount: number }[] = []
+  for (const [sql] of queries) {
+    const atOnce = sql.replace(
+      TUMBLE,
+      '(SELECT *, time_bucket($2, ts) AS window_start, window_start AS window_time FROM $1)',
+    )
+    const rows = await reference.database.rows(`SELECT COLUMNS(*)::VARCHAR FROM (${atOnce})`)
+    const columnCount = (rows[0] ?? (await reference.columnsOf(atOnce))).length
+    results.push({ rows: rows.map((row) => JSON.stringify(row)).sort(), columnCount })
+  }
+  return results
+}
+
+function tablesSql(mode: string): string {
+  const options = `WITH ('scan.bounded.mode' = '${mode}'`
+  const timed = `(${COLUMNS}, WATERMARK FOR ts AS ts - INTERVAL '2' SECOND) ${options})`
+  const volatile = `, lot AS (RAND() * 5)::INT, arrived AS epoch_us(now()) % 5, at_offset BIGINT METADATA FROM 'offset'`
+  const columns = COLUMNS + volatile
+  const keyed = `(${columns}, PRIMARY KEY (id) NOT ENFORCED) ${options}`
+  return `CREATE TABLE a ${timed}; CREATE TABLE b ${timed};
+    CREATE TABLE events (${columns}) ${options}, 'format' = 'debezium-json');
+    CREATE TABLE keyed ${keyed}); CREATE TABLE keyed_events ${keyed}, 'format' = 'debezium-json');`
+}
+
+/** What happens after a part of the input. A kill hits the commit of that part. */
+type Incident = 'nothing' | 'stop' | 'kill before' | 'kill after' | 'deleted state' | 'clock step'
+
+interface Scenario {
+  readonly queries: readonly Query[]
+  /** The number of steps in each part. The remaining steps come before a last, bounded run. */
+  readonly parts: readonly (readonly [count: number, Incident])[]
+  readonly hasTtl?: boolean
+  readonly endsEmpty?: boolean
+}
+
+async function compare(random: SeededRandom, scenario: Scenario): Promise<void> {
+  const { queries, parts, hasTtl = false, endsEmpty = false } = scenario
+  const { steps, tables } = inputOf(random, endsEmpty)
+  const results = await resultsOf(queries, tables)
+  const statements = queries.map(([sql, keys], index) => {
+    const names = Array.from({ length: results[index]!.columnCount }, (_, at) => `c${at}`)
+    const end = keys
+      ? `, PRIMARY KEY (${names.slice(0, keys)}) NOT ENFORCED)`
+      : ") WITH ('format' = 'debezium-json')"
+    return `CREATE TABLE out${index} (${names.map((name) => `${name} STRING`)}${end}; INSERT INTO out${index} ${sql};`
+  })
+  const text = statements.join('\n')
+  const script = (mode: string) =>
+    `SET 'table.exec.state.ttl' = '${Number(hasTtl)} min';
+    ${tablesSql(mode)}\n${text}`
+  const client = await clusterWith({ a: 2, b: 2, events: 2, keyed: 2, keyed_events: 2 })
+  const { clock } = client.world
+  const [now, { commit }] = [clock.now.bind(clock), TransactionalProducer.prototype]
+  const commits = vi.spyOn(TransactionalProducer.prototype, 'commit')
+  let aheadMs = 0
+  if (hasTtl) vi.spyOn(clock, 'now').mockImplementation(() => now() + aheadMs)
+  onTestFinished(() => void vi.restoreAllMocks())
+
+  let run: ReturnType<typeof started> | undefined
+  let sent = 0
+  for (const [count, incident] of parts) {
+    run ??= started(client, script('unbounded'))
+    await run.until(({ read }) => read === sent)
+    if (incident.startsWith('kill')) {
+      commits.mockRejectedValue(new Error('killed'))
+      commits.mockImplementationOnce(async function (this: unknown) {
+        if (incident === 'kill after') await commit.call(this)
+        throw new Error('killed')
+      })
+    }
+    const records = steps.splice(0, count).flat()
+    await store(client, records)
+    sent += records.filter(({ topic }) =>
+      new RegExp(`(FROM|JOIN|TABLE|,) ${topic}\\b(?!\\.)`).test(text),
+    ).length
+    if (incident.startsWith('kill')) await expect(run.done).rejects.toThrow('killed')
+    else await run.until(({ read }) => read === sent)
+    commits.mockReset()
+    if (incident === 'deleted state') {
+      await deleteState(client, random.pick(['records', 'topic']))
+      // A query that is killed before it has stored its state again has lost that for good.
+      await expect.poll(() => recordsIn(client, resourcesOf('test').stateTopic)).not.toEqual([])
+    }
+    if (incident === 'stop') await run.stop()
+    if (/stop|kill/.test(incident)) run = undefined
+    if (incident === 'clock step') aheadMs += random.pick([40_000, 70_000])
+  }
+  await run?.stop()
+  aheadMs += 70_000
+  await store(client, steps.flat())
+  const { status } = await printed(client, script('latest-offset'))
+  expect(status).toMatchObject({ late: 0, unreadable: 0 })
+  for (const [index, [sql, keys]] of queries.entries()) {
+    const rows = await tableIn(client, `out${index}`, keys !== undefined)
+    expect.soft(rows.sort(), sql).toEqual(results[index]?.rows)
+  }
+}
+
 it.each(Object.entries(QUERIES))(
   'queries %s end as if they ran once',
   { timeout: 180_000 },
-  async (_, queries) => {
-    const { records, tables } = inputOf(new SeededRandom(SEED))
-    const reference = await Workspace.open()
-    onTestFinished(() => reference.close())
-    for (const [name, rows] of Object.entries(tables)) {
-      const select = `SELECT unnest(from_json($1, '["STRUCT(${COLUMNS})"]'), recursive := true)`
-      await reference.database.run(`CREATE TABLE ${name} AS ${select}`, [JSON.stringify(rows)])
-    }
-    const expected: string[][] = []
-    let statements = ''
-    for (const [index, [sql, keys]] of queries.entries()) {
-      const atOnce = sql.replace(
-        TUMBLE,
-        '(SELECT *, time_bucket($2, ts) AS window_start, window_start AS window_time FROM $1)',
-      )
-      const rows = await reference.database.rows(`SELECT COLUMNS(*)::VARCHAR FROM (${atOnce})`)
-      expected.push(rows.map((row) => JSON.stringify(row)))
-      const names = rows[0]!.map((_, at) => `c${at}`)
-      const end = keys
-        ? `, PRIMARY KEY (${names.slice(0, keys)}) NOT ENFORCED)`
-        : ") WITH ('format' = 'debezium-json')"
-      statements += `CREATE TABLE out${index} (${names.map((name) => `${name} STRING`)}${end}; INSERT INTO out${index} ${sql};\n`
-    }
-    const script = (mode: string) => {
-      const options = `WITH ('scan.bounded.mode' = '${mode}'`
-      const timed = `(${COLUMNS}, WATERMARK FOR ts AS ts - INTERVAL '2' SECOND) ${options})`
-      return `CREATE TABLE a ${timed}; CREATE TABLE b ${timed};
-      CREATE TABLE events (${COLUMNS}) ${options}, 'format' = 'debezium-json');
-      CREATE TABLE keyed (${COLUMNS}, PRIMARY KEY (id) NOT ENFORCED) ${options});\n${statements}`
-    }
+  (name, queries) => {
+    // The first part leads to a snapshot, and the second to a log after it.
+    const kill = (SEED + name.length) % 2 === 0 ? 'kill before' : 'kill after'
+    return compare(new SeededRandom(SEED), {
+      queries,
+      parts: [
+        [120, 'nothing'],
+        [10, kill],
+      ],
+    })
+  },
+)
 
-    const client = await clusterWith({ a: 2, b: 2, events: 2, keyed: 2 })
-    const { reads } = await checkScript(script('unbounded'))
-    const { commit } = TransactionalProducer.prototype
-    let steps = 0
-    const sendUpTo = async (end: number) => {
-      await store(client, records.slice(4 * steps, 4 * end))
-      steps = end
-    }
-    for (const isCommitted of [false, true]) {
-      const run = started(client, script('unbounded'))
-      // The first part leads to a snapshot, and the second to a log after it.
-      for (const count of [100, 10]) {
-        await sendUpTo(steps + count)
-        await run.until(({ read }) => read === steps * reads.length)
-      }
-      const commits = vi
-        .spyOn(TransactionalProducer.prototype, 'commit')
-        .mockRejectedValue(new Error('killed'))
-      onTestFinished(() => commits.mockRestore())
-      commits.mockImplementationOnce(async function (this: unknown) {
-        if (isCommitted) await commit.call(this)
-        throw new Error('killed')
-      })
-      await sendUpTo(steps + 20)
-      await expect(run.done).rejects.toThrow('killed')
-      commits.mockRestore()
-    }
-    await sendUpTo(300)
-    const { status } = await printed(client, script('latest-offset'))
-    expect(status).toMatchObject({ late: 0, unreadable: 0 })
-    for (const [index, [sql, keys]] of queries.entries()) {
-      expect
-        .soft((await tableIn(client, `out${index}`, keys !== undefined)).sort(), sql)
-        .toEqual(expected[index]?.sort())
-    }
+it.each(Array.from({ length: RUNS }, (_, run) => 1000 * SEED + run))(
+  'drawn queries end as if they ran once, with the seed %i',
+  { timeout: 180_000 },
+  (seed) => {
+    const random = new SeededRandom(seed)
+    const incidents = ['stop', 'kill before', 'kill after', 'deleted state', 'clock step'] as const
+    return compare(random, {
+      queries: Array.from({ length: 5 }, () => drawnQuery(random)),
+      parts: [100, 10].map((most) => [random.between(most / 2, most), random.pick(incidents)]),
+      hasTtl: seed % 2 === 0,
+      endsEmpty: random.oneIn(4),
+    })
   },
 )

@@ -1,11 +1,15 @@
-import { onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
+import { alterConfigs, ResourceType } from '../../../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
 import { Producer, type RecordToSend } from '../../../../../src/client/producer.ts'
 import type { ReceivedRecord } from '../../../../../src/client/received-records.ts'
+import { deleteRecords } from '../../../../../src/client/records-deletion.ts'
+import { deleteTopics } from '../../../../../src/client/topics.ts'
 import { startBroker } from '../../../../../src/embed/index.ts'
-import type {
-  QueryStatus,
-  RunOptions,
+import {
+  type QueryStatus,
+  type RunOptions,
+  resourcesOf,
 } from '../../../../../src/services/sql/continuous/contract.ts'
 import { Batch } from '../../../../../src/services/sql/continuous/input/batch.ts'
 import { Feed } from '../../../../../src/services/sql/continuous/input/feed.ts'
@@ -15,6 +19,7 @@ import {
   topicMetadata,
 } from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
 import { runScript } from '../../../../../src/services/sql/continuous/runtime/run.ts'
+import { rangeOf } from '../../../../../src/services/state/read-state.ts'
 import { clientOf } from '../../../client/with-client.ts'
 
 export const BOUNDED = "WITH ('scan.bounded.mode' = 'latest-offset')"
@@ -58,6 +63,16 @@ export async function recordsIn(client: KafkaClient, topic: string): Promise<Rec
     records.push(...new Batch(feeds, 2 ** 20, true).records)
   }
   return records
+}
+
+/** Deletes from the state of the query `test` the records before an offset, or the whole topic. */
+export async function deleteState(client: KafkaClient, what: 'records' | 'topic', offset = -1) {
+  const topic = resourcesOf('test').stateTopic
+  if (what === 'topic') return deleteTopics(client, [topic])
+  const policy = { name: 'cleanup.policy', operation: 'set', value: 'compact,delete' } as const
+  await alterConfigs(client, { type: ResourceType.topic, name: topic }, [policy])
+  await deleteRecords(client, [{ topic, partition: 0, offset }])
+  expect((await rangeOf(client, topic)).start).toBeGreaterThan(0)
 }
 
 export async function rowsIn(client: KafkaClient, topic: string): Promise<unknown[]> {

@@ -1,0 +1,45 @@
+// A volatile expression, such as now() or UUID(), has another value each time it is computed. A row
+// that is taken back would then differ from the row that was given, or pass other conditions.
+import { foldName } from '../../engine/quoting.ts'
+import { nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { columnOf, type Scope } from './relation.ts'
+import { expressionsOf } from './select.ts'
+import { argumentsOf } from './trees.ts'
+
+const RANDOM = /^((flink_)?rand|random|uuid(v[47])?|gen_random_uuid)$/
+const CLOCK =
+  /^(now|today|ago|(get_)?current_(local)?(date|time|timestamp)|transaction_timestamp|flink_(proctime|watermark_of))$/
+/** DuckDB parses these keywords as names of columns. */
+const CLOCK_KEYWORD = /^(current_(date|time|timestamp)|localtime(stamp)?)$/
+/** These functions read the clock if they have exactly this number of arguments. */
+const CLOCK_WITH_ARGUMENTS = new Map(Object.entries({ age: 1, flink_unix_timestamp: 0 }))
+
+export function isRandomFunction(name: string): boolean {
+  return RANDOM.test(name)
+}
+
+export function hasVolatile(tree: unknown, scope: Scope): boolean {
+  return nodesIn(tree).some((node) => isVolatileCall(node, scope))
+}
+
+/** Returns the outermost volatile calls in some clauses. A subquery with one counts as a call. */
+export function volatileCallsIn(clauses: SyntaxNode, scope: Scope): SyntaxNode[] {
+  const calls = expressionsOf(clauses).filter(
+    (node) => isVolatileCall(node, scope) || hasVolatile(node['subquery'], scope),
+  )
+  const inner = new Set(calls.flatMap(expressionsOf))
+  return calls.filter((call) => !inner.has(call))
+}
+
+function isVolatileCall(node: SyntaxNode, scope: Scope): boolean {
+  if (node['class'] === 'COLUMN_REF') {
+    const name = foldName(textsOf(node, 'column_names').join('.'))
+    return CLOCK_KEYWORD.test(name) && columnOf(scope, node) === undefined
+  }
+  const name = foldName(String(node['function_name']))
+  return (
+    RANDOM.test(name) ||
+    CLOCK.test(name) ||
+    CLOCK_WITH_ARGUMENTS.get(name) === argumentsOf(node).length
+  )
+}
