@@ -14,6 +14,10 @@ import {
   type TopicRows,
 } from './topic-rows.ts'
 
+type Column = readonly [expression: string, name: string]
+
+/** A column that was not stored still exists, so that DuckDB can suggest it in errors. */
+const UNREAD = `error('Ottla has not read this column')`
 /** The last millisecond that DuckDB has. */
 const MAX_TIMESTAMP_MS = 9_223_372_036_854_774n
 const MAX_FIELD_NOTICES = 10
@@ -58,62 +62,96 @@ export class TopicColumns {
     return [...RECORD_COLUMNS, ...this.#names.values()].some((each) => foldName(each) === name)
   }
 
-  /** Columns that were not stored are there for the suggestions in errors. */
+  /** Returns the query that gives the topic's columns from `table`, which has the stored rows. */
   select(table: string): string {
-    const { scanner, lists, hasBinaryKey } = this.#rows
-    const unread = `error('Ottla has not read this column')`
-    const indexes = new Map(scanner.copied.map((field, index) => [field, index]))
-    const fields = [...scanner.root.fields.values()].map((field) => {
+    const columns = [...this.#fieldColumns(), ...this.#valueColumn(), ...this.#recordColumns()]
+    const list = columns.map(([expression, name]) => `${expression} AS ${quoteName(name)}`)
+    return `SELECT ${list.join(', ')} FROM ${this.#withParsedFields(table)}`
+  }
+
+  /** Returns remarks on what a user would not expect of the result. */
+  notices(topic: string): string[] {
+    return [
+      ...this.#noticesOfValues(),
+      ...this.#noticesOfConnect(),
+      ...counted(
+        this.#rows.repeatedHeaders,
+        'a header more than once',
+        'the column headers has the last',
+      ),
+      ...this.#noticesOfFields(),
+    ].map((notice) => `${topic}: ${notice}`)
+  }
+
+  #fieldColumns(): Column[] {
+    const { root, copied } = this.#rows.scanner
+    const indexes = new Map(copied.map((field, index) => [field, index]))
+    return [...root.fields.values()].map((field) => {
       const index = indexes.get(field)
       const stored = field.shape.hasOnlyNulls ? 'NULL' : `parsed."${index}"`
-      return [index === undefined ? unread : stored, this.#names.get(field) ?? ''] as const
+      return [index === undefined ? UNREAD : stored, this.#names.get(field) ?? '']
     })
-    const ofRecord = {
+  }
+
+  #valueColumn(): Column[] {
+    return this.#hasValue ? [[this.#value, this.#valueName]] : []
+  }
+
+  #recordColumns(): Column[] {
+    const { lists, hasBinaryKey } = this.#rows
+    const expressions = {
       key: bytesOf('"key"', hasBinaryKey),
       partition: '"partition"',
       offset: '"offset"',
       timestamp: `CASE WHEN "timestamp" BETWEEN 0 AND ${MAX_TIMESTAMP_MS} THEN make_timestamptz(1000 * "timestamp") END`,
       headers: fromJson(`'{' || "headers" || '}'`, 'MAP(VARCHAR, VARCHAR)'),
     }
-    const columns = [
-      ...fields,
-      ...(this.#hasValue ? [[this.#value, this.#valueName] as const] : []),
-      ...RECORD_COLUMNS.map((name) => [lists.has(name) ? ofRecord[name] : unread, name] as const),
-    ].map(([expression, name]) => `${expression} AS ${quoteName(name)}`)
-    const members = scanner.copied.map(({ shape }, index) => `"${index}" ${shape.sqlType}`)
-    const parsed = fromJson(`'{"":0' || "fields" || '}'`, `STRUCT(${members})`)
-    const source = members.length === 0 ? table : `(SELECT *, ${parsed} AS parsed FROM ${table})`
-    return `SELECT ${columns.join(', ')} FROM ${source}`
+    return RECORD_COLUMNS.map((name) => [lists.has(name) ? expressions[name] : UNREAD, name])
   }
 
-  /** What a user would not expect of the result. */
-  notices(topic: string): string[] {
-    const { scanner, objects, others, notJson, undecoded, repeatedHeaders } = this.#rows
-    const { hasEnvelope, standIns, unsent, payloads, lists } = this.#rows
-    const inHeader = `headers['${COLUMNS_HEADER}'] names the fields`
-    const value = `the column ${this.#valueName}`
-    const said = ({ count, first }: RecordCount, what: string, effect: string) => {
-      const records = count === 1 ? '1 record has' : `${count} records have`
-      return count === 0 ? [] : [`${records} ${what} (first at ${first}); ${effect}`]
-    }
-    const withoutFields = `the fields are NULL there, and ${value} has it`
-    const isWide = scanner.hasTooManyFields && this.#needs.needsAll
+  /** Adds the struct `parsed` to the stored rows, with each copied field under its index. */
+  #withParsedFields(table: string): string {
+    const members = this.#rows.scanner.copied.map(({ shape }, at) => `"${at}" ${shape.sqlType}`)
+    if (members.length === 0) return table
+    const parsed = fromJson(`'{"":0' || "fields" || '}'`, `STRUCT(${members})`)
+    return `(SELECT *, ${parsed} AS parsed FROM ${table})`
+  }
+
+  /** Values without fields are only worth a notice if they are broken, or others have fields. */
+  #noticesOfValues(): string[] {
+    const { objects, others, notJson, undecoded } = this.#rows
+    const effect = `the fields are NULL there, and the column ${this.#valueName} has it`
+    const broken = counted(undecoded, 'a value that cannot be decoded', effect)
+    if (objects === 0) return broken
     return [
-      ...said(undecoded, 'a value that cannot be decoded', withoutFields),
-      ...(objects > 0 ? said(notJson, 'a value that is not JSON', withoutFields) : []),
-      ...(objects > 0 ? said(others, 'a value that is not an object', withoutFields) : []),
-      ...(hasEnvelope && this.#needs.needsAll ? [ENVELOPE] : []),
-      ...[...(payloads?.textDecimals ?? [])]
-        .filter((name) => this.#needs.names.has(foldName(name)))
-        .map((name) => `the field ${JSON.stringify(name)} ${TEXT_DECIMAL}`),
-      ...(scanner.copied.length > 0 || lists.has('value')
-        ? said(standIns, 'a default or placeholder in place of a value', inHeader)
+      ...broken,
+      ...counted(notJson, 'a value that is not JSON', effect),
+      ...counted(others, 'a value that is not an object', effect),
+    ]
+  }
+
+  #noticesOfConnect(): string[] {
+    const { scanner, hasEnvelope, standIns, unsent, payloads, lists } = this.#rows
+    const { needsAll, names } = this.#needs
+    const effect = `headers['${COLUMNS_HEADER}'] names the fields`
+    const decimals = [...(payloads?.textDecimals ?? [])].filter((name) => names.has(foldName(name)))
+    const readsValues = scanner.copied.length > 0 || lists.has('value')
+    return [
+      ...(hasEnvelope && needsAll ? [ENVELOPE] : []),
+      ...decimals.map((name) => `the field ${JSON.stringify(name)} ${TEXT_DECIMAL}`),
+      ...(readsValues
+        ? counted(standIns, 'a default or placeholder in place of a value', effect)
         : []),
-      ...said(unsent, 'NULL for a value that the source could not send', inHeader),
-      ...said(repeatedHeaders, 'a header more than once', 'the column headers has the last'),
-      ...(isWide ? [`only ${MAX_COLUMNS} fields are columns, unless named; ${value} has all`] : []),
-      ...scanner.copied.flatMap((field) => this.#noticesOf(field)).slice(0, MAX_FIELD_NOTICES),
-    ].map((notice) => `${topic}: ${notice}`)
+      ...counted(unsent, 'NULL for a value that the source could not send', effect),
+    ]
+  }
+
+  #noticesOfFields(): string[] {
+    const { copied, hasTooManyFields } = this.#rows.scanner
+    const notices = copied.flatMap((field) => this.#noticesOf(field)).slice(0, MAX_FIELD_NOTICES)
+    if (!hasTooManyFields || !this.#needs.needsAll) return notices
+    const limit = `only ${MAX_COLUMNS} fields are columns, unless named`
+    return [`${limit}; the column ${this.#valueName} has all`, ...notices]
   }
 
   #noticesOf(field: Field): string[] {
@@ -144,6 +182,12 @@ export class TopicColumns {
     if (notJson.count + undecoded.count > 0 || objects + others.count === 0) return whole
     return objects > 0 ? `(${whole})::JSON` : fromJson(whole, scanner.root.sqlType)
   }
+}
+
+/** Returns a notice that says how many records have `what`, unless none has. */
+function counted({ count, first }: RecordCount, what: string, effect: string): string[] {
+  const records = count === 1 ? '1 record has' : `${count} records have`
+  return count === 0 ? [] : [`${records} ${what} (first at ${first}); ${effect}`]
 }
 
 function fromJson(json: string, type: string): string {
