@@ -1,6 +1,7 @@
 import { pause, within } from '../env/pause.ts'
 import { type Fetched, type FetchedPartition, type FetchPosition, fetchFrom } from './fetcher.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
+import { LeaderFetches } from './leader-fetches.ts'
 import { Leaders } from './leaders.ts'
 import type { IsolationLevel } from './offsets.ts'
 import { PackedRecords } from './packed-records.ts'
@@ -71,8 +72,7 @@ export class Reader {
   readonly #fork: KafkaClient | undefined
   readonly #options: ReaderOptions
   readonly #positions = new Map<string, Tracked>()
-  /** Fetches in flight, by leader. */
-  readonly #fetches = new Map<number, Promise<void>>()
+  readonly #fetches = new LeaderFetches()
   #received: (readonly ReceivedRecord[] | PackedRecords)[] = []
   #leaders: Leaders | undefined
   #failure: Error | undefined
@@ -159,8 +159,7 @@ export class Reader {
 
   /** Resolves when a fetch has completed, or after `timeoutMs`. */
   #oneFetch(timeoutMs: number): Promise<void> {
-    const first = Promise.race(this.#fetches.values())
-    return within(this.#client.world.clock, timeoutMs, first, () => undefined)
+    return within(this.#client.world.clock, timeoutMs, this.#fetches.first(), () => undefined)
   }
 
   async #fetchMore(): Promise<void> {
@@ -175,17 +174,11 @@ export class Reader {
       await this.#failed(error)
       return
     }
-    for (const [leader, led] of byLeader) {
-      if (this.#fetches.has(leader)) continue
-      const fetch: Promise<void> = this.#fetch(leader, led)
-        .catch((error: unknown) =>
-          assignment === this.#assignment ? this.#failed(error) : undefined,
-        )
-        .then(() => {
-          if (this.#fetches.get(leader) === fetch) this.#fetches.delete(leader)
-        })
-      this.#fetches.set(leader, fetch)
-    }
+    this.#fetches.start(byLeader, (leader, led) =>
+      this.#fetch(leader, led).catch((error: unknown) =>
+        assignment === this.#assignment ? this.#failed(error) : undefined,
+      ),
+    )
   }
 
   /** Resolves to undefined if the reader was closed or got another assignment meanwhile. */

@@ -101,3 +101,15 @@ it('one file says what a secret is, and what is shown in its place', () => {
   const ownRule = /['`/]\[hidden\]|[/(|](password|secret|pwd)\|(password|secret|token|jaas)/
   expect(filesWith(ownRule)).toEqual(['src/base/secrets.ts'])
 })
+
+it('the client and SQL fetch ahead from each leader only through LeaderFetches', () => {
+  const others = [...sourcesBelow('src/client'), ...sourcesBelow('src/services/sql')]
+    .map(({ path, text }) => ({ path, code: withoutComments(text) }))
+    .filter(({ code }) => /\bfetchFrom\(/.test(code) && !code.includes('new LeaderFetches()'))
+  expect(others.map(({ path }) => path).sort()).toEqual([
+    // It fetches from one leader at a time, and nothing ahead.
+    'src/client/fetcher.ts',
+    // Its long polls only wake other readers.
+    'src/client/topic-watch.ts',
+  ])
+})

@@ -3,6 +3,7 @@ import { getOrMake } from '../../../../base/get-or-make.ts'
 import { BrokerError } from '../../../../client/broker-error.ts'
 import { fetchFrom } from '../../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { LeaderFetches } from '../../../../client/leader-fetches.ts'
 import { Leaders } from '../../../../client/leaders.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
 import { pause, within } from '../../../../env/pause.ts'
@@ -35,7 +36,7 @@ export class Fetcher {
   readonly #options: FetcherOptions
   readonly #feeds: Feed[] = []
   readonly #fetching = new Set<Feed>()
-  readonly #busy = new Set<number>()
+  readonly #fetches = new LeaderFetches()
   /** By topic, as first seen. */
   readonly #topicIds = new Map<string, string>()
   #leaders: Leaders | undefined
@@ -92,15 +93,22 @@ export class Fetcher {
       return
     }
     if (this.queuedBytes >= this.#options.maxBytes) return
-    for (const [leader, feeds] of this.#byLeader(this.#leaders)) {
-      const wanted = feeds.filter(
-        (feed) =>
-          !feed.isPaused && feed.queuedBytes < this.#partitionBytes && !this.#fetching.has(feed),
-      )
-      if (this.#busy.has(leader) || wanted.length === 0) continue
-      // A long poll would keep those waiting that are left out now.
-      void this.#fetch(leader, wanted, wanted.length < feeds.length ? 0 : this.#options.maxWaitMs)
-    }
+    this.#fetches.start(
+      this.#byLeader(this.#leaders),
+      (leader, feeds) => {
+        const wanted = feeds.filter(
+          (feed) =>
+            !feed.isPaused && feed.queuedBytes < this.#partitionBytes && !this.#fetching.has(feed),
+        )
+        // A long poll would keep those waiting that are left out now.
+        const maxWaitMs = wanted.length < feeds.length ? 0 : this.#options.maxWaitMs
+        return wanted.length === 0 ? undefined : this.#fetch(leader, wanted, maxWaitMs)
+      },
+      () => {
+        this.fetchMore()
+        this.#wake()
+      },
+    )
   }
 
   close(): void {
@@ -146,7 +154,6 @@ export class Fetcher {
   }
 
   async #fetch(leader: number, feeds: readonly Feed[], maxWaitMs: number): Promise<void> {
-    this.#busy.add(leader)
     for (const feed of feeds) this.#fetching.add(feed)
     const before = offsetSum(feeds)
     try {
@@ -158,10 +165,7 @@ export class Fetcher {
     } catch (error) {
       await this.#failed(error)
     }
-    this.#busy.delete(leader)
     for (const feed of feeds) this.#fetching.delete(feed)
-    this.fetchMore()
-    this.#wake()
   }
 
   async #exchange(leader: number, feeds: readonly Feed[], maxWaitMs: number): Promise<void> {
