@@ -193,3 +193,12 @@ it('each function that is translated has a case in the suite with Flink', () => 
   const names = [FUNCTIONS, TIME_FUNCTIONS, AGGREGATES].flatMap((rules) => [...rules.keys()])
   expect(names.filter((name) => !new RegExp(`\\b${name}\\(`).test(all))).toEqual([])
 })
+
+it.each([
+  ['RANGE INTERVAL 90 SECOND PRECEDING', "RANGE INTERVAL '90' SECOND PRECEDING"],
+  ['ROWS BETWEEN 2 PRECEDING AND CURRENT ROW', 'ROWS BETWEEN 2 PRECEDING AND CURRENT ROW'],
+])('writes the frame %s for Flink', (frame, expected) => {
+  expect(translated(`SELECT MAX(v) OVER (ORDER BY ts ${frame}) FROM t`)).toContain(
+    `ts ${expected})`,
+  )
+})

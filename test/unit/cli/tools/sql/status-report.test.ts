@@ -48,3 +48,14 @@ it('a terminal gets one line, and above it the partition that holds windows open
     '\r\x1b[K1,200 read, 0 written, lag 0',
   ])
 })
+
+it('a run that ends within the pause still shows its last warning, once', () => {
+  const { texts, report } = reportOn(false)
+  report.show({ ...READY, warning: 'first' })
+  report.show({ ...READY, warning: 'second' })
+  report.end({ ...READY, warning: 'second' })
+  expect(texts.filter((text) => text.startsWith('warning'))).toEqual([
+    'warning: first',
+    'warning: second',
+  ])
+})

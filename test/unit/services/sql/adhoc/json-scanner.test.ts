@@ -45,6 +45,15 @@ it.each(['"\\ud800"', '"\\udc00\\ud800"', '"\xff"', '['.repeat(100_000)])(
   },
 )
 
+it.each([
+  ['"\\u00e4\\u00C4\\ud83e\\udda6"', 'other'],
+  ['"\\x00e4"', undefined],
+  ['"\\u00g4"', undefined],
+])('checks the escapes in %s', (text, kind) => {
+  const scanner = new JsonScanner({ needsAll: true, isNamed: () => true }, new ByteList())
+  expect(scanner.scan(Buffer.from(text))).toBe(kind)
+})
+
 it('writes the dates of the calendar', () => {
   const days = Array.from({ length: 3_000 }, (_, at) => at * 1_009 - 700_000)
   expect(days.map(dateText)).toEqual(

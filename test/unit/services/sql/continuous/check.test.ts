@@ -41,6 +41,9 @@ it.each([
   ['SELECT a.k FROM t a ▸JOIN t b ON a.ts > b.ts', 'a join of streams'],
   ['SELECT 1 FROM t a LEFT JOIN t b ON a.ts = b.ts AND ▸a.n < b.n', 'an outer join'],
   ['SELECT 1 FROM c a ▸JOIN c FOR SYSTEM_TIME AS OF PROCTIME() b ON a.k = b.k', 'cannot look up'],
+  ['SELECT k FROM t a ▸JOIN t b USING (k)', 'join with ON'],
+  ['SELECT 1 FROM t a ▸ASOF JOIN t b ON a.k = b.k AND a.n > b.n', 'join with ON'],
+  ['SELECT 1 FROM c ▸ASOF JOIN t ON c.k > t.k', 'Put the stream first'],
   ['SELECT k FROM t WHERE n > ▸(SELECT n FROM t)', 'a subquery'],
   ['SELECT c.k FROM c ▸LEFT JOIN t ON t.k = c.k', 'take rows back'],
   [`SELECT 1 FROM ${TUMBLE} GROUP BY ROLLUP (▸window_end, k)`, 'ROLLUP'],
@@ -102,6 +105,14 @@ it.each([
   ['SELECT * FROM ▸duckdb_tables()', /cannot read from duckdb_tables/],
   [`${TABLES}SELECT * FROM ▸__ottla_0`, /reserved/],
 ])('gives line and column: %s', expectRefusal)
+
+it.each(['c JOIN t ON c.k = t.k', 'c RIGHT JOIN t ON c.k = t.k', 't ASOF JOIN c ON t.k > c.k'])(
+  'a stream can look up a table in %s',
+  async (join) => {
+    const { reads } = await checkScript(`${TABLES}SELECT n FROM ${join}`)
+    expect(reads).toEqual(['t', 'customers'])
+  },
+)
 
 it.each([
   [true, 'CREATE TABLE t (ts TIMESTAMP(3), WATERMARK FOR ts AS ts)'],

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { TransactionalProducer } from '../../../../../src/client/transactional-producer.ts'
+import { Fetcher } from '../../../../../src/services/sql/continuous/input/fetcher.ts'
 import { checkScript } from '../../../../../src/services/sql/continuous/runtime/check.ts'
 import { BOUNDED, clusterWith, printed, recordOf, rowsIn, send, started } from './with-query.ts'
 
@@ -67,6 +68,25 @@ it('a record is joined with what was written to the table before it', async () =
   await send(client, 'names', [{ n: 1 }])
   await send(client, 'events', [{ n: 1 }])
   expect(await run.until(({ read }) => read === 1)).toMatchObject({ written: 1 })
+})
+
+it('a join with a table keeps the order of the stream', async () => {
+  const client = await clusterWith({ events: 1 })
+  const events = [2, 1, 3, 1, 2].map((n) => ({ n }))
+  await send(client, 'events', events)
+  const { rows } = await printed(
+    client,
+    `CREATE TABLE events (n INT) ${BOUNDED}; SELECT n FROM events LEFT JOIN (VALUES (1)) AS v(m) ON n = m`,
+  )
+  expect(rows).toEqual(events)
+})
+
+it('a query closes its fetcher when it ends', async () => {
+  const closes = vi.spyOn(Fetcher.prototype, 'close')
+  const adds = vi.spyOn(Fetcher.prototype, 'add')
+  onTestFinished(() => void vi.restoreAllMocks())
+  await printed(await clusterWith({ events: 1 }), COPY)
+  expect(new Set(closes.mock.contexts)).toEqual(new Set(adds.mock.contexts))
 })
 
 it('a step that takes longer than its limit fails the query', async () => {

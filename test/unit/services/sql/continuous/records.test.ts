@@ -146,3 +146,14 @@ it("expressions have Flink's meaning", async () => {
   const named = Object.values(cases).map((value, index) => [`EXPR$${index}`, value])
   expect(rows).toEqual([Object.fromEntries(named)])
 })
+
+it('the format raw reads the whole value as one column', async () => {
+  const client = await clusterWith({ t: 1 })
+  await send(client, 't', [Buffer.of(0, 0, 1, 2), Buffer.of(1)])
+  const { rows, status } = await printed(
+    client,
+    `CREATE TABLE t (n INT) ${BOUNDED.replace(')', ", 'format' = 'raw')")}; SELECT n FROM t`,
+  )
+  expect(rows).toEqual([{ n: 258 }])
+  expect(status.lastUnreadable).toMatch('does not fit its column')
+})
