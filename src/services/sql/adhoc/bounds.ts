@@ -1,4 +1,4 @@
-/** Encloses all records of a partition that a condition may accept. Both ends are inclusive. */
+/** The offsets and times of all records that a condition may accept. Both ends are inclusive. */
 export interface Bounds {
   readonly fromOffset: number
   readonly toOffset: number
@@ -6,9 +6,7 @@ export interface Bounds {
   readonly toMs: number
 }
 
-/**
- * Returns the bounds for a partition, or undefined if the condition accepts none of its records.
- */
+/** Returns a partition's bounds, or undefined if the condition accepts none of its records. */
 export type Pruning = (partition: number) => Bounds | undefined
 
 export const UNBOUNDED: Bounds = {
@@ -20,7 +18,7 @@ export const UNBOUNDED: Bounds = {
 
 export const EVERYTHING: Pruning = () => UNBOUNDED
 
-/** For AND. */
+/** Combines the prunings of conditions that are joined by AND. */
 export function allOf(parts: readonly Pruning[]): Pruning {
   const limiting = parts.filter((part) => part !== EVERYTHING)
   if (limiting.length === 0) return EVERYTHING
@@ -32,7 +30,7 @@ export function allOf(parts: readonly Pruning[]): Pruning {
   }
 }
 
-/** For OR. */
+/** Combines the prunings of conditions that are joined by OR. */
 export function anyOf(parts: readonly Pruning[]): Pruning {
   if (parts.includes(EVERYTHING)) return EVERYTHING
   return (partition) => {

@@ -1,7 +1,7 @@
-/** Between the items of a list. Neither JSON nor text has it. */
+/** The byte between the items of a list. Neither JSON nor text contains it. */
 export const SEPARATOR = 0x1e
 
-/** Below this, a loop is faster than a call of Node's `copy`. */
+/** Below this size, a loop copies faster than a call of Node's `copy`. */
 const SHORT_BYTES = 48
 
 /** A growing buffer, whose items DuckDB splits again: one parameter costs less than many rows. */
@@ -28,14 +28,14 @@ export class ByteList {
     this.length += this.#bytes.write(text, this.length)
   }
 
-  /** `number` is whole. */
+  /** Writes the digits of an integer. */
   writeNumber(number: number): void {
     const text = String(number)
     this.#reserve(text.length)
     for (let at = 0; at < text.length; at++) this.#bytes[this.length++] = text.charCodeAt(at)
   }
 
-  /** Returns a copy without the last separator, and begins again. */
+  /** Returns a copy of the bytes without the last separator, and empties the list. */
   take(): Buffer {
     const taken = Buffer.from(this.#bytes.subarray(0, this.length - 1))
     this.length = 0

@@ -7,7 +7,7 @@ import { Field, Kind, Shape } from './shape.ts'
 
 /** Further fields at the top level are columns only if the statement names them. */
 export const MAX_COLUMNS = 1_000
-/** An object with more is a map, and stays JSON. So does what is deeper, or beyond the total. */
+/** An object with more fields stays JSON, as does a value beyond the next two limits. */
 const MAX_NESTED_FIELDS = 200
 const MAX_TYPED_DEPTH = 32
 const MAX_FIELDS = 10_000
@@ -18,7 +18,7 @@ const [QUOTE, COMMA, COLON] = [0x22, 0x2c, 0x3a]
 
 export interface FieldChoice {
   readonly isNamed: (field: string) => boolean
-  /** Whether those that are not named are needed too. */
+  /** Whether the statement also needs the fields that it does not name. */
   readonly needsAll: boolean
 }
 
@@ -37,7 +37,7 @@ export class JsonScanner {
   readonly #words = new JsonWords()
   readonly #declared = new Set<DataType>()
   #fieldCount = 0
-  /** Shapes change only in a second pass, so that a broken value leaves no trace. */
+  /** Shapes change only in this second pass over a value, so that a broken value changes none. */
   #isLearning = false
   #hasNews = false
   #isTyped = false
@@ -83,7 +83,7 @@ export class JsonScanner {
     return bytes[start] === OPEN_OBJECT ? 'object' : 'other'
   }
 
-  /** Without a shape, the value is only checked. Returns its end. */
+  /** Returns the end of a value, and records its type in `shape` if there is one. */
   #value(bytes: Buffer, start: number, shape: Shape | undefined, depth: number): number {
     const first = bytes[start]
     if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) {

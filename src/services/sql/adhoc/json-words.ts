@@ -1,4 +1,4 @@
-// Finds the ends of JSON's strings, numbers and words in bytes. What passes here, DuckDB reads.
+// Finds the ends of JSON's strings, numbers and words in bytes. DuckDB reads all that this accepts.
 import { Kind } from './shape.ts'
 
 export const INVALID = -1
@@ -8,7 +8,7 @@ const BACKSLASH = 0x5c
 const MINUS = 0x2d
 const ZERO = 0x30
 const SIMPLE_ESCAPES = new Set(Buffer.from('"\\/bfnrt'))
-/** Python writes the last three, and DuckDB reads them. */
+/** Python writes NaN and the infinities as words, and DuckDB reads them. */
 const WORDS = Object.entries({
   true: Kind.BOOLEAN,
   false: Kind.BOOLEAN,
@@ -18,14 +18,14 @@ const WORDS = Object.entries({
   '-Infinity': Kind.DOUBLE,
 }).map(([word, kind]) => ({ word: Buffer.from(word), kind }))
 
-/** Each method returns the position after what it has read, or `INVALID`. */
+/** Scans JSON's scalars. Each method returns the position after what it read, or `INVALID`. */
 export class JsonWords {
-  /** Of the last scalar. */
+  /** The `Kind` of the last scalar. */
   kind = 0
-  /** Has the highest bit if a string was not ASCII. */
+  /** The bitwise OR of the bytes of all strings. It is 0x80 or more if one was not ASCII. */
   bits = 0
 
-  /** `start` is at the first quote. */
+  /** Scans a string whose opening quote is at `start`. */
   string(bytes: Buffer, start: number): number {
     const end = bytes.length
     let bits = this.bits
@@ -120,7 +120,7 @@ function kindOfLong(bytes: Buffer, start: number, end: number, digits: number): 
   return BigInt.asIntN(64, number) === number ? Kind.BIGINT : Kind.HUGEINT
 }
 
-/** `at` is behind the backslash. Half of a surrogate pair is no character. */
+/** Returns the end of an escape whose backslash is before `at`. A lone surrogate is invalid. */
 function afterEscape(bytes: Buffer, at: number): number {
   if (SIMPLE_ESCAPES.has(bytes[at] ?? 0)) return at + 1
   const first = unitAt(bytes, at)
@@ -129,7 +129,7 @@ function afterEscape(bytes: Buffer, at: number): number {
   return first < 0xdc00 && second >= 0xdc00 && second <= 0xdfff ? at + 11 : INVALID
 }
 
-/** Reads `u00e4`. */
+/** Returns the UTF-16 code unit of an escape such as `u00e4`. */
 function unitAt(bytes: Buffer, at: number): number {
   if (bytes[at] !== 0x75) return INVALID
   let unit = 0

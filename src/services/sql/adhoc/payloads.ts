@@ -29,7 +29,7 @@ export class Payloads {
   /** The names of the fields, at any depth, whose decimals no DECIMAL holds. */
   readonly textDecimals = new Set<string>()
   readonly #types = new WeakMap<ConnectType, DataType>()
-  /** A schema may be parsed many times, and must have one object for its type. */
+  /** Keeps one object for each type, since a schema may be parsed many times. */
   readonly #distinct = new NameMap<DataType>()
 
   decode({ payload, type }: Envelope, marked: SourceColumns | undefined): Decoded | Unreadable {
@@ -55,7 +55,7 @@ export class Payloads {
   }
 }
 
-/** Takes a change event, or its row alone. */
+/** Sets the values that the Postgres source has invented to null, in an event or a bare row. */
 function withoutStandIns(payload: ExactJson, marked: SourceColumns): ExactJson {
   const { unchanged, unconverted, beforeNull, beforeOnly } = marked
   const nulled = (row: ExactJson = null, isNull: (name: string) => unknown): ExactJson =>

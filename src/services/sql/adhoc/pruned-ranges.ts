@@ -47,7 +47,7 @@ export async function pruned(
     .filter(({ offset, endOffset }) => offset < endOffset)
 }
 
-/** By partition, an offset before which all records are older than the time. */
+/** Resolves to an offset for each partition before which all records are older than the time. */
 async function firstsSince(client: KafkaClient, questions: readonly RangeAtTime[]) {
   const found = await listOffsets(client, questions)
   const firsts = new Map(

@@ -18,7 +18,7 @@ export interface Condition {
   readonly where: SyntaxNode
   /** The folded alias or name of the table. */
   readonly table: string
-  /** Whether a column without that name before it belongs to the table. */
+  /** Whether the table is alone in its FROM, so that an unqualified column belongs to it. */
   readonly isAlone: boolean
 }
 
@@ -26,7 +26,7 @@ export interface Condition {
 const MAX_CONSTANTS = 200
 
 const PLAIN_CLASSES = /^(CONSTANT|CAST|TYPE|COMPARISON|BETWEEN|CONJUNCTION|OPERATOR|CASE)$/
-/** Functions that give the same result when the statement runs, or else a later time. */
+/** Functions that give the same result, or a later time, when the statement itself runs. */
 const STABLE_FUNCTIONS =
   /^(to_\w+|make_\w+|epoch\w*|date_?(add|sub|trunc)|time_bucket|str[fp]time|timezone|now|today|ago|get_current_timestamp|trunc|abs|mod|least|greatest|list_value|contains|getvariable)$/
 const CLOCK_WORDS = /^(current_(date|timestamp)|localtimestamp)$/
@@ -39,10 +39,10 @@ const SIDES: Readonly<Record<string, readonly [isLower: boolean, isUpper: boolea
   COMPARE_LESSTHANOREQUALTO: [false, true],
 }
 
-/** Compared with a FLOAT, an offset would be rounded. */
+/** Returns a query for a number. It has no row for a FLOAT, against which offsets are rounded. */
 const asNumber = (sql: string) => `SELECT (${sql})::DOUBLE WHERE typeof(${sql}) <> 'FLOAT'`
 const asTime = (sql: string) => `SELECT epoch((${sql})::TIMESTAMPTZ) * 1000`
-/** What may be compared with a constant, and the query that makes that an offset or a time. */
+/** For each kind of compared value, the query that turns a constant into an offset or a time. */
 const AS_NUMBER = {
   offset: asNumber,
   milliseconds: asNumber,
@@ -51,7 +51,7 @@ const AS_NUMBER = {
   date: (sql: string) => asTime(`(${sql})::DATE`),
 }
 
-/** `partitions` are all of the topic. */
+/** Resolves to the pruning of a condition. `partitions` lists all partitions of the topic. */
 export function pruningOf(
   database: Database,
   condition: Condition,
@@ -114,7 +114,7 @@ class Analysis {
     return (partition) => (accepted.has(partition) ? UNBOUNDED : undefined)
   }
 
-  /** `constant` is a lower bound of `input`, an upper one, or both. */
+  /** Returns the pruning for a `constant` that bounds `input` from below, above or both sides. */
   async #compared(
     input: SyntaxNode | undefined,
     constant: SyntaxNode | undefined,
@@ -152,7 +152,7 @@ class Analysis {
     return name === 'date' ? name : undefined
   }
 
-  /** The folded name, if the node is a column of the table. */
+  /** Returns the folded name of a node that is a column of the table. */
   #columnOf(node: SyntaxNode | undefined): string | undefined {
     if (node?.['class'] !== 'COLUMN_REF') return undefined
     const { table, isAlone } = this.#condition
@@ -172,7 +172,7 @@ class Analysis {
     })
   }
 
-  /** Resolves to undefined if DuckDB refuses: the statement itself will say why. */
+  /** Evaluates an expression. An error gives undefined, since the statement will report it. */
   async #rows(expression: SyntaxNode, query: (sql: string) => string) {
     if (this.#queries++ >= MAX_CONSTANTS) return undefined
     try {
@@ -191,7 +191,7 @@ function readsClock(node: SyntaxNode): boolean {
   return CLOCK_WORDS.test(foldName(textsOf(node, 'column_names').join('.')))
 }
 
-/** A connection runs one query at a time. */
+/** Runs the items one after another, since a connection runs one query at a time. */
 async function inTurn<Item, Result>(items: readonly Item[], run: (item: Item) => Promise<Result>) {
   const results: Result[] = []
   for (const item of items) results.push(await run(item))

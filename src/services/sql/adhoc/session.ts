@@ -18,11 +18,11 @@ import { type MayRead, TopicNames } from './topic-names.ts'
 import type { ReadProgress } from './topic-table.ts'
 
 export interface SessionOptions extends DatabaseOptions {
-  /** Asked before a topic is listed or read, also for that of the schemas. */
+  /** Asked before a topic is listed or read. This includes the topic with the schemas. */
   readonly mayRead?: MayRead | undefined
-  /** Default: `_schemas`. */
+  /** The topic with the schemas of the registry. Default: `_schemas`. */
   readonly schemasTopic?: string | undefined
-  /** In place of that topic. */
+  /** Finds the schemas in another way than in `schemasTopic`. */
   readonly schemas?: SchemaFinder | undefined
 }
 
@@ -30,7 +30,7 @@ export interface RunOptions {
   /** Ends the statement, which then rejects with the reason of the signal. */
   readonly signal?: AbortSignal | undefined
   readonly onProgress?: ((progress: ReadProgress) => void) | undefined
-  /** For unreadable records, and what else a user would not expect of the result. */
+  /** Called with remarks on the result, such as the number of unreadable records. */
   readonly onNotice?: ((text: string) => void) | undefined
   /** The rows are written to this file, and the result is their number. */
   readonly parquetFile?: string | undefined
@@ -38,19 +38,19 @@ export interface RunOptions {
 
 export interface Column {
   readonly name: string
-  /** As SQL writes it. */
+  /** The name of the type in SQL. */
   readonly type: string
 }
 
-/** Is not called for a statement that has no rows to return, such as CREATE. */
+/** Receives a result. It is not called for a statement without rows, such as CREATE. */
 export interface ResultSink<Value = ExactJson> {
-  /** Their names are unique. */
+  /** Receives the columns, whose names are unique. */
   columns(columns: readonly Column[]): void
-  /** Further rows are not computed before this resolves. */
+  /** Receives some rows. Further rows are not computed before this resolves. */
   rows(rows: Value[][]): void | Promise<void>
 }
 
-/** DuckDB forgets an interrupt that comes between two of its queries. */
+/** An interrupt is repeated this often, since DuckDB forgets one that comes between two queries. */
 const INTERRUPT_MS = 50
 
 /** Runs statements on the topics of a cluster, one at a time. They share tables and settings. */
@@ -116,7 +116,7 @@ export class Session {
     }
   }
 
-  /** No statement may be running. */
+  /** Closes the database. No statement may be running. */
   close(): void {
     this.#database.close()
   }
@@ -149,13 +149,13 @@ export class Session {
         rows.flatMap(([schema, name]) => [`${name}`, `${schema}.${name}`].map(foldName)),
       )
     } catch (error) {
-      // A transaction has failed, and only its end can follow.
+      // After a transaction has failed, DuckDB accepts only its end.
       if (/transaction/i.test(String(error))) return new Set()
       throw error
     }
   }
 
-  /** Read once for a statement. Without the permission there are none, and records say why. */
+  /** Returns the schemas for one statement. It finds none if the user may not read them. */
   #permittedSchemas(): SchemaFinder {
     const { mayRead, schemas: given, schemasTopic = SCHEMAS_TOPIC } = this.#options
     const schemas = this.#schemas

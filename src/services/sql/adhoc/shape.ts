@@ -3,7 +3,7 @@ import { foldName, isQuotable, quoteName } from '../engine/quoting.ts'
 import type { DataType } from '../topics/data-type.ts'
 import { UNKNOWN } from '../topics/json-schema-values.ts'
 
-/** What was found at a place in the values, as bits. */
+/** The kinds of JSON values, as bits, so that a number can hold all that a field has had. */
 export const Kind = {
   BOOLEAN: 1,
   /** An integer of up to 15 digits, which a DOUBLE holds exactly. */
@@ -14,9 +14,9 @@ export const Kind = {
   STRING: 32,
   OBJECT: 64,
   ARRAY: 128,
-  /** Only a schema tells it from an object. */
+  /** Only a schema can tell a map from an object. */
   MAP: 256,
-  /** Too deep, too wide or too long for a type. */
+  /** A value that is too deep, too wide or too long for a type stays JSON. */
   JSON: 512,
 } as const
 
@@ -37,12 +37,12 @@ const DECIMAL = /^DECIMAL\((\d+),(\d+)\)$/
 
 export class Field {
   readonly name: string
-  /** With its quotes, as most producers write it. */
+  /** The name as a JSON string, as most producers write it. */
   readonly written: Buffer
   readonly shape = new Shape()
-  /** The field that came after it the last time. */
+  /** The field that followed this one in the last record. */
   next: Field | undefined = undefined
-  /** Of a field that becomes a column: what precedes its values in the stored rows. */
+  /** If the field becomes a column, the bytes that precede its values in the stored rows. */
   label: Buffer | undefined = undefined
 
   constructor(name: string) {
@@ -51,14 +51,14 @@ export class Field {
   }
 }
 
-/** All that the records and their schemas have at one place, such as a field. */
+/** The types that the records and their schemas have at one path, such as a field. */
 export class Shape {
   kinds = 0
-  /** Of objects, in the order of their first appearance. */
+  /** The fields of objects at this path, in the order of their first appearance. */
   readonly fields = new Map<string, Field>()
-  /** The field that came first the last time. */
+  /** The field that came first in the last record. */
   first: Field | undefined = undefined
-  /** Of arrays and maps. */
+  /** The shape of the items of arrays and maps at this path. */
   items: Shape | undefined = undefined
   readonly #declared = new Set<string>()
 
@@ -90,7 +90,7 @@ export class Shape {
     )
   }
 
-  /** The places at and below `path` whose types no type of DuckDB has together. */
+  /** Returns the paths at and below `path` with values that no single type of DuckDB can hold. */
   conflicts(path: string): (readonly [path: string, types: readonly string[]])[] {
     const types = this.#types
     if (types.length > 1 && this.#widest(types) === undefined) {

@@ -1,11 +1,11 @@
-// What the tokens of a statement tell before DuckDB has parsed it, which it may not be able to.
+// Inspects the tokens of a statement, which DuckDB may be unable to parse until topics are quoted.
 import { refuseOtherDialects } from '../engine/other-dialects.ts'
 import { foldName, quoteName } from '../engine/quoting.ts'
 import { refuseFileAccess } from '../engine/sandbox.ts'
 import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { isOneOf, type Token, tokensOf } from '../engine/tokens.ts'
 
-/** What is written where a table may be. */
+/** A name at a position where a table may stand. */
 export interface TableName {
   readonly name: string
   readonly start: number
@@ -26,14 +26,14 @@ const FUNCTIONS_WITH_FROM = words('extract substring trim overlay')
 const BEFORE_EXPRESSION = words(
   '( [ , . : = < > + - * / % | select distinct where and or not by on when then else case between having qualify exclude as',
 )
-/** What may be a topic's name, up to a comment. In backticks, as Flink has it. */
+/** Matches a name that may be a topic's, bare or in Flink's backticks. A `--` comment ends it. */
 const BARE_NAME = /`([\w.-]+)`|(?:[\w.]|-(?!-)){1,249}(?![\w.]|-(?!-))/y
 
 export function isQuery(tokens: readonly Token[]): boolean {
   return isOneOf(firstWord(tokens), ...QUERY_STARTS)
 }
 
-/** Throws `SqlError` for what Ottla never runs, or not for the network. */
+/** Throws `SqlError` for a statement that Ottla never runs, or not if it came over the network. */
 export function refuseStatement(sql: SqlText, tokens: readonly Token[], isSandboxed: boolean) {
   const first = firstWord(tokens)
   const start = first === undefined ? 0 : tokens.indexOf(first)
@@ -64,15 +64,13 @@ export function quotedOffsets(tokens: readonly Token[]): Edit[] {
   })
 }
 
-/**
- * Finds the names in the places of tables. Some may be no tables, but none is a function or file.
- */
+/** Finds the names where tables stand. Some may be no tables, but none is a function or a file. */
 export function tableNames(sql: string, tokens: readonly Token[]): TableName[] {
   const places: TableName[] = []
   const outer: Level[] = []
   let level: Level = { isInFrom: false, isCall: false }
   let isExpected = false
-  // As in `FROM o: orders`.
+  // The index of a name that may be a prefix alias, as `o` is in `FROM o: orders`.
   let aliasAt = -2
   for (const [index, token] of tokens.entries()) {
     const [before, previous] = [tokens[index - 2], tokens[index - 1]]
@@ -118,13 +116,13 @@ export function quotedQualifiers(sql: string, topics: readonly string[]): Edit[]
   return edits
 }
 
-/** Inside one pair of brackets. */
+/** The state of the scan inside one pair of brackets. */
 interface Level {
   isInFrom: boolean
   readonly isCall: boolean
 }
 
-/** The table that the statement changes. */
+/** Returns the table that an INSERT, UPDATE, DELETE or MERGE changes. */
 export function changedTable(sql: string, tokens: readonly Token[]): TableName | undefined {
   const [first, second] = tokens
   if (isOneOf(first, 'update')) return nameAt(sql, second)
@@ -132,7 +130,7 @@ export function changedTable(sql: string, tokens: readonly Token[]): TableName |
   return hasTable ? nameAt(sql, tokens[2]) : undefined
 }
 
-/** The query in COPY, CREATE TABLE or EXPLAIN, or else the whole statement. */
+/** Returns the query in COPY, CREATE TABLE or EXPLAIN, or else the whole statement. */
 export function innerQuery(sql: SqlText): SqlText {
   const tokens = tokensOf(sql.text)
   const [first, second] = tokens

@@ -41,9 +41,9 @@ const MISSING_COLUMN = /(?:Referenced (?:column|table)|a column named|^Column) "
 /** Runs one statement: reads the topics that it names, and drops them afterwards. */
 export class Statement {
   readonly #context: StatementContext
-  /** With the names of topics as DuckDB needs them. */
+  /** The statement, with the names of topics quoted for DuckDB. */
   #sql: SqlText
-  /** The topics that it names, each with the schema of its view. */
+  /** The topics that the statement names, each with the schema of its view if that needs one. */
   readonly #named = new Map<string, string | undefined>()
   readonly #tables = new Map<string, { table: TopicTable; plan: TablePlan }>()
 
@@ -56,7 +56,7 @@ export class Statement {
     return [...this.#tables.values()].flatMap(({ table }) => table.notices)
   }
 
-  /** With `parquetFile`, the rows are written there, and the result is their number. */
+  /** Runs the statement. With `parquetFile`, the rows go there, and the result is their number. */
   async start(parquetFile?: string): Promise<DuckDBResult> {
     await this.#nameTopics()
     const written = this.#sql
@@ -78,7 +78,7 @@ export class Statement {
     for (const plan of await this.#plans()) {
       let table = await this.#load(plan)
       const isIncomplete = () => table.lacksAny(plan.innerNames ?? [])
-      // Other records may have the field, or the members of one that had only `{}`.
+      // The records that were pruned may have the field, or the members of one that had only `{}`.
       if (table.isPruned && (table.hasEmptyObjectIn(dereferenced) || isIncomplete())) {
         table = await this.#load({ ...plan, pruning: EVERYTHING })
       }
@@ -119,7 +119,7 @@ export class Statement {
     try {
       for (const { table } of this.#tables.values()) await table.drop()
     } catch (error) {
-      // In a transaction that has failed. Its ROLLBACK drops them.
+      // A failed transaction accepts no DROP. Its ROLLBACK drops the tables.
       if (!/transaction/i.test(duckDbFailure(error)?.reason ?? '')) throw error
     }
   }
@@ -164,13 +164,13 @@ export class Statement {
       edits.every((edit) => start < edit.start || start >= edit.end),
     )
     this.#sql = sql.edited([...edits, ...offsets])
-    // DuckDB would only complain of a minus.
+    // DuckDB's own error for an unknown name with a hyphen would be about a minus sign.
     if (unknown !== undefined && (await this.#parsed(this.#sql)) instanceof SqlError) {
       throw sql.errorAt(unknown.start, await topics.whyMissing(unknown.name))
     }
   }
 
-  /** The ends of all topics are taken before the first is read. */
+  /** Plans the reading of each topic. All end offsets are taken before the first topic is read. */
   async #plans(): Promise<TablePlan[]> {
     const { client, database, hasHiddenUses } = this.#context
     if (this.#named.size === 0) return []
@@ -235,7 +235,8 @@ export class Statement {
       } catch (error) {
         const failure = duckDbFailure(error)
         if (failure === undefined) throw error
-        // It has an aggregate, or a field that is yet to come. That of a payload needs a new start.
+        // The query has an aggregate, or a field that no record has had yet. If that may be a field
+        // of a Connect payload, reading stops, so that it can start again without the envelope.
         const hasEnvelope = [...this.#tables.values()].some(({ table }) => table.hasEnvelope)
         return hasEnvelope && !this.#mayReadEnvelope && failure.reason.startsWith('Referenced ')
       }
@@ -254,7 +255,7 @@ export class Statement {
       if (failure === undefined) throw error
       const what =
         failure.kind === 'Out of Memory' ? OUT_OF_MEMORY : `${plan.topic} cannot be loaded`
-      // Its position is in other SQL.
+      // DuckDB's position is in generated SQL, so the error points at the statement's start.
       throw this.#sql.errorAt(0, `${what}: ${failure.reason.split('\n')[0]}`)
     }
   }
@@ -291,7 +292,7 @@ export class Statement {
     return true
   }
 
-  /** For a topic behind a view, a macro or a text. */
+  /** Loads a topic that the statement reads only through a view, a macro or a string. */
   async #loadHidden(name: string, failure: DuckDbFailure): Promise<boolean> {
     const { client, topics } = this.#context
     const [topic, another] = await topics.like(name)

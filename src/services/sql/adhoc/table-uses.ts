@@ -1,9 +1,9 @@
-// How a query uses its tables, from its syntax tree. What is not understood needs everything.
+// Finds in a syntax tree how a query uses its tables. If in doubt, it needs all rows and columns.
 import { foldName } from '../engine/quoting.ts'
 import { childOf, childrenOf, nodesIn, type SyntaxNode, textsOf } from '../engine/syntax-tree.ts'
 import type { Condition } from './pruning.ts'
 
-/** Any other table function may read a table whose name is its argument. */
+/** These table functions read no table. Any other may read one whose name is its argument. */
 const PLAIN_TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree|read_\w+)$/
 const VOLATILE_FUNCTIONS = /random|uuid|nextval/
 
@@ -33,7 +33,7 @@ export function conditionsOn(tree: SyntaxNode, name: string): (Condition | undef
     .map((table) => conditions.get(table))
 }
 
-/** The folded names without a table in those subqueries that see an outer query, and may read this table. */
+/** Returns the unqualified names in subqueries that read this table and see outer columns. */
 export function innerNames(tree: SyntaxNode, table: string): string[] {
   const nodes = nodesIn(tree)
   const reads = (part: unknown) =>
@@ -105,7 +105,7 @@ export function plainLimitOf(tree: SyntaxNode): PlainLimit | undefined {
   return { rows: Number(String(literal['text']).replaceAll('_', '')), probe }
 }
 
-/** The tables whose rows reach the WHERE as they are, and decide about no other row. */
+/** Returns the tables whose rows reach the WHERE unchanged, and decide about no other row. */
 function filteredIn(from: SyntaxNode | undefined): SyntaxNode[] {
   if (from === undefined) return []
   if (from['type'] !== 'JOIN') return isWhole(from) ? [from] : []
@@ -121,7 +121,7 @@ function isTable(node: SyntaxNode): boolean {
   return node['type'] === 'BASE_TABLE'
 }
 
-/** A table with all its rows, and its own names for the columns. */
+/** Whether a node is a table without a sample and without renamed columns. */
 function isWhole(node: SyntaxNode): boolean {
   const isRenamed = textsOf(node, 'column_name_alias').length > 0
   return isTable(node) && !isRenamed && childOf(node, 'sample') === undefined

@@ -23,9 +23,9 @@ export class TempTables {
   readonly #rows: TopicRows
   readonly #tables: string[] = []
   #count = 0
-  /** Of the large rows in the last table. */
+  /** The size of the large rows in the last table. */
   #largeBytes = 0
-  /** Runs while the next records are converted. Resolves to its error. */
+  /** The INSERT that runs while the next records are converted. It resolves to any error. */
   #inserting: Promise<{ error: unknown } | undefined> = Promise.resolve(undefined)
 
   constructor(database: Database, name: string, rows: TopicRows) {
@@ -34,7 +34,7 @@ export class TempTables {
     this.#rows = rows
   }
 
-  /** Takes the rows that are waiting. Resolves before they are stored. */
+  /** Inserts the rows that are waiting. It resolves before they are stored. */
   async insert(): Promise<void> {
     await this.#settled()
     const { lists, waitingBytes, count } = this.#rows
@@ -45,7 +45,7 @@ export class TempTables {
     this.#count = count
     const names = [...lists.keys()]
     const split = names.map((name) => `unnest(string_split(decode("${name}"), chr(${SEPARATOR})))`)
-    // As constants, they would be split while the statement is planned, which is slower.
+    // Used directly, the parameters would be split while DuckDB plans, which is slower.
     const given = names.map((name, at) => `$${at + 1}::BLOB AS "${name}"`)
     const sql = `INSERT INTO ${this.#tables.at(-1)} SELECT ${split} FROM (SELECT ${given})`
     const values = [...lists.values()].map((list) => this.#database.duckdb.blobValue(list.take()))

@@ -26,7 +26,7 @@ const ENVELOPE =
   "the values are in Kafka Connect's envelope; a statement that names a field of the payload " +
   'gets its fields as columns, with the types of the schema'
 
-/** The fields of the values, the value as a whole, and what every record has. */
+/** A topic's columns: the fields of the values, the whole value, and the record's metadata. */
 export class TopicColumns {
   readonly #rows: TopicRows
   readonly #needs: ColumnNeeds
@@ -48,7 +48,7 @@ export class TopicColumns {
     }
     this.#valueName = alike.has('value') ? numbered('value') : 'value'
     for (const [folded, group] of alike) {
-      // Lower case first, whichever record came first.
+      // The lower-case spelling keeps the name, whichever record came first.
       const inOrder = group.toSorted((left, right) => (left.name < right.name ? 1 : -1))
       for (const [index, field] of inOrder.entries()) {
         const name = columnName(field.name)
@@ -57,7 +57,7 @@ export class TopicColumns {
     }
   }
 
-  /** Takes a folded name. */
+  /** Whether there is a column with this folded name. */
   has(name: string): boolean {
     return [...RECORD_COLUMNS, ...this.#names.values()].some((each) => foldName(each) === name)
   }

@@ -14,18 +14,18 @@ export class TopicNames {
     ReadonlyMap<string, readonly { name: string; isInternal: boolean }[]>
   >
 
-  /** Asks the cluster only when it has to. */
+  /** The cluster is asked for its topics only when they are first needed. */
   constructor(client: KafkaClient, mayRead: MayRead = () => true) {
     this.#mayRead = mayRead
     this.#all = once(async () => groupBy(await listTopics(client), ({ name }) => foldName(name)))
   }
 
-  /** The topics that DuckDB cannot tell from this name. */
+  /** Resolves to the topics whose names equal this one except for case, which DuckDB ignores. */
   async like(written: string): Promise<string[]> {
     return this.#readable((await this.#all()).get(foldName(written)) ?? [])
   }
 
-  /** Without Kafka's own. */
+  /** Resolves to the readable topics, without Kafka's internal ones. */
   async listed(): Promise<string[]> {
     const all = [...(await this.#all()).values()].flat()
     return this.#readable(all.filter(({ isInternal }) => !isInternal))

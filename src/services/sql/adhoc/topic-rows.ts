@@ -13,9 +13,9 @@ import { Payloads } from './payloads.ts'
 
 /** The columns that a statement may use. */
 export interface ColumnNeeds {
-  /** Its words and names, folded. */
+  /** The folded keywords and names in the statement. */
   readonly names: ReadonlySet<string>
-  /** Whether it also uses columns without naming them, as `*` does. */
+  /** Whether the statement also uses columns without naming them, as `*` does. */
   readonly needsAll: boolean
   /** Whether the payload in Connect's envelope is taken for the value. */
   readonly unwraps?: boolean
@@ -24,7 +24,7 @@ export interface ColumnNeeds {
 export const RECORD_COLUMNS = ['key', 'partition', 'offset', 'timestamp', 'headers'] as const
 export type StoredName = (typeof RECORD_COLUMNS)[number] | 'value' | 'fields'
 
-/** How many records had something, and the first of them. */
+/** Counts the records with some property, and remembers where the first of them is. */
 export class RecordCount {
   count = 0
   first = ''
@@ -38,11 +38,11 @@ export class RecordCount {
 /** A stored key or value begins with one of these letters. Null is stored as an empty text. */
 export const [AS_TEXT, AS_BASE64] = ['t', 'b']
 
-/** Converts the records of a topic to rows for DuckDB, and finds out what they have. */
+/** Converts the records of a topic to rows for DuckDB, and counts what is unusual in them. */
 export class TopicRows {
   readonly scanner: JsonScanner
   readonly payloads: Payloads | undefined
-  /** What is stored, in the order of the table's columns. */
+  /** The waiting values of each stored column, in the order of the table's columns. */
   readonly lists: ReadonlyMap<StoredName, ByteList>
   count = 0
   objects = 0
@@ -52,10 +52,10 @@ export class TopicRows {
   /** Values in the registry's format that cannot be read. */
   readonly undecoded = new RecordCount()
   readonly repeatedHeaders = new RecordCount()
-  /** Records of the Postgres source with invented values, and those in which they became NULL. */
+  /** Records of the Postgres source with invented values, and those where these became NULL. */
   readonly standIns = new RecordCount()
   readonly unsent = new RecordCount()
-  /** Whether Connect's envelope was read as it is. */
+  /** Whether a value was in Connect's envelope, and was not unwrapped. */
   hasEnvelope = false
   hasBinaryKey = false
   hasBinaryValue = false
@@ -84,7 +84,7 @@ export class TopicRows {
     return [...this.lists.values()].reduce((sum, { length }) => sum + length, 0)
   }
 
-  /** The keys and values whose schemas `add` needs. */
+  /** Returns the keys and values whose schemas must be looked up before `add`. */
   encodedIn(records: readonly ReceivedRecord[]): Buffer[] {
     const hasKeys = this.#lists.key !== undefined
     const encoded: Buffer[] = []
@@ -111,7 +111,7 @@ export class TopicRows {
     if (headers !== undefined) this.#addHeaders(headers, record)
   }
 
-  /** Returns the value, as JSON if it has a schema. */
+  /** Scans the fields of a record. Returns its value, decoded to JSON if it has a schema. */
   #addFields(record: ReceivedRecord): Buffer | null {
     if (record.value === null) return null
     const decoded = this.#decode(record, record.value)
@@ -167,7 +167,7 @@ export class TopicRows {
   }
 }
 
-/** The name of a field, as far as DuckDB can have it. */
+/** Returns a name for a field that DuckDB accepts: not empty, and without NUL. */
 export function columnName(field: string): string {
   return isQuotable(field) ? field : field.replaceAll('\0', '_') || '_'
 }
@@ -177,7 +177,7 @@ function addNumber(list: ByteList, number: number): void {
   list.add(SEPARATOR)
 }
 
-/** Returns true for binary data. */
+/** Adds bytes as text, or in base64 if they are binary, in which case it returns true. */
 function addBytes(list: ByteList, bytes: Buffer | null): boolean {
   const isBinary = bytes !== null && !isText(bytes)
   if (isBinary) list.write(AS_BASE64 + bytes.toString('base64'))
@@ -189,7 +189,7 @@ function addBytes(list: ByteList, bytes: Buffer | null): boolean {
   return isBinary
 }
 
-/** UTF-8 without control characters, but those of layout and colours. */
+/** Whether bytes are UTF-8 without control characters, except for white space and ESC. */
 function isText(bytes: Buffer): boolean {
   let bits = 0
   for (let at = 0; at < bytes.length; at++) {

@@ -24,14 +24,14 @@ export interface ScanOptions {
 const MAX_BYTES = 8 * 1024 * 1024
 const PART_BYTES = 2 * 1024 * 1024
 const TURN_MS = 200
-/** A broker that waits for its bucket may answer without an error and without records. */
+/** A scan fails after this long without progress, as when a broker waits for its bucket. */
 const STALLED_MS = 60_000
 
 export function sizeOf(ranges: readonly Range[]): number {
   return ranges.reduce((sum, { offset, endOffset }) => sum + endOffset - offset, 0)
 }
 
-/** Resolves to the committed records of each partition at this moment. */
+/** Resolves to the range of committed offsets that each partition has at this moment. */
 export async function rangesOf(client: KafkaClient, topic: string): Promise<Range[]> {
   const { partitions } = await client.withRetries(() => Leaders.of(client, [topic]))
   const offsetsAt = (time: number) =>

@@ -30,7 +30,7 @@ export interface TableContext {
 
 export interface TablePlan {
   readonly topic: string
-  /** For a topic that differs from another only in case, which DuckDB ignores. */
+  /** A schema for the view, if another topic's name differs only in case, which DuckDB ignores. */
   readonly schema: string | undefined
   readonly ranges: readonly Range[]
   readonly needs: ColumnNeeds
@@ -39,15 +39,15 @@ export interface TablePlan {
   readonly innerNames?: readonly string[] | undefined
   /** Whether only the columns are needed, and no rows. */
   readonly isOnlyDescribed?: boolean
-  /** Asked now and then, with the view in place. Reading stops if it resolves to true. */
+  /** Called now and then with the rows so far in the view. Reading stops if it resolves to true. */
   readonly isEnough?: (() => Promise<boolean>) | undefined
 }
 
-/** An INSERT takes some milliseconds, however small it is. */
+/** Rows are collected up to this size, since even a small INSERT takes some milliseconds. */
 const INSERT_BYTES = 2 * 1024 * 1024
-/** `isEnough` reads all rows, so it is asked when there are this many times as many. */
+/** `isEnough` reads all rows, so it is called only when their number has grown by this factor. */
 const GROWTH = 4
-/** A first look at a topic must not take hours. */
+/** DESCRIBE reads at most this many records, so that it does not take hours. */
 const MAX_DESCRIBED_RECORDS = 2_000_000
 
 /** The records of a topic in DuckDB for one statement, and a view with the name of the topic. */
@@ -62,7 +62,7 @@ export class TopicTable {
   readonly #stored: TempTables
   readonly #view: string
   readonly #notices: string[] = []
-  /** Undefined until it is known. */
+  /** Whether the topic has a registered schema. It is undefined until that was looked up. */
   #hasSchema: boolean | undefined
 
   constructor(context: TableContext, plan: TablePlan) {
@@ -109,10 +109,7 @@ export class TopicTable {
     await this.#createView()
   }
 
-  /**
-   * An empty topic without a schema has any field that is asked for.
-   * Resolves to whether the field is new.
-   */
+  /** Gives an empty topic without a schema any field. Resolves to whether the field is new. */
   async assumeField(name: string): Promise<boolean> {
     const { count, scanner } = this.#rows
     if (count > 0 || this.#hasSchema || scanner.root.fields.has(name)) return false
@@ -159,7 +156,7 @@ export class TopicTable {
     }
   }
 
-  /** The records are of one partition. */
+  /** Adds the records, which are of one partition, unless their times are outside the bounds. */
   async #add(records: readonly ReceivedRecord[], pruning: Pruning): Promise<void> {
     const { fromMs = 0, toMs = 0 } = pruning(records[0]?.partition ?? 0) ?? {}
     const encoded = this.#rows.encodedIn(records)
@@ -173,7 +170,7 @@ export class TopicTable {
     if (this.#rows.waitingBytes >= INSERT_BYTES) await this.#insert()
   }
 
-  /** So that the columns are those that the user knows, whichever versions the records have. */
+  /** Declares the latest schema, so that its columns exist whichever versions the records have. */
   async #declareLatest(): Promise<void> {
     if (this.#hasSchema !== undefined) return
     const type = await this.#decoder.latestType()
