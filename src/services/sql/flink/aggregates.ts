@@ -20,7 +20,7 @@ const percentile: Rule = ({ first, parameters }) =>
 export const AGGREGATES = rulesOf({
   count: ({ parameters }) => ({ sql: `COUNT(${parameters[0]?.sql ?? '*'})`, type: BIGINT }),
   'count_if countif': ({ first }) => called('SUM', [cast(first, BIGINT)], BIGINT),
-  // Flink's sum has the type of its values, and overflows silently.
+  // Narrow types are widened, since Flink's sum has the type of its values and overflows silently.
   sum: ({ first }) => {
     const { kind, sql } = first.type ?? {}
     const isNarrow = kind === 'boolean' || (kind === 'integer' && sql !== 'BIGINT')
@@ -53,7 +53,7 @@ export const AGGREGATES = rulesOf({
   ),
 })
 
-/** Those that need OVER. */
+/** The functions that need OVER. */
 export const RANKINGS = rulesOf({
   'row_number rank dense_rank': same(BIGINT),
   ntile: same(INT),

@@ -6,7 +6,7 @@ import { called, cast, operand, Precedence, type Value, type Warn } from './valu
 
 const TIME_LITERAL = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?Z?)?$/
 
-/** Writes a cast that gives what it gives in DuckDB, or warns. */
+/** Writes a cast for Flink with the result that it has in DuckDB, or warns of the difference. */
 export function castAsDuckDb(value: Value, type: ColumnType, warn: Warn, isTry = false): Value {
   const from = value.type?.kind
   const plain = (inner: Value) => ({
@@ -36,7 +36,7 @@ export function castAsDuckDb(value: Value, type: ColumnType, warn: Warn, isTry =
   return plain(value)
 }
 
-/** DuckDB makes a text of anything where it needs one. */
+/** Casts a value to a text, as DuckDB does implicitly wherever it needs one. */
 export function asText(value: Value, warn: Warn): Value {
   const kind = value.type?.kind
   if (kind === 'string') return value
@@ -59,7 +59,7 @@ export function coerced(values: readonly Value[], warn: Warn): Value[] {
   })
 }
 
-/** DuckDB casts the DOUBLE 2.5 to 2, and ROUND gives 3. */
+/** Rounds halves to the even number, as DuckDB's cast of a DOUBLE does. ROUND turns 2.5 into 3. */
 function roundedToEven(value: Value): Value {
   const number = operand(value, Precedence.product)
   const isHalf = `${number} - FLOOR(${value.sql}) = 0.5`

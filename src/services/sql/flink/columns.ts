@@ -14,7 +14,7 @@ export function keyDeclaration({ primaryKey }: Table): string[] {
   return [`PRIMARY KEY (${primaryKey.map(flinkName).join(', ')}) NOT ENFORCED`]
 }
 
-/** The time in UTC, whatever the zone of the script is. */
+/** Returns SQL for milliseconds since 1970 as a time in UTC, whatever the script's zone is. */
 export function utcFromMs(ms: string): string {
   return `TIMESTAMP '1970-01-01 00:00:00.000' + ${ms} * INTERVAL '0.001' SECOND`
 }

@@ -4,10 +4,10 @@ import { block, flinkText } from './printing.ts'
 
 /** The cluster that the script is for. */
 export interface Connection {
-  /** `HOST:PORT,…` that the user has named, which replace those of the script. */
+  /** The `HOST:PORT,…` that the user has named, which replace the script's servers. */
   readonly servers: string | undefined
   readonly defaultServers: string
-  /** Properties of a client. Only those that are no secrets are printed. */
+  /** The client's properties. Only those that are not secret are printed. */
   readonly properties: ReadonlyMap<string, string>
 }
 
@@ -16,10 +16,10 @@ export type WarnAt = (at: number, reason: string) => void
 
 const PUBLIC_PROPERTY =
   /^(security\.protocol|sasl\.mechanism|ssl\.(endpoint\.[\w.]+|(trust|key)store\.(location|type)))$/
-/** Flink asks for an hour, and brokers allow a quarter by default. */
+/** Flink asks for an hour, but brokers allow only 15 minutes by default. */
 const TRANSACTION_TIMEOUT_MS = '900000'
 
-/** What a topic's table needs both for reading and for writing. */
+/** Returns the options that a topic's table needs both for reading and for writing. */
 export function topicOptions(table: Table, connection: Connection, warn: WarnAt): Options {
   const isKeyed = table.primaryKey.length > 0
   const options: Options = new Map([
@@ -56,7 +56,7 @@ export function topicOptions(table: Table, connection: Connection, warn: WarnAt)
   return options
 }
 
-/** The format of values, and what its options begin with. */
+/** Returns the format of the values, and the prefix of that format's options. */
 export function formatOf(options: Options): { name: string; prefix: string } {
   const name = options.get('value.format') ?? options.get('format') ?? 'json'
   return { name, prefix: `${options.has('value.format') ? 'value.' : ''}${name}.` }
@@ -67,7 +67,7 @@ export function isChangelog(options: Options): boolean {
   return formatOf(options).name.startsWith('debezium-')
 }
 
-/** Change events are read strictly: Flink would skip all of them if they have another form. */
+/** Whether the format is read leniently. Change events are not: Flink might skip them all. */
 export function isTextFormat(options: Options): boolean {
   return /^(json|csv)$/.test(formatOf(options).name)
 }
@@ -106,7 +106,7 @@ export function forReading(given: Options, table: Table, warn: WarnAt): Options 
   return fill(options, { 'properties.isolation.level': 'read_committed' })
 }
 
-/** `id` must differ from those of all other sinks that write to the cluster. */
+/** Returns the options of a sink. `id` must differ from those of all other sinks in the cluster. */
 export function forWriting(given: Options, id: string): Options {
   const options = without(given, /^scan\.|^sink\.semantic$/).set(
     'sink.delivery-guarantee',

@@ -20,7 +20,7 @@ import {
   withBothBounds,
 } from './value.ts'
 
-/** Some rules repeat their operands, so nested ones double the length. */
+/** This limits an expression, since some rules repeat their operands, which doubles nested ones. */
 const MAX_CHARACTERS = 4 * 1024 * 1024
 const NULL: Value = { sql: 'NULL', type: undefined }
 const KEYWORD_TYPES: Readonly<Record<string, types.Type>> = {
@@ -31,7 +31,7 @@ const KEYWORD_TYPES: Readonly<Record<string, types.Type>> = {
   LOCALTIMESTAMP: types.TIMESTAMP,
 }
 
-/** Where expressions stand. */
+/** The query around an expression, which resolves its columns, windows and subqueries. */
 export interface ExpressionContext {
   readonly sql: SqlText
   readonly windows?: readonly (Over & Name)[]
@@ -40,13 +40,13 @@ export interface ExpressionContext {
   subquery(query: Query): Value
 }
 
-/** Writes expressions for Flink, and notes what it has met. */
+/** Writes expressions for Flink, and notes the aggregates and rankings in them. */
 export class ExpressionWriter {
   aggregates = 0
   /** Whether a ranking has no window, so that later rows change earlier ones. */
   hasUnboundedRanking = false
   readonly #context: ExpressionContext
-  /** Those that are being written, and so cannot be named. */
+  /** The windows that are being written. Naming one inside itself is an error. */
   readonly #open = new Set<Over>()
   #isInAggregate = false
 
@@ -54,7 +54,7 @@ export class ExpressionWriter {
     this.#context = context
   }
 
-  /** Throws `SqlError` if the result is too long. */
+  /** Writes an expression for Flink. Throws `SqlError` if the result is too long. */
   readonly write = (expression: Expression): Value => {
     const value = this.#valueOf(expression, (reason) => this.#context.warn(expression.at, reason))
     if (value.sql.length <= MAX_CHARACTERS) return value
@@ -175,7 +175,7 @@ export class ExpressionWriter {
   }
 }
 
-/** With the spelling of its declaration: Flink minds the case of names. */
+/** Returns a field of a row, spelled as it is declared, since Flink's names are case-sensitive. */
 export function fieldOf(row: Value, name: string): Value {
   const fields = row.type?.kind === 'row' ? row.type.fields : []
   const field = fields.find((each) => foldName(each.name) === foldName(name))

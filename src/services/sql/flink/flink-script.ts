@@ -38,7 +38,7 @@ export interface Warning {
 
 export interface FlinkScript {
   readonly text: string
-  /** In the order of the script; at most `MAX_WARNINGS`. */
+  /** The first `MAX_WARNINGS` warnings, in the order of the script. */
   readonly warnings: readonly Warning[]
 }
 
@@ -54,11 +54,11 @@ export function flinkScript(text: string, name: string, connection: Connection):
 class ScriptWriter {
   readonly #script: Script
   readonly #connection: Connection
-  /** With those of CREATE TABLE … AS, once their columns are known. */
+  /** The declared tables. Those of CREATE TABLE … AS are added once their columns are known. */
   readonly #tables: Table[]
   readonly #statements: string[] = []
   readonly #warnings = new Map<string, Warning>()
-  /** Undefined while a view is being written. */
+  /** The tables and views declared so far. A view is undefined while it is being written. */
   readonly #relations = new Map<string, Relation | undefined>()
   readonly #names: { readonly name: string }[] = []
 
@@ -111,7 +111,7 @@ class ScriptWriter {
     })
   }
 
-  /** Flink finds the columns itself, unless they are needed for a key or by another query. */
+  /** Returns the table of CREATE TABLE … AS, with columns only if a key or a query needs them. */
   #tableOf(table: QueryTable): Table {
     const { sql, timeZone } = this.#script
     const { columns, watermark, primaryKey } = table

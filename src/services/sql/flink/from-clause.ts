@@ -19,7 +19,7 @@ const WINDOW_COLUMNS: readonly Column[] = [
 export class FromClause {
   readonly lines: string[] = []
   isUpdating = false
-  /** Set if a join with a compacted topic has hidden the windows from Flink's planner. */
+  /** The `window_time`, if a join with a compacted topic has hidden the windows from Flink. */
   windowTime: Value | undefined
   readonly #context: QueryContext
   readonly #scope: Scope
@@ -67,8 +67,8 @@ export class FromClause {
   }
 
   /**
-   * Flink's only join with a compacted topic that takes no rows back is the one at an event time.
-   * Undefined for other joins.
+   * Returns a compacted topic as of an event time, which is Flink's only join with one that takes
+   * no rows back. Returns undefined for other joins.
    */
   #versionsFor({ source }: Join, lefts: readonly Member[]): Relation | undefined {
     if (source.kind !== 'table' || this.#context.keyOf(source.name) === undefined) return undefined
@@ -95,10 +95,10 @@ export class FromClause {
     return { ...table, sql: `${table.sql} FOR SYSTEM_TIME AS OF ${time.sql}`, isUpdating: false }
   }
 
-  /** Whether its condition bounds the time of one side by that of the other, from below and above. */
+  /** Whether a join bounds the time of one side by that of the other, from below and above. */
   #isIntervalJoin({ on }: Join, right: Member): boolean {
     const own = (right.columns ?? []).map((column) => this.#scope.valueOf(right, column).sql)
-    /** 1 for a time of the right side, -1 for one of the left, and 0 for anything else. */
+    /** Returns 1 for a time of the right side, -1 for one of the left, and 0 for anything else. */
     const sideOf = (time: Expression | undefined): number => {
       if (time?.kind === 'operator' && /^[-+]$/.test(time.name))
         return sideOf(time.operands[0]) || sideOf(time.operands[1])
@@ -124,7 +124,7 @@ export class FromClause {
     this.#context.warn(source.at, 'Flink joins a compacted topic only on its whole PRIMARY KEY')
   }
 
-  /** Flink's planner sees no window join in USING. */
+  /** Rewrites USING as equalities, since Flink's planner sees no window join in USING. */
   #using({ using }: Join, lefts: readonly Member[], right: Member): Value[] {
     return using.map(({ name, at }) => {
       const sides = [lefts, [right]].map((members) => {
@@ -141,7 +141,7 @@ export class FromClause {
     })
   }
 
-  /** The conditions that a window join lacks. Undefined if it is none. */
+  /** Returns the conditions that a window join lacks, or undefined if it is no window join. */
   #missingBounds(conditions: readonly Value[], lefts: readonly Member[], right: Member) {
     const isGiven = (left: string, other: string) =>
       conditions.some(({ sql }) => sql === `${left} = ${other}` || sql === `${other} = ${left}`)
@@ -158,7 +158,7 @@ export class FromClause {
     return undefined
   }
 
-  /** After any other join than that of windows, their bounds are ordinary times to Flink. */
+  /** Removes the role of window bounds, which only a window join keeps in Flink. */
   #loseWindows(members: readonly Member[]): void {
     for (const member of members) {
       member.columns = member.columns?.map((column) =>

@@ -28,7 +28,7 @@ const extreme: Rule = ({ name, parameters, warn }) => {
   return called(name, values.map(orOthers), type)
 }
 
-/** For a function whose number at `index` must be at least `least` to mean the same. */
+/** Returns a rule that warns unless the second parameter is a literal of at least `least`. */
 const fromAtLeast =
   (least: number, reason: string, flinkName?: string): Rule =>
   (use) => {
@@ -60,7 +60,7 @@ export const FUNCTIONS = rulesOf({
   'greatest least': extreme,
   'coalesce nullif': choice(),
   ifnull: choice('COALESCE'),
-  // Flink's own IF takes only some types.
+  // IF becomes CASE, since Flink's own IF takes only some types.
   if: ({ first, parameters, warn }) => {
     const [yes, no] = coerced(parameters.slice(1), warn)
     const sql = `CASE WHEN ${first.sql} THEN ${yes?.sql} ELSE ${no?.sql} END`

@@ -12,14 +12,14 @@ import { cast, type Value } from './value.ts'
 export interface InsertRequest {
   readonly statement: Statement
   readonly query: Relation
-  /** It has no columns if the script does not declare it. */
+  /** The target. It has no columns if the script does not declare it. */
   readonly table: Table
-  /** Of the table in Flink. */
+  /** The name of the target in Flink. */
   readonly name: string
-  /** Whether its format takes updates and deletes. */
+  /** Whether the target's format takes updates and deletes. */
   readonly isChangelog: boolean
   readonly isInUtc: boolean
-  /** Makes the options for writing. */
+  /** Returns the options for writing, after `changed` has adjusted those of the table. */
   optionsFor(changed: (options: Options) => Options): Options
   readonly script: SqlText
   readonly warn: WarnAt
@@ -67,7 +67,7 @@ export function insertStatements(request: InsertRequest): string[] {
   ]
 }
 
-/** In UTC, Ottla writes times to such a table without a zone. */
+/** Converts the columns for an undeclared target. In UTC, its times are written without a zone. */
 function undeclared(request: InsertRequest): (value: Value, index: number) => Value {
   const { columns } = request.statement
   if (columns.length > 0) requireCount(request, columns.length)
@@ -106,7 +106,7 @@ function converted(query: Relation, convert: (value: Value, index: number) => Va
   return isChanged ? `${clause('SELECT', items)}\nFROM ${block([query.sql])}` : query.sql
 }
 
-/** Whether Flink converts it by itself, and as Ottla does. */
+/** Whether Flink converts between these types implicitly, and with Ottla's result. */
 function isAssignable(from: Type, to: ColumnType): boolean {
   if (from === undefined) return false
   if (from.kind === 'integer') return ['BIGINT', from.sql].includes(to.sql) || to.kind === 'float'

@@ -8,7 +8,7 @@ import type { Call, Expression, Ordering, Over, Query } from './tree.ts'
 
 const MAX_DEPTH = 500
 
-/** How tightly operators bind in DuckDB. */
+/** The precedence levels of DuckDB's operators, from the loosest to the tightest. */
 const [OR, AND, NOT, IS, COMPARISON, PATTERN, OTHER, SUM, PRODUCT, POWER, SIGN] = [
   1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11,
 ]
@@ -29,7 +29,7 @@ const KEYWORDS = ['null', 'true', 'false', 'current_date', 'current_timestamp', 
 const TAKES_UNIT = ['extract', 'timestampdiff', 'timestampadd']
 const UNIT = /^(year|quarter|month|week|day|hour|minute|second|millisecond|microsecond)s?$/
 
-/** DuckDB's names for types, and the types that it makes of them. */
+/** Maps DuckDB's names for types to Flink's types. */
 const DUCKDB_TYPES: ReadonlyMap<string, ColumnType> = new Map(
   Object.entries({
     text: 'STRING',
@@ -52,7 +52,7 @@ export abstract class ExpressionParser extends TokenReader {
 
   abstract query(): Query
 
-  /** Runs `read` one level deeper. */
+  /** Runs `read`, and counts it as one more level of nesting. */
   nested<Read>(read: () => Read): Read {
     const depth = this.#depth
     this.#deepen()
@@ -188,7 +188,7 @@ export abstract class ExpressionParser extends TokenReader {
     )
   }
 
-  /** After `::`, a DECIMAL without digits is DuckDB's, and in CAST it is Flink's. */
+  /** Reads a type. A bare DECIMAL has DuckDB's precision after `::`, and Flink's in CAST. */
   #type(isShort = false): ColumnType {
     const isBare =
       isShort && isOneOf(this.peek(), 'decimal', 'numeric') && !isOneOf(this.peek(1), '(')

@@ -10,7 +10,7 @@ const OUTER = ['left', 'right', 'full'].flatMap((side) => [`${side} outer join`,
 const JOINS = ['inner join', 'join', 'cross join', ',', ...OUTER]
 const WINDOWS = ['tumble', 'hop', 'session', 'cumulate']
 const CLAUSES = 'select from where group having qualify order limit window union except intersect'
-/** What ends a list, although it has a comma at its end. */
+/** These words end a list, even after a trailing comma. */
 const ENDS = [...CLAUSES.split(' '), ')']
 const JOIN_WORDS = 'on using join inner cross left right full natural semi anti asof positional for'
 const NO_ALIASES = [...ENDS, ...JOIN_WORDS.split(' '), 'match_recognize']
@@ -21,7 +21,7 @@ export function parseQuery(sql: SqlText): Query {
   return parser.whole(parser.query())
 }
 
-/** As `parseQuery`. */
+/** Parses a single expression, and throws like `parseQuery`. */
 export function parseExpression(sql: SqlText): Expression {
   const parser = new QueryParser(sql, tokensOf(sql.text))
   return parser.whole(parser.expression())

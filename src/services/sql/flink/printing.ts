@@ -9,7 +9,7 @@ export function flinkText(text: string): string {
   return `'${text.replaceAll("'", "''")}'`
 }
 
-/** Continues each line but the first two columns further right, except inside quotes. */
+/** Indents each line but the first by two columns, except inside quotes. */
 export function indented(sql: string): string {
   return sql.replace(/'[^']*'|`[^`]*`|\n/g, (found) => (found === '\n' ? '\n  ' : found))
 }
@@ -33,7 +33,7 @@ const UNITS: readonly (readonly [name: string, ms: number])[] = [
   ['SECOND', 1_000],
 ]
 
-/** Flink takes two digits in a field, and more only for days. Its WEEK is not seven days. */
+/** Writes an interval. Flink allows two digits in each field but days. Its WEEK is not 7 days. */
 export function flinkInterval(ms: number): string {
   const [sign, size] = [ms < 0 ? '-' : '', Math.abs(ms)]
   const unit = UNITS.find(([, each]) => size % each === 0 && size / each < 100)

@@ -19,7 +19,7 @@ export function flinkQuery(catalog: Catalog): Relation {
   return writeQuery(query, catalog, undefined)
 }
 
-/** For syntax that only Flink has, such as MATCH_RECOGNIZE, or only DuckDB. */
+/** Copies a query with a warning, for syntax that only Flink or only DuckDB has. */
 function copied(catalog: Catalog, { reason }: SqlError): Relation {
   const { sql } = catalog
   catalog.warn(0, `this query is copied as it is, and its expressions are not checked: ${reason}`)

@@ -7,13 +7,13 @@ import type { Query } from './tree.ts'
 export interface Catalog {
   readonly sql: SqlText
   warn(at: number, reason: string): void
-  /** Throws `SqlError` if there is none. */
+  /** Finds a table or a view. Throws `SqlError` if there is none. */
   relation(name: Name): Relation
   /** The PRIMARY KEY, if the name is that of a table with one. */
   keyOf(name: string): readonly string[] | undefined
-  /** Such a table with a time for each version, which is 1970 unless `isAtEventTime`. */
+  /** Returns a keyed table with a time for each version, which is 1970 unless `isAtEventTime`. */
   versionsOf(name: Name, isAtEventTime: boolean, hasZone: boolean): Relation
-  /** For a query that is not understood: declares all that it may read. */
+  /** Declares all tables and views that a query may read, for one that could not be parsed. */
   declareAll(): void
 }
 

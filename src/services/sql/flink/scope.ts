@@ -9,21 +9,21 @@ export interface Column {
   readonly name: string
   readonly type: Type
   readonly role?: Role | undefined
-  /** A star leaves it out. */
+  /** Whether `*` leaves the column out. */
   readonly isHidden?: boolean
 }
 
 /** A table, a view or a query. */
 export interface Relation {
-  /** What stands for it in Flink: its name, or the query. */
+  /** The text that stands for the relation in Flink: its name, or its query. */
   readonly sql: string
-  /** Undefined if its query was copied without being understood. */
+  /** The columns are undefined if the query was copied without being parsed. */
   readonly columns: readonly Column[] | undefined
   /** Whether later rows can change or delete earlier ones. */
   readonly isUpdating: boolean
 }
 
-/** A relation in FROM. */
+/** A table or a subquery in a FROM, with its alias. */
 export interface Member {
   readonly alias: string
   columns: readonly Column[] | undefined
@@ -81,7 +81,7 @@ export class Scope {
     return { otherBound: other && plain(other), name: column.name, ...plain(column) }
   }
 
-  /** The columns of these members that have a role. */
+  /** Returns the columns of these members that have this role. */
   withRole(role: Role, members: readonly Member[] = this.members): Value[] {
     return members.flatMap((member) =>
       (member.columns ?? [])

@@ -18,7 +18,7 @@ interface Output {
 const MAX_COLUMNS = 2_000
 const STAR: Output = { name: '*', value: { sql: '*', type: undefined }, isAggregate: false }
 
-/** Writes one SELECT. Flink knows no aliases and no numbers of columns before ORDER BY. */
+/** Writes one SELECT. It resolves aliases and column numbers, which Flink has only in ORDER BY. */
 export class SelectWriter {
   readonly #select: Select
   readonly #context: QueryContext
@@ -87,12 +87,12 @@ export class SelectWriter {
     return { sql, columns: this.#outputs.includes(STAR) ? undefined : columns, isUpdating }
   }
 
-  /** For the query that this SELECT is all of. Call it after `write`. */
+  /** Writes the ORDER BY of a query that has only this SELECT. Call it after `write`. */
   orderBy(order: readonly Ordering[]): string {
     return this.#expressions.orderBy(order)
   }
 
-  /** Of the limits to a ROW_NUMBER in the order of time, only that to the first row takes none back. */
+  /** Whether a condition limits a ROW_NUMBER by time to more than the first row, which retracts. */
   #isTopN(condition: Expression): boolean {
     if (condition.kind !== 'operator' || !/^(<=?|=)$/.test(condition.name)) return false
     const [rank, limit] = condition.operands

@@ -25,16 +25,16 @@ const TABLE_IDLE = '5 s'
 export interface SourceRequest {
   readonly table: Table
   readonly options: Options
-  /** What queries call it. */
+  /** The name under which queries read the table. */
   readonly name: string
-  /** Of the table below the view, if it gets one. */
+  /** The name of the underlying table, if the table gets a view. */
   readonly recordsName: string
   /**
    * `declared`: the event time is that of the WATERMARK, if there is one. `needed`: without one, it
    * is the record's. `constant`: all rows are from 1970, so that a join finds the latest of a key.
    */
   readonly time: 'declared' | 'needed' | 'constant'
-  /** Whether a `constant` time is a TIMESTAMP_LTZ, as that of the other side is. */
+  /** Whether a `constant` time is a TIMESTAMP_LTZ, like the time on the other side of the join. */
   readonly hasZone: boolean
   readonly isInUtc: boolean
   /** The script, which the places of the table refer to. */
@@ -51,9 +51,9 @@ export class SourceTable {
   readonly relation: Relation
   readonly #request: SourceRequest
   readonly #definitions: string[] = []
-  /** `stored` is the name in the table. */
+  /** The columns that queries see. `stored` is a column's name in the underlying table. */
   readonly #columns: (Column & { readonly stored: string })[] = []
-  /** A computed column cannot name another one, so it repeats these. */
+  /** The expression of each column, which computed columns repeat: Flink cannot nest them. */
   readonly #values: (Value & { readonly name: string })[] = []
 
   constructor(request: SourceRequest) {

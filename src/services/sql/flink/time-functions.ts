@@ -21,7 +21,7 @@ const PATTERNS: Readonly<Record<string, string>> = {
   '%g': 'SSS',
 }
 
-/** A unit is a keyword in Flink, and may be a text in DuckDB. */
+/** Returns a unit as Flink's keyword. In DuckDB it may also be a text. */
 function unitOf({ literal, sql }: Value): string {
   return (literal ?? sql).toUpperCase().replace(/S$/, '')
 }
@@ -69,7 +69,7 @@ function partOf(written: string, time: Value | undefined, { warn }: RuleCall): V
 
 export function truncated(time: Value, unit: string): Value | undefined {
   if (!WHOLE_UNITS.includes(unit)) return undefined
-  // Flink would take the result for an event time.
+  // The time is cast, or Flink would take the result for an event time.
   const whole =
     time.type?.kind === 'date' || time.role
       ? cast(time, hasZone(time.type) ? TIMESTAMP_LTZ : TIMESTAMP)
@@ -98,7 +98,7 @@ export const TIME_FUNCTIONS = rulesOf({
   'extract date_part': (use) => partOf(unitOf(use.first), use.parameters[1], use),
   date_trunc: ({ first, parameters: [, time] }) => time && truncated(time, unitOf(first)),
   date_sub: ({ first, parameters: [, from, to] }) => difference(unitOf(first), from, to),
-  // It counts the boundaries that are crossed.
+  // DuckDB's date_diff counts the boundaries that are crossed, so both times are truncated.
   'date_diff datediff': ({ first, parameters: [, from, to] }) => {
     const unit = unitOf(first)
     if (from === undefined || to === undefined) return undefined
@@ -128,7 +128,7 @@ export const TIME_FUNCTIONS = rulesOf({
   current_watermark: same('first'),
 })
 
-/** The older spelling of windows, in GROUP BY. */
+/** The rules for Flink's older windows in GROUP BY, such as `TUMBLE(ts, …)`. */
 export const GROUP_WINDOWS = rulesOf({
   'tumble hop session': ({ name, parameters }) => ({
     ...called(name, parameters, undefined),

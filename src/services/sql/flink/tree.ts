@@ -9,7 +9,7 @@ export type Expression = { readonly at: number } & (
   | { readonly kind: 'keyword'; readonly text: string }
   | { readonly kind: 'interval'; readonly amount: Expression; readonly unit: string }
   | { readonly kind: 'column'; readonly path: readonly Name[] }
-  /** With its words in capitals, as in `NOT BETWEEN`, `IS NULL` or `[]`. */
+  /** The name of an operator is in capitals, as in `NOT BETWEEN`, `IS NULL` or `[]`. */
   | { readonly kind: 'operator'; readonly name: string; readonly operands: readonly Expression[] }
   | { readonly kind: 'field'; readonly row: Expression; readonly name: string }
   | Call
@@ -20,7 +20,7 @@ export type Expression = { readonly at: number } & (
 
 export interface Call {
   readonly kind: 'call'
-  /** In lower case. */
+  /** The name of the function, in lower case. */
   readonly name: string
   readonly parameters: readonly Expression[]
   /** The words between the parameters, where they are not commas: `FROM` in EXTRACT. */
@@ -34,13 +34,13 @@ export interface Call {
 export interface Over {
   readonly partition: readonly Expression[]
   readonly order: readonly Ordering[]
-  /** As Flink spells it, or empty. */
+  /** The frame as Flink spells it, or an empty text. */
   readonly frame: string
 }
 
 export interface Ordering {
   readonly by: Expression
-  /** Such as ` DESC NULLS LAST`. */
+  /** The words after the expression, such as ` DESC NULLS LAST`. */
   readonly direction: string
 }
 
@@ -76,14 +76,14 @@ export interface Select {
   readonly where: Expression | undefined
   readonly groupBy: readonly Expression[] | 'all' | undefined
   readonly having: Expression | undefined
-  /** Those that WINDOW names. */
+  /** The windows that the WINDOW clause names. */
   readonly windows: readonly (Over & Name)[]
   readonly qualify: Expression | undefined
 }
 
 export type Item =
   | { readonly expression: Expression; readonly alias: string | undefined }
-  /** A star. */
+  /** A `*`, with the table before it and the columns of its EXCLUDE. */
   | { readonly table: string | undefined; readonly excluded: readonly string[] }
 
 export type Source = {
@@ -107,14 +107,13 @@ export type SourceBody =
     }
 
 export interface Join {
-  /** JOIN, LEFT JOIN, CROSS JOIN and so on. */
   readonly operator: string
   readonly source: Source
   readonly on: Expression | undefined
   readonly using: readonly Name[]
 }
 
-/** The conditions that are joined by AND. */
+/** Splits a condition at each AND. */
 export function conjuncts(condition: Expression | undefined): Expression[] {
   if (condition === undefined) return []
   const isAnd = condition.kind === 'operator' && condition.name === 'AND'

@@ -1,7 +1,7 @@
 import { type ColumnType, typeNamed } from '../script/column-type.ts'
 import { flinkName } from './printing.ts'
 
-/** Undefined for NULL, for intervals, and where the type is not known. */
+/** The type of a value. It is undefined for NULL, for intervals, and where it is not known. */
 export type Type = ColumnType | undefined
 
 export const BOOLEAN = typeNamed('BOOLEAN')
@@ -12,12 +12,12 @@ export const STRING = typeNamed('STRING')
 export const DATE = typeNamed('DATE')
 export const TIMESTAMP = typeNamed('TIMESTAMP(3)')
 export const TIMESTAMP_LTZ = typeNamed('TIMESTAMP_LTZ(3)')
-/** Of any precision, so it is never written. */
+/** Stands for a DECIMAL of unknown precision, so it is never written into a script. */
 export const SOME_DECIMAL: ColumnType = { kind: 'decimal', sql: 'DECIMAL' }
 
 const NAMES: Readonly<Record<string, string>> = { VARCHAR: 'STRING', BLOB: 'BYTES', INTEGER: 'INT' }
 
-/** Texts have no length, as in DuckDB: Flink would cut them. */
+/** Returns a type in Flink's SQL. Texts get no length, since Flink would cut them to it. */
 export function flinkType(type: ColumnType): string {
   switch (type.kind) {
     case 'timestamp':
@@ -35,7 +35,7 @@ export function flinkType(type: ColumnType): string {
   }
 }
 
-/** The type of a column that takes such values, and writes them as Ottla does. */
+/** Returns the type of a column that takes such values, and writes them as Ottla does. */
 export function declarable(type: Type, isInUtc: boolean): Type {
   if (type?.kind === 'timestamp' && isInUtc) return { ...type, hasZone: false }
   return type === SOME_DECIMAL ? typeNamed('DECIMAL(38, 18)') : type

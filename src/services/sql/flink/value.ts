@@ -18,19 +18,19 @@ export interface Value {
   readonly type: Type
   /** The precedence of its outermost operator, if it has one. */
   readonly level?: number
-  /** What the column means to Flink's planner. Any operation on it ends that. */
+  /** What the column means to Flink's planner. The result of any operation on it has no role. */
   readonly role?: Role | undefined
-  /** For a bound of a window: the other one, if it is in reach. */
+  /** If the value is a window bound, the window's other bound, where the scope has it. */
   readonly otherBound?: Value | undefined
-  /** Of the column or field that it is. */
+  /** The name, if the value is a column or a field. */
   readonly name?: string
-  /** The text or number, for a literal. */
+  /** The text or the number, if the value is a literal. */
   readonly literal?: string
 }
 
 /**
- * `clock` is PROCTIME(), `group_window` is TUMBLE, HOP or SESSION in a GROUP BY, and `sequence` is a
- * ROW_NUMBER in the order of time. `optional_time` is an event time that an outer join may lack.
+ * `clock` is PROCTIME(), `group_window` is TUMBLE, HOP or SESSION in a GROUP BY, and `sequence` is
+ * a ROW_NUMBER by time. `optional_time` is an event time that an outer join may lack.
  */
 export type Role =
   | 'window_start'
@@ -47,7 +47,7 @@ export function isTimeAttribute(value: { readonly role?: Role | undefined } | un
 
 export type Warn = (reason: string) => void
 
-/** Puts a value in parentheses, unless it binds at least as tightly as `level`. */
+/** Puts a value in parentheses, unless it binds at least as tightly as `needed`. */
 export function operand(
   { sql, level = Precedence.atom }: Value,
   needed: number = Precedence.atom,
@@ -63,7 +63,7 @@ export function called(name: string, parameters: readonly Value[], type: Type): 
   return { sql: `${name}(${parameters.map(({ sql }) => sql).join(', ')})`, type }
 }
 
-/** Flink knows a window only by both of its bounds. */
+/** Adds the other bound after each window bound, since Flink knows a window only by both. */
 export function withBothBounds(values: readonly Value[]): Value[] {
   const has = (other: Value) => values.some(({ sql }) => sql === other.sql)
   return values.flatMap((value) =>
