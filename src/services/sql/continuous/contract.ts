@@ -5,27 +5,27 @@ import type { SchemaFinder } from '../topics/schema-finder.ts'
 
 export interface CheckedScript {
   readonly reads: readonly string[]
-  /** With the topics for late and unreadable records. Those that are missing get created. */
+  /** The topics that it writes, dead letters included. A run creates those that are missing. */
   readonly writes: readonly string[]
   /** Consumer groups whose offsets are read for the first start. */
   readonly groups: readonly string[]
-  /** Whether it has a bare SELECT, whose rows go to `onRows`. */
+  /** Whether the script has a bare SELECT, whose rows go to `onRows`. */
   readonly prints: boolean
   /** The setting `pipeline.name`. */
   readonly name: string | undefined
 }
 
 export interface QueryLimits {
-  /** Of DuckDB, which spills to disk beyond it. Operators may take as much again. Default: 256 MiB. */
+  /** DuckDB spills beyond this. Operators may take as much again. Default: 256 MiB. */
   readonly memoryBytes?: number | undefined
-  /** The most that may spill. Beyond it, the query fails. Default: 10 GiB. */
+  /** The query fails if DuckDB spills more than this to disk. Default: 10 GiB. */
   readonly spillBytes?: number | undefined
   /** A statement of DuckDB that takes longer fails the query. Default: no limit. */
   readonly statementMs?: number | undefined
 }
 
 export interface CheckOptions {
-  /** For SQL from the network: see `Database`. */
+  /** Whether the script comes from the network, and so must not name functions for files. */
   readonly isSandboxed?: boolean | undefined
   /** Whether the query has no state yet. It is then refused if its result could not be exact. */
   readonly isNew?: boolean | undefined
@@ -34,14 +34,14 @@ export interface CheckOptions {
 export interface RunOptions extends Pick<CheckOptions, 'isSandboxed'> {
   /** Whether the query is a stored job. It then runs with a warning where a new one is refused. */
   readonly isJob?: boolean | undefined
-  /** The run does not close it. */
+  /** The run does not close this client. */
   readonly client: KafkaClient
   /** A run goes on where the last one of this name ended, and fences it. See `isQueryName`. */
   readonly name: string
   readonly limits?: QueryLimits | undefined
-  /** Ends the run, which then resolves. */
+  /** Aborting this signal ends the run, which then resolves. */
   readonly signal?: AbortSignal | undefined
-  /** Default: those in the topic `_schemas`. */
+  /** Finds the schemas of records. By default, they are read from the topic `_schemas`. */
   readonly schemas?: SchemaFinder | undefined
   /** Called after each commit, and when the lag or the problem changes. */
   readonly onStatus?: ((status: QueryStatus) => void) | undefined
@@ -60,15 +60,15 @@ export interface Counts {
 export interface QueryStatus extends Readonly<Counts> {
   /** `restoring` rebuilds the open windows. `finished` is the end of a bounded input. */
   readonly phase: 'restoring' | 'running' | 'finished'
-  /** The smallest watermark of its statements. It is undefined before the first, and at the end. */
+  /** The lowest watermark of all statements, or undefined before the first one and at the end. */
   readonly watermarkMs: number | undefined
   /** A partition without new records that keeps windows open which the others would close. */
   readonly heldBy: TopicPartition | undefined
-  /** Offsets between its positions and the ends of its streams. */
+  /** The number of offsets between the query's positions and the ends of its streams. */
   readonly lag: number
   /** Rows in open windows and in joined tables, and the keys and waiting rows of operators. */
   readonly stateRows: number
-  /** What DuckDB and the operators hold in memory and on disk. */
+  /** The bytes that DuckDB and the operators hold in memory and on disk. */
   readonly stateBytes: number
   /** The place of the last unreadable record of this run, and why. It may quote the record. */
   readonly lastUnreadable: string | undefined
@@ -92,7 +92,7 @@ export function isQueryName(name: string): boolean {
   return /^[A-Za-z0-9][\w.-]{0,199}$/.test(name)
 }
 
-/** What a query uses in the cluster, besides the topics of its script. */
+/** Returns the state topic and the transactional id of the query with this name. */
 export function resourcesOf(name: string): { stateTopic: string; transactionalId: string } {
   return { stateTopic: QUERY_STATE_PREFIX + name, transactionalId: `ottla-query-${name}` }
 }

@@ -9,7 +9,7 @@ const INTEGER_BYTES: ReadonlyMap<string, number> = new Map([
   ['BIGINT', 8],
 ])
 
-/** Undefined if the bytes do not fit the type. */
+/** Returns the text of a column's bytes, or undefined if they do not fit its type. */
 export function rawField({ kind, sql }: ColumnType, bytes: Buffer): string | undefined {
   if (kind !== 'integer') return bytes.toString(kind === 'bytes' ? 'base64' : 'utf8')
   if (bytes.length !== INTEGER_BYTES.get(sql)) return undefined

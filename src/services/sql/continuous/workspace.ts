@@ -32,7 +32,7 @@ const FLINK_SETTINGS = {
   allowed_configs: '[TimeZone]',
 }
 
-/** The database of one run. It runs one statement at a time, and can open no file. */
+/** The DuckDB database of one run. It runs one statement at a time, and can open no file. */
 export class Workspace {
   readonly database: Database
   /** The size of the records that are processed together. */
@@ -69,7 +69,7 @@ export class Workspace {
     return this.#finish(this.database.connection.run(sql), async (result) => result.rowsChanged)
   }
 
-  /** As `run`, with BLOBs for `$1`, `$2` and so on. The statement stays prepared. */
+  /** Like `run`, but binds BLOBs to `$1`, `$2` and so on. The statement stays prepared. */
   async runWith(sql: string, blobs: readonly Buffer[]): Promise<number> {
     const statement = this.#prepared.get(sql) ?? (await this.database.connection.prepare(sql))
     this.#prepared.set(sql, statement)
@@ -114,7 +114,7 @@ export class Workspace {
     return value
   }
 
-  /** `visit` must not use the database. */
+  /** Runs a query, and visits each chunk of its result. `visit` must not use the database. */
   eachChunk(sql: string, visit: (chunk: DuckDBDataChunk) => void): Promise<void> {
     return this.#finish(this.database.connection.run(sql), async (result) => {
       for await (const chunk of result) visit(chunk)
@@ -198,8 +198,8 @@ export class Workspace {
 }
 
 /**
- * The array behind a column of DOUBLE. The client's own accessors take longer for each number than
- * DuckDB takes to parse it.
+ * Returns the array behind a DOUBLE column. The accessors of DuckDB's client take longer for each
+ * number than DuckDB takes to parse it.
  */
 function itemsOf(chunk: DuckDBDataChunk, column: number): Float64Array {
   const items: unknown = Reflect.get(chunk.getColumnVector(column), 'items')

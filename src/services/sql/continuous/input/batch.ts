@@ -11,34 +11,34 @@ import type { RecordCursor } from '../../../../records/record-cursor.ts'
 import { COLUMNS_HEADER, type SourceColumns, sourceColumnsOf } from '../../topics/source-columns.ts'
 import type { Feed } from './feed.ts'
 
-/** A record takes some memory however small it is. */
+/** Each record counts as this much more than its size, for its entries in the arrays. */
 const RECORD_OVERHEAD_BYTES = 64
-/** As many as a batch of 1 MB can have. A damaged header may claim any number. */
+/** A batch of 1 MB has at most this many records. A damaged header may claim any number. */
 const MAX_DAMAGED_RECORDS = 150_000
 const NOTHING = Buffer.alloc(0)
 
 /**
- * Records of one table that are processed together. The arrays have an entry for each. Once the
- * batch is parsed they have one for each row, and so two for an update.
+ * Records of one table that are processed together. The arrays have an entry for each record. Once
+ * the batch is parsed they have one for each row, and so two for a Debezium update.
  */
 export class Batch {
   count = 0
   partitions: Float64Array
   offsets: Float64Array
   timestamps: Float64Array
-  /** A value is `buffers[i]` from `starts[i]` to `ends[i]`. The start of null is -1. */
+  /** The value of record i is `buffers[i]` from `starts[i]` to `ends[i]`. Null has the start -1. */
   buffers: Buffer[] = []
   starts: Int32Array
   ends: Int32Array
-  /** Empty unless they were asked for, since they take time. */
+  /** The decoded records. They take time, so the list is empty unless `keepsRecords` is set. */
   records: ReceivedRecord[] = []
-  /** Once it is parsed: 1 for a row that is added, -1 for one that is taken back, 0 for none. */
+  /** A parsed row's weight is 1 if it is added, -1 if it is taken back, and 0 if skipped. */
   weights = new Float64Array()
-  /** What the Postgres source says of a record, by its index before parsing. */
+  /** The Postgres source's header on missing values, by the record's index before parsing. */
   readonly marked = new Map<number, SourceColumns | undefined>()
   /** Why a record is unreadable, by its index. */
   readonly problems = new Map<number, string>()
-  /** How often a statement has failed for one of its records. */
+  /** How often a statement has failed for a single record of this batch. */
   failing = 0
   readonly #keepsRecords: boolean
   #leftBytes: number
@@ -75,7 +75,7 @@ export class Batch {
     return this.#leftBytes <= 0
   }
 
-  /** The problems in order, one for each record. */
+  /** The index of each unreadable record with the reason, in order, and once for each record. */
   get unreadable(): [index: number, reason: string][] {
     const { problems, offsets, partitions } = this
     const isRepeated = (at: number) =>
@@ -85,7 +85,7 @@ export class Batch {
     return [...problems].filter(([at]) => !isRepeated(at)).sort(([left], [right]) => left - right)
   }
 
-  /** Gives each row the entries of its record, of which `indexes` has the index. */
+  /** Makes the arrays have an entry for each row. `indexes` has the index of each row's record. */
   spread(indexes: readonly number[]): void {
     if (indexes.length === this.count) return
     const picked = <Item>(items: ArrayLike<Item>) => indexes.map((index) => items[index]!)
@@ -107,7 +107,7 @@ export class Batch {
     return start < 0 ? null : (this.buffers[index]?.subarray(start, this.ends[index]) ?? null)
   }
 
-  /** Returns false if there is no room for all of it. */
+  /** Takes the records of a fetched batch. Returns false if there is no room for all of them. */
   #take(feed: Feed, batch: Buffer): boolean {
     const { topic, partition, endOffset } = feed
     const baseOffset = baseOffsetOf(batch, 0)
@@ -151,7 +151,7 @@ export class Batch {
   }
 }
 
-/** Looks for the name of the source's header, since decoding all headers takes long. */
+/** Searches the bytes for the name of the Postgres source's header, since decoding is slow. */
 function mayBeMarked({ bytes, headersStart, end }: RecordCursor): boolean {
   for (let at = headersStart; at + COLUMNS_HEADER.length < end; at++) {
     let length = 0
@@ -162,7 +162,7 @@ function mayBeMarked({ bytes, headersStart, end }: RecordCursor): boolean {
   return false
 }
 
-/** Stands for a record of which only the place is known. */
+/** Returns a stand-in for a record of which only the position is known. */
 export function missingRecord(topic: string, partition: number, offset: number): ReceivedRecord {
   const unknown = {
     timestampMs: -1,

@@ -15,7 +15,7 @@ import { type ConnectRows, FULL_IDENTITY, fieldType } from './connect-rows.ts'
 /** A row that is added, or taken back. */
 export type Change = readonly [weight: 1 | -1, text: string | Unreadable]
 
-/** An event that leaves all later results wrong. */
+/** An event that cannot be applied, and that would leave all later results wrong if skipped. */
 export interface Inapplicable {
   readonly refusal: string
 }
@@ -43,7 +43,7 @@ export class ChangeEvents {
     )
   }
 
-  /** Returns one change or two. */
+  /** Returns the one or two changes that an event makes to the table. */
   changes({ payload, type }: Envelope, marked: SourceColumns = {}): Change[] | Inapplicable {
     const { op, before, after, source } = isExactObject(payload) ? payload : NOTHING
     if (op === 't') return { refusal: TRUNCATE }
@@ -84,7 +84,7 @@ export class ChangeEvents {
     return changes
   }
 
-  /** Debezium itself does not say that it has filled a deleted row with nulls and zeros. */
+  /** Warns of a deleted row that Debezium may have filled with nulls and zeros, which it hides. */
   #doubtDelete(before: ExactObject, source: ExactJson | undefined): void {
     if (inside(source, 'connector') !== 'postgresql') return
     const isBlank = (json: ExactJson) => BLANK.test(exactText(json))

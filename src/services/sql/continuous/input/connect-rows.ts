@@ -27,13 +27,13 @@ export function fieldType(type: ConnectType | undefined, name: string): ConnectT
   return type === SCHEMALESS ? type : type?.fields?.get(name)
 }
 
-/** Converts the rows of one table. */
+/** Converts the rows that Kafka Connect has written for one table to JSON for DuckDB. */
 export class ConnectRows {
-  /** The last doubt about a row that was read all the same. */
+  /** The last warning about a row that was read, but may have a wrong value. */
   warning: string | undefined
   /** The names of the columns that the queries depend on. */
   readonly used: ReadonlySet<string>
-  /** Those that an update may leave out, since their former values are known. */
+  /** The columns that an update may leave out, since an operator has their former values. */
   readonly remembered: readonly string[]
 
   constructor(used: ReadonlySet<string>, remembered: readonly string[]) {
@@ -41,7 +41,7 @@ export class ConnectRows {
     this.used = used
   }
 
-  /** Returns an object with these fields of the row, and with `more`, which are members as text. */
+  /** Returns a JSON object with these fields of the row, and with the ready-made members `more`. */
   text(
     fields: Encoding['fields'],
     row: ExactObject,

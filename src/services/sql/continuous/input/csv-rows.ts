@@ -6,14 +6,14 @@ import type { Encoding } from '../plan/topic-table.ts'
 
 const ESCAPED = new Map(Object.entries({ 0: '\0', n: '\n', r: '\r', t: '\t' }))
 const ISO_DATE = /^(\d{4}\D|-?infinity$)/
-/** DuckDB would also take `1.000` for an integer, and `01/02/24` or `45000` for a time. */
+/** The patterns that values must match. DuckDB alone takes `1.000` or `01/02/24` too. */
 const FORMS = new Map(
   Object.entries({ integer: /^[-+]?\d+$/, date: ISO_DATE, timestamp: ISO_DATE }),
 )
-/** JSON that fits no type but STRING, so that its column is reported like any other. */
+/** A value that fits no type but STRING. It replaces a malformed one, so that DuckDB reports it. */
 const MISFIT = '"?"'
 
-/** Converts a line of CSV to a JSON object of texts. Undefined if there are only comments. */
+/** Converts a line of CSV to a JSON object of texts. Returns undefined for a mere comment. */
 export function csvObject(
   bytes: Buffer,
   format: CsvFormat,

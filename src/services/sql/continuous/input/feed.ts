@@ -7,17 +7,17 @@ import { isControl, isTransactional, lastOffsetOf } from '../../../../records/ba
 export class Feed implements TopicPartition {
   readonly topic: string
   readonly partition: number
-  /** Of the next record to be used. */
+  /** The offset of the next record to be processed. */
   offset: number
   fetchOffset: number
-  /** Nothing from here on is read. */
+  /** No record at or after this offset is read. */
   readonly endOffset: number
-  /** The last stable offset, as last heard. */
+  /** The last stable offset in the latest response. */
   stableOffset: number | undefined
   readonly batches: Buffer[] = []
   queuedBytes = 0
   isPaused = false
-  /** For how long the partition is known to have had nothing more. */
+  /** For how long the partition is known to have had no new record. */
   quietMs = 0
   #quietSinceMs: number | undefined
 
@@ -33,14 +33,14 @@ export class Feed implements TopicPartition {
     return this.offset >= this.endOffset
   }
 
-  /** Undefined before the first response. */
+  /** The number of offsets left to process, or undefined before the first response. */
   get lag(): number | undefined {
     if (this.isAtEnd) return 0
     if (this.stableOffset === undefined) return undefined
     return Math.max(0, Math.min(this.stableOffset, this.endOffset) - this.offset)
   }
 
-  /** Takes the response to a fetch. Only its sending proves a time without records. */
+  /** Takes the response to a fetch. It proves that the partition was quiet only up to `sentMs`. */
   receive(fetched: FetchedPartition, sentMs: number, nowMs: number): void {
     const before = this.queuedBytes
     for (const { records, abortedTransactions } of fetchedBatches(fetched)) {
@@ -61,13 +61,13 @@ export class Feed implements TopicPartition {
     }
   }
 
-  /** The partition has records that are not read yet. */
+  /** Notes that the partition has unread records, and so is not quiet. */
   stir(): void {
     this.#quietSinceMs = undefined
     this.quietMs = 0
   }
 
-  /** Forgets the first batches, which are used. */
+  /** Removes the first `count` batches, which have been processed. */
   drop(count: number): void {
     for (const { length } of this.batches.splice(0, count)) this.queuedBytes -= length
     if (this.batches.length > 0) return

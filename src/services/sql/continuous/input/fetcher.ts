@@ -10,7 +10,7 @@ import { pause, within } from '../../../../env/pause.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
 import type { Feed } from './feed.ts'
 
-/** The log lacks the offset of a feed. Unless this throws, it goes on at the nearest that is there. */
+/** Called if the log lacks a feed's offset. Unless it throws, the feed moves to the nearest one. */
 export type OnGap = (
   feed: Pick<Feed, 'topic' | 'partition' | 'fetchOffset'>,
   startOffset: number,
@@ -30,14 +30,14 @@ const LOOK_MS = 500
 
 /** Fills feeds ahead of their use, with one fetch in flight for each leader. It must be closed. */
 export class Fetcher {
-  /** A temporary error since the last response. It retries for ever. */
+  /** The temporary error since the last response, if any. Such errors are retried for ever. */
   problem: Error | undefined
   readonly #client: KafkaClient
   readonly #options: FetcherOptions
   readonly #feeds: Feed[] = []
   readonly #fetching = new Set<Feed>()
   readonly #fetches = new LeaderFetches()
-  /** By topic, as first seen. */
+  /** The id that each topic had when it was first looked up. */
   readonly #topicIds = new Map<string, string>()
   #leaders: Leaders | undefined
   #isLookingUp = false
@@ -60,7 +60,7 @@ export class Fetcher {
     return this.#feeds.reduce((sum, feed) => sum + feed.queuedBytes, 0)
   }
 
-  /** Whether waiting would bring little more. */
+  /** Whether enough is queued for a batch, so that waiting would bring little more. */
   get isFull(): boolean {
     const isFetched = (feed: Feed) => feed.fetchOffset >= feed.endOffset
     return (
@@ -70,7 +70,7 @@ export class Fetcher {
     )
   }
 
-  /** Resolves after the next response, after `timeoutMs`, or on `wake`. Rejects with lasting errors. */
+  /** Resolves on a response, after `timeoutMs`, or on `wake`. Rejects with permanent errors. */
   async next(timeoutMs: number): Promise<void> {
     if (this.#failure === undefined) {
       const woken = new Promise<void>((resolve) => {
@@ -100,7 +100,7 @@ export class Fetcher {
           (feed) =>
             !feed.isPaused && feed.queuedBytes < this.#partitionBytes && !this.#fetching.has(feed),
         )
-        // A long poll would keep those waiting that are left out now.
+        // A long poll would delay the feeds that this request leaves out, so it needs all of them.
         const maxWaitMs = wanted.length < feeds.length ? 0 : this.#options.maxWaitMs
         return wanted.length === 0 ? undefined : this.#fetch(leader, wanted, maxWaitMs)
       },
@@ -170,7 +170,8 @@ export class Fetcher {
 
   async #exchange(leader: number, feeds: readonly Feed[], maxWaitMs: number): Promise<void> {
     const { clock } = this.#client.world
-    // Two tables may read the same partition, which a request can name once.
+    // Two tables may read the same partition, but a request can name it only once, so they take
+    // turns.
     const first = this.#turn++ % feeds.length
     const inTurn = [...feeds.slice(first), ...feeds.slice(0, first)]
     const asked = new Map(inTurn.map((feed) => [partitionKey(feed), feed]))

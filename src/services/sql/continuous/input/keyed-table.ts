@@ -28,7 +28,7 @@ export class KeyedTable {
   readonly #workspace: Workspace
   readonly #parser: RecordParser
   readonly #name: string
-  /** The views that show all versions. Without any, only the latest is kept. */
+  /** Whether the table's event time is a TIMESTAMPTZ. */
   readonly #hasInstants: boolean
   readonly #versions: readonly string[]
   readonly #columns: string
@@ -113,9 +113,7 @@ export class KeyedTable {
     this.counted = this.#offsets.map((offset, at) => Math.max(offset, this.counted[at] ?? 0))
   }
 
-  /**
-   * The parsed batch as changes. A tombstone has no event time, so it gets its record's timestamp.
-   */
+  /** The query for the parsed batch as changes. A tombstone's time is its record's timestamp. */
   get #parsedChanges(): string {
     const time = quoteName(this.table.watermark?.column ?? '')
     const local = `epoch_ms(flink_from_utc(epoch_ms(${TIMESTAMP}::BIGINT))::TIMESTAMP)`

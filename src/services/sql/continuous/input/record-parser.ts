@@ -13,9 +13,9 @@ import type { Batch } from './batch.ts'
 import { ConnectRows } from './connect-rows.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
 
-/** The text of the key, in the parsed rows of a table with a primary key. */
+/** The column with the record's key as JSON, in the parsed rows of a table with a primary key. */
 export const KEY_TEXT = `${OWN_PREFIX}_key_text`
-/** 1 in a parsed row that is added, -1 in one that is taken back, and 0 in one to leave out. */
+/** The column that is 1 if a parsed row is added, -1 if it is taken back, and 0 if skipped. */
 export const WEIGHT = `${OWN_PREFIX}_weight`
 export const KEYLESS_DELETE = 'it deletes a row, but lacks the columns of the PRIMARY KEY'
 
@@ -36,9 +36,9 @@ interface Check {
 
 /** Converts batches of records to rows with the declared columns of a table. */
 export class RecordParser {
-  /** The table with one row for each entry of the last batch, in order. */
+  /** The name of the table that has one row for each entry of the last batch, in order. */
   readonly parsed: string
-  /** Selects the declared columns from it. Those that no query uses are NULL. */
+  /** The select list for the declared columns of `parsed`. Those that no query uses are NULL. */
   readonly columns: string
   /** Whether a batch must keep its records. */
   readonly needsRecords: boolean
@@ -51,9 +51,9 @@ export class RecordParser {
   readonly #places: string | undefined
   /** Conditions that make a record unreadable. A row has the index of the first that is true. */
   #checks: Check[] = []
-  /** Conditions for a warning. Their indexes follow those of the checks. */
+  /** Conditions that cause a warning. Their indexes follow those of `#checks`. */
   #doubts: Check[] = []
-  /** Whether a row has had any of the declared fields. Undefined before the first. */
+  /** Whether any row has had one of the declared fields. It is undefined before the first row. */
   #hasFields: boolean | undefined
   readonly #used: readonly Column[]
   /** The columns of `parsed`. */
@@ -61,7 +61,7 @@ export class RecordParser {
   #insert: string
   #usesTry = false
 
-  /** `usedColumns` are the folded names that the queries may use. Undefined for all. */
+  /** `usedColumns` has the folded names that the queries may use, or is undefined for all. */
   constructor(
     workspace: Workspace,
     source: Source,
@@ -111,7 +111,7 @@ export class RecordParser {
     this.#insert = this.#insertSql()
   }
 
-  /** A doubt about records that were read all the same. */
+  /** A warning about records that were read, but may have wrong values. */
   get warning(): string | undefined {
     const warning = this.#rows.warning ?? (this.#hasFields === false ? NO_FIELDS : undefined)
     return warning && `${this.#source.table.topic}: ${warning}`
@@ -164,7 +164,7 @@ export class RecordParser {
     return times
   }
 
-  /** TRY makes parsing slower, so it is used only once a record was not valid JSON. */
+  /** Parses the texts into `parsed`. TRY is slower, so it is used only after invalid JSON. */
   async #insertRows(blobs: readonly Buffer[]): Promise<void> {
     try {
       await this.#workspace.runWith(this.#insert, blobs)
@@ -289,7 +289,7 @@ export class RecordParser {
       WHEN ${isOther} THEN ${KEY_TEXT} ELSE '${OWN_KEY}' || if(${WEIGHT} < 0, ${KEY_TEXT}, '') END`
   }
 
-  /** The value wins over the key. */
+  /** Returns the SQL for a column, and adds its checks. The record's value wins over its key. */
   #physicalSql(column: PhysicalColumn): string {
     const { value, key, watermark } = this.#source.table
     const { name, type, typeSql } = column
@@ -324,7 +324,7 @@ export class RecordParser {
   }
 }
 
-/** The names of these columns, and of those that they are computed from. */
+/** Returns the names of these columns, and of those that they are computed from. */
 function withInputs({ table, computed }: Source, columns: readonly Column[]): Set<string> {
   const folded = new Set(columns.map(({ name }) => foldName(name)))
   for (const { name, sql } of computed.toReversed()) {

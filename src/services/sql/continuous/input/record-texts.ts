@@ -21,9 +21,9 @@ import { type Change, ChangeEvents, type Inapplicable } from './change-events.ts
 import { type ConnectRows, SCHEMALESS } from './connect-rows.ts'
 import { csvObject } from './csv-rows.ts'
 
-/** Stands between the texts of records. JSON cannot contain it. */
+/** The byte between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
-/** Marks the end of a record that had a schema. A parser of JSON takes it for blanks. */
+/** A suffix for the text of a record that had a schema. A JSON parser takes it for blanks. */
 export const DECODED = '\r\t\r'
 /** The text of a record without a value. */
 export const TOMBSTONE = '{}\t\r\t'
@@ -50,7 +50,7 @@ export class RecordTexts {
     this.#events = new ChangeEvents(table, rows)
   }
 
-  /** The result is valid until the next call. Sets the batch's weights, and adds to its problems. */
+  /** Returns the values in a buffer that the next call reuses. Sets the weights and problems. */
   async values(batch: Batch): Promise<Buffer> {
     if (hasChangeEvents(this.#table)) return this.#changes(batch)
     const { value: encoding, primaryKey } = this.#table
@@ -72,7 +72,7 @@ export class RecordTexts {
     return this.#join(batch, encoding, [...buffers.keys()])
   }
 
-  /** A key that is no JSON object is the value of the only key field. */
+  /** Returns the keys as JSON objects. A key that is no object is the only key field's value. */
   async keys(records: readonly ReceivedRecord[], encoding: Encoding): Promise<Buffer> {
     const { format, fields, csv } = encoding
     const isSchemaless = !mayBeJson(encoding) || format === 'json'
@@ -145,7 +145,7 @@ export class RecordTexts {
     return schemaIdOf(value) === undefined ? text : text + DECODED
   }
 
-  /** What Kafka Connect has written is converted by its schema. All else stays as it is. */
+  /** Returns bytes as JSON. Only what Kafka Connect has written is converted, by its schema. */
   #jsonText(bytes: Buffer, encoding: Encoding, marked?: SourceColumns): string | Unreadable {
     const { fields } = encoding
     const converted = ({ payload, type }: Envelope) => {
@@ -165,7 +165,7 @@ export class RecordTexts {
     return isExactObject(payload) ? converted({ payload, type }) : text
   }
 
-  /** A table that declares only `schema` and `payload` reads Connect's envelope as it is. */
+  /** Whether to unwrap Connect's envelope. A table of only `schema` and `payload` does not. */
   #mayUnwrap({ fields }: Encoding): boolean {
     return fields.some(({ name }) => !isOfEnvelope(name))
   }
@@ -200,7 +200,7 @@ export class RecordTexts {
     return joinedTexts(rows, ({ text }) => (typeof text === 'string' ? text : '{}'))
   }
 
-  /** Null for a tombstone in an envelope. */
+  /** Returns the changes of a Debezium event, or null for a tombstone in an envelope. */
   #changesIn(value: Buffer, marked: SourceColumns | undefined): Change[] | Inapplicable | null {
     const envelope = this.#envelopes.read(value)
     if (envelope !== undefined) {
@@ -225,7 +225,7 @@ function isOfEnvelope(name: string): boolean {
   return name === 'schema' || name === 'payload'
 }
 
-/** Returns the index after the values that lie close behind that of `first`, up to `limit`. */
+/** Returns the end of the run of values from `first` on that lie close together in one buffer. */
 function endOfRun({ buffers, starts, ends }: Batch, first: number, limit: number): number {
   let end = first + 1
   while (
@@ -254,7 +254,7 @@ function copyValues(batch: Batch, first: number, end: number, target: Buffer, at
   return ends[end - 1]! + shift
 }
 
-/** Of headers with the same name, the last counts. */
+/** Returns the headers of each record as a JSON object. Of two with one name, the last counts. */
 export function headerTexts(records: readonly ReceivedRecord[], type: ColumnType): Buffer {
   const encoding = type.kind === 'map' && type.value.kind === 'bytes' ? 'base64' : 'utf8'
   return joinedTexts(records, ({ headers }) => {

@@ -1,16 +1,22 @@
-// The part of a checkpoint that has the positions of a stream.
+// The positions of a stream in a checkpoint. See docs/formats/query-state-format.md.
 
 export interface PartitionCheckpoint {
-  /** Of the next record. */
+  /** The offset of the next record to process. */
   readonly offset: number
-  /** The largest event time before it. */
+  /** The largest event time of the records before `offset`. */
   readonly time: number
-  /** The same two for the first record that may be in an open window. */
+  /**
+   * The offset of the first record that may be in an open window, from which a restart reads again.
+   * `replayTime` is the largest event time before that record.
+   */
   readonly replayOffset: number
   readonly replayTime: number
-  /** Up to each of these offsets, times after the other number were too far in the future. */
+  /**
+   * The limits under which records were refused as too far in the future. Each pair has the offset
+   * of the last record that a limit refused, so that a replay refuses the same records.
+   */
   readonly refused: readonly (readonly [offset: number, latestMs: number])[]
-  /** Of a bounded stream. */
+  /** The offset at which a bounded stream ends, or undefined for an endless stream. */
   readonly endOffset: number | undefined
 }
 

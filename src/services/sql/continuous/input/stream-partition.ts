@@ -2,10 +2,10 @@ import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import { Feed } from './feed.ts'
 import type { PartitionCheckpoint } from './stream-checkpoint.ts'
 
-/** Where the largest time of a partition has entered a new pane. */
+/** The first record of a partition whose time is in a new pane, an interval of `paneMs`. */
 interface PaneStart {
   readonly offset: number
-  /** The largest time before that record. */
+  /** The largest event time before the record at `offset`. */
   readonly time: number
   readonly paneEnd: number
 }
@@ -15,19 +15,19 @@ export interface StreamSettings {
   readonly topic: string
   readonly delayMs: number
   readonly idleMs: number
-  /** Windows that are rebuilt from the topic begin at multiples of this. 0 if there are none. */
+  /** Windows that are rebuilt from the topic begin at multiples of this. It is 0 without any. */
   readonly paneMs: number
   /** The slot of partition 0. A slot is a number for a partition that is unique in the script. */
   readonly firstSlot: number
 }
 
-/** The time of one partition, and where to read it again for the windows that are open. */
+/** Tracks the event time of one partition, and the offset from which open windows are rebuilt. */
 export class StreamPartition {
   readonly slot: number
   feed: Feed
   /** The largest event time so far. */
   time: number
-  /** The watermark before its last batch. */
+  /** The watermark that the partition had before its last batch. */
   earlierWatermark = NO_WATERMARK
   readonly #settings: StreamSettings
   readonly #start: PartitionCheckpoint
@@ -82,7 +82,7 @@ export class StreamPartition {
     return true
   }
 
-  /** `openFromMs` is the start of the first window that is open. */
+  /** Returns the partition's position. `openFromMs` is the start of the first open window. */
   checkpoint(openFromMs: number): PartitionCheckpoint {
     const { offset } = this.feed
     this.#paneStarts = this.#paneStarts.filter(({ paneEnd }) => paneEnd > openFromMs)

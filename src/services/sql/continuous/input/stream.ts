@@ -14,7 +14,7 @@ import type { PartitionCheckpoint, StreamCheckpoint } from './stream-checkpoint.
 import { StreamPartition, type StreamSettings } from './stream-partition.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
-/** More than a topic has partitions. */
+/** The slots that each stream gets, which are more than a topic can have partitions. */
 export const SLOTS_PER_STREAM = 2 ** 20
 
 const FIRST = `${OWN_PREFIX}_first`
@@ -22,12 +22,12 @@ const END = `${OWN_PREFIX}_end`
 /** The limit for future times moves in steps, so that a checkpoint stores few different limits. */
 const FUTURE_STEPS = 16
 
-/** A table without a key: its partitions, and the view of its current batch. */
+/** A table whose records are read as they arrive: its partitions, and the view of its batch. */
 export class Stream {
   readonly table: TopicTable
   readonly parser: RecordParser
   readonly partitions: StreamPartition[] = []
-  /** Of the current batch: the earliest time, and whether one is behind its own watermark. */
+  /** The earliest event time in the current batch, and whether a record is behind its watermark. */
   earliestTime = Infinity
   isDisordered = false
   readonly #workspace: Workspace
@@ -67,7 +67,7 @@ export class Stream {
       OFFSET 0`)
   }
 
-  /** Goes on from a checkpoint, or begins where the table says. With `hasNewEnd`, looks that up. */
+  /** Sets the offsets from a checkpoint or the options. `hasNewEnd` renews a bounded end. */
   async start(
     client: KafkaClient,
     metadata: TopicMetadata,

@@ -10,7 +10,7 @@ export interface TopicMetadata {
   readonly partitionCount: number
 }
 
-/** Undefined if there is no such topic. */
+/** Resolves to undefined if there is no such topic. */
 export function topicMetadata(
   client: KafkaClient,
   topic: string,

@@ -15,7 +15,7 @@ export const COUNT: Accumulator<number> = {
   cell: (count) => `,${count}`,
 }
 
-/** Of integers and decimals. The sum has no point, and is a text where a number would be rounded. */
+/** Sums integers or decimals. The unscaled sum is kept as a text where a number would round. */
 export function exactSum(
   scale: number,
   isMean: boolean,
@@ -45,12 +45,12 @@ export function exactSum(
   }
 }
 
-/** The count, then those of NaN and the two infinities, then a sum in one or more parts. */
+/** The count of all values, the counts of NaN and each infinity, and the sum in parts. */
 type FloatSum = [count: number, nans: number, highs: number, lows: number, ...parts: number[]]
 
 const FIRST_PART = 4
 
-/** With `retracts` it rounds nothing away, so a large value that is taken back leaves no trace. */
+/** Sums floats. With `retracts` nothing is rounded, so a value taken back leaves no error. */
 export function floatSum(isMean: boolean, retracts: boolean): Accumulator<FloatSum> {
   return {
     create: () => [0, 0, 0, 0, 0],
@@ -75,7 +75,7 @@ export function floatSum(isMean: boolean, retracts: boolean): Accumulator<FloatS
   }
 }
 
-/** Shewchuk's summation: the parts from `first` on grow in size, and their digits do not overlap. */
+/** Shewchuk's summation: the parts from `first` on ascend, and their digits do not overlap. */
 function addExactly(parts: number[], first: number, value: number): void {
   let sum = value
   let end = first
@@ -100,10 +100,10 @@ function addProduct(parts: number[], left: number, right: number): void {
   for (const a of halves(left)) for (const b of halves(right)) addExactly(parts, 0, a * b)
 }
 
-/** The sum of larger squares could overflow. They give NaN. */
+/** The variance of larger values is NaN, since the sum of their squares could overflow. */
 const MAX_SQUARED = 1e130
 
-/** It works on exact sums, since the difference of two rounded ones can be all error. */
+/** Computes a variance from exact sums, since the difference of rounded ones can be all error. */
 export function variance(
   isSample: boolean,
   isRoot: boolean,
@@ -132,7 +132,7 @@ export function variance(
   }
 }
 
-/** A value is a sort key in hexadecimal, and then the cell of the result. */
+/** Computes MIN or MAX. A value is a sort key in hexadecimal, followed by the result's cell. */
 export function extreme(isMax: boolean, retracts: boolean): Accumulator {
   const cell = (value = '') => value.slice(value.indexOf(',')) || NULL_CELL
   const one: Accumulator<string> = {
@@ -148,7 +148,7 @@ export function extreme(isMax: boolean, retracts: boolean): Accumulator {
   return retracts ? all : one
 }
 
-/** Keeps cells in the order of arrival. */
+/** Keeps all values in the order of arrival, and computes the result from that list. */
 export function sequence(result: (cells: readonly string[]) => string): Accumulator<string[]> {
   return {
     create: () => [],

@@ -1,4 +1,4 @@
-// Finds the accumulator for a call of an aggregate function, and the value that it gets of each row.
+// Finds the accumulator for a call of an aggregate function, and its input from each row.
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
@@ -20,7 +20,7 @@ import type { FramedCall } from './over.ts'
 import { cellsSql } from './rows.ts'
 
 export interface Call extends FramedCall {
-  /** The call, and the types of its arguments. */
+  /** The call and the types of its arguments, in words for the layout in the checkpoint. */
   readonly description: string
   readonly valueSql: string
   readonly type: string
@@ -111,7 +111,7 @@ export async function compileCall(
   }
 }
 
-/** `preceding` is NaN for a frame that is not supported. */
+/** Returns the frame of a call. Its `preceding` is NaN if the frame is not supported. */
 async function frameOf(
   input: InputQuery,
   call: SyntaxNode,
@@ -129,7 +129,7 @@ async function frameOf(
   return { isRange, preceding }
 }
 
-/** `value` is undefined if only the number of values counts. */
+/** Returns the accumulator for a function, and the SQL of its input, which a count lacks. */
 async function aggregateOf(
   input: InputQuery,
   name: string,

@@ -14,13 +14,13 @@ import { Over } from './over.ts'
 import { cellsSql, lineSql, NULL_CELL } from './rows.ts'
 import { OneRow, TopN } from './top-n.ts'
 
-/** An operator, and how its rows come and go. */
+/** An operator, with the SQL that feeds it and the columns of its output. */
 export interface Compiled extends Pick<Logic, 'operator' | 'resultTypes' | 'delayMs'> {
-  /** For each input, a query for its lines. */
+  /** For each input, a query that gives its rows as lines of text. */
   readonly queries: readonly string[]
-  /** The tables that pass through. A row of the output has their used columns, and then the results. */
+  /** The columns of each table that passes through. An output row has the used ones first. */
   readonly items: readonly (readonly Column[])[]
-  /** What its stored state depends on. */
+  /** Describes in words what the operator's stored state depends on. */
   readonly layout: string
 }
 
@@ -28,13 +28,13 @@ interface Logic {
   readonly operator: Operator
   readonly description: string
   readonly resultTypes?: readonly string[]
-  /** How far the times of its output can be behind the watermark. */
+  /** How far the event times of the operator's output can be behind the watermark. */
   readonly delayMs?: number
 }
 
 interface Input {
   readonly query: InputQuery
-  /** Of the columns that pass through. */
+  /** The names of the columns that pass through the operator. */
   readonly names: readonly string[]
   keys: string[]
   keyTypes: string[]
@@ -42,7 +42,7 @@ interface Input {
   values: string[]
 }
 
-/** The views that its inputs read must exist. `used` are the folded names of the used columns. */
+/** Compiles an operator whose input views exist. `used` has the folded names of used columns. */
 export async function compile(
   workspace: Workspace,
   plan: PlannedOperator,
@@ -163,7 +163,7 @@ async function logicOf(
   }
 }
 
-/** Flink takes NULL for the smallest value. */
+/** Returns the direction of an ORDER BY key. By default NULL is the smallest value, as in Flink. */
 function directionOf({ type, null_order: nulls }: SyntaxNode): string {
   const [direction, usual] = type === 'DESCENDING' ? ['DESC', 'NULLS LAST'] : ['ASC', 'NULLS FIRST']
   return `${direction} ${nulls === 'ORDER_DEFAULT' ? usual : nulls}`
@@ -213,7 +213,7 @@ async function joinOf(
   }
 }
 
-/** For each side, how many microseconds later its partner may be. */
+/** Returns for each side how many microseconds after a row its partner may be. */
 async function aheadOf(query: InputQuery, bounds: readonly TimeBound[]): Promise<[number, number]> {
   const ahead: [number, number] = [Infinity, Infinity]
   for (const { isUpper, isStrict, terms } of bounds) {

@@ -4,7 +4,7 @@ import { type UpdateOptions, Updating } from './updating.ts'
 
 type Group = [rowCount: number, ...states: unknown[]]
 
-/** Aggregates without a window, and DISTINCT. A row has one value for each accumulator. */
+/** Computes aggregates without a window, and DISTINCT. A row has a value for each accumulator. */
 export class GroupBy extends Updating<Group> {
   readonly #accumulators: readonly Accumulator[]
 

@@ -10,14 +10,14 @@ import type { Workspace } from '../workspace.ts'
 export interface Column {
   readonly name: string
   readonly type: string
-  /** For its value in the input. Undefined if the statement does not use it. */
+  /** The SQL for the column's value in the input, or undefined if the statement does not use it. */
   readonly sql: string | undefined
 }
 
 /** An input of an operator as SQL, with the types that DuckDB gives its expressions. */
 export class InputQuery {
   readonly plan: OperatorInput
-  /** FROM and WHERE. */
+  /** The FROM and WHERE clauses of the input. */
   readonly from: string
   readonly #workspace: Workspace
 
@@ -32,7 +32,7 @@ export class InputQuery {
     return new InputQuery(workspace, plan, select.slice('SELECT * '.length))
   }
 
-  /** Leaves out those that are undefined. */
+  /** Returns the SQL of each expression that is not undefined. */
   async print(expressions: readonly (SyntaxNode | undefined)[]): Promise<string[]> {
     const texts: string[] = []
     for (const each of expressions) {
@@ -50,7 +50,7 @@ export class InputQuery {
     return (await this.#workspace.database.rows(`SELECT ${expression}`))[0]?.[0]
   }
 
-  /** NaN for an interval with months, whose length varies. */
+  /** Returns the length of an interval, or NaN if it has months, whose length varies. */
   async microseconds(interval: SyntaxNode | undefined): Promise<number> {
     const value = await this.constant(`CAST(${await this.print([interval])} AS INTERVAL)`)
     const isFixed =
@@ -58,7 +58,7 @@ export class InputQuery {
     return isFixed ? value.days * 86_400e6 + Number(value.micros) : Number.NaN
   }
 
-  /** The columns of each table that passes through. `used` are folded names, or undefined for all. */
+  /** Returns the columns of each table that passes through. Without `used`, all are used. */
   async items(used: ReadonlySet<string> | undefined): Promise<Column[][]> {
     const items: Column[][] = []
     for (const alias of this.plan.items) {
@@ -79,12 +79,12 @@ export class InputQuery {
   }
 }
 
-/** A bare NULL has a type that no table can have. */
+/** Returns a type that a table can have. The type of a bare NULL becomes INTEGER. */
 export function storedType(type: DuckDBType): string {
   return typeText(type).replace(/\bSQLNULL\b/g, 'INTEGER')
 }
 
-/** Zero has two texts, and must be one key. */
+/** Wraps the SQL of a key so that the floats 0 and -0, whose texts differ, are one key. */
 export function comparable(expression: string, type: string): string {
   return /^(FLOAT|DOUBLE)$/.test(type) ? `if(${expression} = 0, 0, ${expression})` : expression
 }

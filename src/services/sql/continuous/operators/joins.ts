@@ -22,7 +22,7 @@ function joined(side: number, own: string, other: string): string {
   return side === 0 ? own + other : other + own
 }
 
-/** `watermark` is that by which the row was judged, in microseconds. */
+/** A row that waits for partners, with the watermark at its arrival in microseconds. */
 type Kept = [
   time: number,
   cells: string,
@@ -34,8 +34,8 @@ type Kept = [
 
 /**
  * Pairs rows whose times are close. A row is kept until the watermark has passed the time of its
- * last possible partner. A record finds no row that its own watermark had passed in that way, so
- * the pairs do not depend on the order of fetches.
+ * last possible partner. A record finds no row that had expired by the watermark of the record's
+ * own partition, so the pairs do not depend on the order of fetches.
  */
 export class IntervalJoin extends Operator<
   SortedList<Kept>[],
@@ -43,7 +43,7 @@ export class IntervalJoin extends Operator<
 > {
   override readonly expires = false
   readonly #paddings: Paddings
-  /** For each side, how many microseconds later a partner may be. */
+  /** For each side, how many microseconds after a row its partner may be. */
   readonly #ahead: readonly number[]
 
   constructor(paddings: Paddings, ahead: readonly number[]) {
@@ -101,7 +101,7 @@ export class IntervalJoin extends Operator<
 export class RegularJoin extends Operator<Multiset[]> {
   readonly #paddings: Paddings
   readonly #change = { slot: -1, offset: 0, watermark: 0 }
-  /** The rows of the current change, with their weights. */
+  /** The output rows of the current input change, with their weights. */
   readonly #found = new NameMap<number>()
   #last: Row | undefined
 

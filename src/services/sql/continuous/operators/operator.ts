@@ -3,10 +3,10 @@ import { NO_WATERMARK } from '../plan/window-spec.ts'
 import { Lines, Output, type Row } from './rows.ts'
 import { emptyList, insert, itemAt, type SortedList, takeFirst } from './sorted-list.ts'
 
-/** Fires when the watermark reaches its time, which is in microseconds. */
+/** A timer fires when the watermark reaches its time, which is in microseconds. */
 export type Timer = [time: number, key: string, ...rest: unknown[]]
 
-/** The lines that are not rows. See docs/formats/query-state-format.md. */
+/** A line of input or stored state that is not a row. See docs/formats/query-state-format.md. */
 export type Event<State = unknown, Of = Timer> =
   | [kind: 'clock', nowMs: number, ttlMs: number, keepsEmpty?: boolean]
   | [kind: 'watermark', watermark: number]
@@ -23,8 +23,8 @@ export function eventLine(event: Event): string {
 }
 
 /**
- * Keeps plain data for each key. That follows from the lines that it has read and from nothing
- * else, so a snapshot and the lines after it restore it.
+ * A stateful step of a query, which keeps plain data for each key. That state depends only on the
+ * lines that it has read, so a snapshot and the lines after it restore it.
  */
 export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   readonly output = new Output()
@@ -39,12 +39,12 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
   readonly #usedMs = new NameMap<number>()
   #nowMs: number | undefined
 
-  /** Its keys, and the rows that wait for the watermark. */
+  /** The number of keys, plus that of the rows which wait for the watermark. */
   get rowCount(): number {
     return this.timers.reduce((sum, { length }) => sum + length, this.states.size)
   }
 
-  /** Yields whenever `output` has to be emptied. */
+  /** Processes a page of lines, and yields whenever the caller has to empty `output`. */
   *read(page: Buffer): Generator<void> {
     const lines = new Lines(page)
     for (let first = lines.peek(); first !== undefined; first = lines.peek()) {
@@ -65,7 +65,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     return (itemAt(this.timers, 0)?.[0] ?? Infinity) <= lastMicrosecondOf(watermark)
   }
 
-  /** Estimates its memory, by a walk over all of it. */
+  /** Estimates the memory of the state. This walks over all of the state. */
   sizeBytes(): number {
     let bytes = sizeOf(this.timers) + MAP_ENTRY_BYTES * (this.states.size + 2 * this.#usedMs.size)
     for (const [key, state] of this.states) bytes += sizeOf(key) + sizeOf(state)
@@ -76,7 +76,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
 
   protected fire?(timer: Of): void
 
-  /** The rows so far are whole changes. */
+  /** Called when no update is half applied, so that the resulting changes can be sent. */
   protected settle?(): void
 
   protected keep(key: string, state: State): void {
@@ -116,7 +116,7 @@ export abstract class Operator<State = unknown, Of extends Timer = Timer> {
     const used = this.#usedMs
     this.#nowMs = ttlMs > 0 ? nowMs : undefined
     if (ttlMs === 0) used.clear()
-    // The script has gained its time to live.
+    // Keys from before the script had a time to live count as used at this moment.
     else if (used.size === 0) for (const key of this.states.keys()) used.set(key, nowMs)
     for (const [key, ms] of used) {
       if (ms > nowMs - ttlMs) break

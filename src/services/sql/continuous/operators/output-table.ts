@@ -5,7 +5,7 @@ import type { Workspace } from '../workspace.ts'
 import type { Compiled } from './compile.ts'
 import { OUTPUT_FIELDS } from './rows.ts'
 
-/** Has the rows that an operator passes on. A query reads them through one view for each table. */
+/** The DuckDB table of an operator's output. A query reads it through a view per input table. */
 export class OutputTable {
   readonly #workspace: Workspace
   readonly #name: string
@@ -46,7 +46,7 @@ export class OutputTable {
     await this.#workspace.run(this.#create)
   }
 
-  /** The views show the rows of `Output.take` while `read` runs. */
+  /** Makes the views show `rows`, which come from `Output.take`, while `read` runs. */
   async show(rows: Buffer, read: () => Promise<void>): Promise<void> {
     await this.#workspace.runWith(this.#insert, [rows])
     await read()

@@ -10,11 +10,11 @@ export interface FramedCall {
   readonly accumulator: Accumulator
   /** Whether the frame is measured in microseconds, and not in rows. */
   readonly isRange: boolean
-  /** How far it reaches back. */
+  /** How far the frame reaches back from the current row. */
   readonly preceding: number
 }
 
-/** The state of an accumulator, and the values that will leave it, by time or number of their row. */
+/** An accumulator's state, and the values that will leave the frame, by time or row number. */
 type Frame = [state: unknown, values: SortedList<[position: number, value: string]> | null]
 type Partition = [rowCount: number, lastTime: number, frames: Frame[]]
 type Waiting = [
@@ -29,13 +29,13 @@ type Waiting = [
 /** A timer without a row checks whether its key can be forgotten. */
 type Due = Waiting | [time: number, key: string]
 
-/** Running aggregates, and the first rows of each key. Rows wait for the watermark, unless they go by the clock. */
+/** Computes OVER for each key. Rows wait for the watermark, unless ordered by processing time. */
 export class Over extends Operator<Partition, Due> {
   readonly #calls: readonly FramedCall[]
   readonly #isByClock: boolean
   /** Rows with a higher ROW_NUMBER() are not wanted. */
   readonly #limit: number
-  /** So long after its last row, a key has nothing in any frame. */
+  /** The microseconds after a key's last row at which all frames of that key are empty. */
   readonly #keptFor: number
 
   constructor(calls: readonly FramedCall[], isByClock: boolean, limit: number) {
@@ -83,7 +83,7 @@ export class Over extends Operator<Partition, Due> {
     }
   }
 
-  /** The rows have the same key and time. A RANGE has them all, for each of them. */
+  /** Adds rows with the same key and time. A RANGE frame of each of them includes them all. */
   #add(peers: readonly Waiting[]): void {
     const [time, key] = peers[0]!
     const partition = getOrMake(this.states, key, () => this.#newPartition(time, key))

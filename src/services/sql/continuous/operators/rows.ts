@@ -10,25 +10,25 @@ export const NULL_CELL = ',null'
 export interface Origin {
   readonly slot: number
   readonly offset: number
-  /** Of its partition before it, in milliseconds. */
+  /** The watermark of the record's partition before that record, in milliseconds. */
   readonly watermark: number
 }
 
 export interface Row extends Origin {
   /** The index of the operator's input. */
   readonly side: number
-  /** 1, or -1 if the row is taken back. */
+  /** The weight is 1 if the row is added, and -1 if it is taken back. */
   readonly weight: number
-  /** In microseconds since 1970. */
+  /** The row's time in microseconds since 1970. */
   readonly time: number
   readonly key: string
   /** The columns that pass through the operator. */
   readonly cells: string
-  /** What the operator computes with. An empty one is NULL. */
+  /** The inputs of the operator's computation, such as arguments. An empty text stands for NULL. */
   readonly values: readonly string[]
 }
 
-/** The parts of a line, as SQL. */
+/** The SQL expressions for the fields of a line of input. */
 export interface LineSql {
   readonly side: number
   readonly hasRecord: boolean
@@ -41,12 +41,12 @@ export interface LineSql {
 const [TAB, NEWLINE, MINUS, ZERO] = [9, 10, 45, 48]
 /** V8 copies a shorter slice. A longer one would keep its whole page in memory. */
 const SHARED_SLICE = 13
-/** A longer text of joined pieces would be copied by the garbage collector, piece by piece. */
+/** Output becomes a buffer at this size, since the garbage collector copies longer joined texts. */
 const PART_BYTES = 16 * 1024
 /** The texts of these types need no escapes. DuckDB decides that while it plans. */
 const PLAIN_TYPES = '[A-Z]*INT|INTEGER|BOOLEAN|FLOAT|DOUBLE|DECIMAL[(0-9,)]*|DATE|TIME[A-Z_ ]*'
 
-/** SQL for the parts of a text with the cells of these expressions. */
+/** Returns the arguments for SQL's `concat` that write these expressions as cells. */
 export function cellsSql(expressions: readonly string[]): string {
   const cell = (sql: string) => `',', coalesce(CASE WHEN typeof(${sql}) ~ '${PLAIN_TYPES}'
     THEN '"' || CAST(${sql} AS VARCHAR) || '"' ELSE to_json(CAST(${sql} AS VARCHAR))::VARCHAR END, 'null')`
@@ -61,7 +61,7 @@ export function lineSql({ side, hasRecord, time, keys, cells, values }: LineSql)
   return `concat(${[...numbers, cellsSql(keys), cellsSql(cells), ...values].join(', chr(9), ')}, chr(10))`
 }
 
-/** Takes the cells at these positions, counted from 1, from `former`. */
+/** Returns `cells` with those at these positions, counted from 1, taken from `former`. */
 export function withFormerCells(
   cells: string,
   former: string,
@@ -151,7 +151,7 @@ export class Lines {
 /** The columns that begin each line of `Output`. */
 export const OUTPUT_FIELDS = ['slot', 'offset', 'watermark', 'weight'] as const
 
-/** What an operator has found, until it is passed on. */
+/** Collects the rows that an operator has produced, until they are passed on. */
 export class Output {
   sizeBytes = 0
   late: Origin[] = []

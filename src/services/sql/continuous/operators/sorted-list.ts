@@ -1,7 +1,7 @@
-/** It is sorted by its first member. */
+/** A list sorts its items by their first member, which is their key. */
 type Item = readonly [string | number, ...unknown[]]
 
-/** Items in order, in short arrays so that a change is cheap. It is plain data, and stored as JSON. */
+/** Sorted items, split into short arrays so that a change is cheap. It is stored as JSON. */
 export type SortedList<Of extends Item> = Of[][]
 
 const MAX_RUN = 256
@@ -65,7 +65,7 @@ export function lastOf<Of extends Item>(list: SortedList<Of>): Of | undefined {
   return list.at(-1)?.at(-1)
 }
 
-/** Visits the items from a key on, while `visit` returns true. It must not change the list. */
+/** Visits the items from a key on, until `visit` returns false. It must not change the list. */
 export function scan<Of extends Item>(
   list: SortedList<Of>,
   from: Of[0],

@@ -8,30 +8,30 @@ import type { Compiled } from './compile.ts'
 import { type Event, eventLine, type Operator } from './operator.ts'
 import { OutputTable } from './output-table.ts'
 
-/** What a stage needs of its statement while it runs. */
+/** The callbacks and facts that a running stage needs from its statement. */
 export interface Downstream {
   /** Whether the query has read all records that its topics have at the moment. */
   readonly isCaughtUp: boolean
-  /** Runs the part of the statement that reads the stage, whose views show some rows meanwhile. */
+  /** Runs the part of the statement that reads the stage, while the stage's views show rows. */
   read(stage: Stage): Promise<void>
   /** Throws if the query cannot go on. */
   check(stage: Stage): void
 }
 
-/** About the most memory that one byte of input can come to take. */
+/** An upper estimate of the bytes of memory that one byte of an operator's input can add. */
 export const GROWTH = 12
 /** A row with the weight 0, which creates the group of an aggregate without GROUP BY. */
 const NO_ROW = Buffer.from('0\t0\t-1\t0\t0\t0\t\t\n')
 
-/** A running operator: the lines that wait for it, its stored state, and the table of its output. */
+/** A running operator, with its waiting input, its stored state and the table of its output. */
 export class Stage {
   readonly plan: PlannedOperator
   readonly operator: Operator
   readonly layout: string
-  /** How far the times of its input, and of its output, can be behind the sources' watermark. */
+  /** How far the event times of the input and output can be behind the sources' watermark. */
   readonly inputDelayMs: number
   readonly outputDelayMs: number
-  /** Its memory when that was last measured, and the most that it may have gained since. */
+  /** The operator's memory at the last measurement, and the most that it may have gained since. */
   sizeBytes = 0
   growthBytes = 0
   readonly #queries: readonly string[]
@@ -65,7 +65,7 @@ export class Stage {
     for (const collect of this.collectors(() => true)) await collect()
   }
 
-  /** For each chosen input, a function that takes the rows which its views show at that moment. */
+  /** Returns a function for each chosen input, which queues the rows that its views show. */
   collectors(isChosen: (reads: Reads) => boolean): (() => Promise<void>)[] {
     return this.#queries
       .filter((_, side) => isChosen(this.plan.inputs[side]!.reads))
@@ -82,7 +82,7 @@ export class Stage {
     return this.#isTotal && this.operator.rowCount === 0
   }
 
-  /** Works off the rows that were collected, and then moves to the watermark. */
+  /** Processes the rows that were collected, and then advances the operator's watermark. */
   async run(
     nowMs: number,
     ttlMs: number,
@@ -115,7 +115,7 @@ export class Stage {
     this.growthBytes = 0
   }
 
-  /** An earlier run has passed on all that these lines cause. */
+  /** Replays a record of the state topic. The output is dropped: an earlier run has written it. */
   restore(key: string, value: Buffer, mayLackStart: boolean): void {
     const lines = this.#stored.restore(key, value, mayLackStart)
     if (lines === undefined) return

@@ -4,12 +4,12 @@ import { mayForget } from '../plan/time-to-live.ts'
 import { GROWTH, type Stage } from './stage.ts'
 
 const MIB = 1024 * 1024
-/** Below this, no map of V8 reaches the most entries that it can have. */
+/** Below this size of state, no `Map` reaches V8's limit on the number of entries. */
 const MAX_BYTES = 2048 * MIB
 
 /**
- * Throws `QueryError` if the operators of a query take too much memory. Measuring takes as long as
- * they are large, so it waits until they may have grown by a good part.
+ * Throws `QueryError` if the operators of a query take too much memory. Measuring walks over all
+ * state, so it is done only when that may have grown by a large share.
  */
 export function checkStateLimit(stages: readonly Stage[], memoryBytes: number): void {
   const limit = Math.min(memoryBytes, MAX_BYTES, getHeapStatistics().heap_size_limit / 2)

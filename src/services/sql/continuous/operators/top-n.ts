@@ -15,14 +15,14 @@ export interface TopOptions extends UpdateOptions {
 type Ranking = [
   arrivals: number,
   rows: SortedList<[position: string, cells: string]>,
-  /** To find a row that is taken back. */
+  /** The position of each row by its cells, which finds a row that is taken back. */
   positions: SortedList<[cells: string, position: string]> | null,
 ]
 
-/** Arrivals count up or down from here, so all have the same number of digits. */
+/** Arrival numbers count up or down from here, so that all have the same number of digits. */
 const FIRST_ARRIVAL = 5e15
 
-/** The first rows of each key. If rows can be taken back, it keeps all, since any may move up. */
+/** Keeps the first N rows of each key, or all if rows can be taken back, since any may move up. */
 export class TopN extends Updating<Ranking> {
   readonly #options: TopOptions
 

@@ -3,7 +3,7 @@ import { Operator } from './operator.ts'
 import type { Row } from './rows.ts'
 
 export interface UpdateOptions {
-  /** Whether its input takes rows back. */
+  /** Whether the operator's input takes rows back. */
   readonly changes: boolean
   /** Whether a row that replaces another comes without a retraction. */
   readonly upserts: boolean
@@ -15,9 +15,9 @@ export interface UpdateOptions {
  */
 export abstract class Updating<State> extends Operator<State> {
   protected readonly options: UpdateOptions
-  /** Whether a row replaces the one that had its index. */
+  /** Whether a new row is sent as an update of the former row with the same index. */
   protected isByIndex = true
-  /** The rows before the current change, for its first key and for any others. */
+  /** The output rows that the keys had before the current change. Most changes have one key. */
   #first: [key: string, rows: readonly string[]] | undefined
   readonly #others = new NameMap<readonly string[]>()
   #last: Row | undefined
@@ -28,7 +28,7 @@ export abstract class Updating<State> extends Operator<State> {
     this.options = options
   }
 
-  /** It must call `beforeChange` before it changes the rows of a key. */
+  /** Applies a row. It must call `beforeChange` before it changes the output rows of a key. */
   protected abstract update(row: Row, state: State | undefined): void
 
   protected abstract rowsOf(key: string, state: State): readonly string[]
@@ -76,7 +76,7 @@ export abstract class Updating<State> extends Operator<State> {
   }
 }
 
-/** Leaves out each of `others` once. */
+/** Returns `rows` without one occurrence of each of `others`. */
 function without(rows: readonly string[], others: readonly string[]): string[] {
   const counts = new NameMap<number>()
   for (const row of others) counts.set(row, (counts.get(row) ?? 0) + 1)

@@ -6,7 +6,7 @@ import { Batch, missingRecord } from '../input/batch.ts'
 import { Feed } from '../input/feed.ts'
 import { untilEnd } from '../input/fetcher.ts'
 
-/** As in the dead letters of share groups (KIP-1191), which the console shows and sends back. */
+/** The prefix of the headers, as for share groups (KIP-1191), so that the console can show them. */
 const HEADER = '__dlq.errors.'
 const FETCH_BYTES = 1024 * 1024
 
@@ -20,7 +20,7 @@ export function deadLetter(topic: string, record: ReceivedRecord, message: strin
   return { topic, key, value, headers: [...others, ...own] }
 }
 
-/** Reads records again. Of one that retention has removed, only the place is left. */
+/** Reads records again. One that retention has removed comes back with only its position. */
 export async function recordsAt(
   client: KafkaClient,
   { topic, partition }: TopicPartition,

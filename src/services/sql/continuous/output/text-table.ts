@@ -1,7 +1,7 @@
 import { OWN_PREFIX } from '../plan/topic-table.ts'
 import type { Workspace } from '../workspace.ts'
 
-/** For each of the four columns, a text of each row. */
+/** Some rows of a `TextTable`: for each of its four columns, the text in each row. */
 export type Page = readonly (readonly (Buffer | null)[])[]
 
 const COLUMNS = ['a', 'b', 'c', 'd']
@@ -32,7 +32,7 @@ export class TextTable {
     )
   }
 
-  /** The query has four columns. */
+  /** Inserts the rows of a query, which must have four columns. */
   async add(query: string): Promise<void> {
     this.#rowCount += await this.#workspace.run(`INSERT INTO ${this.#name} ${query}`)
   }
@@ -52,7 +52,7 @@ export class TextTable {
     }
   }
 
-  /** As `take`, with all texts of a page in one piece. */
+  /** Like `take`, but yields all texts of a page concatenated. */
   async *takeJoined(): AsyncGenerator<Buffer> {
     for await (const { bytes } of this.#pages()) yield bytes
   }

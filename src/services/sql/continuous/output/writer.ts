@@ -10,7 +10,7 @@ import {
 import { describeTransaction } from '../../../../client/transactions.ts'
 import { resourcesOf } from '../contract.ts'
 
-/** All rows of the windows that close together are written in one transaction. */
+/** This is long because all rows of the windows that close together are in one transaction. */
 const TRANSACTION_TIMEOUT_MS = 300_000
 
 /** Writes all that a query writes, in transactions that begin with their first record. */
@@ -77,10 +77,7 @@ export class Writer {
     this.#state = 'ready'
   }
 
-  /**
-   * Rejects with `ProducerFencedError` if another run has taken over, even while nothing is
-   * written.
-   */
+  /** Rejects with `ProducerFencedError` if another run has taken over. It writes nothing. */
   async checkFence(): Promise<void> {
     const found = await describeTransaction(this.#client, this.#transactionalId)
     const own = this.#producer.identity

@@ -17,10 +17,10 @@ import { Dialect } from './dialect.ts'
 import { placeOf, undeclared } from './refusals.ts'
 import { RECORD } from './relation.ts'
 
-/** All other table functions read files, or the database itself. */
+/** The allowed table functions. All others read files, or the database itself. */
 const TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree)$/
 
-/** Has DuckDB check queries as they are written, so that its errors have their places. */
+/** Has DuckDB check queries before they are planned, so that errors point into the script. */
 export class Binder {
   readonly workspace: Workspace
   readonly sql: SqlText
@@ -56,7 +56,7 @@ export class Binder {
     }
   }
 
-  /** Only the planned query has the record, whose watermark CURRENT_WATERMARK gives. */
+  /** Rewrites CURRENT_WATERMARK to read the column `RECORD`, which only planned queries have. */
   async #addRecord(call: SyntaxNode): Promise<void> {
     const { database } = this.workspace
     const written = await printExpression(database, call)

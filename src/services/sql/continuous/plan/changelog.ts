@@ -65,8 +65,8 @@ export function replacedNodes(
 }
 
 /**
- * Gives a query with `count` results the kind of each change as a further column. A row that is
- * taken back and the one after it are an update, if they have the same cause and key.
+ * Wraps a query of `count` columns in one that adds the kind of each change, such as `+I`. A
+ * retraction and the row after it are an update, if they have the same cause and key.
  */
 export function changelogSql(
   query: string,

@@ -10,17 +10,17 @@ export interface CsvFormat {
   readonly delimiter: string
   readonly quote: string | undefined
   readonly escape: string | undefined
-  /** Between the items of an array, and the fields of a row. */
+  /** The delimiter between the items of an array, and between the fields of a ROW. */
   readonly itemDelimiter: string
   readonly nullLiteral: string | undefined
   readonly allowsComments: boolean
 }
 
-/** Flink quotes a longer text without looking at it. Equal keys need equal bytes. */
+/** Flink quotes every longer text. Ottla does too, since equal keys need equal bytes. */
 const MAX_UNQUOTED = 24
 const ESCAPES = new Map(Object.entries({ '\\t': '\t', '\\n': '\n', '\\r': '\r', '\\\\': '\\' }))
 
-/** `prefix` is such as `value.csv`. Throws `SqlError`. */
+/** Reads the options that begin with `prefix`, such as `value.csv`. Throws `SqlError`. */
 export function csvFormat(
   sql: SqlText,
   options: Options,
@@ -67,7 +67,7 @@ export function csvFormat(
   }
 }
 
-/** The line of a row. It fails for a value that would be read as several. */
+/** Returns the SQL for a row as a line of CSV. It fails for a value that would read as several. */
 export function csvSql(format: CsvFormat, columns: readonly PhysicalColumn[]): string {
   const { delimiter, itemDelimiter, nullLiteral = '' } = format
   const orNull = (text: string) => `coalesce(${text}, ${quoteText(nullLiteral)})`
@@ -129,7 +129,7 @@ function without(text: string, characters: string, reason: string): string {
   return `if(regexp_matches(${text}, '[${codes(characters)}]'), error(${quoteText(reason)}), ${text})`
 }
 
-/** As RE2 writes them. */
+/** Returns the characters as escapes for a character class of RE2. */
 function codes(characters: string): string {
   return [...characters].map((each) => `\\x{${each.charCodeAt(0).toString(16)}}`).join('')
 }

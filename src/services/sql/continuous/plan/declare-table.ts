@@ -19,13 +19,13 @@ export interface Source {
   readonly table: TopicTable
   /** The name of the view that queries read, and the prefix of the tables behind it. */
   readonly name: string
-  /** For DuckDB, in the order in which they can be computed. */
+  /** The computed columns with their SQL for DuckDB, each after those that it uses. */
   readonly computed: readonly Computed[]
   /** The columns that can differ between two records with the same fields, such as metadata. */
   readonly volatileColumns: readonly string[]
-  /** Whether its event time is a TIMESTAMPTZ. */
+  /** Whether the table's event time is a TIMESTAMPTZ. */
   readonly hasInstants: boolean
-  /** Whether an operator keeps its rows, and so has the values that an update leaves out. */
+  /** Whether an operator keeps the latest rows, and so has the values that an update leaves out. */
   readonly isRemembered?: boolean
 }
 

@@ -13,9 +13,9 @@ import { unboundedState } from './refusals.ts'
 import { OWN_PREFIX, refuseReservedName } from './topic-table.ts'
 import { isWindowFunction, readWindowCall, type WindowCall } from './window-call.ts'
 
-/** `FOR SYSTEM_TIME AS OF time`. */
+/** A clause `FOR SYSTEM_TIME AS OF time`. */
 export interface AsOf {
-  /** The parts of the column's name. Empty for PROCTIME(). */
+  /** The parts of the name of the time column. The list is empty for PROCTIME(). */
   readonly time: readonly string[]
   readonly sql: SqlText
   readonly at: number
@@ -30,12 +30,11 @@ export class Dialect {
   readonly asOfs = new Map<string, AsOf>()
   readonly #timeZone: string | undefined
 
-  /** `timeZone` is undefined for UTC. */
   constructor(timeZone: string | undefined) {
     this.#timeZone = timeZone
   }
 
-  /** Throws `SqlError`. */
+  /** Returns the text of a query in DuckDB's SQL. Throws `SqlError`. */
   translate(written: SqlText): SqlText {
     for (const { text: name, start: at } of tokensOf(written.text)) {
       refuseReservedName(written, { name, at })
@@ -43,7 +42,7 @@ export class Dialect {
     const sql = withoutGroupWindows(written, this.#enclose)
     const tokens = tokensOf(sql.text)
     const edits: Edit[] = []
-    /** By the start of a token, the end of the edit that begins there. */
+    /** Maps the start of each edit to its end, so that the replaced tokens are skipped. */
     const replaced = new Map<number, number>()
     let skippedEnd = 0
     for (const [index, token] of tokens.entries()) {
@@ -126,7 +125,7 @@ export class Dialect {
   }
 }
 
-/** `TABLE(f(…))` is `f(…)`. */
+/** Returns the edits that turn `TABLE(f(…))` into `f(…)`. */
 function unwrapped(reader: TokenReader): Edit[] {
   const { at: start } = reader
   reader.expect('table', '(')
@@ -135,7 +134,7 @@ function unwrapped(reader: TokenReader): Edit[] {
   return [opening, { start: reader.at, end: reader.at + 1, text: ' ' }]
 }
 
-/** `UNNEST(rows) AS t (a, b)` has a column for each field. */
+/** Returns the edits that give `UNNEST(rows) AS t (a, b)` a column for each field. */
 function unnestEdits(reader: TokenReader): Edit[] {
   const { at: start } = reader
   reader.index += 2
@@ -149,7 +148,7 @@ function unnestEdits(reader: TokenReader): Edit[] {
   return hasFields ? [opening, { start: at, end: at + 1, text: ', max_depth := 2))' }] : []
 }
 
-/** DuckDB has no DAY TO SECOND. Its days follow the calendar, and Flink's have 24 hours. */
+/** Rewrites DAY TO SECOND, which DuckDB lacks, and days, which have 24 hours only in Flink. */
 function intervalEdits(reader: TokenReader, isInUtc: boolean): Edit[] {
   const { at: start } = reader
   const hasDays =
@@ -160,7 +159,7 @@ function intervalEdits(reader: TokenReader, isInUtc: boolean): Edit[] {
   return [{ start, end: reader.peek(-1)?.end ?? start, text }]
 }
 
-/** As in `INTERVAL '120' MINUTE(3)`. */
+/** Returns the edit that removes the precision from `INTERVAL '120' MINUTE(3)`. */
 function withoutPrecision(reader: TokenReader): Edit[] {
   const [amount, unit, opening, digits, closing] = [1, 2, 3, 4, 5].map((at) => reader.peek(at))
   const isThere = amount?.kind === 'string' && unit?.kind === 'word' && digits?.kind === 'number'
@@ -168,7 +167,7 @@ function withoutPrecision(reader: TokenReader): Edit[] {
   return [{ start: opening.start, end: closing.end, text: ' ' }]
 }
 
-/** A type that is not one of Flink's is left to DuckDB. */
+/** Rewrites a cast to one of Flink's types. Any other type is left to DuckDB. */
 function castEdits(reader: TokenReader, name: string, isInUtc: boolean): Edit[] {
   const { at } = reader
   reader.index += 2

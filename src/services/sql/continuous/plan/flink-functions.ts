@@ -11,16 +11,16 @@ const TEXT = 'CAST(x AS VARCHAR)'
 const FROM_SECONDS = 'flink_from_utc(epoch_ms(CAST(x AS BIGINT) * 1000))'
 /** In Java's English, a week begins on Sunday, and belongs to the year of its Saturday. */
 const SATURDAY = '(CAST(x AS DATE) + CAST(6 - dayofweek(CAST(x AS DATE)) AS INTEGER))'
-/** The letters for weeks, which strftime lacks. They pass through it in braces. */
+/** The SQL for Java's week letters, which strftime lacks. They pass through it in braces. */
 const WEEK_LETTERS: ReadonlyMap<string, string> = new Map([
   ['YYYY', `strftime(${SATURDAY}, '%Y')`],
   ['ww', `printf('%02d', (dayofyear(${SATURDAY}) + 6) // 7)`],
 ])
 
-/** Functions that DuckDB lacks or has with another meaning, and their parts: each form's body. */
+/** Macros for functions that DuckDB lacks or defines otherwise, with a body per parameter list. */
 const MACROS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   proctime: { '': 'flink_cast_ltz(now())' },
-  // It only has the type: `Binder` replaces it with `watermark_of`.
+  // This macro only gives the type. `Binder` replaces its calls with `watermark_of`.
   current_watermark: { x: 'cast_to_type(NULL, x)' },
   watermark_of: {
     'x, record': `CASE WHEN record.watermark <= ${NO_WATERMARK} THEN NULL
@@ -37,10 +37,10 @@ const MACROS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       // CAST(pow(10, greatest(digits - 6, 0)) AS BIGINT)))`,
   },
   to_timestamp: {
-    // DuckDB's takes seconds.
+    // DuckDB's own to_timestamp takes a number of seconds, so that form works too.
     x: `CASE WHEN typeof(x) = 'VARCHAR' THEN ${timestampSql(TEXT)} ELSE CAST(flink_from_utc(
       make_timestamp(CAST(TRY_CAST(${TEXT} AS DOUBLE) * 1e6 AS BIGINT))) AS TIMESTAMP) END`,
-    // Java's X also takes a Z.
+    // Java's pattern letter X also matches a literal Z.
     'x, pattern': `coalesce(make_timestamp(epoch_us(try_strptime(x, pattern))),
       CAST(try_strptime(x, replace(pattern, '%z', 'Z')) AS TIMESTAMP))`,
   },
@@ -85,7 +85,7 @@ const MACROS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       THEN cast_to_type(flink_cast_ltz(CAST(date_trunc(unit, x) AS TIMESTAMP)), date_trunc(unit, x))
       ELSE date_trunc(unit, x) END`,
   },
-  // Of several pairs with one key the last counts, so they are sorted by key and place.
+  // The last of several pairs with one key counts, so the pairs come sorted by key and position.
   map_of_sorted: {
     x: `map_from_entries([(two[1].k, two[1].v)
       FOR two IN list_zip(x, [entry.k FOR entry IN x[2:]]) IF two[1].k IS DISTINCT FROM two[2]])`,
@@ -130,7 +130,7 @@ export const CREATE_MACROS = [
 const WITH_PATTERN =
   /^(to_timestamp|parse_ltz|to_date|date_format|format_weeks|from_unixtime|unix_timestamp)$/
 
-/** From the letters of Java's DateTimeFormatter to those of strftime. */
+/** Maps the letters of Java's DateTimeFormatter to those of strftime. */
 const PATTERN_LETTERS: ReadonlyMap<string, string> = new Map(
   [
     'yyyy=Y yy=y MMMM=B MMM=b MM=m M=-m dd=d d=-d DDD=j EEEE=A EEE=a E=a a=p',

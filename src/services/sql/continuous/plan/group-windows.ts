@@ -10,7 +10,7 @@ import { OWN_PREFIX } from './topic-table.ts'
 import { readSpec, type WindowCall } from './window-call.ts'
 import { WINDOW_COLUMNS } from './window-spec.ts'
 
-/** The input may have a `window_start` of its own. */
+/** The bounds get reserved names, since the input may have a `window_start` of its own. */
 const COLUMNS = WINDOW_COLUMNS.map((name) => `${OWN_PREFIX}_${name}`)
 const TIME = `${OWN_PREFIX}_group_time`
 const AFTER_KEYS = ['having', 'window', 'qualify', 'order', 'limit']
@@ -23,18 +23,18 @@ export type Enclose = (call: Omit<WindowCall, 'timeZone'>) => readonly [string, 
 /** The indexes of the tokens of one SELECT, without those of its subqueries. */
 interface Select {
   readonly all: number[]
-  /** Those outside brackets. */
+  /** The indexes of the tokens that are outside brackets. */
   readonly outer: number[]
   readonly depth: number
 }
 
-/** Throws `SqlError`. */
+/** Rewrites each group window of a query to a window function. Throws `SqlError`. */
 export function withoutGroupWindows(sql: SqlText, enclose: Enclose): SqlText {
   const reader = new TokenReader(sql, tokensOf(sql.text))
   return sql.edited(selectsIn(reader.tokens).flatMap((select) => editsOf(reader, select, enclose)))
 }
 
-/** Whether this SELECT is the input of such a window. Its `*` only passes columns on. */
+/** Whether this SELECT was generated as the input of a group window, and only passes columns on. */
 export function isGroupWindowInput(select: SyntaxNode): boolean {
   return childrenOf(select, 'select_list')[1]?.['alias'] === TIME
 }
@@ -110,7 +110,7 @@ function editsOf({ sql, tokens }: TokenReader, select: Select, enclose: Enclose)
   ]
 }
 
-/** The other keys of the GROUP BY keep sessions apart. */
+/** Reads a key of the GROUP BY beside SESSION. Each value of such keys has its own sessions. */
 function readKey(reader: TokenReader, index: number) {
   const { at } = reader
   const { text } = reader.until(
@@ -147,8 +147,8 @@ function readCall(reader: TokenReader, keys: WindowCall['keys']) {
 }
 
 /**
- * Keeps names such as `o.id` valid outside the subquery. That takes the name of a single table. The
- * tables of a join become structs, with the columns that are named.
+ * Keeps names such as `o.id` valid outside the generated subquery. With one table, the subquery
+ * gets that table's alias. With a join, each table becomes a struct of the named columns.
  */
 function qualifiersOf(from: readonly TokenReader[], outside: readonly TokenReader[]) {
   const nameOf = (token: Token | undefined) =>

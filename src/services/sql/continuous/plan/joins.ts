@@ -14,8 +14,8 @@ import {
 } from './relation.ts'
 
 /**
- * Returns the scope of a join. Throws `SqlError` if its rows would depend on how the input is cut.
- * `filters` are the conditions of the WHERE above it.
+ * Returns the scope of a join. Throws `SqlError` if its rows would depend on how the input is split
+ * into batches. `filters` are the conditions of the WHERE above the join.
  */
 export function joinedScope(
   sql: SqlText,
@@ -75,9 +75,9 @@ export function equatesAll(table: Scope, names: readonly string[], conditions: S
 const BOUNDS = 'ON a.window_start = b.window_start AND a.window_end = b.window_end'
 const ACROSS = `a join across windows needs endless state. Join them ${BOUNDS}`
 
-/** A side of an outer join that may be missing. */
+/** Marks the columns of a scope as possibly NULL, for the optional side of an outer join. */
 export function optional(scope: Scope): Scope {
-  // A column stays one object in both lists, by which two references to it are known as equal.
+  // Both lists must share each column object, since references are compared by identity.
   const copies = new Map<PlannedColumn, PlannedColumn>()
   const weakened = (columns: readonly PlannedColumn[]) =>
     columns.map((column) =>

@@ -1,17 +1,17 @@
-// Conditions in SQL for JSON that has not arrived in its column as it was meant.
+// SQL conditions that detect JSON values which were lost or changed in their conversion.
 import { quoteText } from '../../engine/quoting.ts'
 import type { ColumnType } from '../../script/column-type.ts'
 import { fieldSql, isLongDecimal } from './json-fields.ts'
 
-/** Gives a condition for one part of a column, as it was parsed and as it was converted. */
+/** Returns a condition on one part of a column, given its parsed JSON and its converted value. */
 type Test = (type: ColumnType, json: string, value: string) => string | false
 
-/** Values that fit their type, but may be meant otherwise. A reason follows the column's name. */
+/** Tests for values that fit their type, but may be misread. A reason follows a column's name. */
 export const DOUBTS: readonly (readonly [reason: string, Test])[] = [
   [
     'looks like seconds or microseconds since 1970, but a number is read as milliseconds. ' +
       'Declare it as BIGINT, and convert it with TO_TIMESTAMP_LTZ(…, 0), or with 3 or 6 digits',
-    // The seconds of the years 2001 to 2100, and the milliseconds beyond the year 9999.
+    // This matches the seconds of the years 2001 to 2100, and milliseconds beyond the year 9999.
     ({ kind }, json, value) =>
       kind === 'timestamp' &&
       `CASE WHEN ${value} BETWEEN '1970-01-12 13:46:40' AND '1970-02-18' OR ${value} > '10000-01-01'
@@ -31,11 +31,11 @@ export const DOUBTS: readonly (readonly [reason: string, Test])[] = [
   ],
 ]
 
-/** For what has become NULL. */
+/** Tests for a value that was there in the JSON, but has become NULL in its conversion. */
 export const IS_LOST: Test = ({ kind }, json, value) =>
   !/string|array|row/.test(kind) && `(${value} IS NULL AND ${json} IS NOT NULL)`
 
-/** A condition that the test is true for any part of a column. It is `false` if it cannot be. */
+/** Returns a condition that `test` holds for any part of a column, or `false` if it never can. */
 export function anyPartSql(
   test: Test,
   type: ColumnType,
@@ -61,8 +61,8 @@ export function anyPartSql(
 }
 
 /**
- * A condition that an array, map, row or long decimal in a field has a value of another kind in the
- * record `raw`. It parses the record again, so it first checks that such a part came out empty.
+ * Returns a condition that the record `raw` has the wrong kind of JSON for an array, map, row or
+ * long decimal. That parses the record again, so it first checks that such a part is empty.
  */
 export function hasWrongKindSql(type: ColumnType, json: string, raw: string, name: string): string {
   if (isReadAsText(type)) return 'false'
@@ -70,7 +70,7 @@ export function hasWrongKindSql(type: ColumnType, json: string, raw: string, nam
   return `CASE WHEN ${hasEmptySql(type, json, raw, name, 0)} THEN try(${isWrong}) END`
 }
 
-/** `name` is that of the nearest field. One that the record lacks, or has as null, does not count. */
+/** Returns a condition that a part is empty, although the record has its field `name` not null. */
 function hasEmptySql(
   type: ColumnType,
   json: string,
@@ -100,7 +100,7 @@ function isEmptySql(type: ColumnType, json: string): string {
   return type.fields.map(({ name }) => `${fieldSql(json, name)} IS NULL`).join(' AND ')
 }
 
-/** `json` is of the type JSON. */
+/** Returns a condition that `json`, of DuckDB's type JSON, has the wrong kind for `type`. */
 function isWrongSql(type: ColumnType, json: string, depth: number): string {
   if (isReadAsText(type)) return 'false'
   if (type.kind === 'decimal')

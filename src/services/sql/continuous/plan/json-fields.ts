@@ -1,5 +1,5 @@
-// SQL that converts the fields of JSON to declared types. DuckDB's own conversion would turn a wrong
-// value into NULL unnoticed, so scalars are first read as texts.
+// SQL that converts the fields of JSON to declared types. DuckDB's own conversion would turn a
+// wrong value into NULL unnoticed, so scalars are first read as texts.
 
 import { quoteName, quoteText } from '../../engine/quoting.ts'
 import type { ColumnType } from '../../script/column-type.ts'
@@ -7,7 +7,7 @@ import type { ColumnType } from '../../script/column-type.ts'
 /** A longer decimal would lose digits on its way through a DOUBLE to a text. */
 const EXACT_DIGITS = 15
 
-/** The structure for `from_json`. */
+/** Returns the structure with which DuckDB's `from_json` reads a value of this type. */
 export function shapeOf(type: ColumnType): string {
   switch (type.kind) {
     case 'array':
@@ -67,12 +67,12 @@ export function timestampSql(text: string): string {
     ELSE TRY_CAST(${text} AS TIMESTAMP) END, try(epoch_ms(TRY_CAST(${text} AS BIGINT))))`
 }
 
-/** The milliseconds since 1970 of a timestamp. `epoch_ms` alone would round them. */
+/** Returns SQL for a timestamp's whole milliseconds since 1970. `epoch_ms` alone would round. */
 export function millisSql(time: string): string {
   return `epoch_ms(date_trunc('millisecond', make_timestamp(epoch_us(${time}))))`
 }
 
-/** A value in which an instant has the time of UTC. A cast would give that of the script's zone. */
+/** Returns SQL for an instant as a time in UTC. A cast would use the script's zone. */
 export function utcSql({ sql }: ColumnType, value: string): string {
   if (sql !== 'TIMESTAMPTZ') return value
   return `if(isfinite(${value}), make_timestamp(epoch_us(${value})), ${value}::TIMESTAMP)`

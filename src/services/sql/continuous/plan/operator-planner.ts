@@ -25,23 +25,23 @@ import { OWN_PREFIX } from './topic-table.ts'
 import { overwrite, selectFrom, star, subquery, tableReference } from './trees.ts'
 import { volatileCallsIn } from './volatile.ts'
 
-/** Begins the names of the columns that operators compute. */
+/** The prefix of the names of the columns that operators compute. */
 export const RESULT = `${OWN_PREFIX}_result_`
 
-/** The text of a query, and what its current part reads. */
+/** The text of a query, and what the part of it that is being planned reads. */
 export interface Place {
   readonly sql: SqlText
   readonly reads: Reads
 }
 
-/** What goes into an operator. */
+/** One input of an operator. A join has two. */
 export interface Side extends Pick<OperatorInput, 'keys' | 'time' | 'conditions' | 'reads'> {
   readonly from: unknown
   readonly where?: unknown
   readonly scope: Scope
 }
 
-/** What a query reads in place of the operator's input. */
+/** The FROM and the scope that a query reads in place of the operator's input. */
 export interface Output {
   readonly operator: PlannedOperator
   readonly from: SyntaxNode
@@ -50,11 +50,11 @@ export interface Output {
 
 /** Collects the operators of a statement. */
 export class OperatorPlanner {
-  /** Each comes after those that it reads. */
+  /** The operators, each after those that it reads. */
   readonly all: PlannedOperator[] = []
   /** The volatile calls over changing rows whose values no operator keeps. */
   readonly volatileCalls: SyntaxNode[] = []
-  /** Whether it adds the operators that keep such values. */
+  /** Whether the planner adds operators that keep the values of volatile calls. */
   readonly isExact: boolean
   readonly #prefix: string
 
@@ -96,12 +96,12 @@ export class OperatorPlanner {
     return { ...input, from, scope }
   }
 
-  /** The operator whose ROW_NUMBER() a column is. */
+  /** Returns the operator whose ROW_NUMBER() a column with this role is. */
   rankedBy(role: Role | undefined): PlannedOperator | undefined {
     return role?.part === RANK ? this.all.find(({ name }) => name === role.operator) : undefined
   }
 
-  /** The tables of the input keep their aliases and columns, unless the operator aggregates. */
+  /** Adds an operator. The input tables keep their aliases and columns, unless it aggregates. */
   add(place: Place, node: SyntaxNode, spec: OperatorSpec, sides: readonly Side[]): Output {
     const inputs = sides.map((side) => {
       const { where, keys, conditions, reads } = side
@@ -211,7 +211,7 @@ export function takesRowsBack(spec: OperatorSpec): boolean {
   return spec.kind === 'aggregate' ? spec.calls.length > 0 : /^(top|upserts)$/.test(spec.kind)
 }
 
-/** For each column that an operator computes, which part of its key that is. */
+/** Returns for each result column of an operator its index in the operator's key, if any. */
 function resultParts(spec: OperatorSpec, keyCount: number): (number | undefined)[] {
   if (spec.kind === 'top') return [RANK]
   if (!('calls' in spec)) return []

@@ -19,7 +19,7 @@ export class Options {
     return this.#given.findLast((option) => option.key === key)
   }
 
-  /** `parse` returns undefined for a text that is not what is `expected`. */
+  /** Returns the parsed value of an option. `parse` returns undefined for a wrong text. */
   parsed<Value>(key: string, expected: string, parse: (text: string) => Value | undefined) {
     const option = this.find(key)
     const value = option && parse(option.value)
@@ -48,7 +48,7 @@ export class Options {
     return this.parsed(key, 'the name of one topic', parse)
   }
 
-  /** Refuses the first option that nobody has asked for. */
+  /** Refuses the first option that was never asked for, unless it matches `ignored`. */
   refuseOthers(what: string, ignored: RegExp): void {
     const other = this.#given.find(({ key }) => !this.#known.has(key) && !ignored.test(key))
     if (other === undefined) return

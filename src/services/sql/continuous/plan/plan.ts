@@ -32,7 +32,7 @@ export interface Plan {
   /** The declared tables that a statement reads. */
   readonly sources: ReadonlyMap<TopicTable, Source>
   readonly statements: readonly StatementPlan[]
-  /** After so long without a row, an operator forgets a key. 0 for never. */
+  /** An operator forgets a key that has had no row for this long. With 0 it never does. */
   readonly stateTtlMs: number
   /** Says which statement can give a wrong result, or is not subject to the time to live. */
   readonly warning: string | undefined
@@ -51,22 +51,22 @@ export interface PlanOptions {
 export interface StatementPlan {
   /** `constant` runs once, `rows` for each batch of records, and `windows` follows watermarks. */
   readonly kind: 'constant' | 'rows' | 'windows'
-  /** Its index in the script's text. */
+  /** The index at which the statement begins in the script's text. */
   readonly at: number
-  /** For DuckDB. It has the columns of the sink, and maybe more after them. */
+  /** The query for DuckDB. It has the columns of the sink, and maybe more after them. */
   readonly query: string
   readonly sink: Sink
   /** What `query` itself reads. */
   readonly reads: Reads
-  /** Each comes after those that it reads. */
+  /** The operators, each after those that it reads. */
   readonly operators: readonly PlannedOperator[]
-  /** All that it reads, also through windows and operators. */
+  /** All streams that the statement reads, also through windows and operators. */
   readonly streams: ReadonlySet<TopicTable>
   readonly windows: readonly WindowPlan[]
   readonly versions: readonly PlannedVersions[]
-  /** The folded names of the columns that it may use. Undefined for all. */
+  /** The folded names of the columns that the statement may use, or undefined for all. */
   readonly usedColumns: ReadonlySet<string> | undefined
-  /** Whether its result takes rows back. */
+  /** Whether the statement's result takes rows back. */
   readonly changes: boolean
   /** Whether a row may be taken back with other volatile values than it was given with. */
   readonly isVolatile: boolean
@@ -77,7 +77,7 @@ export interface StatementPlan {
 interface StatementContext {
   readonly binder: Binder
   readonly catalog: Catalog
-  /** Begins the names of its tables and views in DuckDB. */
+  /** The prefix of the names of the statement's tables and views in DuckDB. */
   readonly prefix: string
   readonly statement: Statement
   readonly digest: string
@@ -100,7 +100,7 @@ const AGGREGATES = String.raw`
 
 let aggregates: ReadonlySet<string> | undefined
 
-/** Checks a script, and creates the tables for its topics in `workspace`. Rejects with `SqlError`. */
+/** Plans a script, and creates its tables in `workspace`. Rejects with `SqlError`. */
 export async function planScript(
   workspace: Workspace,
   script: Script,

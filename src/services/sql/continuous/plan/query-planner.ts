@@ -48,11 +48,11 @@ export interface NamedQuery {
   readonly node: SyntaxNode
   readonly sql: SqlText
   readonly columns: readonly string[]
-  /** The queries of WITH that it can see. */
+  /** The WITH queries that this query can name. */
   readonly visible: ReadonlyMap<string, NamedQuery>
 }
 
-/** What the planner needs of the script. Keys are folded names. */
+/** What the planner needs to know of the script. The keys of the maps are folded names. */
 export interface Catalog {
   readonly tables: ReadonlyMap<string, TopicTable>
   readonly views: ReadonlyMap<string, NamedQuery>
@@ -80,24 +80,24 @@ interface Context extends Place {
 
 /** Views and WITH are copied to each place that names them, so a query can grow exponentially. */
 const MAX_RELATIONS = 1_000
-/** Begins the alias of a subquery that has none. */
+/** The prefix of the alias that a subquery gets if it has none. */
 const UNNAMED = `${OWN_PREFIX}_unnamed_`
 const VOLATILE_TABLE =
   'rows that change cannot be joined with rows that depend on the clock or on chance, since those ' +
   'differ when a row is taken back. Call now(), RAND() or UUID() in the SELECT, WHERE or ON instead'
 
 /**
- * Plans one statement. It checks that the query can run over a stream in pieces, and changes its
- * tree so that it reads those pieces. Throws `SqlError`.
+ * Plans one statement. It checks that the query can run over a stream in batches, and changes the
+ * syntax tree so that it reads those batches. Throws `SqlError`.
  */
 export class QueryPlanner {
-  /** Each comes after those that it reads. */
+  /** The window functions, each after those that it reads. */
   readonly windows = new Map<string, PlannedWindow>()
   readonly versions: PlannedVersions[] = []
   readonly operators: OperatorPlanner
   /** Whether rows wait for their windows to close. Otherwise windows only add columns. */
   waits = false
-  /** The folded names that the query mentions. Undefined if it may use any column. */
+  /** The folded names that the query mentions, or undefined if it may use any column. */
   usedColumns: Set<string> | undefined = new Set()
   readonly #catalog: Catalog
   readonly #prefix: string
@@ -126,7 +126,7 @@ export class QueryPlanner {
     )
   }
 
-  /** `outer` is the FROM around a subquery in an expression. */
+  /** Plans a query. For a subquery in an expression, `outer` is the scope around it. */
   #query(node: SyntaxNode, around: Context, outer?: Scope): Relation {
     let context = around
     for (const entry of childrenOf(childOf(node, 'cte_map'), 'map')) {
@@ -574,7 +574,7 @@ function isClock(column: Column): boolean {
   return column.kind === 'computed' && /^proctime\s*\(/i.test(column.expression.text)
 }
 
-/** The table may differ when a row is taken back, so the wrong result would be taken back. */
+/** Refuses a look-up by changing rows, since the table may differ when a row is taken back. */
 function lookupOfChanges(sql: SqlText, node: SyntaxNode) {
   const advice = 'JOIN it, without FOR SYSTEM_TIME or a subquery'
   return unboundedState(
@@ -584,7 +584,7 @@ function lookupOfChanges(sql: SqlText, node: SyntaxNode) {
   )
 }
 
-/** The alias by which `Dialect` has marked a subquery. */
+/** Returns the alias by which `Dialect` has marked a subquery, or an empty text. */
 function markOf(node: SyntaxNode | undefined): string {
   const alias = childOf(childOf(childOf(node, 'subquery'), 'node'), 'from_table')?.['alias']
   return String(alias).startsWith(OWN_PREFIX) ? String(alias) : ''

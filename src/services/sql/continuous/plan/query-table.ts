@@ -8,7 +8,7 @@ import { tableOfQuery } from '../../script/parse-table.ts'
 import type { QueryTable, Table } from '../../script/script.ts'
 import type { Binder } from './binder.ts'
 
-/** Flink's names for types that DuckDB has under another. A SUM of integers is a HUGEINT. */
+/** Flink's names for types that DuckDB names differently. A SUM of integers is a HUGEINT. */
 const NAMES: Readonly<Record<string, string>> = {
   BLOB: 'BYTES',
   HUGEINT: 'BIGINT',

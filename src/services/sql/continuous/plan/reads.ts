@@ -13,10 +13,10 @@ export class Reads {
   readonly windows = new Set<PlannedWindow>()
   readonly operators = new Set<PlannedOperator>()
   hasJoin = false
-  /** Whether it may leave out a row, and keep the one that this replaces. */
+  /** Whether this part can filter out a row, and yet let the row pass that it replaces. */
   hasFilter = false
 
-  /** Adds all to `other`, and returns that. */
+  /** Moves everything to `other`, and returns `other`. */
   moveTo(other: Reads): Reads {
     const move = <Item>(from: Set<Item>, to: Set<Item>) => {
       for (const item of from) to.add(item)
@@ -46,29 +46,29 @@ export interface PlannedWindow {
   readonly call: WindowCall
   readonly input: SyntaxNode
   readonly isOfWindows: boolean
-  /** Whether its time is PROCTIME(). */
+  /** Whether the window's time is PROCTIME(). */
   readonly isByClock: boolean
   readonly reads: Reads
 }
 
 /** A step of a query that keeps state for each key, and gives rows as its input arrives. */
 export interface PlannedOperator {
-  /** Begins the names of its tables and views. */
+  /** The prefix of the names of the operator's tables and views in DuckDB. */
   readonly name: string
   readonly spec: OperatorSpec
   readonly inputs: readonly OperatorInput[]
-  /** The names of the columns that it computes. */
+  /** The names of the columns that the operator computes. */
   readonly results: readonly string[]
-  /** Its errors point into this text. */
+  /** The text that errors about this operator point into. */
   readonly sql: SqlText
   readonly at: number
   /** The largest ROW_NUMBER() that a condition further out lets pass. */
   limit: number
-  /** `hidden` if nothing but that condition uses the number. Undefined while that is not known. */
+  /** This is `hidden` if only the limit uses the row number, and undefined until that is known. */
   rank?: 'used' | 'hidden'
-  /** Whether its reader needs no retraction of a row that another with its key replaces. */
+  /** Whether the operator may replace a row by another with its key, without a retraction. */
   upserts: boolean
-  /** Whether the time to live applies to its keys. */
+  /** Whether the time to live applies to the operator's keys. */
   forgets: boolean
 }
 
@@ -81,11 +81,11 @@ export interface OperatorInput {
   readonly items: readonly string[]
   readonly keys: readonly SyntaxNode[]
   readonly time?: SyntaxNode | undefined
-  /** Of a join: a row can have a partner only if all these are true. */
+  /** In a join, a row of this input can have a partner only if all these conditions are true. */
   readonly conditions?: readonly SyntaxNode[]
 }
 
-/** Says that the right time minus the left is above or below the sum of some intervals. */
+/** Bounds the right time minus the left of an interval join by a sum of intervals. */
 export interface TimeBound {
   readonly isUpper: boolean
   readonly isStrict: boolean
@@ -105,7 +105,7 @@ export type OperatorSpec =
       readonly kind: 'join'
       /** For each side, whether a row without a partner is kept. */
       readonly isOuter: readonly boolean[]
-      /** Empty unless it is an interval join. */
+      /** The bounds of an interval join. Any other join has none. */
       readonly bounds: readonly TimeBound[]
     }
 

@@ -5,7 +5,7 @@ import { nodesIn, type SyntaxNode } from '../../engine/syntax-tree.ts'
 
 const FLINK = 'Flink can run such a query: `ottla sql --for flink FILE` prints the script for it'
 
-/** Refuses what only an engine with endless state and retractions can run. */
+/** Returns the error for a query that Ottla cannot run, with the advice to use Flink. */
 export function unboundedState(sql: SqlText, at: number, reason: string): SqlError {
   return sql.errorAt(at, `${reason}. ${FLINK}.`)
 }

@@ -9,7 +9,7 @@ import { OWN_PREFIX } from './topic-table.ts'
  */
 export const RECORD = `${OWN_PREFIX}_record`
 
-/** In the changes of a table with a key: the columns whose TOAST values an update has left out. */
+/** A column in the changes of a keyed table, which lists the TOAST values that an update omits. */
 export const UNCHANGED = `${OWN_PREFIX}_unchanged`
 
 /**
@@ -20,7 +20,7 @@ export const RECORD_KEY = `${OWN_PREFIX}_record_key`
 /** Begins a `RECORD_KEY` that is the primary key. Only a tombstone has the JSON after this mark. */
 export const OWN_KEY = '='
 
-/** The part of an operator's key that is its ROW_NUMBER(). */
+/** The `Role.part` of the column that has an operator's ROW_NUMBER(). */
 export const RANK = -1
 
 /** What the planner knows of a column's values. */
@@ -32,12 +32,12 @@ export interface Role {
   readonly part?: number
   /** The size of the window, for a `start`. A session has none, so its start is no bound. */
   readonly sizeMs?: number | undefined
-  /** On the side of an outer join that may be missing. */
+  /** Whether the column is on the optional side of an outer join. */
   readonly mayBeNull?: boolean
 }
 
 export interface PlannedColumn {
-  /** Undefined for an expression without an alias. */
+  /** The name is undefined for an expression without an alias. */
   readonly name: string | undefined
   readonly role: Role | undefined
 }
@@ -45,8 +45,8 @@ export interface PlannedColumn {
 /** The result of a query, or a part of a FROM. */
 export interface Relation {
   /**
-   * A `table` is there as a whole. `rows` come with each batch of records, and `windows` when they
-   * close. The query runs over these pieces, and must give the same rows however they are cut.
+   * A `table` is complete from the start. `rows` come with each batch of records, and `windows`
+   * when they close. The query runs on each piece, and its result must not depend on their sizes.
    */
   readonly kind: 'table' | 'rows' | 'windows'
   /** Whether `rows` can be taken back. */
@@ -72,7 +72,7 @@ export function isBound(role: Role | undefined): boolean {
   return role.kind === 'start' ? role.sizeMs !== undefined : /end|last/.test(role.kind)
 }
 
-/** Whether rows that are in time have a value above the watermark in this column. */
+/** Whether the column is an event time: its value is above the watermark unless the row is late. */
 export function isEventTime(role: Role | undefined): boolean {
   return /^(time|last)$/.test(role?.kind ?? '') && !role?.mayBeNull
 }
@@ -93,7 +93,7 @@ export function itemNamed({ items }: Scope, alias: string): Item | undefined {
   return items.find((item) => foldName(item.alias) === foldName(alias))
 }
 
-/** `names` are the parts of a reference, such as `o.ts`. */
+/** Finds a column by the parts of a reference, such as `o.ts`. */
 export function columnIn(scope: Scope, names: readonly string[]): PlannedColumn | undefined {
   const [first, second, third] = names
   if (first === undefined || third !== undefined) return undefined
@@ -101,26 +101,26 @@ export function columnIn(scope: Scope, names: readonly string[]): PlannedColumn 
   return columnNamed(itemNamed(scope, first)?.columns ?? [], second)
 }
 
-/** Undefined for any other expression than a column of this scope. */
+/** Returns the column of this scope that an expression names, or undefined for any other. */
 export function columnOf(scope: Scope, expression: SyntaxNode | undefined) {
   return columnIn(scope, textsOf(expression, 'column_names'))
 }
 
 export function roleOf(scope: Scope, expression: SyntaxNode | undefined): Role | undefined {
   if (expression?.['type'] !== 'OPERATOR_COALESCE') return columnOf(scope, expression)?.role
-  // The bounds of both sides of a full join.
+  // In a full join, COALESCE of the same window bound of both sides is that bound.
   const [first, ...others] = childrenOf(expression, 'children').map((each) => roleOf(scope, each))
   const isSame = others.length > 0 && others.every((role) => isSameRole(role, first))
   return first && isSame ? { ...first, mayBeNull: false } : undefined
 }
 
-/** The conditions that are joined by AND. */
+/** Splits a condition at each AND. */
 export function conjunctsOf(condition: SyntaxNode | undefined): SyntaxNode[] {
   if (condition?.['type'] !== 'CONJUNCTION_AND') return condition ? [condition] : []
   return childrenOf(condition, 'children').flatMap(conjunctsOf)
 }
 
-/** The sides of each `=` among these conditions, in both orders. */
+/** Returns the two sides of each `=` among these conditions, in both orders. */
 export function equalitiesOf(conditions: readonly SyntaxNode[]) {
   return conditions
     .filter(({ type }) => type === 'COMPARE_EQUAL' || type === 'COMPARE_NOT_DISTINCT_FROM')
@@ -136,7 +136,7 @@ export interface Comparison {
   readonly isStrict: boolean
 }
 
-/** Says a condition with `<` and `<=` alone. The list is empty if that cannot be done. */
+/** Expresses a condition with `<` and `<=` alone. The list is empty if that cannot be done. */
 export function comparisonsOf(condition: SyntaxNode): Comparison[] {
   const type = String(condition['type'])
   const below = (lesser: string, greater: string) => ({

@@ -1,4 +1,4 @@
-// A ROW_NUMBER() becomes a Top-N through a condition that stands further out in the query.
+// A ROW_NUMBER() becomes a Top-N through a condition in an outer query, such as `n <= 3`.
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import type { OperatorPlanner } from './operator-planner.ts'
 import type { PlannedOperator } from './reads.ts'
@@ -7,10 +7,10 @@ import { columnOf, comparisonsOf, conjunctsOf, itemNamed, roleOf, type Scope } f
 import { expressionsOf, selectedColumns } from './select.ts'
 import { integerOf } from './trees.ts'
 
-/** One record can move so many rows to another place. */
+/** The largest N of a Top-N. One record can change the rank of this many rows. */
 const MAX_TOP_ROWS = 10_000
 
-/** Gives operators the limits that these conditions set. Returns the conditions that say no more. */
+/** Sets the N of each Top-N that the conditions limit. Returns those that do nothing else. */
 export function applyLimits(
   operators: OperatorPlanner,
   scope: Scope,
@@ -27,7 +27,7 @@ export function applyLimits(
   )
 }
 
-/** Applies the limits of a SELECT, and notes whether it needs the numbers. Returns its other conditions. */
+/** Applies a SELECT's limits, notes if it uses row numbers, and returns its other conditions. */
 export function noteRowNumbers(
   operators: OperatorPlanner,
   select: SyntaxNode,

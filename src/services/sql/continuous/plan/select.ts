@@ -14,7 +14,7 @@ import {
   type Scope,
 } from './relation.ts'
 
-/** The nodes of the expressions of a SELECT. Those inside subqueries are left out. */
+/** Returns all nodes in the expressions of a SELECT, except those inside subqueries. */
 export function expressionsOf(select: SyntaxNode): SyntaxNode[] {
   const found: SyntaxNode[] = []
   const visit = (node: SyntaxNode, ...skipped: readonly string[]) => {
@@ -29,7 +29,6 @@ export function expressionsOf(select: SyntaxNode): SyntaxNode[] {
   return found
 }
 
-/** Returns the columns of a SELECT. */
 export function selectedColumns(select: SyntaxNode, scope: Scope): PlannedColumn[] {
   return childrenOf(select, 'select_list').flatMap((item) => {
     if (item['class'] === 'STAR') return starColumns(item, scope)
@@ -55,7 +54,7 @@ export function hideOperatorColumns(select: SyntaxNode, scope: Scope): void {
   }
 }
 
-/** How a clause puts rows together: only within a window, or also those that arrive apart. */
+/** Whether a clause combines rows only within a window, or across the whole stream. */
 type Reach = 'window' | 'stream' | undefined
 
 export function isAggregate(node: SyntaxNode, aggregates: ReadonlySet<string>): boolean {

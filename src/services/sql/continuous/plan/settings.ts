@@ -1,10 +1,10 @@
 import type { Script } from '../../script/script.ts'
 import { Options } from './options.ts'
 
-/** What the SET statements of a script say. They apply to all of it. */
+/** The values of a script's SET statements, which apply to the whole script. */
 export interface Settings {
   readonly name: string | undefined
-  /** For tables without their own. 0 for none. */
+  /** The idle timeout of tables without their own. With 0, no partition ever counts as idle. */
   readonly idleMs: number
   readonly lateTopic: string | undefined
   readonly unreadableTopic: string | undefined
@@ -13,7 +13,7 @@ export interface Settings {
 }
 
 const MAX_FUTURE_MS = 86_400_000
-/** They tune Flink's cluster, and change no result. */
+/** These settings are ignored, because they tune Flink's cluster and change no result. */
 const OF_FLINK =
   /^(parallelism|execution|pipeline|table|state|restart-strategy|sql-client|taskmanager|jobmanager|rest|metrics|env)\./
 

@@ -12,7 +12,7 @@ import { type Encoding, hasChangeEvents, OWN_PREFIX, type TopicTable } from './t
 
 /** Where the rows of a statement go, and how they become records. */
 export interface Sink {
-  /** Undefined for a bare SELECT. */
+  /** The topic is undefined for a bare SELECT. */
   readonly topic: string | undefined
   readonly table: TopicTable | undefined
   /** For a table that takes upserts: the indexes of its primary key among the results. */
@@ -108,7 +108,7 @@ export function sinkOf(
   return { topic: table.topic, table, keyColumns: isUpsert ? keyColumns : undefined, select }
 }
 
-/** As in Flink, an update is a delete and an insert. */
+/** Returns SQL for a Debezium event of a row. As in Flink, an update is a delete and an insert. */
 function eventSql(row: string): string {
   const byKind = (added: string, removed: string) =>
     `if(starts_with(${KIND}, '+'), '${added}', '${removed}')`
@@ -138,7 +138,7 @@ function shownName(name: string): string {
   return /^[a-z_]\w*$/i.test(name) ? name : quoteName(name)
 }
 
-/** A type of Flink that can take the values of a result. */
+/** Returns a type of Flink that can take the values of a result. */
 function declaredType(type: ColumnType): string {
   switch (type.kind) {
     case 'bytes':
@@ -226,7 +226,7 @@ function jsonSql(type: ColumnType, value: string, isIso: boolean, depth = 0): st
   }
 }
 
-/** As far as `jsonSql` tells types apart. */
+/** Converts a type of DuckDB, with only the distinctions that `jsonSql` needs. */
 function typeOfResult(type: DuckDBType): ColumnType {
   const { DuckDBTypeId: id } = loadDuckDb()
   const sql = String(type)

@@ -27,7 +27,7 @@ interface JoinSide {
 
 type Sides = readonly [JoinSide, JoinSide]
 
-/** Replaces `join` by the output of an operator. `filters` are the conditions of the WHERE above it. */
+/** Replaces `join` by an operator's output. `filters` are the conditions of the WHERE above it. */
 export function planStreamJoin(
   place: Place,
   operators: OperatorPlanner,
@@ -56,7 +56,7 @@ export function planStreamJoin(
     .flatMap(comparisonsOf)
     .flatMap((each) => boundOf(sides, each) ?? [])
   const bounds = !changes && new Set(found.map(({ isUpper }) => isUpper)).size === 2 ? found : []
-  /** Returns whether the operator checks all that the condition says. */
+  /** Moves a condition into the operator, and returns false if that cannot check all of it. */
   const takes = (condition: SyntaxNode): boolean => {
     const parts = bounds.length > 0 ? comparisonsOf(condition) : []
     return (
@@ -99,7 +99,7 @@ export function planStreamJoin(
   return scope
 }
 
-/** A FROM has no WHERE of its own, but a semi join with one row does the same. */
+/** Filters a FROM, which has no WHERE of its own, by a semi join with a single row. */
 function filtered(left: SyntaxNode, conditions: readonly SyntaxNode[]): SyntaxNode {
   const one = { class: 'CONSTANT', type: 'VALUE_CONSTANT', literal: { kind: 'INTEGER', text: '1' } }
   const right = subquery(selectFrom({ type: 'EMPTY' }, [one]))
@@ -133,7 +133,7 @@ function takesEquality([left, right]: Sides, condition: SyntaxNode): boolean {
   return true
 }
 
-/** Returns what a comparison says of the two event times, and notes these in their sides. */
+/** Returns the bound that a comparison sets on the two event times, and stores those in `sides`. */
 function boundOf(sides: Sides, { lesser, greater, isStrict }: Comparison): TimeBound | undefined {
   for (const isUpper of [true, false]) {
     const [left, right] = isUpper

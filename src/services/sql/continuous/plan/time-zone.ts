@@ -1,15 +1,15 @@
-// Outside UTC, DuckDB has the zone of the script, and TIMESTAMP_LTZ is its TIMESTAMPTZ. All rules of
-// zones are DuckDB's: those of JavaScript may be of another year.
+// Outside UTC, DuckDB is set to the script's zone, and TIMESTAMP_LTZ is its TIMESTAMPTZ. Only
+// DuckDB's rules for zones are used, since JavaScript may have another edition of them.
 
 import { quoteText } from '../../engine/quoting.ts'
 import type { Script } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 
-/** Zones differ, and their clocks are changed, at multiples of this. */
+/** The offsets of all zones, and the times at which they change, are multiples of this. */
 export const ZONE_STEP_MS = 900_000
 /** No change of the clocks for daylight saving is larger. */
 const MAX_CHANGE_MS = 3 * 3_600_000
-/** Beyond this, a number stands for the start or the end of all times. */
+/** A number beyond this is no time, but stands for `NO_WATERMARK` or `LAST_WATERMARK`. */
 const MAX_TIME_MS = 8e15
 
 /** SQL for whether a value is an instant. */
@@ -17,7 +17,10 @@ export function isInstantSql(value: string): string {
   return `typeof(${value}) = 'TIMESTAMP WITH TIME ZONE'`
 }
 
-/** Of a local time that occurs twice, Flink's casts take the first, and DuckDB's the second. */
+/**
+ * Returns SQL that casts to an instant. If a local time occurs twice, Flink takes the first and
+ * DuckDB the second, so this corrects DuckDB.
+ */
 function toInstantSql(cast: string): string {
   const [local, change] = [`${cast}(x AS TIMESTAMP)`, `to_milliseconds(${MAX_CHANGE_MS})`]
   const first = `(CAST(${local} - ${change} AS TIMESTAMPTZ) + ${change})`
@@ -59,8 +62,8 @@ export function localMsSql(ms: string): string {
 }
 
 /**
- * SQL for the last local time before those of all instants after a watermark. It stands still
- * during an hour that will be repeated, so that the windows of that hour close once.
+ * Returns SQL for a watermark in local time: the last one that no later instant can have. It stands
+ * still during an hour that will be repeated, so that the windows of that hour close once.
  */
 export function localWatermarkSql(watermark: string): string {
   const next = `((${watermark})::BIGINT + 1)`
@@ -71,7 +74,7 @@ export function localWatermarkSql(watermark: string): string {
     ELSE least(${localMsSql(next)}, list_min(${coming})) - 1 END::DOUBLE`
 }
 
-/** SQL for an instant before which all local times are before this one. */
+/** Returns SQL for an instant before which no instant has this local time or a later one. */
 export function earliestInstantSql(localMs: number): string {
   if (Math.abs(localMs) > MAX_TIME_MS) return String(localMs)
   const offsets = [-1, 1].map((days) => offsetSql(String(localMs + days * 86_400_000)))

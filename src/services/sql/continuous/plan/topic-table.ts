@@ -11,17 +11,17 @@ export interface TopicTable extends Table {
   readonly value: Encoding
   readonly key: Encoding
   readonly start: OffsetSpec
-  /** Undefined for a stream without an end. */
+  /** The offsets at which a bounded stream ends. It is undefined for an endless one. */
   readonly end: OffsetSpec | undefined
-  /** 0 if partitions never count as idle. */
+  /** A partition without records for this long counts as idle. With 0 it never does. */
   readonly idleMs: number
-  /** The `fixed` partitioner of Flink, with one task. */
+  /** Whether all rows go to partition 0, as with Flink's `fixed` partitioner and one task. */
   readonly writesFirstPartition: boolean
 }
 
 /** How the key or the value of a record holds columns. */
 export interface Encoding {
-  /** Undefined if none is declared: JSON, or the Schema Registry's wire format. */
+  /** Without a declared format, a record may be JSON or in the Schema Registry's wire format. */
   readonly format: (typeof FORMATS)[number] | undefined
   readonly fields: readonly { readonly name: string; readonly column: PhysicalColumn }[]
   readonly csv: CsvFormat | undefined
@@ -37,7 +37,7 @@ export type OffsetSpec =
   | { readonly mode: 'specific-offsets'; readonly offsets: ReadonlyMap<number, number> }
   | { readonly mode: 'group-offsets'; readonly groupId: string; readonly orLatest: boolean }
 
-/** Begins the names of the tables and columns that a running query makes for itself. */
+/** The prefix of the names of the tables and columns that a running query makes for itself. */
 export const OWN_PREFIX = '__ottla'
 
 export function refuseReservedName(sql: SqlText, { name, at }: Name): void {
@@ -53,7 +53,7 @@ export function hasChangeEvents({ value }: Pick<TopicTable, 'value'>): boolean {
 const KEY_FORMATS = ['json', 'csv', 'raw', 'avro-confluent', 'protobuf'] as const
 const FORMATS = [...KEY_FORMATS, 'debezium-json', 'debezium-avro-confluent'] as const
 const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const
-/** They say how Flink connects, or tune it, and change no result. */
+/** These options are ignored, because they connect or tune Flink and change no result. */
 const OF_FLINK = new RegExp(
   [
     /^properties\./,
@@ -80,7 +80,7 @@ const METADATA: ReadonlyMap<string, readonly [ColumnType['kind'], example: strin
   ['value.source.properties', ['map', 'MAP<STRING, STRING>']],
 ])
 
-/** Where a change event has its metadata. */
+/** The path of each metadata column in a Debezium event. */
 export const EVENT_METADATA: ReadonlyMap<string, readonly string[]> = new Map([
   ['value.ingestion-timestamp', ['ts_ms']],
   ['value.source.timestamp', ['source', 'ts_ms']],
@@ -90,7 +90,7 @@ export const EVENT_METADATA: ReadonlyMap<string, readonly string[]> = new Map([
   ['value.source.properties', ['source']],
 ])
 
-/** Throws `SqlError`. */
+/** Interprets the options of a declared table. Throws `SqlError`. */
 export function topicTable(sql: SqlText, table: Table, settings: Settings): TopicTable {
   const options = new Options(sql, table.options)
   const connector = options.oneOf('connector', 'kafka', 'upsert-kafka')
@@ -183,7 +183,7 @@ function encodingOf(
   options.oneOf(`${prefix}raw.charset`, 'UTF-8')
   options.oneOf(`${prefix}raw.endianness`, 'big-endian')
   const own = prefix + (format === 'csv' || format?.startsWith('debezium-') ? format : 'json')
-  // Each record shows whether it has a schema.
+  // This option is accepted and ignored, since each record shows whether it has a schema.
   if (format === 'debezium-json') options.flag(`${own}.schema-include`)
   const standard =
     format !== 'csv' && options.oneOf(`${own}.timestamp-format.standard`, 'SQL', 'ISO-8601')

@@ -32,7 +32,7 @@ export function argumentsOf(call: SyntaxNode | undefined): SyntaxNode[] {
   return childrenOf(call, 'arguments').map((each) => childOf(each, 'expression') ?? {})
 }
 
-/** NaN for any expression but a whole number. */
+/** Returns the value of an integer literal, or NaN for any other expression. */
 export function integerOf(node: SyntaxNode | undefined): number {
   const literal = childOf(node, 'literal')
   return literal?.['kind'] === 'INTEGER' ? Number(literal['text']) : Number.NaN

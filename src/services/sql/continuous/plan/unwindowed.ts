@@ -8,7 +8,7 @@ import { columnIn, columnOf, columnReference, isEventTime, roleOf, type Scope } 
 import { expressionsOf, hideOperatorColumns, isAggregate, modifierOf } from './select.ts'
 import { integerOf, replaceExpressions } from './trees.ts'
 
-/** One SELECT. Each step moves its FROM and WHERE into the input of an operator. */
+/** Rewrites one SELECT. Each step moves its FROM and WHERE into the input of a new operator. */
 export class UnwindowedSelect {
   scope: Scope
   readonly #node: SyntaxNode
@@ -23,7 +23,7 @@ export class UnwindowedSelect {
     this.#resolveAliases()
   }
 
-  /** GROUP BY, its aggregates and HAVING. */
+  /** Plans GROUP BY, the aggregates and HAVING. */
   group(aggregates: ReadonlySet<string>): void {
     const node = this.#node
     const items = childrenOf(node, 'select_list')
@@ -56,7 +56,7 @@ export class UnwindowedSelect {
     this.#through(keys[0] ?? calls[0] ?? node, { kind: 'aggregate', calls }, { where, keys })
   }
 
-  /** All calls with OVER, and QUALIFY. */
+  /** Plans all calls with OVER, and QUALIFY. */
   over(): void {
     const where = this.#takeWhere('qualify')
     const calls = this.#takeCalls([], (each) => each['class'] === 'WINDOW')
@@ -88,7 +88,7 @@ export class UnwindowedSelect {
     }
   }
 
-  /** ORDER BY the time, or with a LIMIT. */
+  /** Plans an ORDER BY of the time, or one with a LIMIT. */
   order(): void {
     const node = this.#node
     const limit = modifierOf(node, 'LIMIT_MODIFIER')
@@ -128,7 +128,7 @@ export class UnwindowedSelect {
     operator.rank = 'hidden'
   }
 
-  /** As in Flink, the later of two rows with the same time is the newer one. */
+  /** Returns a Top-N in this order. As in Flink, a later row with the same time is newer. */
   #top(orders: readonly SyntaxNode[]): OperatorSpec {
     const last = childOf(orders.at(-1), 'expression')
     const isClock = this.#isClock(last)
@@ -169,7 +169,7 @@ export class UnwindowedSelect {
     return output
   }
 
-  /** Returns the WHERE, and puts the clause there that applies after the operator. */
+  /** Returns the WHERE, and replaces it by the clause `next`, which applies after the operator. */
   #takeWhere(next: 'having' | 'qualify'): unknown {
     const where = this.#node['where_clause']
     this.#node['where_clause'] = this.#node[next]
@@ -194,7 +194,7 @@ export class UnwindowedSelect {
     return calls
   }
 
-  /** Is equal for expressions that differ only in how they name their columns. */
+  /** Returns a text that is equal for expressions which differ only in how they name columns. */
   #identity(tree: unknown): string {
     const columns = this.scope.items.flatMap((item) => item.columns)
     return JSON.stringify(tree, (key, value: unknown) => {

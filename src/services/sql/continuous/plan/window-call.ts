@@ -12,19 +12,19 @@ import { WINDOW_COLUMNS, type WindowSpec } from './window-spec.ts'
 /** TUMBLE, HOP, CUMULATE or SESSION, in a FROM or a GROUP BY. */
 export interface WindowCall {
   readonly spec: WindowSpec
-  /** `written` is the user's name for a column that the input has under another. */
+  /** The time column. `written` is the user's name for it, if the input has it under another. */
   readonly time: Name & { readonly written?: string }
   readonly keys: readonly Name[]
-  /** The names under which it adds the `WINDOW_COLUMNS`. */
+  /** The names under which the call adds the `WINDOW_COLUMNS`. */
   readonly columns: readonly string[]
-  /** Of the script. Undefined for UTC. */
+  /** The script's time zone, or undefined for UTC. */
   readonly timeZone: string | undefined
-  /** For errors: the places of `time` and `keys`, and `at`, are in this text. */
+  /** The text that `at`, and the positions of `time` and `keys`, refer to in errors. */
   readonly sql: SqlText
   readonly at: number
 }
 
-/** A record is copied into each of its windows. */
+/** This is limited because a record is copied into each of its windows. */
 const MAX_WINDOWS_PER_RECORD = 10_000
 
 const INTERVALS: ReadonlyMap<string, readonly string[]> = new Map([

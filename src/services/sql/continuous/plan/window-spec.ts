@@ -1,4 +1,4 @@
-/** The first is before all times and the second after them. DOUBLE and JSON hold both exactly. */
+/** These watermarks are before and after all times. DOUBLE and JSON hold both exactly. */
 export const NO_WATERMARK = -9e15
 export const LAST_WATERMARK = 9e15
 
@@ -22,7 +22,7 @@ export type WindowSpec = FixedSpec | SessionSpec
 
 export const WINDOW_COLUMNS = ['window_start', 'window_end', 'window_time'] as const
 
-/** The start of the first window that is open at a watermark: those up to `end - 1` are closed. */
+/** Returns the start of the first window that is open, which is one with `end - 1 > watermark`. */
 export function firstOpenStart(
   { sizeMs, slideMs, offsetMs }: FixedSpec,
   watermark: number,
@@ -36,7 +36,7 @@ export function firstOpenEnd(spec: FixedSpec, watermark: number): number {
   return firstOpenStart(closing, watermark) + closing.sizeMs
 }
 
-/** Windows of one size that end where those of `spec` do. */
+/** Returns windows of one size that end where those of `spec` do. This matters for CUMULATE. */
 function stepsOf(spec: FixedSpec): FixedSpec {
   return spec.stepMs === undefined ? spec : { ...spec, sizeMs: spec.stepMs, slideMs: spec.stepMs }
 }

@@ -23,10 +23,10 @@ export interface Dataflow {
   readonly streams: readonly Stream[]
   readonly tables: readonly KeyedTable[]
   readonly windowed: readonly WindowedStatement[]
-  /** One for each statement. */
+  /** The operators of each statement, in the order of the script. */
   readonly chains: readonly OperatorChain[]
   readonly stages: readonly Stage[]
-  /** What a stored state depends on, in words. */
+  /** Describes in words what a stored state depends on. A restart must have the same. */
   readonly layout: readonly string[]
   /** The statements of the plan, as a checkpoint lists them. */
   readonly statements: readonly StoredStatement[]
@@ -34,7 +34,7 @@ export interface Dataflow {
 
 /**
  * Plans a script in a new workspace, which the caller must close if this resolves. It needs no
- * cluster. Rejects with `SqlError` if the script is wrong, or DuckDB cannot run it as it is planned.
+ * cluster. Rejects with `SqlError` if the script is wrong, or DuckDB cannot run its plan.
  */
 export async function openDataflow(
   workspace: Workspace,

@@ -23,9 +23,9 @@ import { Results } from './results.ts'
 const STEP_MS = 100
 /** How often a query commits while it has nothing to write. */
 const COMMIT_MS = 1_000
-/** How often it looks for new partitions, and for a run that has taken over. */
+/** How often a query looks for new partitions, a run that has taken over, and a deleted state. */
 const DISCOVERY_MS = 2_000
-/** A transactional id that is not used expires. */
+/** A quiet query commits this often, since a transactional id that is not used expires. */
 const KEEP_ALIVE_MS = 3_600_000
 const MAX_WAIT_MS = 500
 /** After this time without records, the status names a partition that holds windows open. */
@@ -34,7 +34,7 @@ const IDLE_TOMBSTONE =
   'a tombstone has found no row. If the keys of the records differ from the PRIMARY KEY, it cannot ' +
   'delete a row that an earlier release has read. Reset the query to get exact results'
 
-/** What an attempt begins with. */
+/** The stored state that an `Execution` begins with. */
 export interface Start {
   /** A script that only prints, or reads no stream, has no state and always begins anew. */
   readonly state?: QueryState | undefined
@@ -146,7 +146,7 @@ export class Execution {
     return this.#options.signal?.aborted ?? false
   }
 
-  /** Resolves to false if it was stopped. */
+  /** Restores the state, and commits a checkpoint. Resolves to false if the query was stopped. */
   async #restore(): Promise<boolean> {
     const { streams, tables, windowed, stages, layout, statements, workspace } = this.#flow
     const { state, stored } = this.#start
@@ -201,7 +201,7 @@ export class Execution {
     const { constants, warning } = await additionsTo(this.#client, this.#flow.plan, stored)
     this.#warnings.push(warning)
     await this.#processor.runConstants(constants)
-    // The first checkpoint fixes where `latest-offset` was.
+    // This commit stores the starting offsets, so that a restart does not look up `latest-offset`.
     await this.#commit('running')
     return true
   }

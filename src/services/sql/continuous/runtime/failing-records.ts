@@ -4,7 +4,7 @@ import type { Batch } from '../input/batch.ts'
 import type { Stream } from '../input/stream.ts'
 import { valueFailure } from '../workspace.ts'
 
-/** Finding one takes several statements. More than this many mean that the query is wrong. */
+/** A query fails if more records of one batch do, since each takes several statements to find. */
 const MAX_FAILING_RECORDS = 1_000
 const LEAST_BATCH_BYTES = 256 * 1024
 const FEW_FAILING_RECORDS = 10
@@ -12,7 +12,7 @@ const GROWTH = 4
 
 /**
  * The size of the next batch. It starts small, and grows only while few records fail. So a backlog
- * in which some do stays below the limit, as the same records would if they came one by one.
+ * with some failing records stays below `MAX_FAILING_RECORDS`, as it would live.
  */
 export class BatchSize {
   bytes: number

@@ -30,7 +30,7 @@ export interface ChainContext extends Pick<Downstream, 'isCaughtUp'> {
  */
 export class OperatorChain {
   readonly statement: StatementPlan
-  /** Each comes after those that it reads. */
+  /** The running operators, each after those that it reads. */
   readonly stages: Stage[] = []
   readonly windowed: WindowedStatement | undefined
   readonly #plan: Plan
@@ -41,12 +41,12 @@ export class OperatorChain {
     this.windowed = windowed
   }
 
-  /** How far its windows stay behind the watermark, since their rows come from an interval join. */
+  /** How far the windows stay behind the watermark, if their rows come from an interval join. */
   get windowDelayMs(): number {
     return Math.max(0, ...this.statement.windows.map(({ reads }) => this.#delayOf(reads)))
   }
 
-  /** Also creates the windows. `firstNumber` counts the operators of the statements before it. */
+  /** Creates the stages and windows. `firstNumber` counts the operators of earlier statements. */
   async create(workspace: Workspace, firstNumber: number): Promise<void> {
     for (const isAfter of [false, true]) {
       if (isAfter) await this.windowed?.create()
@@ -62,7 +62,7 @@ export class OperatorChain {
         }
         const compiled = await compile(workspace, plan, this.statement.usedColumns).catch(
           (error: unknown) => {
-            // DuckDB's message is JSON.
+            // The quotes are escaped because DuckDB's message is JSON.
             const name = /Referenced table \\"([^\\]+)/.exec(errorText(error))?.[1]
             throw name
               ? plan.sql.errorAt(plan.at, `the table ${name} is not known here. ${NOT_LATERAL}`)
@@ -84,7 +84,7 @@ export class OperatorChain {
     return this.stages.flatMap((stage) => stage.collectors(isChosen))
   }
 
-  /** The progress of its windows that the partitions now allow. */
+  /** Returns the progress of the windows that the partitions' watermarks allow at the moment. */
   nextProgress(): Progress {
     const { windowed, windowDelayMs } = this
     if (windowed === undefined || windowDelayMs === 0) return windowed?.next ?? NO_PROGRESS
@@ -96,13 +96,13 @@ export class OperatorChain {
       : { ...next, watermark: shifted(next.watermark, -windowDelayMs) }
   }
 
-  /** Whether rows would come out, or a record could turn out to be late. */
+  /** Whether advancing to `to` could produce rows, or show that a record is late. */
   changesAt(to: Progress): boolean {
     const fires = (stage: Stage) => stage.mayFireAt(this.#watermarkOf(stage, to))
     return this.windowed?.changesAt(to) === true || this.stages.some(fires)
   }
 
-  /** Works off the rows that were collected, and closes windows. Returns the late records. */
+  /** Processes the collected rows, and closes windows. Resolves to the late records. */
   async advance(to: Progress, context: ChainContext): Promise<RecordPosition[]> {
     const { statement, windowed } = this
     const nowMs = context.clock.now()

@@ -18,7 +18,7 @@ import type { Dataflow } from './dataflow.ts'
 import { BatchSize, skippingFailingRecords } from './failing-records.ts'
 import type { Results } from './results.ts'
 
-/** For late records: how long a replaced version of a keyed table outlasts the watermarks. */
+/** A replaced version of a keyed table is kept this far behind the watermarks, for late records. */
 const KEPT_VERSIONS_MS = 3_600_000
 
 /** Takes the records that are fetched through the statements of a script. */
@@ -29,7 +29,7 @@ export class Processor {
   readonly #onFeed: (feed: Feed) => void
   readonly #batchSize: BatchSize
 
-  /** `onFeed` gets the feeds of new partitions. */
+  /** `onFeed` is called with the feed of each new partition. */
   constructor(client: KafkaClient, flow: Dataflow, results: Results, onFeed: (feed: Feed) => void) {
     this.#client = client
     this.#flow = flow
@@ -147,7 +147,7 @@ export class Processor {
       for (const collect of chain.collectors((input) => input.streams.has(stream.table))) {
         await skippingFailingRecords(stream, batch, [plan.sql, at], collect)
       }
-      // Windows that nothing waits for only add columns.
+      // If no step waits for the windows to close, they only add columns to the batch's rows.
       const direct = kind === 'rows' && windows.length > 0 ? streams : reads.streams
       if (!direct.has(stream.table)) continue
       await skippingFailingRecords(stream, batch, [plan.sql, at], () =>
@@ -175,9 +175,7 @@ export class Processor {
     return late
   }
 
-  /**
-   * Runs before windows close, since new partitions and idle ones with new records hold them open.
-   */
+  /** Looks for new partitions, and for new records in idle ones, since both hold windows open. */
   async #recheckPartitions(): Promise<void> {
     await this.findPartitions()
     for (const { partitions } of this.#flow.streams) {

@@ -36,7 +36,7 @@ export class Results {
     this.#onRows = onRows
   }
 
-  /** Takes the rows that are in the table of texts. */
+  /** Writes or prints the rows that a statement has put into the dataflow's `texts`. */
   async rows({ topic, table }: Sink): Promise<void> {
     for await (const page of this.#flow.texts.take()) {
       const [values = []] = page
@@ -62,7 +62,7 @@ export class Results {
     await this.#writer?.send(letters)
   }
 
-  /** `batches` are those of this step, by stream. A record that is in none is fetched again. */
+  /** Counts late records, and writes their dead letters. One not in `batches` is fetched again. */
   async late(places: readonly RecordPosition[], batches: readonly Batch[]): Promise<void> {
     const target = this.#flow.plan.settings.lateTopic
     for (const [slot, own] of groupBy(places, ([each]) => each)) {

@@ -32,12 +32,12 @@ import { Execution, type Start } from './execution.ts'
 const RESTART_PAUSE_MS = 500
 /** How long a stop waits for the cluster to take the last commit. */
 const STOP_MS = 5_000
-/** A dead letter is larger than its record. */
+/** A dead letter is larger than its record, so its topic gets a higher limit. */
 const DEAD_LETTER_CONFIGS = new Map([['max.message.bytes', String(32 * 1024 * 1024)]])
 
 /**
- * Runs a script until `signal` stops it, or its bounded input ends. Once it runs, it outlasts outages
- * of the cluster. Rejects with `SqlError`, `QueryError`, or an error of the client.
+ * Runs a script until `signal` stops it, or its bounded input ends. Once it runs, it outlasts
+ * outages of the cluster. Rejects with `SqlError`, `QueryError`, or an error of the client.
  */
 export async function runScript(text: string, options: RunOptions): Promise<QueryStatus> {
   const { name, signal } = options
@@ -96,7 +96,7 @@ class Run {
           await pause(this.#client.world.clock, RESTART_PAUSE_MS)
           continue
         }
-        // Readers of the output would wait for an open transaction. The first error is the cause.
+        // An open transaction would block readers of the output. An error in ending it is ignored.
         await Promise.allSettled([this.#writer?.settle()])
         if (signal?.aborted && status) return status
         throw error
@@ -163,7 +163,7 @@ class Run {
   }
 }
 
-/** Creates the missing topics for output, unless one for input is missing. */
+/** Creates the missing output topics. Throws `SqlError` first if an input topic is missing. */
 async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
   const { writes } = summaryOf(plan)
   for (const { topic, at } of plan.sources.keys()) {
@@ -179,7 +179,7 @@ async function prepareTopics(client: KafkaClient, plan: Plan): Promise<void> {
   }
 }
 
-/** Resolves when the topic exists, and the broker that is asked knows it. */
+/** Creates a topic if it is missing, and resolves when the client's broker knows it. */
 async function ensureTopic(client: KafkaClient, topic: TopicToCreate): Promise<void> {
   if (!(await topicMetadata(client, topic.name))) await createAndAwait(client, topic)
 }

@@ -6,10 +6,10 @@ import type { StreamCheckpoint } from '../input/stream-checkpoint.ts'
 export const STATE_VERSION = 1
 export const CHECKPOINT_KEY = 'checkpoint'
 
-/** How far a statement with windows is. */
+/** How far a statement that follows watermarks has advanced. */
 export interface Progress {
   readonly watermark: number
-  /** Breaks ties: records with exactly this watermark have their sessions up to this slot. */
+  /** Records with exactly this watermark have been given their sessions up to this slot. */
   readonly turn: number
 }
 
@@ -25,15 +25,15 @@ export interface StoredStatement {
   readonly hasState: boolean
 }
 
-/** Is committed with each transaction of a query. */
+/** The position of a query, which is committed with each of its transactions. */
 export interface Checkpoint {
-  /** What the rest depends on: the streams and the windows of the script, in words. */
+  /** The streams, windows and operators of the script, in words. A restart must have the same. */
   readonly layout: readonly string[]
   readonly counts: Counts
   readonly isFinished: boolean
   readonly streams: readonly StreamCheckpoint[]
   readonly progress: readonly Progress[]
-  /** For the topic of each keyed table, the offsets before which it was read once. */
+  /** For each look-up table, the offsets before which unreadable records are counted already. */
   readonly tables: readonly { readonly topic: string; readonly offsets: readonly number[] }[]
   /** The statements of the script. A checkpoint of format 8 lacks this and the next two fields. */
   readonly statements?: readonly StoredStatement[]
@@ -47,7 +47,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {
   return Buffer.from(JSON.stringify({ version: STATE_VERSION, ...checkpoint }))
 }
 
-/** Throws `QueryError`. */
+/** Throws `QueryError` if the checkpoint is damaged, or is of a later release. */
 export function decodeCheckpoint(bytes: Buffer, topic: string): Checkpoint {
   const json = parsedJson(bytes.toString(), Number.POSITIVE_INFINITY)
   const fields = isObject(json) ? json : {}

@@ -24,7 +24,7 @@ export class QueryState {
   #topicId: string | undefined
   readonly #client: KafkaClient
   readonly #topic: string
-  /** The offsets of the records with rows that are not replaced or deleted. */
+  /** For each key with rows or lines, the offset of its latest record, unless that deletes it. */
   readonly #live = new Map<string, number>()
 
   constructor(client: KafkaClient, name: string) {
@@ -33,13 +33,13 @@ export class QueryState {
   }
 
   /**
-   * Creates the topic if it is missing. Earlier runs must be fenced. Rejects with `QueryError` if
-   * records were deleted that the query may need.
+   * Reads the last checkpoint, and creates the topic if it is missing. Earlier runs must be fenced.
+   * Rejects with `QueryError` if records were deleted that the query may need.
    */
   async readCheckpoint({ storesRows, failsOnDataLoss }: StateUse): Promise<Checkpoint | undefined> {
     const [client, topic] = [this.#client, this.#topic]
     await this.#ensureTopic()
-    // Up to the high watermark, since the markers of the last transaction may still be on their way.
+    // Read to the high watermark, since the markers of the last transaction may still be coming.
     const range = await rangeOf(client, topic)
     let latest: Buffer | null = null
     for await (const { key, value, offset } of this.#records(range)) {
@@ -75,7 +75,7 @@ export class QueryState {
     this.wholeFrom = (await rangeOf(this.#client, this.#topic)).end
   }
 
-  /** Yields the other records that `readCheckpoint` has found. */
+  /** Yields the latest record of each key but the checkpoint. `readCheckpoint` must come first. */
   async *liveRecords(): AsyncGenerator<{ key: string; value: Buffer }> {
     const offsets = [...this.#live.values()].sort((left, right) => left - right)
     const records = this.#records({ start: offsets[0] ?? 0, end: (offsets.at(-1) ?? -1) + 1 })

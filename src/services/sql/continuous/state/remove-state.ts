@@ -16,7 +16,7 @@ export async function removeState(client: KafkaClient, name: string): Promise<bo
   if (metadata === undefined) return false
   await Writer.takeOver(client, name)
   await deleteTopics(client, [stateTopic])
-  // A run that follows must not find it in the metadata of a broker that lags.
+  // Wait until the topic is gone, or the next run could find it in a lagging broker's metadata.
   await client.withRetries(async () => {
     const isThere = (await topicMetadata(client, stateTopic))?.topicId === metadata.topicId
     if (isThere) throw new BrokerError(ErrorCode.REQUEST_TIMED_OUT, `${stateTopic} is still there`)

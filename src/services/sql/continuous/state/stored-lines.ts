@@ -14,14 +14,14 @@ const NEWLINE = 10
 export class StoredLines {
   readonly #prefix: string
   #records = 0
-  /** How much more the log may take. */
+  /** The bytes that the log may still grow by before a new snapshot is due. */
   #roomBytes = 0
   #unsaved: Buffer[] = []
   /** While restoring, the start of a line that goes on in the next record. */
   #partial: Buffer[] = []
   #lacksStart = false
 
-  /** `prefix` begins the keys of the records, and their number follows. */
+  /** The key of each record is `prefix`, followed by the record's number. */
   constructor(prefix: string) {
     this.#prefix = prefix
   }

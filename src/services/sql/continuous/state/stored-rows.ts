@@ -19,7 +19,7 @@ const CHUNK_BYTES = 256 * 1024
 /** A chunk with less than this share of live rows is rewritten, to drop the deleted ones. */
 const SPARSE = 1 / 8
 const MAX_REWRITES = 4
-/** `from_json` would not read what `to_json` writes of these. */
+/** Columns of these types are stored as texts, since `from_json` cannot read their JSON back. */
 const STORED_AS_TEXT = /\b(BLOB|JSON|BIT|UNION|VARIANT|ENUM)\b/
 const COMMA = Buffer.from(',')
 
@@ -34,12 +34,12 @@ export class StoredRows {
   readonly #table: string
   readonly #id: string
   readonly #prefix: string
-  /** In the order of their ids. */
+  /** The stored chunks, in the order of their ids. */
   #chunks: Chunk[] = []
   #unsavedFrom = 0
   #form: { readonly sql: string; readonly type: string } | undefined
 
-  /** `id` is a column whose values ascend. `prefix` begins the keys of the records. */
+  /** `id` names a column whose values ascend. The keys of the records begin with `prefix`. */
   constructor(workspace: Workspace, texts: TextTable, table: string, id: string, prefix: string) {
     this.#workspace = workspace
     this.#texts = texts
@@ -53,7 +53,7 @@ export class StoredRows {
     return this.#unsavedFrom
   }
 
-  /** Adds the rows of a record, if it is one of these. Resolves to their number. */
+  /** Adds the rows of a record whose key has this prefix. Resolves to their number. */
   async restore(key: string, value: Buffer): Promise<number> {
     if (!key.startsWith(this.#prefix)) return 0
     const table = this.#table
@@ -113,7 +113,7 @@ export class StoredRows {
     this.#unsavedFrom = nextId
   }
 
-  /** A row as a struct, and the type of that. */
+  /** Returns the SQL that packs a row into a struct, and the type of that struct. */
   async #rowForm(): Promise<{ readonly sql: string; readonly type: string }> {
     if (this.#form !== undefined) return this.#form
     const columns = (await this.#workspace.columnsOf(`FROM ${this.#table}`)).map((column) => {

@@ -30,9 +30,9 @@ import {
 /** The open windows of TUMBLE, HOP or CUMULATE. A row is kept once, for all its windows. */
 export class FixedWindows extends WindowRows {
   readonly spec: FixedSpec
-  /** Rows before this id were looked at for late ones. */
+  /** The rows with a lower id have been checked for lateness. */
   #checkedTo = 0
-  /** In a zone: what `openFrom` was when windows last closed. */
+  /** Outside UTC, the result of `openFrom`, which is computed whenever windows close. */
   #openFrom = NO_WATERMARK
 
   constructor(context: WindowContext, spec: FixedSpec) {
@@ -68,7 +68,7 @@ export class FixedWindows extends WindowRows {
     return Array.from(slots, (slot, index) => [slot, offsets[index] ?? 0])
   }
 
-  /** A time before which no record is in an open window. */
+  /** Returns a time before which no record is in an open window. */
   openFrom({ watermark }: Progress): number {
     return this.timeZone === undefined ? firstOpenStart(this.spec, watermark) : this.#openFrom
   }
@@ -120,9 +120,7 @@ export class FixedWindows extends WindowRows {
   }
 }
 
-/**
- * The view for a query that does not group by window. As in Flink, rows get their bounds at once.
- */
+/** Returns the view for a query that does not group by window, whose rows get bounds at once. */
 export function immediateViewSql({ name, call, inputSql }: WindowPlan, spec: FixedSpec): string {
   const ends = endsSql(spec, millisSql(`CAST(${quoteName(call.time.name)} AS TIMESTAMP)`))
   return `CREATE VIEW ${name} AS

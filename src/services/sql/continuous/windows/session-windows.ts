@@ -19,20 +19,20 @@ import {
   WindowRows,
 } from './window-rows.ts'
 
-/** With `CLOSED_TO`, the place of a row in the order in which rows get their sessions. */
+/** Rows get their sessions in the order of `CLOSED_TO`, and then of this column. */
 const TURN = `${OWN_PREFIX}_turn`
-/** NULL while the row waits for its turn. */
+/** The column with a row's session id. It is NULL until the row is given a session. */
 const SESSION = `${OWN_PREFIX}_session`
-/** Whether the record has been counted as late, for other windows. */
+/** The column that says whether other windows have counted the record as late. */
 const IS_COUNTED = `${OWN_PREFIX}_is_counted`
 
-/** The bounds of open sessions are in the memory of JavaScript, and cannot spill. */
+/** This is limited because the bounds of open sessions are in JavaScript, and cannot spill. */
 const MAX_SESSIONS = 1_000_000
 const MAX_KEY_BYTES = 64
 
 /**
- * The open windows of SESSION. Whether a record is late depends on the sessions that are open, so
- * records get theirs in one order, however they were fetched: by watermark, then by partition.
+ * The open windows of SESSION. Whether a record is late depends on the sessions that are open. So
+ * records get sessions in one order, however they were fetched: by watermark, then by partition.
  */
 export class SessionWindows extends WindowRows {
   readonly #spec: SessionSpec
@@ -120,7 +120,7 @@ export class SessionWindows extends WindowRows {
     await this.workspace.run(`TRUNCATE ${this.table}_closed`)
   }
 
-  /** A row from a partition that was idle comes after all that have their sessions. */
+  /** A row from a partition that was idle is ordered after all rows that have their sessions. */
   protected ownColumns({ watermark, turn }: Progress): string {
     return `greatest(${WATERMARK}, ${watermark}) AS ${CLOSED_TO},
       CASE WHEN ${WATERMARK} > ${watermark} THEN ${SLOT} ELSE greatest(${SLOT}, ${turn}) END::DOUBLE AS ${TURN},

@@ -1,8 +1,8 @@
 export interface Session {
   start: number
-  /** One gap after its last record. */
+  /** The time of the session's last record, plus the gap. */
   end: number
-  /** The first is its own; the others are of the sessions that were merged into it. */
+  /** The session's own id, and then those of the sessions that were merged into it. */
   readonly ids: number[]
 }
 
@@ -13,10 +13,10 @@ export const LATE = -1
  * watermarks. A session is closed once the watermark reaches its `end - 1`.
  */
 export class Sessions {
-  /** Of the open ones. */
+  /** The number of open sessions. */
   count = 0
   readonly #gapMs: number
-  /** Each list is in the order of time. */
+  /** The open sessions of each key, in the order of time. */
   readonly #open = new Map<string, Session[]>()
   #closed: Session[] = []
   /** No open session ends before this. */
@@ -32,7 +32,7 @@ export class Sessions {
     const own = this.#open.get(key) ?? []
     if (own.length > 0 && own[0]!.end - 1 <= watermark) this.#closeSome(own, watermark)
     const end = time + this.#gapMs
-    // Those from `first` to before `after` touch the record's window.
+    // The sessions from `first` to before `after` touch the record's own window.
     let after = own.length
     while (after > 0 && own[after - 1]!.start > end) after--
     let first = after

@@ -3,7 +3,7 @@ import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Progress } from '../state/checkpoint.ts'
 
 export const NO_PROGRESS: Progress = { watermark: NO_WATERMARK, turn: 0 }
-/** After all slots. */
+/** A value of `Progress.turn` that is above all slots. */
 export const LAST_TURN = 2 ** 31 - 1
 
 /**
@@ -22,7 +22,7 @@ export function progressOf(partitions: readonly StreamPartition[], before: Progr
   return isAhead ? { watermark, turn } : before
 }
 
-/** The partition that holds the watermark back. `partitions` are in the order of their slots. */
+/** Returns the partition that holds the watermark back. `partitions` are sorted by slot. */
 export function slowest(partitions: readonly StreamPartition[]): StreamPartition | undefined {
   let found: StreamPartition | undefined
   for (const partition of partitions) {

@@ -12,7 +12,7 @@ import { type Store, StoredRows } from '../state/stored-rows.ts'
 import type { Workspace } from '../workspace.ts'
 
 export const ID = `${OWN_PREFIX}_id`
-/** In local time, if the windows follow a zone. */
+/** The column with a row's event time, which is local if the windows follow a zone. */
 export const TIME = `${OWN_PREFIX}_time`
 export const SLOT = `${OWN_PREFIX}_slot`
 export const OFFSET = `${OWN_PREFIX}_offset`
@@ -30,9 +30,9 @@ export interface WindowContext {
   readonly workspace: Workspace
   readonly texts: TextTable
   readonly plan: WindowPlan
-  /** The folded names of the columns that the query may use. Undefined for all. */
+  /** The folded names of the columns that the query may use, or undefined for all. */
   readonly usedColumns: ReadonlySet<string> | undefined
-  /** Begins its keys in the state topic. */
+  /** The prefix of the window's keys in the state topic. */
   readonly keyPrefix: string
 }
 
@@ -43,14 +43,14 @@ export interface WindowContext {
 export abstract class WindowRows {
   readonly plan: WindowPlan
   rowCount = 0
-  /** Undefined if a restart reads the rows from their topics again. */
+  /** The copy in the state topic, or undefined if a restart reads the rows from their topics. */
   readonly stored: StoredRows | undefined
-  /** The zone that the windows follow. Undefined in UTC, and over a TIMESTAMP. */
+  /** The zone that the windows follow. It is undefined in UTC, and over a TIMESTAMP. */
   timeZone: string | undefined
   protected readonly workspace: Workspace
   protected readonly table: string
   protected nextId = 0
-  /** The columns of the input, for the view. Those that the query does not use are NULL. */
+  /** The select list of the input's columns for the view. Unused columns are NULL. */
   protected visible = ''
   readonly #usedColumns: ReadonlySet<string> | undefined
   #kept: { readonly name: string; readonly type: string }[] = []
@@ -60,8 +60,8 @@ export abstract class WindowRows {
     this.plan = plan
     this.table = `${plan.name}_rows`
     this.#usedColumns = usedColumns
-    // These cannot be replayed: a session may outlast the retention, and tables, closed windows and
-    // the clock change.
+    // Rows are stored if a replay could not rebuild them: a session may outlast the retention, and
+    // tables, operators, closed windows and the clock change.
     const isStored =
       plan.call.spec.kind === 'session' ||
       plan.isOfWindows ||
@@ -84,7 +84,7 @@ export abstract class WindowRows {
     await this.workspace.run(`CREATE TABLE ${this.table} AS ${this.#select(start)} LIMIT 0`)
   }
 
-  /** What a stored state depends on. */
+  /** Describes in words what the stored state of these windows depends on. */
   get layout(): string {
     const clock = this.plan.isByClock ? ' by processing time' : ''
     const zone = this.timeZone === undefined ? '' : ` in ${this.timeZone}`
@@ -116,16 +116,16 @@ export abstract class WindowRows {
   /** Returns the records that have turned out to be late since the last call. */
   abstract takeLate(mayHaveAny: boolean): Promise<RecordPosition[]>
 
-  /** Whether there is work to do between these two. */
+  /** Resolves to whether advancing from `from` to `to` would close a window or assign rows. */
   abstract isDue(from: Progress, to: Progress): Promise<boolean>
 
-  /** Lets the view show the windows that close between these two. Resolves to false for none. */
+  /** Makes the view show the windows that close between `from` and `to`. False means none. */
   abstract close(from: Progress, to: Progress): Promise<boolean>
 
   /** Deletes the rows that are in no open window, and empties the view. */
   abstract release(to: Progress): Promise<void>
 
-  /** More columns of the table, from the others and those of the input. */
+  /** Returns the select list of the columns that the subclass adds to the table. */
   protected abstract ownColumns(progress: Progress): string
 
   /** SQL for a watermark in the time of the windows. */
@@ -138,7 +138,7 @@ export abstract class WindowRows {
     return this.workspace.number(this.localSql(String(watermark)))
   }
 
-  /** SQL for the time of a row, as watermarks count it. A clock that is set back makes none late. */
+  /** Returns SQL for a row's time in milliseconds. A clock that is set back makes no row late. */
   protected timeSql({ watermark }: Progress): string {
     const time = millisSql(quoteName(this.plan.call.time.name))
     return this.plan.isByClock ? `greatest(${time}, ${watermark + 1})` : time

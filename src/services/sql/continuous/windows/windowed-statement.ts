@@ -13,12 +13,12 @@ import type { WindowRows } from './window-rows.ts'
 /** A statement that runs once over the rows of the windows that close. */
 export class WindowedStatement {
   readonly plan: StatementPlan
-  /** Each comes after those that it reads. */
+  /** The window functions, each after those that it reads. */
   readonly windows: readonly WindowRows[]
   progress = NO_PROGRESS
   readonly #streams: readonly Stream[]
   readonly #isByClock: boolean
-  /** How far the clock was when windows by processing time last had work to do. */
+  /** The time of the clock at which windows by processing time were last due. */
   #clock = NO_PROGRESS
   #isSorted = false
 
@@ -42,12 +42,12 @@ export class WindowedStatement {
     })
   }
 
-  /** Those whose watermarks close the windows. */
+  /** The partitions whose watermarks close the windows. */
   get partitions(): StreamPartition[] {
     return this.#isByClock ? [] : this.#streams.flatMap(({ partitions }) => partitions)
   }
 
-  /** How far it can advance. It is `progress` itself if it cannot. */
+  /** The progress that is possible at the moment. It is `progress` itself if there is none. */
   get next(): Progress {
     const partitions = this.#streams.flatMap((stream) => stream.partitions)
     if (!this.#isByClock || partitions.every(({ feed }) => feed.isAtEnd)) {
@@ -56,7 +56,7 @@ export class WindowedStatement {
     return this.#clock.watermark > this.progress.watermark ? this.#clock : this.progress
   }
 
-  /** The clock counts only when a window is due, so that a quiet query commits nothing. */
+  /** Notes the time of the clock if a window is due. So a quiet query commits nothing. */
   async readClock(nowMs: number): Promise<void> {
     const to = { watermark: Math.floor(nowMs) - 1, turn: LAST_TURN }
     for (const window of this.#isByClock ? this.windows : []) {
@@ -83,7 +83,7 @@ export class WindowedStatement {
     }
   }
 
-  /** The start of the first open window that a restart would rebuild from this stream. */
+  /** Returns the start of the first open window that a restart would rebuild from this stream. */
   openFrom(stream: Stream): number {
     const starts = this.windows.map((window) =>
       window instanceof FixedWindows &&
@@ -116,7 +116,7 @@ export class WindowedStatement {
     }
   }
 
-  /** `emit` runs the statement, if any window closes. */
+  /** Advances to `to`. If any window closes, it calls `emit`, which runs the statement. */
   async advance(to: Progress, emit: () => Promise<void>): Promise<void> {
     if (!this.#isSorted && this.partitions.length > 1) {
       for (const window of this.windows) await window.defineView(true)
