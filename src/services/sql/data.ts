@@ -1,10 +1,10 @@
-// What the routes for SQL answer. The console's page and `ottla query` have the same types.
+// The responses of the SQL routes. The console's page and `ottla query` use the same types.
 
 export type Cell = null | boolean | number | string | Cell[] | { [name: string]: Cell }
 
 export interface Column {
   readonly name: string
-  /** As SQL writes it. */
+  /** The name of the type in SQL. */
   readonly type: string
 }
 
@@ -14,7 +14,7 @@ export interface ResultData {
   readonly rows: readonly (readonly Cell[])[]
   /** Whether there are more rows than these. */
   readonly isTruncated: boolean
-  /** Such as the number of unreadable records. */
+  /** Remarks on the result, such as the number of unreadable records. */
   readonly notices: readonly string[]
 }
 
@@ -25,9 +25,9 @@ export interface ReadingData {
 }
 
 export interface ErrorData {
-  /** The status of HTTP. */
+  /** The HTTP status. */
   readonly error_code: number
-  /** Begins with line and column, if there are any. */
+  /** The message begins with the line and column, if the error has them. */
   readonly message: string
   readonly line?: number | undefined
   readonly column?: number | undefined
@@ -46,14 +46,14 @@ export type Progress = {
   readonly watermark: number | null
   /** A partition without new records that holds the watermark back. */
   readonly heldBy: string | null
-  /** Records that it has not read yet. Null while it does not run. */
+  /** The number of records that the query has not read yet, or null while it does not run. */
   readonly lag: number | null
   readonly counts: Counts
-  /** Of open windows and joined tables, in memory and on disk. */
+  /** The size of the query's state, in memory and on disk. */
   readonly stateBytes: number | null
-  /** What it is waiting out, such as a partition without a leader. */
+  /** A temporary error that the query waits out, such as a partition without a leader. */
   readonly problem: string | null
-  /** A doubt about values that it has read all the same. */
+  /** Says why the result may not be what the user expects. */
   readonly warning: string | null
   readonly lastUnreadable: string | null
 }
@@ -73,7 +73,7 @@ export interface QueryData extends Progress {
   readonly pid: number | null
   readonly restarts: number
   readonly lastError: { readonly message: string; readonly time: number } | null
-  /** Null for a query of `ottla query worker`. */
+  /** The owner is null for a query that `ottla query worker` runs. */
   readonly owner: string | null
   /** The same as `owner`. */
   readonly creator: string | null

@@ -50,7 +50,7 @@ export function queryData(description: JobDescription): QueryData {
   }
 }
 
-/** Errors may quote records, which not everybody who sees a query may read. */
+/** Describes a query for a user. Errors may quote records, so only their readers see them. */
 export function queryDataFor(user: EndUser, description: JobDescription): QueryData {
   const data = queryData(description)
   const { owner, reads, lastError, sql } = data

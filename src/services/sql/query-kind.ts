@@ -8,7 +8,7 @@ import { QUERIES, sqlOf } from './query-data.ts'
 import { whyNoSql } from './requests.ts'
 import { startTask } from './tasks.ts'
 
-/** Looking for a package takes calls to the file system, and the supervisor asks all the time. */
+/** DuckDB is looked for only this often, since that reads the disk and `whyUnable` is polled. */
 const RECHECK_MS = 5_000
 const EARLIER = 'Before the query started again: '
 
@@ -47,13 +47,13 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
   }
 }
 
-/** A warning outlasts its process, unless a user has ended that. */
+/** Returns the warning of the query's previous process, unless a user has stopped that one. */
 function earlierWarning(job: Job, { generation, warning }: JsonObject): string | null {
   const isKept = generation === job.generation && typeof warning === 'string'
   return isKept ? EARLIER + warning.replace(EARLIER, '') : null
 }
 
-/** The id keeps a later query of the same name, and `ottla sql -f`, from finding this state. */
+/** The job's id keeps a later query of this name, and `ottla sql -f`, from finding the state. */
 function stateNameOf({ name, id }: Job): string {
   return `${name}-${id}`
 }

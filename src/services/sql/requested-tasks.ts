@@ -88,12 +88,12 @@ export class RequestedTasks {
     return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: {} })
   }
 
-  /** Resolves when the processes are gone. The port must be closed before, which ends them. */
+  /** Resolves when all worker processes are gone. Close the port first, which ends them. */
   async close(): Promise<void> {
     await Promise.allSettled(this.#running)
   }
 
-  /** Throws `HttpError` before anything is started. */
+  /** Runs a task in a worker. Throws `HttpError` if DuckDB is missing or no slot is free. */
   #run<Name extends 'ask' | 'check'>(
     { request, user, client }: Caller,
     slots: Slots,

@@ -21,7 +21,7 @@ class FailedTask extends HttpError {
   }
 }
 
-/** Returns what to tell the user of an error; undefined for a bug. */
+/** Returns the HTTP error that tells the user of a failure, or undefined for a bug. */
 export function sqlRefusalFor(error: unknown): HttpError | undefined {
   return error instanceof JobError ? new FailedTask(error.failure) : refusalFor(error)
 }
@@ -31,7 +31,7 @@ export function errorData(error: HttpError): ErrorData {
   return { error_code: error.status, message: error.message, line, column }
 }
 
-/** The body is SQL, or a JSON object with it. Rejects with `HttpError`. */
+/** Reads a body that is SQL, or a JSON object with the field `sql`. Rejects with `HttpError`. */
 export async function sqlIn(request: HttpRequest): Promise<JsonObject & { readonly sql: string }> {
   const text = await readText(request)
   const json = /^\s*\{/.test(text) ? jsonOfBody(text) : { sql: text }
@@ -48,13 +48,13 @@ export function callerName(user: EndUser, request: HttpRequest): string {
   return principal.name === ANONYMOUS.name ? clientName(user, request) : printPrincipal(principal)
 }
 
-/** Looks anew each time, so that DuckDB can be installed while the server runs. */
+/** Returns why SQL cannot run, if so. It caches nothing, so DuckDB can be installed any time. */
 export function whyNoSql(): string | undefined {
   const problem = duckDbProblem()
   return problem && `${problem}\nRun that where the server is installed, or use the image with SQL.`
 }
 
-/** Throws `HttpError`. */
+/** Throws `HttpError` if DuckDB is not installed. */
 export function requireDuckDb(): void {
   const problem = whyNoSql()
   if (problem !== undefined) throw new HttpError(501, problem)

@@ -1,7 +1,7 @@
 import { HttpError } from '../../http/http-error.ts'
 import { tokensOf } from './engine/tokens.ts'
 
-/** A script is one record of a topic, and every node keeps it in memory. */
+/** This is limited because a script is one record, and every node keeps it in memory. */
 const MAX_SCRIPT_BYTES = 256 * 1024
 
 /**
@@ -24,6 +24,6 @@ export function storedScript(text: string): string {
 }
 
 function withoutTrailingBlanks(text: string): string {
-  // Takes each run of blanks whole, so that a long one is not tried from each of its places.
+  // The pattern always matches a whole run of blanks, which keeps its time linear.
   return text.replace(/[ \t]+(\n)?/g, (blanks, lineEnd?: string) => lineEnd ?? blanks)
 }

@@ -24,7 +24,7 @@ export type Task<Name extends keyof Tasks> = Tasks[Name]['given'] & {
   readonly name: Name
   readonly sql: string
   readonly schemasTopic: string
-  /** For DuckDB. */
+  /** The limits of DuckDB's memory, and of what it spills to disk. */
   readonly memoryBytes: number
   readonly diskBytes: number
 }
@@ -44,11 +44,9 @@ export interface TaskOptions<Name extends keyof Tasks> {
 }
 
 const MEMORY_KEY = 'ottla.sql.memory.bytes'
-/** What the process takes before it has any data. */
+/** The memory that a worker process takes before it has any data. */
 const OWN_BYTES = 192 * 1024 * 1024
-/**
- * DuckDB's share of the remaining memory. It uses more than it counts, and records need room too.
- */
+/** DuckDB's share of the other memory. It uses more than it counts, and records need room too. */
 const DUCKDB_SHARE = 0.5
 
 /** Starts a process with DuckDB, within the limits of the configuration. */

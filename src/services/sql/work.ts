@@ -16,7 +16,7 @@ type TaskHandler<Name extends keyof Tasks> = (
   context: WorkerContext<TypesOf<Name>>,
 ) => Promise<Tasks[Name]['result']>
 
-/** More threads would take the cores from the broker. */
+/** DuckDB gets one thread, since more would take the cores from the broker. */
 const THREADS = 1
 const MAX_NOTICES = 100
 const MAX_TEXT_CHARACTERS = 500
@@ -50,7 +50,7 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
           const json = JSON.stringify(row)
           bytes += Buffer.byteLength(json) + 1
           isTruncated ||= rows.length === maxRows || bytes > maxBytes
-          // This ends the query. Aborting it would lose its notices.
+          // Throwing ends the query. Aborting it with a signal would lose its notices.
           if (isTruncated) throw new RangeError('the result is full')
           rows.push(json)
         }

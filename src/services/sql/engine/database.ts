@@ -4,11 +4,10 @@ import { type DuckDb, loadDuckDb } from './duckdb.ts'
 import { quoteText } from './quoting.ts'
 
 export interface DatabaseOptions {
-  /** Beyond it, tables, sorts, joins and aggregates spill to disk. Default: 512 MiB. */
+  /** Beyond this, tables, sorts, joins and aggregates spill to disk. Default: 512 MiB. */
   readonly memoryBytes?: number | undefined
-  /** Default: 1. */
   readonly threads?: number | undefined
-  /** Default: 90 % of the free space in the temporary directory. */
+  /** The most that may spill. Default: 90 % of the free space in the temporary directory. */
   readonly spillBytes?: number | undefined
   /**
    * For SQL from the network: no network, no changes of settings, and no files outside the private
@@ -21,7 +20,7 @@ export interface DatabaseOptions {
 
 export const DEFAULT_MEMORY_BYTES = 512 * 1024 * 1024
 
-/** Nothing is downloaded, and no code is loaded but what is built in. */
+/** With these settings, DuckDB downloads nothing and loads only built-in code. */
 const WITHOUT_EXTENSIONS = {
   autoinstall_known_extensions: 'false',
   autoload_known_extensions: 'false',
@@ -29,7 +28,7 @@ const WITHOUT_EXTENSIONS = {
   allow_persistent_secrets: 'false',
 }
 
-/** The lock must come last. The proxy is cleared because SQL could read the environment's. */
+/** The lock must come last. The proxy is cleared, or SQL could read it from the environment. */
 const SANDBOX = { http_proxy: '', enable_external_access: 'false', lock_configuration: 'true' }
 
 /**
@@ -71,7 +70,7 @@ export class Database {
         TimeZone: 'UTC',
         Calendar: 'gregorian',
         errors_as_json: 'true',
-        // As an option of the instance, DuckDB 2.0 shows this limit and does not apply it.
+        // DuckDB 2.0 does not apply this limit if it is an option of the instance.
         ...(spillBytes === undefined ? {} : { max_temp_directory_size: `${spillBytes}B` }),
         ...options.settings,
         ...(options.isSandboxed && SANDBOX),
@@ -86,13 +85,13 @@ export class Database {
     }
   }
 
-  /** `values` are those of `$1`, `$2` and so on. */
+  /** Runs a statement with `values` for `$1`, `$2` and so on. */
   async run(sql: string, values?: DuckDBValue[]): Promise<void> {
     const result = await this.connection.run(sql, values)
     result.closeSync()
   }
 
-  /** For small results. */
+  /** Resolves to all rows of a query, so it is only for small results. */
   async rows(sql: string, values?: DuckDBValue[]): Promise<DuckDBValue[][]> {
     const result = await this.connection.run(sql, values)
     try {
@@ -102,7 +101,7 @@ export class Database {
     }
   }
 
-  /** No statement may be running: `connection.interrupt()` ends one. Idempotent. */
+  /** Closes the database, if it is open. End a running statement with `connection.interrupt()`. */
   close(): void {
     this.connection.closeSync()
     this.#instance.closeSync()

@@ -17,13 +17,13 @@ export class DuckDbUnavailable extends Error {
 
 let loaded: DuckDb | undefined
 
-/** Throws `DuckDbUnavailable`. */
+/** Loads DuckDB on first use. Throws `DuckDbUnavailable`. */
 export function loadDuckDb(): DuckDb {
   if (loaded !== undefined) return loaded
   const found = findDuckDb()
   if (typeof found === 'string') throw new DuckDbUnavailable(found)
   try {
-    // Its version was checked.
+    // `findDuckDb` has checked the version, so the package has this type.
     loaded = found.load() as DuckDb
     return loaded
   } catch (cause) {

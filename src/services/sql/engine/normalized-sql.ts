@@ -7,8 +7,8 @@ const ODD_BLANKS = /[\u00a0\u1680\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff\u00
 const CURLY_QUOTE = /[\u2018-\u201f]/
 
 /**
- * Takes SQL as people type and paste it. Outside strings and quoted names, Unicode's blanks are
- * spaces. Throws `SqlError` for what DuckDB would take for part of a name, or for the end.
+ * Replaces Unicode's blanks outside quotes by spaces, as pasted SQL often has them. Throws
+ * `SqlError` for typographic quotes and NUL, which DuckDB would misread.
  */
 export function normalizedSql(text: string): SqlText {
   const sql = new SqlText(text.replace(/^\ufeff/, ''))

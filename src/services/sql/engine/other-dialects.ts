@@ -7,7 +7,7 @@ const windowed = (call: string) => `SELECT card, window_end, COUNT(*) AS n
 FROM ${call}
 GROUP BY card, window_start, window_end;`
 
-/** The guide to other dialects has the same. */
+/** Examples for the advice in errors. docs/guides/sql-dialects.md has the same ones. */
 export const FORMS = {
   stream: `CREATE TABLE payments (
   card STRING, amount DOUBLE, tags ARRAY<STRING>, ts TIMESTAMP_LTZ(3),
@@ -31,13 +31,13 @@ FROM payments GROUP BY card;`,
   unnest: 'SELECT card, tag FROM payments CROSS JOIN UNNEST(tags) AS t(tag);',
 } as const
 
-/** The pattern sees tokens with a blank around each, and statements between semicolons. */
+/** A sign of another dialect. Its pattern is matched against the result of `wordsOf`. */
 type Sign = readonly [pattern: RegExp, advice: string, form?: string]
 
 const KSQL = "ksqlDB's"
 const AZURE = "Stream Analytics'"
 
-/** No valid script has one of these. */
+/** Clauses that no valid script has, so a script with one is refused. */
 const CLAUSES: readonly Sign[] = [
   [
     /(?<=; )create (or replace )?(source )?stream /,
@@ -97,7 +97,7 @@ const CLAUSES: readonly Sign[] = [
   [/(?<= )(cross|outer) apply get/, `${AZURE} CROSS APPLY is UNNEST`, FORMS.unnest],
 ]
 
-/** These may also be a user's own names, so they only add to an error. */
+/** Functions of other dialects. A user may have the same names, so these only add to an error. */
 const NAMES: readonly Sign[] = [
   [
     / ((earliest|latest)_by_offset|count_distinct) \( /,
@@ -143,7 +143,7 @@ export function refuseOtherDialects(sql: SqlText, tokens: readonly Token[]): voi
   throw sql.errorAt(token?.start ?? 0, `this is another dialect of SQL${adviceFor(statement)}`)
 }
 
-/** Adds to the error of a statement what its words of another dialect are here. */
+/** Adds advice to the error of a statement that has words of another dialect. */
 export function withDialectAdvice(error: unknown, statement: SqlText): unknown {
   if (!(error instanceof SqlError)) return error
   const advice = adviceFor(wordsOf(tokensOf(statement.text)))
@@ -161,7 +161,7 @@ function adviceFor(words: string): string {
   }, '')
 }
 
-/** Quoted names, numbers and most strings lose their text. */
+/** Joins tokens with blanks, between semicolons. It masks numbers, most strings and names. */
 function wordsOf(tokens: readonly Token[]): string {
   const words = tokens.map(({ kind, text }) => {
     if (kind === 'number') return '0'

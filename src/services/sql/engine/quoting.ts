@@ -7,13 +7,13 @@ export function isQuotable(name: string): boolean {
   return name !== '' && !name.includes('\0') && !/\p{Surrogate}/u.test(name)
 }
 
-/** Returns an expression for a text. A NUL would end the statement. */
+/** Returns a text as an SQL expression. A NUL becomes `chr(0)`, or it would end the statement. */
 export function quoteText(text: string): string {
   const parts = text.split('\0').map((part) => `'${part.replaceAll("'", "''")}'`)
   return parts.length === 1 ? parts.join() : `(${parts.join(' || chr(0) || ')})`
 }
 
-/** Equal for names that DuckDB takes for the same, quoted or not: it ignores the case of ASCII. */
+/** Returns a name with ASCII in lower case, since DuckDB ignores that case even within quotes. */
 export function foldName(name: string): string {
   return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }

@@ -8,7 +8,7 @@ const STATEMENTS = ['copy', 'export', 'import', 'attach', 'install', 'load']
 
 /**
  * Throws `SqlError` if SQL from the network names a function or a statement for files. A sandboxed
- * `Database` refuses all files itself, but those in its own folder for spilled data.
+ * `Database` refuses files itself, except those in its own folder for spilled data.
  */
 export function refuseFileAccess(sql: SqlText): void {
   const tokens = tokensOf(sql.text)

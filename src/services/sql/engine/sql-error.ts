@@ -1,7 +1,7 @@
 import { errorText } from '../../../base/error-text.ts'
 import { isObject, parsedJson } from '../../../base/json/json.ts'
 
-/** Both count from 1, the column in characters. */
+/** A position in SQL. The line and the column count from 1, the column in characters. */
 export interface Place {
   readonly line: number
   readonly column: number
@@ -25,7 +25,7 @@ export class SqlError extends Error {
 
 export const OUT_OF_MEMORY = 'the statement needs more memory than it may have'
 
-/** `at` is an index of the string. */
+/** Returns the line and the column of the index `at`. */
 export function placeIn(text: string, at: number): Place {
   const lines = text.slice(0, at).split(/\r\n?|\n/)
   return { line: lines.length, column: [...(lines.at(-1) ?? '')].length + 1 }
@@ -44,7 +44,7 @@ export interface DuckDbFailure {
 
 const MAX_REASON_CHARACTERS = 2_000
 
-/** For an error of a `Database`, which has them as JSON. Undefined for any other error. */
+/** Parses an error of a `Database`. Returns undefined for any other error. */
 export function duckDbFailure(error: unknown): DuckDbFailure | undefined {
   const text = errorText(error)
   const start = text.indexOf('{"exception_type"')

@@ -13,7 +13,7 @@ export interface Edit {
  */
 export class SqlText {
   readonly text: string
-  /** All that the user wrote. */
+  /** The whole text as the user wrote it. */
   readonly original: string
   readonly #originOf: (at: number) => number
 
@@ -28,7 +28,7 @@ export class SqlText {
     return new SqlText(this.text.slice(start, end), this.original, originOf)
   }
 
-  /** The edits must not overlap. New text has the place of what it replaces. */
+  /** Applies edits, which must not overlap. New text gets the position of what it replaces. */
   edited(edits: readonly Edit[]): SqlText {
     if (edits.length === 0) return this
     const inOrder = edits.toSorted((left, right) => left.start - right.start)
@@ -48,7 +48,7 @@ export class SqlText {
     return new SqlText(text, this.original, originOf)
   }
 
-  /** Converts a position of DuckDB, in an error or a tree. Undefined if it is not in the text. */
+  /** Converts a byte position of DuckDB to an index, or to undefined if it is outside the text. */
   indexOfByte(position: number | undefined): number | undefined {
     const bytes = Buffer.from(this.text)
     if (position === undefined || !(position <= bytes.length)) return undefined

@@ -7,7 +7,7 @@ export interface SyntaxNode {
   [key: string]: unknown
 }
 
-/** DuckDB's mark for no location. JavaScript would round it to a number that DuckDB refuses. */
+/** Matches DuckDB's mark for no location, which JavaScript would round to an invalid number. */
 const NO_LOCATION = /"query_location":18446744073709551615,/g
 
 /**
@@ -59,13 +59,13 @@ export function childrenOf(node: SyntaxNode | undefined, key: string): SyntaxNod
   return Array.isArray(children) ? children.filter(isObject) : []
 }
 
-/** Such as `column_names`. */
+/** Returns the strings of a list in a node, such as `column_names`. */
 export function textsOf(node: SyntaxNode | undefined, key: string): string[] {
   const texts = node?.[key]
   return Array.isArray(texts) ? texts.filter((each) => typeof each === 'string') : []
 }
 
-/** All nodes of a tree, each before those inside it. */
+/** Returns all nodes of a tree, each before those inside it. */
 export function nodesIn(tree: unknown, found: SyntaxNode[] = []): SyntaxNode[] {
   if (isObject(tree)) found.push(tree)
   if (typeof tree === 'object' && tree !== null) {

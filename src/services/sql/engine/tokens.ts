@@ -55,7 +55,7 @@ function textOf(kind: Token['kind'], written: string): string {
   return kind === 'word' ? written.toLowerCase() : written
 }
 
-/** The kind is undefined for blanks and comments, and the end for an unfinished token. */
+/** Returns a token's kind, which blanks and comments lack, and its end, unless it is unfinished. */
 function tokenAt(sql: string, at: number): [Token['kind'] | undefined, end: number | undefined] {
   const first = sql.charAt(at)
   if (first === '/' && sql[at + 1] === '*') return [undefined, endOfComment(sql, at)]
@@ -94,7 +94,7 @@ function endOfQuoted(sql: string, start: number, hasEscapes: boolean): number | 
   return undefined
 }
 
-/** Comments nest. */
+/** Returns the end of a block comment, which may contain other block comments. */
 function endOfComment(sql: string, start: number): number | undefined {
   const mark = /\/\*|\*\//g
   mark.lastIndex = start

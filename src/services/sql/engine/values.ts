@@ -62,7 +62,7 @@ export function exactValue(value: DuckDBValue, type: DuckDBType | undefined): Ex
   return String(type).startsWith('TIMESTAMP') ? isoText(String(value), '') : String(value)
 }
 
-/** A number that JavaScript would round becomes a string. */
+/** Converts exact JSON to plain JSON. A number that JavaScript would round becomes a string. */
 export function plainValue(json: ExactJson): Json {
   if (json instanceof JsonNumber) return isExactAsDouble(json.text) ? Number(json.text) : json.text
   if (isList(json)) return json.map(plainValue)
@@ -70,12 +70,12 @@ export function plainValue(json: ExactJson): Json {
   return Object.fromEntries(Object.entries(json).map(([name, item]) => [name, plainValue(item)]))
 }
 
-/** A text as it is, and anything else as JSON. */
+/** Returns a string as it is, and anything else as JSON. */
 export function cellText(json: ExactJson): string {
   return typeof json === 'string' ? json : exactText(json)
 }
 
-/** As SQL writes it. */
+/** Returns the name of a type in SQL. */
 export function typeText(type: DuckDBType): string {
   return type.alias ?? String(type)
 }
@@ -94,7 +94,7 @@ function parsedOrText(json: string): ExactJson {
   try {
     return parseExactJson(json)
   } catch {
-    // DuckDB also takes NaN, and any depth.
+    // DuckDB's JSON may have NaN and any depth, which the parser refuses.
     return json
   }
 }

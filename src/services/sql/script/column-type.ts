@@ -66,7 +66,7 @@ export function typeNamed(text: string, isInUtc = true): ColumnType {
   return readType(new TokenReader(new SqlText(text), tokensOf(text)), isInUtc)
 }
 
-/** DuckDB ignores the case of names, so it could not tell such names apart. */
+/** Throws `SqlError` for names that are equal or differ only in case, which DuckDB ignores. */
 export function refuseDuplicates(reader: Pick<TokenReader, 'sql'>, names: readonly Name[]): void {
   const seen = new Map<string, string>()
   for (const { name, at } of names) {

@@ -14,10 +14,10 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
 ]
 
 const FIELDS = ['day', 'hour', 'minute', 'second']
-/** Otherwise a TO is not the interval's, as in `FLOOR(t + INTERVAL '1' DAY TO HOUR)`. */
+/** Only such a text takes a TO. In `FLOOR(t + INTERVAL '1' DAY TO HOUR)`, the TO is FLOOR's. */
 const HAS_FIELDS = /\d[ :]\d/
 
-/** For the value of an option, such as `10 s` or `1min`. Undefined if it is no duration. */
+/** Parses the value of an option, such as `10 s` or `1min`. Returns undefined if it is invalid. */
 export function durationMs(text: string): number | undefined {
   const [, count, name = ''] =
     /^\s*(\d+(?:\.\d+)?)\s*(?:([a-z]+)\s*)?$/.exec(text.toLowerCase()) ?? []

@@ -1,4 +1,4 @@
-/** Strings, quoted names and comments. One that has no end takes the rest. */
+/** Matches strings, quoted names and comments. An unfinished one extends to the text's end. */
 export const QUOTED = /'[^']*'?|"[^"]*"?|--[^\n\r]*|\/\*[\s\S]*?(?:\*\/|$)|(?:`[^`]*`?)+/g
 
 const MAX_BEFORE_SELECT = 2000

@@ -9,13 +9,13 @@ import type { Name, Option, Table } from './script.ts'
 import { TokenReader } from './token-reader.ts'
 
 const MAX_HINTS = 200
-/** What may follow a table that has no alias. */
+/** The keywords that may follow a table, and so are not its alias. */
 const NO_ALIAS =
   `on using where join left right full inner cross natural group having window qualify
   order limit union intersect except`.split(/\s+/)
 
 export interface Hint extends Name {
-  /** The table of which `name` is a copy. */
+  /** The declared table that the hint follows. `name` is the name of its copy. */
   readonly base: string
   readonly options: readonly Option[]
 }
@@ -55,7 +55,7 @@ export function withoutHints(sql: SqlText): { sql: SqlText; hints: Hint[] } {
   return { sql: sql.edited(edits), hints }
 }
 
-/** Throws `SqlError`. */
+/** Returns the copy of a table with the options of a hint. Throws `SqlError`. */
 export function tableOfHint(
   sql: SqlText,
   { name, at, base, options }: Hint,

@@ -87,13 +87,13 @@ function withDoubleQuotes(text: string): SqlText {
     edits.push({ start, end: start + quoted.length, text: quoteName(name) })
   }
   const quoted = original.edited(edits)
-  // It replaces single characters, so the places stay.
+  // `normalizedSql` replaces single characters, so both texts have the same indexes.
   const typed = normalizedSql(quoted.text).text
   const blanks = [...quoted.text.matchAll(/[^ -~]/g)].filter(({ index }) => typed[index] === ' ')
   return quoted.edited(blanks.map(({ index }) => ({ start: index, end: index + 1, text: ' ' })))
 }
 
-/** All INSERTs of a script run together, so a statement set changes nothing. */
+/** Skips the keywords of a statement set, since all INSERTs of a script run together anyway. */
 function takesStatementSet(reader: TokenReader): boolean {
   return (
     reader.takes(';') ||

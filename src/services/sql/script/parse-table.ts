@@ -80,7 +80,7 @@ export function topicOf({ name, options }: Pick<Table, 'name' | 'options'>): str
 
 /**
  * Gives a table the columns of its query, after those that only the table has. A declared column
- * overrides the query's, whose type is undefined if it has no known equal. Throws `SqlError`.
+ * overrides the query's, whose type is undefined if Flink has no equal. Throws `SqlError`.
  */
 export function tableOfQuery(
   sql: SqlText,

@@ -7,13 +7,13 @@ import type { Name } from './token-reader.ts'
  * `sql.errorAt`. Each `SqlText` is a slice of `sql`.
  */
 export interface Script {
-  /** With names in double quotes instead of backticks, so that `tokensOf` can split it. */
+  /** The text, with double quotes in place of backticks, so that `tokensOf` can split it. */
   readonly sql: SqlText
   readonly settings: readonly Option[]
-  /** The setting `table.local-time-zone`. Undefined for UTC. */
+  /** The setting `table.local-time-zone`, or undefined for UTC. */
   readonly timeZone: Option | undefined
   readonly tables: readonly Table[]
-  /** Each also has an INSERT in `statements`. */
+  /** The tables of CREATE TABLE … AS SELECT. Each also has an INSERT in `statements`. */
   readonly queryTables: readonly QueryTable[]
   readonly views: readonly View[]
   /** The INSERTs and the bare SELECTs, in order. */
@@ -22,7 +22,7 @@ export interface Script {
 
 export type { Name }
 
-/** Of SET or WITH. */
+/** An option in a SET statement or a WITH clause. */
 export interface Option {
   readonly key: string
   readonly value: string
@@ -34,7 +34,7 @@ export interface Table extends Name {
   readonly topic: string
   readonly columns: readonly Column[]
   readonly watermark: Watermark | undefined
-  /** Empty without one. */
+  /** The names of the key's columns. The list is empty if the table has no primary key. */
   readonly primaryKey: readonly string[]
   readonly options: readonly Option[]
 }
@@ -44,7 +44,7 @@ export interface Declaration extends Omit<Table, 'topic' | 'primaryKey'> {
   readonly primaryKey: readonly Name[]
 }
 
-/** CREATE TABLE … AS SELECT. */
+/** A table that CREATE TABLE … AS SELECT declares. */
 export interface QueryTable extends Declaration {
   readonly query: SqlText
 }
@@ -53,7 +53,7 @@ export type Column = PhysicalColumn | MetadataColumn | ComputedColumn
 
 export interface TypedColumn extends Name {
   readonly type: ColumnType
-  /** As it is written, without NOT NULL. */
+  /** The type as the script spells it, without NOT NULL. */
   readonly typeSql: SqlText
   readonly isNotNull: boolean
 }
@@ -65,7 +65,7 @@ export interface PhysicalColumn extends TypedColumn {
 
 export interface MetadataColumn extends TypedColumn {
   readonly kind: 'metadata'
-  /** Such as `timestamp` or `offset`. */
+  /** The name of the metadata, such as `timestamp` or `offset`. */
   readonly key: string
   readonly isVirtual: boolean
 }
@@ -78,27 +78,27 @@ export interface ComputedColumn extends Name {
 export interface Watermark {
   readonly column: string
   readonly delayMs: number
-  /** What follows AS. */
+  /** The expression after AS. */
   readonly expression: SqlText
   readonly at: number
 }
 
 export interface View extends Name {
-  /** Empty if the query names them. */
+  /** The column names after the view's name. Without any, the query names the columns. */
   readonly columns: readonly Name[]
   readonly query: SqlText
 }
 
 export interface Statement {
-  /** Undefined for a bare SELECT. The table need not be declared. */
+  /** The table of an INSERT, which need not be declared. It is undefined for a bare SELECT. */
   readonly target: Name | undefined
-  /** Those in parentheses after the target. */
+  /** The column names in parentheses after the target. */
   readonly columns: readonly Name[]
   readonly query: SqlText
   readonly at: number
 }
 
-/** The columns that an INSERT fills. */
+/** Returns the columns that an INSERT fills. */
 export function writtenColumns({ columns }: Table): (PhysicalColumn | MetadataColumn)[] {
   const isWritten = ({ key, isVirtual }: MetadataColumn) =>
     !isVirtual && (key === 'timestamp' || key === 'headers')

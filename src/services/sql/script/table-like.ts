@@ -62,7 +62,7 @@ export function readLike(
   }
 }
 
-/** Physical columns are always included. */
+/** Returns the part of LIKE that covers a column. A physical one has none, and is always copied. */
 function partOfColumn({ kind }: Column): Part | undefined {
   return kind === 'computed' ? 'generated' : kind === 'metadata' ? kind : undefined
 }

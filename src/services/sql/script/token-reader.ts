@@ -13,7 +13,7 @@ const CLOSING: ReadonlyMap<string, string> = new Map([
   ['{', '}'],
 ])
 
-/** Goes through tokens. Keywords are given in lower case. What is not found throws `SqlError`. */
+/** A cursor over tokens. Keywords are given in lower case. A missing token throws `SqlError`. */
 export class TokenReader {
   readonly sql: SqlText
   readonly tokens: readonly Token[]
@@ -29,7 +29,7 @@ export class TokenReader {
     return this.tokens[this.index + ahead]
   }
 
-  /** Where the next token begins, or the last one ends. */
+  /** The index at which the next token begins, or at which the last one ends. */
   get at(): number {
     return this.peek()?.start ?? this.tokens.at(-1)?.end ?? 0
   }
@@ -43,7 +43,7 @@ export class TokenReader {
     return texts.every((text, ahead) => isOneOf(this.peek(ahead), text))
   }
 
-  /** As `sees`, and moves past them. */
+  /** Like `sees`, but also moves past the tokens if they follow. */
   takes(...texts: readonly string[]): boolean {
     const isThere = this.sees(...texts)
     if (isThere) this.index += texts.length
@@ -92,7 +92,7 @@ export class TokenReader {
     return items
   }
 
-  /** Moves to the first of `ends` that is outside brackets, or to the end. Returns the text before. */
+  /** Moves to the first of `ends` outside brackets, or to the end. Returns the text passed over. */
   until(what: string, ...ends: readonly string[]): SqlText {
     const [first, start] = [this.index, this.at]
     const open: Token[] = []

@@ -47,7 +47,7 @@ const SCALARS: AvroScalars = {
     if (text === undefined || text.replace(/^[-0.]+|\./g, '').length > decimal.precision) {
       throw new RangeError(`a decimal has more than ${decimal.precision} digits`)
     }
-    // DuckDB would read a number of JSON as a DOUBLE first.
+    // A decimal is quoted, because DuckDB would read a JSON number as a DOUBLE first.
     return `"${text}"`
   },
 }

@@ -9,7 +9,7 @@ import { type ConnectType, embeddedType } from './connect-types.ts'
 
 export interface Envelope {
   readonly payload: ExactJson
-  /** Undefined if the schema is null. */
+  /** The type that the envelope's schema declares, or undefined if the schema is null. */
   readonly type: ConnectType | undefined
 }
 
@@ -17,7 +17,7 @@ const MAX_HEADS = 8
 const FIRST_NAMES = [Buffer.from('"schema"'), Buffer.from('"payload"')]
 const [BLANK, OPENING_BRACE, CLOSING_BRACE] = [0x20, 0x7b, 0x7d]
 
-/** A quick look at the first name of an object. */
+/** Whether the first name of a JSON object is `schema` or `payload`. This parses nothing. */
 export function mayBeEnvelope(bytes: Buffer, start = 0, end = bytes.length): boolean {
   let at = start
   while (at < end && (bytes[at]! <= BLANK || bytes[at] === OPENING_BRACE)) at++
@@ -32,12 +32,12 @@ export function mayBeEnvelope(bytes: Buffer, start = 0, end = bytes.length): boo
 
 /**
  * Reads the `{"schema": …, "payload": …}` of Kafka Connect's JsonConverter. The schema is most of a
- * record and seldom changes, so one that begins like an earlier one is parsed from its payload on.
+ * record and seldom changes, so only the payload is parsed if the schema was seen before.
  */
 export class EnvelopeReader {
   #heads: readonly { readonly head: Buffer; readonly type: ConnectType | undefined }[] = []
 
-  /** Undefined for anything but an envelope. */
+  /** Returns undefined if the bytes are not an envelope. */
   read(bytes: Buffer): Envelope | undefined {
     if (!mayBeEnvelope(bytes) || !isUtf8(bytes)) return undefined
     for (const { head, type } of bytes.at(-1) === CLOSING_BRACE ? this.#heads : []) {
@@ -59,7 +59,7 @@ export class EnvelopeReader {
   }
 }
 
-/** Undefined if the text is not JSON. */
+/** Parses JSON with exact numbers. Returns undefined if the text is not JSON. */
 export function exactJsonOf(text: string): ExactJson | undefined {
   try {
     return parseExactJson(text)

@@ -10,17 +10,17 @@ import type { AvroType } from '../../schemas/formats/avro-types.ts'
 import { blobBytes, dateText, timestampText, timeText } from './scalar-texts.ts'
 
 export interface ConnectType {
-  /** Such as `int32` or `struct`. */
+  /** Connect's name of the type, such as `int32` or `struct`. */
   readonly type: string
   readonly logical?: LogicalType | undefined
   readonly fields?: ReadonlyMap<string, ConnectType> | undefined
-  /** Of an array, or the values of a map. */
+  /** The type of an array's items, or of a map's values. */
   readonly items?: ConnectType | undefined
 }
 
 export interface LogicalType {
   readonly isDecimal: boolean
-  /** The type in DuckDB that holds all its values. */
+  /** The type in DuckDB that holds all values of this logical type. */
   readonly sql: string
   /** Returns what DuckDB casts to that type. Throws `RangeError` if the value does not fit. */
   text(json: ExactJson): string
@@ -69,7 +69,7 @@ const TIMES: ReadonlyMap<ExactJson | undefined, LogicalType> = new Map([
   ['io.debezium.time.NanoTimestamp', timestamp('TIMESTAMP_NS', 9)],
 ])
 
-/** Takes the `schema` that JsonConverter writes. Undefined for any other JSON. */
+/** Converts the `schema` that JsonConverter writes. Returns undefined for any other JSON. */
 export function embeddedType(schema: ExactJson | undefined): ConnectType | undefined {
   if (!isExactObject(schema)) return undefined
   const { type, name, parameters, fields, items, values } = schema
@@ -86,7 +86,7 @@ export function embeddedType(schema: ExactJson | undefined): ConnectType | undef
   return { type, logical, fields: new Map(named) }
 }
 
-/** Finds Debezium's types, which Avro knows only by an attribute. */
+/** Converts an Avro type with Debezium's types, which it names in the attribute `connect.name`. */
 export function avroConnectType(
   avro: AvroType,
   records = new Map<AvroType, ConnectType>(),

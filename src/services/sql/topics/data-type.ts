@@ -8,20 +8,17 @@ export type DataType =
 
 /** A schema that can read its records. */
 export interface ValueSchema {
-  /** Undefined for a Protobuf file with several messages: each record names its own. */
+  /** The values' type. In a Protobuf file with several messages, each record names its own. */
   readonly type: DataType | undefined
-  /**
-   * Takes the bytes behind the schema's id. DuckDB can cast each value of the JSON to its type.
-   * Throws if they do not fit.
-   */
+  /** Decodes the bytes after the schema's id to JSON for DuckDB. Throws if they are invalid. */
   decode(data: Buffer): Decoded
 }
 
 export interface Decoded {
   readonly json: string
-  /** The same object for all records of that type. Undefined if the JSON is unchecked. */
+  /** The type, as one object for all its records. It is undefined if the JSON is unchecked. */
   readonly type: DataType | undefined
-  /** Of Avro that has Debezium's types. The JSON has their values as they were sent. */
+  /** Debezium's types in an Avro schema. The JSON has their values unconverted. */
   readonly connectType?: ConnectType | undefined
 }
 
@@ -33,7 +30,7 @@ export interface Unreadable {
 const MAX_DEPTH = 32
 const MAX_PARTS = 10_000
 
-/** Converts the named types of one schema, which may contain themselves, or each other twice. */
+/** Limits the size of a converted schema, whose named types may be recursive or used many times. */
 export class TypeBudget {
   readonly #open = new Set<object>()
   #parts = 0

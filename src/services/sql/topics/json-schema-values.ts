@@ -11,7 +11,7 @@ const SCALARS = new Map([
   ['string', 'VARCHAR'],
 ])
 
-/** Records are not checked against the schema, so its type is only the start of inference. */
+/** Records are not checked against a JSON Schema, so its type is only where inference starts. */
 export function jsonSchemaValues(schema: string): ValueSchema {
   const type = typeOf(parsedJson(schema))
   return { type, decode: (data) => ({ json: UTF8.decode(data), type: undefined }) }

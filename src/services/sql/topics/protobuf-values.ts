@@ -10,7 +10,7 @@ import { type DataType, TypeBudget, type ValueSchema } from './data-type.ts'
 import { blobText, timestampText } from './scalar-texts.ts'
 
 const TIMESTAMP = 'google.protobuf.Timestamp'
-/** In characters. Two bytes of a record can stand for a message with many fields. */
+/** The most characters of a decoded record. Two bytes can stand for a message with many fields. */
 const MAX_JSON = 64 * 2 ** 20
 
 const SCALAR_TYPES: Readonly<Record<string, string>> = {
@@ -32,8 +32,8 @@ const SCALAR_TYPES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Fields have the names of the file. One that is not set is null if it has presence, and else has
- * its zero value.
+ * Decodes Protobuf with the field names of the file. A field that is not set is null if it has
+ * presence, and else has its zero value.
  */
 export function protobufValues(compiled: CompiledFile): ValueSchema {
   const types = new Map<Message, DataType>()

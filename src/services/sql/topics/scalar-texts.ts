@@ -4,7 +4,7 @@
 const MAX_DAYS = 106_000_000
 const SECONDS_PER_DAY = 86_400n
 
-/** As in `'\xFF'::BLOB`. */
+/** Returns bytes as the text of a BLOB, as in `'\xFF'::BLOB`. */
 export function blobText(bytes: Uint8Array): string {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
   return text.replace(/[^ -[\]-~]/g, (byte) => {
@@ -18,10 +18,10 @@ export function blobBytes(text: string): Buffer {
   return Buffer.from(text.replace(/\\x([\dA-F]{2})/g, byteOf), 'latin1')
 }
 
-/** `days` are counted from 1970. A date beyond DuckDB's range becomes an infinite one. */
+/** Formats days since 1970. A date beyond DuckDB's range becomes an infinite one. */
 export function dateText(days: number): string {
   if (Math.abs(days) > MAX_DAYS) return days < 0 ? '-infinity' : 'infinity'
-  // In years that begin in March, so that a leap day is the last. They repeat after 400.
+  // This counts in years that begin in March, so that a leap day is last, and in eras of 400 years.
   const shifted = days + 719_468
   const era = Math.floor(shifted / 146_097)
   const inEra = shifted - era * 146_097
@@ -35,7 +35,7 @@ export function dateText(days: number): string {
   return `${sign}${padded(Math.abs(year), 4)}-${padded(((months + 2) % 12) + 1, 2)}-${padded(day, 2)}`
 }
 
-/** `units` are seconds since midnight, with this many digits after the point. */
+/** Formats a time of day, given in units of 10^-digits seconds since midnight. */
 export function timeText(units: bigint, digits: number): string {
   const perSecond = 10n ** BigInt(digits)
   if (units < 0n || units >= SECONDS_PER_DAY * perSecond) throw new RangeError('no time of day')
@@ -44,7 +44,7 @@ export function timeText(units: bigint, digits: number): string {
   return `${parts.map((part) => padded(part, 2)).join(':')}.${padded(units % perSecond, digits)}`
 }
 
-/** `units` are seconds since 1970, with this many digits after the point. */
+/** Formats a timestamp, given in units of 10^-digits seconds since 1970. */
 export function timestampText(units: bigint, digits: number, zone: 'Z' | ''): string {
   const perDay = SECONDS_PER_DAY * 10n ** BigInt(digits)
   const inDay = ((units % perDay) + perDay) % perDay

@@ -10,7 +10,7 @@ export type FoundSchema = Omit<SchemaSource, 'key'>
 export interface SchemaFinder {
   /** Called before lookups that must see all that is registered by now. */
   refresh(): Promise<void>
-  /** The subjects of `topic` tell the context of the id. */
+  /** Finds a schema by its id, in the registry's context that has the subjects of `topic`. */
   withId(id: number, topic: string): Promise<FoundSchema | Unreadable | undefined>
   latest(subject: string): Promise<FoundSchema | undefined>
 }

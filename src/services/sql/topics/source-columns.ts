@@ -1,4 +1,4 @@
-// What the Postgres source says of the values that Debezium's format makes it invent.
+// Reads the header in which the Postgres source lists the fields whose values are only stand-ins.
 import { type ExactJson, exactText, isExactObject, isList } from '../../../base/json/exact-json.ts'
 import { isObject, parsedJson } from '../../../base/json/json.ts'
 import type { RecordHeader } from '../../../records/record-cursor.ts'
@@ -14,7 +14,7 @@ const LISTS = [
   'beforeOnly',
 ] as const
 
-/** Names of fields. The page on the header of the Postgres source has their meaning. */
+/** The lists of field names in that header. The guide to the Postgres source explains each. */
 export type SourceColumns = { readonly [List in (typeof LISTS)[number]]?: ReadonlySet<unknown> }
 
 export function sourceColumnsOf(headers: readonly RecordHeader[]): SourceColumns | undefined {

@@ -43,14 +43,14 @@ export class TopicDecoder {
     }
   }
 
-  /** The type of the latest schema that is registered for the topic's values. */
+  /** Resolves to the type of the latest schema that is registered for the topic's values. */
   async latestType(): Promise<DataType | undefined> {
     await this.#finder.refresh()
     const schema = await parsed(this.#finder.latest(`${this.#topic}-value`))
     return schema !== undefined && 'type' in schema ? schema.type : undefined
   }
 
-  /** For bytes in the registry's wire format; undefined for others. */
+  /** Decodes bytes in the registry's wire format. Returns undefined for any other bytes. */
   decode(bytes: Buffer): Decoded | Unreadable | undefined {
     const id = schemaIdOf(bytes)
     if (id === undefined) return undefined
@@ -64,8 +64,8 @@ export class TopicDecoder {
   }
 
   /**
-   * Returns a value of any format as text. That of a value without a schema is not checked: it may
-   * be anything but JSON, and may have line breaks.
+   * Returns a value of any format as text. A value without a schema is not checked, so its text
+   * need not be JSON, and may have line breaks.
    */
   jsonText(bytes: Buffer, decoded = this.decode(bytes)): string | Unreadable {
     if (decoded !== undefined) return 'json' in decoded ? decoded.json : decoded
