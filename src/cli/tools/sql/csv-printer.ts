@@ -3,11 +3,11 @@ import type { Column } from '../../../services/sql/adhoc/session.ts'
 import { cellText } from '../../../services/sql/engine/values.ts'
 import type { Printer } from './printer.ts'
 
-/** A spreadsheet would run it as a formula. */
+/** Matches a text that a spreadsheet would run as a formula. */
 const FORMULA = /^(?:\s*[=+\-@]|[\t\r])/
 const NUMBER = /^[-+]?\d+(\.\d+)?([eE][-+]?\d+)?$/
 
-/** As in RFC 4180, with a header. NULL is nothing, and an empty text has quotes. */
+/** Prints CSV as in RFC 4180, with a header. NULL is an empty field; an empty text is quoted. */
 export function csvPrinter(columns: readonly Column[]): Printer {
   let header = lineOf(columns.map(({ name }) => name))
   const afterHeader = (text: string) => {

@@ -8,7 +8,7 @@ export interface Script {
   readonly file: string | undefined
 }
 
-/** Of the line, on each side of the place. */
+/** An error shows this many characters of its line on each side of its position. */
 const SHOWN_CHARACTERS = 38
 
 /** Converts the errors of SQL to `ToolFailure`, and returns others as they are. */

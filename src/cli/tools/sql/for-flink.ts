@@ -8,9 +8,8 @@ import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 export interface ForFlink {
-  /** The text. */
   readonly script: string
-  /** Where it is from. */
+  /** The path of the script, for messages and the name of the job. */
   readonly file: string
   readonly servers: string | undefined
   readonly properties: ReadonlyMap<string, string>

@@ -2,7 +2,7 @@ import { exactText } from '../../../base/json/exact-json.ts'
 import type { Column } from '../../../services/sql/adhoc/session.ts'
 import type { Printer } from './printer.ts'
 
-/** An array with an object in each line. Numbers have all their digits. */
+/** Prints a JSON array with one object on each line. Numbers keep all their digits. */
 export function jsonPrinter(columns: readonly Column[]): Printer {
   const labels = columns.map(({ name }) => `${JSON.stringify(name)}:`)
   let count = 0

@@ -63,7 +63,7 @@ export async function runPrompt(results: Results, format: TextFormat, context: T
   }
 }
 
-/** Without comments, which would then have no end. */
+/** Returns a script as one line for the history. Comments are dropped, or they would not end. */
 function inOneLine(script: string): string {
   const tokens = tokensOf(script)
   const parts = tokens.map(({ start, end }, at) => {

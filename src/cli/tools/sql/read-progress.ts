@@ -3,7 +3,7 @@ import type { Terminal } from '../../../env/terminal.ts'
 import type { ReadProgress } from '../../../services/sql/adhoc/topic-table.ts'
 
 const CLEAR_LINE = '\r\x1b[K'
-/** A terminal gets one line that is written over, and a log a new one now and then. */
+/** When progress is first shown on a terminal and in a log, and how often after that. */
 const PACES = { terminal: { firstMs: 500, nextMs: 200 }, log: { firstMs: 3_000, nextMs: 5_000 } }
 
 /** Tells on standard error how far a statement is, until it is stopped. */
@@ -26,7 +26,7 @@ export class ProgressLine {
     this.#progress = progress
   }
 
-  /** Makes room for other output. */
+  /** Ends the reports, and clears the line for other output. */
   stop(): void {
     this.#timer.cancel()
     if (this.#isShown) this.#terminal.complain(CLEAR_LINE)

@@ -6,7 +6,7 @@ import { type RegistryClient, type SchemaText, unless } from '../schemas/registr
 import { ToolFailure } from '../tool-failure.ts'
 
 const { SCHEMA_NOT_FOUND, SUBJECT_NOT_FOUND } = RegistryErrorCode
-/** Any binary value may look as if it had an id, and each would cost a request. */
+/** A topic's lookups stop after this many misses: any binary value may seem to have an id. */
 const MAX_UNKNOWN_IDS = 100
 
 /** Asks a registry over HTTP. Rejects with `ToolFailure`. */
@@ -34,7 +34,7 @@ export function schemasOfRegistry(registry: RegistryClient): SchemaFinder {
   }
 }
 
-/** Each once, and after those that it refers to itself. */
+/** Resolves to all schemas that one refers to, each once and after those that it refers to. */
 async function referencedBy(registry: RegistryClient, text: SchemaText, visited: Set<string>) {
   const all: ReferencedSchema[] = []
   for (const { name, subject, version } of text.references) {

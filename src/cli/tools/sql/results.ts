@@ -30,7 +30,7 @@ export class Results {
   async print(sql: SqlText, format: TextFormat, signal: AbortSignal): Promise<void> {
     const { terminal } = this.#context
     let printer: Printer | undefined
-    // The table has escaped its cells, and has colours of its own.
+    // The table printer has escaped its cells, and its colours must not be escaped.
     const send = (text = '') =>
       this.#write(printer instanceof TablePrinter ? text : printable(terminal, text))
     await this.#run(sql, signal, undefined, (progress) => ({
@@ -45,7 +45,7 @@ export class Results {
     }))
   }
 
-  /** The last statement has the rows. Without a file, they go to standard output. */
+  /** Runs statements, and writes the rows of the last as Parquet to a file or standard output. */
   async writeParquet(
     statements: readonly SqlText[],
     file: string | undefined,

@@ -11,11 +11,11 @@ import { ToolFailure } from '../tool-failure.ts'
 import type { Script } from './failure.ts'
 import { Results } from './results.ts'
 
-/** With less, a thread cannot hold its part of a join or an aggregate. */
+/** With less memory, a thread of DuckDB cannot hold its part of a join or an aggregate. */
 const BYTES_PER_THREAD = 128 * 1024 * 1024
 
 export interface Questions {
-  /** Undefined for a prompt. */
+  /** The script, or undefined to read statements from a prompt. */
   readonly script: Script | undefined
   readonly engine: SessionOptions
 }

@@ -12,7 +12,7 @@ interface Screen {
 }
 
 const CLEAR_LINE = '\r\x1b[K'
-/** A terminal gets one line that is written over, and a log a new one now and then. */
+/** The least time between two lines on the same subject in a log. */
 const LOG_PAUSE_MS = 10_000
 
 /** Tells on standard error how a query is doing. */
@@ -20,7 +20,7 @@ export class StatusReport {
   readonly #context: Screen
   readonly #name: string
   readonly #writes: readonly string[]
-  /** What was said once, and the last time that it was for each subject. */
+  /** The last text that was printed for each subject, and when. */
   readonly #told = new Map<string, { text: string; atMs: number }>()
   #isShown = false
   #latest: QueryStatus | undefined
@@ -60,7 +60,7 @@ export class StatusReport {
     } else if (phase === 'running') this.#tell(read === 0 ? 'ready' : 'progress', line)
   }
 
-  /** Makes room for other output. */
+  /** Clears the status line, to make room for other output. */
   clear(): void {
     if (this.#isShown) this.#context.terminal.complain(CLEAR_LINE)
     this.#isShown = false

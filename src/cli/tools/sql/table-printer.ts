@@ -9,14 +9,14 @@ import type { Printer } from './printer.ts'
 const GAP = '  '
 /** The first rows decide the widths, so that the others need not wait. */
 const MEASURED_ROWS = 1_000
-/** A cell is not cut below this, which is that of a timestamp, nor padded beyond the other. */
+/** A cell is not cut below the width of a timestamp, nor padded beyond `WIDEST`. */
 const [NARROWEST, WIDEST] = [24, 120]
 
 const WIDE =
   /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/u
 const WITHOUT_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/u
 
-/** A line for each row. Only on a terminal are long texts cut, and the rows counted. */
+/** Prints a line for each row. Only on a terminal does it cut long texts, and count the rows. */
 export class TablePrinter implements Printer {
   readonly #names: readonly string[]
   readonly #style: Style
@@ -99,7 +99,7 @@ export class TablePrinter implements Printer {
   }
 }
 
-/** The plan of EXPLAIN is drawn already. */
+/** Prints the result of EXPLAIN as it is, since DuckDB has drawn the plan already. */
 export function planPrinter(): Printer {
   return {
     rows: (rows) => rows.map(([, plan = '']) => `${cellText(plan)}\n`).join(''),
