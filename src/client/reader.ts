@@ -17,20 +17,14 @@ export interface ReaderOptions {
   readonly isolation?: IsolationLevel
   /** Where to continue if the log no longer contains the position. */
   readonly reset: 'earliest' | 'latest'
-  /**
-   * How long a broker waits for new records before it responds. 0 for readers that stop at a known
-   * offset.
-   */
+  /** How long a broker waits for new records. A reader that stops at a known offset sets 0. */
   readonly maxWaitMs?: number
-  /**
-   * Maximum size of what a fetch returns of a partition, unless its first batch is larger. Default:
-   * 1 MiB.
-   */
+  /** The most bytes that a fetch returns of a partition, or its first batch. Default: 1 MiB. */
   readonly partitionMaxBytes?: number
-  /** The same for all partitions of a leader. Default: 50 MiB. */
+  /** The most bytes that a fetch returns of all partitions of a leader. Default: 50 MiB. */
   readonly maxBytes?: number
   /**
-   * With this, `next` returns about so many bytes of records, and decompresses no others: a fetch
+   * If set, `next` returns about this many bytes of records, and decompresses no others. A fetch
    * may be a thousand times as large when decompressed.
    */
   readonly partBytes?: number
@@ -40,20 +34,20 @@ export interface ReaderOptions {
    */
   readonly takesTurns?: boolean
   /**
-   * Called when the log no longer contains a position, with the offset that replaces it. A topic that
-   * was created again is read from 0.
+   * Called when the log no longer contains a position, with the offset that replaces it. A topic
+   * that was created again is read from 0.
    */
   readonly onReset?: (position: Position, offset: number) => void
-  /** Reading goes on after such a batch. Without this, it fails there. */
+  /** Called for a batch that cannot be read, which is then skipped. Without it, reading fails. */
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
 }
 
 export interface Assignment extends Position {
-  /** The partition is dropped when all before this offset is read. */
+  /** The reader drops the partition when it has read all records before this offset. */
   readonly endOffset?: number
 }
 
-/** It gets the id that its topic has when reading begins. */
+/** An assignment, with the id that its topic had when reading began. */
 type Tracked = Assignment & FetchPosition
 
 const MAX_WAIT_MS = 500
@@ -217,7 +211,7 @@ export class Reader {
       if (assignment !== this.#assignment) return
       const { position } = fetched
       const now = this.#positions.get(partitionKey(position))
-      // The partition's leader has changed, and both have answered.
+      // After a change of leader, both brokers may answer. The later answer is dropped.
       if (now?.offset !== position.offset || now.topicId !== position.topicId) continue
       if (fetched.kind === 'records') this.#take(position, fetched.data)
       else if ('error' in fetched) failure ??= fetched.error
@@ -251,7 +245,8 @@ export class Reader {
     const assignment = this.#assignment
     this.#options.onReset?.(position, offset)
     if (assignment !== this.#assignment) return
-    // The records up to the end are gone, and those before the position would come a second time.
+    // Unless only the log's start has moved, a bounded read ends here: the records up to its end
+    // are gone, and those before the position would come a second time.
     this.#move(position, cause === 'belowStart' ? offset : (position.endOffset ?? offset))
   }
 
@@ -266,7 +261,7 @@ export class Reader {
     }
   }
 
-  /** Retries with new metadata, since the leader may have moved. */
+  /** Fails the reader, or prepares a retry with new metadata, since the leader may have moved. */
   async #failed(error: unknown): Promise<void> {
     if (!(error instanceof Error)) throw error
     const { clock } = this.#client.world
