@@ -202,3 +202,16 @@ it.each([
     `ts ${expected})`,
   )
 })
+
+it('declares for Flink the delay of a watermark, the format of a key, and times in UTC', () => {
+  const { text } = printed(`${TABLE.replace('AS ts)', "AS ts - INTERVAL '5' SECOND)")}
+    CREATE TABLE o (PRIMARY KEY (k) NOT ENFORCED) AS SELECT k, now() AS seen FROM t`)
+  expect(text).toContain("WATERMARK FOR ts AS ts - INTERVAL '5' SECOND")
+  expect(text).toContain("'key.format' = 'json'")
+  expect(text).toContain('  seen TIMESTAMP(3)')
+  expect(printed(`${TABLE} INSERT INTO o SELECT k FROM t`).text).not.toContain('key.format')
+})
+
+it('warns that Flink has no remainder of floats', () => {
+  expect(warnings('SELECT v % 2, v % 2e0 FROM t')).toEqual([expect.stringContaining('no % for')])
+})
