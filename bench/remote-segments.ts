@@ -12,10 +12,10 @@ import { ProducerState } from '../src/broker/log/producers/producer-state.ts'
 import { fold } from '../src/broker/tiered/entry-tree.ts'
 import {
   decodeManifest,
-  type Entry,
   encodeManifest,
   encodePage,
   type Manifest,
+  type ManifestEntry,
 } from '../src/broker/tiered/manifest.ts'
 import { manifestKey, newObjectId, objectKey } from '../src/broker/tiered/object-keys.ts'
 import { planRestoredPartition } from '../src/broker/tiered/restored-partition.ts'
@@ -85,7 +85,7 @@ async function fill(count: number, main?: string): Promise<string> {
   const bucket = new SimulatedBucket(new NodeClock(), random)
   const store = bucket.connect()
   const producers = encodeProducers(new ProducerState())
-  const segments: Entry[] = []
+  const segments: ManifestEntry[] = []
   for (let baseOffset = 0; baseOffset < count; baseOffset++) {
     const batches = (async function* () {
       stampOffset(batch, baseOffset, 0)

@@ -20,7 +20,7 @@ export interface CommandRow {
  * A command is imported when it is called, from the file of its name, which exports `command`:
  *
  *     broker              commands/entries/NAME.ts, a `BrokerCommand`
- *     client              tools/ottla/NAME.ts, a `Noun`
+ *     client              tools/ottla/NAME.ts, a `ClientCommand`
  *     client, kafka-NAME  tools/kafka/NAME.ts, a `KafkaTool`
  *
  * The imports are not in the rows, because each program would then contain the other.

@@ -12,7 +12,7 @@ import {
   type RecordToPublish,
 } from './publishing/publication.ts'
 import { refusalOfName, TopicLookup } from './publishing/topic-lookup.ts'
-import { type Means, TopicWriter } from './publishing/topic-writer.ts'
+import { type PublisherContext, TopicWriter } from './publishing/topic-writer.ts'
 
 export { UnknownOutcome } from './publishing/publication.ts'
 export type { Published, PublishOptions, RecordToPublish }
@@ -41,7 +41,7 @@ export interface PublisherOptions {
 export class Publisher {
   readonly #client: KafkaClient
   readonly #maxHeldBytes: number
-  readonly #means: Means
+  readonly #means: PublisherContext
   readonly #topics = new Map<string, TopicWriter>()
   #maxTopics = KEPT_TOPICS
   #heldBytes = 0

@@ -11,7 +11,7 @@ export const EMULATOR_LOGIN: UserPassword = {
   password: 'SAS_KEY_VALUE',
 }
 
-interface Lender {
+interface BaseListener {
   readonly name: string
   readonly isController: boolean
   readonly internal: boolean
@@ -22,7 +22,7 @@ interface Lender {
  * Returns the listener from which the listener `EVENT_HUBS` takes its address, TLS settings and
  * users, or undefined if Event Hubs is off. Throws `ConfigError`.
  */
-export function eventHubsLender<Listener extends Lender>(
+export function eventHubsLender<Listener extends BaseListener>(
   config: BrokerConfig,
   listeners: readonly Listener[],
 ): Listener | undefined {

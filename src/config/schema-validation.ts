@@ -14,7 +14,7 @@ function validatesValues(config: TopicConfig): boolean {
 }
 
 /** Returns what validation reads of keys or values: nothing, schema ids, or also record types. */
-export function lookingAt(config: TopicConfig, part: 'key' | 'value'): 'no' | 'ids' | 'messages' {
+export function scanModeOf(config: TopicConfig, part: 'key' | 'value'): 'no' | 'ids' | 'messages' {
   const [isValidated, strategy] =
     part === 'key'
       ? [config['confluent.key.schema.validation'], config['confluent.key.subject.name.strategy']]

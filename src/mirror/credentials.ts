@@ -3,7 +3,7 @@ import type { NewMirror } from '#protocol'
 import { parseJson } from '../base/json/json.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
 import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
-import { type Place, Undecryptable } from '../security/keyring.ts'
+import { type StorageLocation, Undecryptable } from '../security/keyring.ts'
 import { NO_KEY } from '../security/secret-keys.ts'
 import type { Cluster } from './cluster.ts'
 import { refusal } from './problems.ts'
@@ -55,6 +55,6 @@ export async function reencryptMirrors(cluster: Cluster): Promise<void> {
   logger.info(fields, 'the secrets of mirrors need no key but the first')
 }
 
-function placeOf(name: string): Place {
+function placeOf(name: string): StorageLocation {
   return [CLUSTER_METADATA_TOPIC, Buffer.from(`mirror/${name}`)]
 }

@@ -21,7 +21,7 @@ export interface SchemaUse {
 }
 
 /** What to read of the keys or values: nothing, schema ids, or also Protobuf message indexes. */
-export type Looking = 'no' | 'ids' | 'messages'
+export type ScanMode = 'no' | 'ids' | 'messages'
 
 /** The search stops once a batch has more schema uses than this, and skips its other records. */
 export const MAX_SCHEMA_USES = 1_000
@@ -36,8 +36,8 @@ export function schemaUsesOf(
   bytes: Buffer,
   start: number,
   count: number,
-  keys: Looking,
-  values: Looking,
+  keys: ScanMode,
+  values: ScanMode,
 ): SchemaUse[] {
   const keyId = keys === 'ids' ? onlyIdOf(bytes, start, count, 'key') : -1
   const valueId = values === 'ids' ? onlyIdOf(bytes, start, count, 'value') : -1
@@ -69,7 +69,7 @@ export class SchemaSearch {
   readonly #records: RecordCursor
   readonly #parts: SearchedPart[] = []
 
-  constructor(bytes: Buffer, start: number, count: number, keys: Looking, values: Looking) {
+  constructor(bytes: Buffer, start: number, count: number, keys: ScanMode, values: ScanMode) {
     this.#records = new RecordCursor(bytes, start, bytes.length, count)
     for (const [part, looking] of [
       ['key', keys],

@@ -14,7 +14,7 @@ const TAG_BYTES = 16
 const CIPHER = 'aes-256-gcm'
 
 /** Where a value is stored. It can be decrypted only for the same place. */
-export type Place = readonly [topic: string, key: Buffer]
+export type StorageLocation = readonly [topic: string, key: Buffer]
 
 /** A value cannot be decrypted. The message completes the sentence "the value …". */
 export class Undecryptable extends Error {
@@ -42,7 +42,7 @@ export class Keyring {
   }
 
   /** Encrypts a value for its place. Returns the value itself if no key encrypts. */
-  encrypt(value: Buffer, place: Place): Buffer {
+  encrypt(value: Buffer, place: StorageLocation): Buffer {
     const key = this.#keys.get(this.keyId)
     if (key === undefined) return value
     const salt = this.#random.bytes(HEADER_BYTES - SALT_AT)
@@ -53,7 +53,7 @@ export class Keyring {
   }
 
   /** Decrypts a stored value. A value in plain text is returned as it is. */
-  decrypt(stored: Buffer, place: Place): Buffer | Undecryptable {
+  decrypt(stored: Buffer, place: StorageLocation): Buffer | Undecryptable {
     const id = keyIdOf(stored)
     if (id === NO_KEY) return stored
     if (stored[MAGIC.length] !== VERSION) {
@@ -91,7 +91,7 @@ export class Keyring {
   }
 
   /** Logs once for each topic that its secrets cannot be decrypted. */
-  complain([topic, key]: Place, { message }: Undecryptable): void {
+  complain([topic, key]: StorageLocation, { message }: Undecryptable): void {
     if (!this.#isFirstTime(topic)) return
     const fields = { topic, key: key.toString('utf8', 0, 300), reason: `its value ${message}` }
     this.#logger.error(fields, 'stored secrets cannot be decrypted, and are left as they are')
@@ -123,6 +123,6 @@ function keyAndNonce(key: Buffer, header: Buffer): [key: Buffer, nonce: Buffer] 
   return [derived.subarray(0, 32), derived.subarray(32)]
 }
 
-function associatedData(header: Buffer, [topic, key]: Place): Buffer {
+function associatedData(header: Buffer, [topic, key]: StorageLocation): Buffer {
   return Buffer.concat([header, Buffer.from(`${topic}\0`), key])
 }

@@ -1,4 +1,4 @@
-import { decodeManifest, decodePage, type Entry } from '../../src/broker/tiered/manifest.ts'
+import { decodeManifest, decodePage, type ManifestEntry } from '../../src/broker/tiered/manifest.ts'
 import {
   manifestKey,
   type ObjectSuffix,
@@ -19,9 +19,9 @@ export function contentsOf(bucket: SimulatedBucket, place: PartitionPlace): Buck
   const body = bucket.get(manifestKey(place))?.body
   const manifest = body && decodeManifest(place, body)
   const stored: { readonly baseOffset: number; endOffset: number }[] = []
-  const bodyOf = (entry: Entry, suffix: ObjectSuffix) =>
+  const bodyOf = (entry: ManifestEntry, suffix: ObjectSuffix) =>
     bucket.get(objectKey(place, entry, suffix))?.body
-  const visit = (entry: Entry): void => {
+  const visit = (entry: ManifestEntry): void => {
     const { baseOffset, endOffset, level, sizeBytes } = entry
     if (level > 0) {
       const page = bodyOf(entry, '.page')

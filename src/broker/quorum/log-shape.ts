@@ -12,7 +12,7 @@ export interface SnapshotId {
 }
 
 /** How the position of a replica relates to a log. */
-export type Standing =
+export type PositionCheck =
   | { readonly kind: 'valid' }
   | { readonly kind: 'diverging'; readonly end: OffsetAndEpoch }
   | { readonly kind: 'snapshot'; readonly id: SnapshotId }
@@ -91,7 +91,7 @@ export class LogShape {
   }
 
   /** Compares this log with that of a replica that ends at `offset` with a record of `epoch`. */
-  standingOf(offset: number, epoch: number): Standing {
+  standingOf(offset: number, epoch: number): PositionCheck {
     const { snapshot } = this
     if (snapshot !== undefined) {
       const isBehind =

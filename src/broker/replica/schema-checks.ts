@@ -3,7 +3,7 @@ import { errorText } from '../../base/error-text.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { loggable } from '../../base/loggable.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { lookingAt, validatesSchemas } from '../../config/schema-validation.ts'
+import { scanModeOf, validatesSchemas } from '../../config/schema-validation.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Clock, Env, Logger, Socket } from '../../env/env.ts'
 import { othersTurn } from '../../env/pause.ts'
@@ -101,7 +101,7 @@ export class SchemaChecks {
     const isPlain = codecOf(admitted, 0) === 0
     const bytes = isPlain ? admitted : admittedRecords(admitted, rules.limits).bytes
     const [start, count] = [isPlain ? HEADER_BYTES : 0, recordCountOf(admitted, 0)]
-    const [keys, values] = [lookingAt(config, 'key'), lookingAt(config, 'value')]
+    const [keys, values] = [scanModeOf(config, 'key'), scanModeOf(config, 'value')]
     const uses =
       count > RECORDS_AT_ONCE ? undefined : schemaUsesOf(bytes, start, count, keys, values)
     this.#noticeNewSchemas()

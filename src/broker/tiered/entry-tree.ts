@@ -1,21 +1,21 @@
 /** Changes to the entries of a manifest, which are the roots of trees of pages. */
-import type { Entry } from './manifest.ts'
+import type { ManifestEntry } from './manifest.ts'
 
 /** The number of entries in a page. A manifest has at most about as many of each level. */
 export const PAGE_ENTRIES = 64
 
-export type ReadPage = (page: Entry) => Promise<readonly Entry[]>
+export type ReadPage = (page: ManifestEntry) => Promise<readonly ManifestEntry[]>
 
 export interface Split {
-  readonly before: readonly Entry[]
-  readonly after: readonly Entry[]
+  readonly before: readonly ManifestEntry[]
+  readonly after: readonly ManifestEntry[]
   /** The pages that the split has dissolved: their entries are in `before` and `after`. */
-  readonly opened: readonly Entry[]
+  readonly opened: readonly ManifestEntry[]
 }
 
 /** Splits the entries before the first segment that ends above `offset`. */
 export async function splitAt(
-  entries: readonly Entry[],
+  entries: readonly ManifestEntry[],
   offset: number,
   read: ReadPage,
 ): Promise<Split> {
@@ -36,9 +36,9 @@ export async function splitAt(
 
 /** Replaces long runs of entries of one level with pages, which `write` stores and names. */
 export async function fold(
-  entries: readonly Entry[],
-  write: (content: readonly Entry[], baseOffset: number) => Promise<string>,
-): Promise<readonly Entry[]> {
+  entries: readonly ManifestEntry[],
+  write: (content: readonly ManifestEntry[], baseOffset: number) => Promise<string>,
+): Promise<readonly ManifestEntry[]> {
   const folded = [...entries]
   for (let at = longRunIn(folded); at !== -1; at = longRunIn(folded)) {
     const content = folded.slice(at, at + PAGE_ENTRIES)
@@ -49,7 +49,7 @@ export async function fold(
   return folded
 }
 
-function longRunIn(entries: readonly Entry[]): number {
+function longRunIn(entries: readonly ManifestEntry[]): number {
   let start = 0
   for (const [at, { level }] of entries.entries()) {
     if (level !== entries[start]?.level) start = at
@@ -58,7 +58,7 @@ function longRunIn(entries: readonly Entry[]): number {
   return -1
 }
 
-function joined(one: Entry, next: Entry): Entry {
+function joined(one: ManifestEntry, next: ManifestEntry): ManifestEntry {
   return {
     ...one,
     endOffset: next.endOffset,
@@ -77,19 +77,22 @@ export interface RemoteRetention {
 }
 
 /** Reports whether retention deletes all of an entry that is the oldest. */
-export function isExpired(entry: Entry, { beforeMs, surplusBytes }: RemoteRetention): boolean {
+export function isExpired(
+  entry: ManifestEntry,
+  { beforeMs, surplusBytes }: RemoteRetention,
+): boolean {
   return entry.newestMs < beforeMs || entry.sizeBytes <= surplusBytes
 }
 
 /** Returns the end of the oldest segments that retention deletes, or -1. */
 export async function expiredUpTo(
-  entries: readonly Entry[],
+  entries: readonly ManifestEntry[],
   { beforeMs, surplusBytes }: RemoteRetention,
   read: ReadPage,
 ): Promise<number> {
   let left = surplusBytes
   let offset = -1
-  const passes = async (level: readonly Entry[]): Promise<boolean> => {
+  const passes = async (level: readonly ManifestEntry[]): Promise<boolean> => {
     for (const entry of level) {
       if (isExpired(entry, { beforeMs, surplusBytes: left })) {
         left -= entry.sizeBytes

@@ -1,5 +1,5 @@
 import { localRetentionOf, segmentsToDelete } from '../log/deletion/retention.ts'
-import type { Entry } from './manifest.ts'
+import type { ManifestEntry } from './manifest.ts'
 import { UnreadableObject } from './owner.ts'
 import { withSecondTry } from './reading/blocks.ts'
 import type { RemoteLog } from './remote-log.ts'
@@ -24,7 +24,8 @@ export async function checkedEndOf(remote: RemoteLog): Promise<number> {
         partition.log.tiering.endOfDamageBelow(remote.endOffset ?? 0),
       )
       const entries = remote.stored?.manifest.entries ?? []
-      const isDue = (entry: Entry) => entry.endOffset > offset && entry.baseOffset < endOffset
+      const isDue = (entry: ManifestEntry) =>
+        entry.endOffset > offset && entry.baseOffset < endOffset
       for await (const segment of bucket.pages.segments(place, entries, isDue)) {
         await remote.checkWhole(segment)
         offset = segment.endOffset

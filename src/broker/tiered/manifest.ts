@@ -9,7 +9,7 @@ import { manifestKey, OBJECT_ID, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
 
 /** The offsets [baseOffset, endOffset): a segment, or a page that lists entries. */
-export interface Entry {
+export interface ManifestEntry {
   /** The id that is part of the keys of the entry's objects: `<leader epoch>-<unique>`. */
   readonly id: string
   /** The level in the tree: 0 for a segment. The entries of a page are one level lower. */
@@ -28,7 +28,7 @@ export interface Entry {
 }
 
 /** A manifest's entry of level 0, which describes one segment. */
-export type RemoteSegment = Entry
+export type RemoteSegment = ManifestEntry
 
 /** A transaction that was open where a restored log ended. No index object knows of its abort. */
 export interface RestoreAbort {
@@ -66,7 +66,7 @@ export interface Manifest extends PartitionPlace {
   readonly epochs: readonly EpochStart[]
   readonly aborts: readonly RestoreAbort[]
   /** The segments and pages, in order and without gaps. The first may begin below the log start. */
-  readonly entries: readonly Entry[]
+  readonly entries: readonly ManifestEntry[]
 }
 
 export interface StoredManifest {
@@ -97,7 +97,7 @@ export function encodeManifest(manifest: Manifest): Buffer {
   return seal('manifest', manifest)
 }
 
-export function encodePage(entries: readonly Entry[]): Buffer {
+export function encodePage(entries: readonly ManifestEntry[]): Buffer {
   return seal('page', { entries })
 }
 
@@ -116,7 +116,11 @@ export function decodeManifest(place: PartitionPlace, bytes: Buffer): Manifest {
 }
 
 /** Returns the entries of `page`. Throws `UnreadableObject`. */
-export function decodePage(key: string, bytes: Buffer, page: Entry): readonly Entry[] {
+export function decodePage(
+  key: string,
+  bytes: Buffer,
+  page: ManifestEntry,
+): readonly ManifestEntry[] {
   const fields = unseal('page', key, bytes)
   const entries = isObject(fields) ? fields['entries'] : undefined
   if (!isListOf(entries, isEntry) || entries.some(({ level }) => level !== page.level - 1)) {
@@ -146,7 +150,12 @@ export async function writeManifest(
   return { manifest, etag: await compareAndSwap(store, manifestKey(next), body, previous?.etag) }
 }
 
-function requireCover(key: string, entries: readonly Entry[], from: number, to: number): void {
+function requireCover(
+  key: string,
+  entries: readonly ManifestEntry[],
+  from: number,
+  to: number,
+): void {
   let offset = from
   for (const { baseOffset, endOffset } of entries) {
     if (baseOffset !== offset || endOffset <= baseOffset) break
@@ -200,7 +209,7 @@ const ENTRY_NUMBERS = [
   ...['maxTimestampMs', 'newestMs', 'indexBytes'],
 ]
 
-function isEntry(value: unknown): value is Entry {
+function isEntry(value: unknown): value is ManifestEntry {
   return hasNumbers(value, ENTRY_NUMBERS) && isText(value['id']) && OBJECT_ID.test(value['id'])
 }
 

@@ -1,7 +1,7 @@
 import { pagesOf } from '../../env/object-store.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { ownOfPartition } from './foreign-objects.ts'
-import type { Entry, Manifest } from './manifest.ts'
+import type { Manifest, ManifestEntry } from './manifest.ts'
 import {
   type ObjectName,
   objectKey,
@@ -19,7 +19,7 @@ import { readWholeIndex } from './segment-index.ts'
 export async function deleteEntries(
   writer: BucketWriter,
   place: PartitionPlace,
-  entries: readonly Entry[],
+  entries: readonly ManifestEntry[],
 ): Promise<void> {
   const keys: string[] = []
   for (const entry of entries) {
@@ -75,7 +75,7 @@ async function isNeedless(
   const endOffset = read instanceof UnreadableObject ? name.baseOffset + 1 : read.index.endOffset
   if (endOffset <= manifest.logStartOffset) return true
   if (endOffset > manifest.endOffset) return false
-  const overlaps = (entry: Entry) =>
+  const overlaps = (entry: ManifestEntry) =>
     entry.endOffset > name.baseOffset && entry.baseOffset < endOffset
   for await (const segment of pages.segments(manifest, manifest.entries, overlaps)) {
     const checked = await orDamage(checkWholeSegment(store, manifest, segment))

@@ -1,6 +1,6 @@
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { ObjectStore } from '../../env/object-store.ts'
-import { decodePage, type Entry, type RemoteSegment } from './manifest.ts'
+import { decodePage, type ManifestEntry, type RemoteSegment } from './manifest.ts'
 import { objectKey, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
 
@@ -13,13 +13,13 @@ const MAX_CACHED_PAGES = 128
  */
 export class Pages {
   readonly #store: ObjectStore
-  readonly #cached = new Map<string, Promise<readonly Entry[]>>()
+  readonly #cached = new Map<string, Promise<readonly ManifestEntry[]>>()
 
   constructor(store: ObjectStore) {
     this.#store = store
   }
 
-  entriesOf(place: PartitionPlace, page: Entry): Promise<readonly Entry[]> {
+  entriesOf(place: PartitionPlace, page: ManifestEntry): Promise<readonly ManifestEntry[]> {
     const key = objectKey(place, page, '.page')
     const entries = this.#cached.get(key) ?? this.#read(key, page)
     this.#cached.delete(key)
@@ -28,7 +28,7 @@ export class Pages {
     return entries
   }
 
-  async #read(key: string, page: Entry): Promise<readonly Entry[]> {
+  async #read(key: string, page: ManifestEntry): Promise<readonly ManifestEntry[]> {
     try {
       const stored = await this.#store.read(key)
       if (stored === undefined) throw new UnreadableObject(key, 'it is missing')
@@ -45,8 +45,8 @@ export class Pages {
    */
   async *segments(
     place: PartitionPlace,
-    entries: readonly Entry[],
-    isWanted: (entry: Entry) => boolean = () => true,
+    entries: readonly ManifestEntry[],
+    isWanted: (entry: ManifestEntry) => boolean = () => true,
   ): AsyncGenerator<RemoteSegment> {
     for (const entry of entries) {
       if (!isWanted(entry)) continue
@@ -58,8 +58,8 @@ export class Pages {
   /** Returns the first segment that `isWanted` accepts; see `segments`. */
   async first(
     place: PartitionPlace,
-    entries: readonly Entry[],
-    isWanted: (entry: Entry) => boolean,
+    entries: readonly ManifestEntry[],
+    isWanted: (entry: ManifestEntry) => boolean,
   ): Promise<RemoteSegment | undefined> {
     for await (const segment of this.segments(place, entries, isWanted)) return segment
     return undefined

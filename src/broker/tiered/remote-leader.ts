@@ -7,9 +7,9 @@ import { expiredUpTo, fold, isExpired, splitAt } from './entry-tree.ts'
 import { requireOwn } from './foreign-objects.ts'
 import {
   decodeManifest,
-  type Entry,
   encodePage,
   type Manifest,
+  type ManifestEntry,
   type ReplacedManifest,
   type StoredManifest,
   type TopicDescription,
@@ -34,7 +34,7 @@ const MS_PER_WRITE = 1_000
 const FIRST_SWEEP_AFTER = 10
 
 interface Uploaded {
-  readonly segment: Entry
+  readonly segment: ManifestEntry
   readonly completeMs: number
 }
 
@@ -62,7 +62,7 @@ export class RemoteLeader {
   /** Since when this leader has had nothing to upload. */
   #idleSinceMs: number
   /** The first segment of the oldest entry, cached so that retention need not read its pages. */
-  #oldest: { readonly id: string; readonly segment: Entry } | undefined
+  #oldest: { readonly id: string; readonly segment: ManifestEntry } | undefined
 
   constructor(writer: BucketWriter, remote: RemoteLog, intervalMs: () => number) {
     this.leaderEpoch = remote.partition.leaderEpoch
@@ -225,7 +225,7 @@ export class RemoteLeader {
    * Returns a time before which all acknowledged records are in this upload or earlier, or -1. As a
    * follower, this replica may have got records long after they were acknowledged.
    */
-  #completeMsOf({ endOffset, appendedMs }: StableRange, { newestMs }: Entry): number {
+  #completeMsOf({ endOffset, appendedMs }: StableRange, { newestMs }: ManifestEntry): number {
     const { log } = this.#remote.partition
     // The time is unknown if the upload leaves out later records of its segment.
     const isCut = log.tiering.segmentsFrom(endOffset)[0]?.baseOffset !== endOffset
@@ -234,7 +234,7 @@ export class RemoteLeader {
     return Math.floor(isOwn ? appendedMs : Math.min(appendedMs, newestMs))
   }
 
-  async #upload(content: SegmentContent): Promise<Entry> {
+  async #upload(content: SegmentContent): Promise<ManifestEntry> {
     const { store, place } = this.#remote
     const { random, totals } = this.#writer
     const id = newObjectId(this.leaderEpoch, random)
@@ -290,7 +290,7 @@ export class RemoteLeader {
   }
 
   /** Moves the log start past the segments that exceed the topic's retention. */
-  async #expire(entries: readonly Entry[]): Promise<void> {
+  async #expire(entries: readonly ManifestEntry[]): Promise<void> {
     const { log, config } = this.#remote.partition
     const [ms, bytes] = [config['retention.ms'], config['retention.bytes']]
     const endOffset = entries.at(-1)?.endOffset
@@ -311,7 +311,7 @@ export class RemoteLeader {
     await log.advanceLogStart(Math.min(offset, log.highWatermark))
   }
 
-  async #oldestOf(entries: readonly Entry[]): Promise<Entry | undefined> {
+  async #oldestOf(entries: readonly ManifestEntry[]): Promise<ManifestEntry | undefined> {
     const [first] = entries
     if (first !== undefined && first.id === this.#oldest?.id) return this.#oldest.segment
     const segment = await this.#writer.bucket.pages.first(this.#remote.place, entries, () => true)
@@ -319,14 +319,14 @@ export class RemoteLeader {
     return segment
   }
 
-  readonly #readPage = (page: Entry) => {
+  readonly #readPage = (page: ManifestEntry) => {
     return this.#writer.bucket.pages.entriesOf(this.#remote.place, page)
   }
 
   /** Writes a manifest with the entries from the log start on, and deletes the others. */
   async #replace(
     previous: ReplacedManifest | undefined,
-    entries: readonly Entry[],
+    entries: readonly ManifestEntry[],
     completeMs: number,
     dropsAll = false,
   ): Promise<StoredManifest> {
@@ -352,7 +352,7 @@ export class RemoteLeader {
   }
 
   async #write(
-    entries: readonly Entry[],
+    entries: readonly ManifestEntry[],
     logStartOffset: number,
     previous: ReplacedManifest | undefined,
     completeMs: number,

@@ -3,7 +3,7 @@ import { type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
 import { divergenceOf } from './divergence.ts'
 import {
-  type Entry,
+  type ManifestEntry,
   type RemoteSegment,
   type RestoreAbort,
   readManifest,
@@ -161,14 +161,14 @@ export class RemoteLog implements RemoteSegments {
    */
   async *segments(
     fromOffset: number,
-    isWanted: (entry: Entry) => boolean = () => true,
+    isWanted: (entry: ManifestEntry) => boolean = () => true,
   ): AsyncGenerator<RemoteSegment> {
     let offset = fromOffset
     let hasRefreshed = false
     for (;;) {
       const endOffset = await this.#reach(offset)
       const entries = this.#stored?.manifest.entries ?? []
-      const isNext = (entry: Entry) =>
+      const isNext = (entry: ManifestEntry) =>
         entry.endOffset > offset && entry.baseOffset < endOffset && isWanted(entry)
       try {
         for await (const segment of this.bucket.pages.segments(this.place, entries, isNext)) {
@@ -226,7 +226,7 @@ export class RemoteLog implements RemoteSegments {
       await this.refresh()
       const manifest = this.isTakenOver ? undefined : this.stored?.manifest
       const wanted = Math.max(localStartOffset, isFromEnd ? (manifest?.endOffset ?? 0) : 0)
-      const reaches = ({ endOffset }: Entry) => endOffset >= wanted
+      const reaches = ({ endOffset }: ManifestEntry) => endOffset >= wanted
       const last = await this.bucket.pages.first(this.place, manifest?.entries ?? [], reaches)
       if (manifest === undefined || last === undefined) {
         const reason = `${this.store.url} lacks what the leader has uploaded. Is it the same bucket?`
@@ -235,7 +235,7 @@ export class RemoteLog implements RemoteSegments {
       // The bucket's copies are verified first: the follower's log may be the last good copy.
       const { log } = this.partition
       const from = Math.max(log.localLogStartOffset, manifest.logStartOffset)
-      const isLocal = ({ baseOffset, endOffset }: Entry) =>
+      const isLocal = ({ baseOffset, endOffset }: ManifestEntry) =>
         Math.max(baseOffset, from) < Math.min(endOffset, log.logEndOffset)
       for await (const each of this.bucket.pages.segments(this.place, manifest.entries, isLocal)) {
         await this.checkWhole(each)

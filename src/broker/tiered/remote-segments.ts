@@ -3,7 +3,7 @@ import type { Clock } from '../../env/env.ts'
 import type { ObjectStore } from '../../env/object-store.ts'
 import type { Log } from '../log/log.ts'
 import type { MetadataView } from '../metadata/image.ts'
-import type { Entry, RemoteSegment, RestoreAbort, StoredManifest } from './manifest.ts'
+import type { ManifestEntry, RemoteSegment, RestoreAbort, StoredManifest } from './manifest.ts'
 import type { PartitionPlace } from './object-keys.ts'
 import type { Pages } from './pages.ts'
 import type { RemoteReads } from './reading/remote-reads.ts'
@@ -43,5 +43,8 @@ export interface RemoteSegments {
   readonly aborts: readonly RestoreAbort[]
   refresh(): Promise<void>
   segmentAt(offset: number): Promise<RemoteSegment>
-  segments(fromOffset: number, isWanted?: (entry: Entry) => boolean): AsyncGenerator<RemoteSegment>
+  segments(
+    fromOffset: number,
+    isWanted?: (entry: ManifestEntry) => boolean,
+  ): AsyncGenerator<RemoteSegment>
 }

@@ -6,7 +6,7 @@ import { crcOf } from '../../records/batch.ts'
 import type { Log } from '../log/log.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { setAside } from './foreign-objects.ts'
-import type { Entry, RestoreAbort } from './manifest.ts'
+import type { ManifestEntry, RestoreAbort } from './manifest.ts'
 import { manifestKey, strayManifestPrefix } from './object-keys.ts'
 import { generationOf, UnreadableObject } from './owner.ts'
 import { Pages } from './pages.ts'
@@ -20,7 +20,7 @@ const MAX_REPORTED = 100
 export interface RepairHost {
   /** Returns the offset beyond which no segment in the bucket has records of this log. */
   readonly knownEnd: () => number
-  readonly upload: (content: SegmentContent) => Promise<Entry>
+  readonly upload: (content: SegmentContent) => Promise<ManifestEntry>
 }
 
 /**
@@ -58,7 +58,7 @@ export class Repair {
    * Returns the entries of a manifest that is missing or damaged, as `why` says. Rejects if records
    * are neither in the bucket nor on the disk.
    */
-  async rebuild(why: string): Promise<readonly Entry[]> {
+  async rebuild(why: string): Promise<readonly ManifestEntry[]> {
     const { store, place, partition } = this.#remote
     const { logStartOffset } = partition.log
     const listing = this.#listing()
@@ -77,12 +77,16 @@ export class Repair {
   }
 
   /** Returns the segments from `offset` on, where a manifest ends. Rejects like `rebuild`. */
-  unlisted(offset: number): Promise<readonly Entry[]> {
+  unlisted(offset: number): Promise<readonly ManifestEntry[]> {
     const why = `${manifestKey(this.#remote.place)} does not list them`
     return this.#reach(this.#listing(), offset, why)
   }
 
-  async #reach(listing: SegmentListing, from: number, why: string): Promise<readonly Entry[]> {
+  async #reach(
+    listing: SegmentListing,
+    from: number,
+    why: string,
+  ): Promise<readonly ManifestEntry[]> {
     const entries = await this.#find(listing, from, this.#host.knownEnd())
     const offset = entries.at(-1)?.endOffset ?? from
     const { localLogStartOffset } = this.#remote.partition.log
@@ -115,17 +119,17 @@ export class Repair {
    * Reads all pages, and compares the segments with a listing. Returns the entries with a
    * replacement for each one that is damaged, or logs that there is none.
    */
-  mend(entries: readonly Entry[]): Promise<readonly Entry[]> {
+  mend(entries: readonly ManifestEntry[]): Promise<readonly ManifestEntry[]> {
     // A new cache is used, since cached pages say nothing about those in the bucket.
     return this.#mend(entries, this.#listing(), new Pages(this.#remote.store))
   }
 
   async #mend(
-    entries: readonly Entry[],
+    entries: readonly ManifestEntry[],
     listing: SegmentListing,
     pages: Pages,
-  ): Promise<readonly Entry[]> {
-    const mended: Entry[] = []
+  ): Promise<readonly ManifestEntry[]> {
+    const mended: ManifestEntry[] = []
     for (const entry of entries) {
       const isDeleted = entry.endOffset <= this.#remote.partition.log.logStartOffset
       const replacement = isDeleted ? undefined : await this.#mendEntry(entry, listing, pages)
@@ -135,7 +139,7 @@ export class Repair {
   }
 
   /** Returns the replacement of a damaged entry, or undefined if the entry stays. */
-  async #mendEntry(entry: Entry, listing: SegmentListing, pages: Pages) {
+  async #mendEntry(entry: ManifestEntry, listing: SegmentListing, pages: Pages) {
     const { store, place, suspectOffset = -1 } = this.#remote
     if (entry.level > 0) {
       const listed = await orDamage(pages.entriesOf(place, entry))
@@ -158,10 +162,10 @@ export class Repair {
   }
 
   async #replace(
-    entry: Entry,
+    entry: ManifestEntry,
     { message: reason }: UnreadableObject,
     listing: SegmentListing,
-  ): Promise<readonly Entry[] | undefined> {
+  ): Promise<readonly ManifestEntry[] | undefined> {
     const fromOffset = Math.max(entry.baseOffset, this.#remote.partition.log.logStartOffset)
     const toOffset = entry.endOffset
     // Candidates are read whole: a check of only their end would accept the damaged one again.
@@ -177,7 +181,10 @@ export class Repair {
     return entries
   }
 
-  async #uploadAgain(entry: Entry, fromOffset: number): Promise<Entry[] | undefined> {
+  async #uploadAgain(
+    entry: ManifestEntry,
+    fromOffset: number,
+  ): Promise<ManifestEntry[] | undefined> {
     const { log } = this.#remote.partition
     if (entry.level > 0 || fromOffset < log.localLogStartOffset) return undefined
     try {
@@ -196,7 +203,7 @@ export class Repair {
     from: number,
     to: number,
     readsAll = false,
-  ): Promise<Entry[]> {
+  ): Promise<ManifestEntry[]> {
     const {
       store,
       place,

@@ -2,7 +2,7 @@ import type { BucketWriter } from './bucket-writer.ts'
 import { divergenceOf, epochAt } from './divergence.ts'
 import { splitAt } from './entry-tree.ts'
 import { setAside } from './foreign-objects.ts'
-import { type Entry, encodeManifest, type Manifest, remotePartOf } from './manifest.ts'
+import { encodeManifest, type Manifest, type ManifestEntry, remotePartOf } from './manifest.ts'
 import { strayManifestPrefix } from './object-keys.ts'
 import { LackingOffsets, type RemoteLog } from './remote-log.ts'
 import type { Repair } from './repair.ts'
@@ -23,8 +23,8 @@ export async function takeOver(
   manifest: Manifest,
   knownEnd: number,
   repair: Repair,
-  upload: (content: SegmentContent) => Promise<Entry>,
-): Promise<readonly Entry[] | undefined> {
+  upload: (content: SegmentContent) => Promise<ManifestEntry>,
+): Promise<readonly ManifestEntry[] | undefined> {
   const { log, topic, index: partition } = remote.partition
   const { store, pages, clock } = writer.bucket
   const divergence = divergenceOf(manifest, log)
@@ -49,7 +49,7 @@ export async function takeOver(
   }
   if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
 
-  const read = (page: Entry) => pages.entriesOf(manifest, page)
+  const read = (page: ManifestEntry) => pages.entriesOf(manifest, page)
   const { before, after } = await splitAt(isRelated ? manifest.entries : [], goodEnd, read)
   const cut = await pages.first(manifest, after, () => true)
   const baseOffset = cut?.baseOffset ?? goodEnd

@@ -4,7 +4,7 @@ import { sideBySide } from '../../base/side-by-side.ts'
 import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
 import { isInBackup } from '../../broker/backup/log-part.ts'
 import { expiredUpTo } from '../../broker/tiered/entry-tree.ts'
-import type { Entry, Manifest } from '../../broker/tiered/manifest.ts'
+import type { Manifest, ManifestEntry } from '../../broker/tiered/manifest.ts'
 import { generationOf } from '../../broker/tiered/owner.ts'
 import { Pages } from '../../broker/tiered/pages.ts'
 import {
@@ -114,7 +114,7 @@ export async function planRestore(options: RestoreOptions, clusterId: string): P
 async function firstKept({ store }: RestoreOptions, manifest: Manifest, beforeMs: number) {
   const pages = new Pages(store)
   // A damaged page of the manifest is skipped here, since it has been reported already.
-  const read = async (page: Entry) =>
+  const read = async (page: ManifestEntry) =>
     (await new Damage().unless('', () => pages.entriesOf(manifest, page))) ?? []
   const offset = await expiredUpTo(manifest.entries, { beforeMs, surplusBytes: -1 }, read)
   return Math.max(offset, manifest.logStartOffset)

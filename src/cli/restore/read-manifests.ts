@@ -4,8 +4,8 @@ import { sideBySide } from '../../base/side-by-side.ts'
 import { epochAt } from '../../broker/tiered/divergence.ts'
 import {
   decodeManifest,
-  type Entry,
   type Manifest,
+  type ManifestEntry,
   type RemoteSegment,
 } from '../../broker/tiered/manifest.ts'
 import {
@@ -150,7 +150,7 @@ class ObjectCheck {
     this.#pages = new Pages(store)
   }
 
-  async entry(entry: Entry): Promise<void> {
+  async entry(entry: ManifestEntry): Promise<void> {
     const manifest = this.#manifest
     if (entry.endOffset <= manifest.logStartOffset) return
     const from = Math.max(entry.baseOffset, manifest.logStartOffset)
@@ -210,7 +210,7 @@ class ObjectCheck {
     return (await this.#damage.unless(this.#lacking(segment), read)) !== undefined
   }
 
-  #lacking({ baseOffset, endOffset }: Entry): string {
+  #lacking({ baseOffset, endOffset }: ManifestEntry): string {
     const { topic, partition } = this.#manifest
     return `offsets ${baseOffset} to ${endOffset - 1} of ${topic.name}-${partition} are lacking`
   }

@@ -4,7 +4,7 @@ import { type Output, table } from '../tools/ottla/output.ts'
 import type { Outcome } from './outcome.ts'
 
 /** What the command line adds to the outcome. */
-export interface Circumstances {
+export interface ReportOptions {
   readonly isDryRun: boolean
   readonly isRehearsal: boolean
   readonly brokers: number
@@ -20,7 +20,7 @@ const MAX_NAMED = 10
 const BEYOND =
   'What came after COMPLETE UNTIL may be lost. LACKING counts it up to the last backup.'
 
-export function report(outcome: Outcome, circumstances: Circumstances): Output {
+export function report(outcome: Outcome, circumstances: ReportOptions): Output {
   const { isDryRun, isRehearsal, to, start } = circumstances
   const rows = outcome.partitions
     .filter(({ source, topic }) => source !== 'none' && !isInternalTopic(topic))
@@ -49,7 +49,7 @@ export function report(outcome: Outcome, circumstances: Circumstances): Output {
   }
 }
 
-function summaryOf(outcome: Outcome, { isDryRun, to }: Circumstances): string[] {
+function summaryOf(outcome: Outcome, { isDryRun, to }: ReportOptions): string[] {
   const { clusterId, topics, users, acls, quotas, groups, backupTime } = outcome
   const counts = Object.entries({
     topic: topics,
@@ -67,7 +67,7 @@ function summaryOf(outcome: Outcome, { isDryRun, to }: Circumstances): string[] 
   ]
 }
 
-function notesOf(outcome: Outcome, { brokers }: Circumstances): string[] {
+function notesOf(outcome: Outcome, { brokers }: ReportOptions): string[] {
   const { newerTopics, unreplicatedTopics, movedOffsets, movedQueries, partitions } = outcome
   const notes: string[] = []
   if (brokers > 1 && unreplicatedTopics.length > 0) {
@@ -104,7 +104,7 @@ function some(names: readonly string[]): string {
   return all.slice(0, MAX_NAMED).join(', ') + rest
 }
 
-function nextSteps({ isRehearsal, start, advice }: Circumstances): string[] {
+function nextSteps({ isRehearsal, start, advice }: ReportOptions): string[] {
   return [
     isRehearsal
       ? 'This is a rehearsal: nothing is fenced, and its nodes only read the bucket.'

@@ -10,7 +10,7 @@ import { UsageError } from '../usage-error.ts'
 import type { ToolWorld } from './context.ts'
 import type { KafkaTool } from './kafka/kafka-tool.ts'
 import { runKafkaTool } from './kafka/run-kafka-tool.ts'
-import type { Noun } from './ottla/command.ts'
+import type { ClientCommand } from './ottla/command.ts'
 import { runCommand } from './ottla/run-command.ts'
 
 const MISUSED = 2
@@ -19,8 +19,10 @@ const MISUSED = 2
  * Imports a command's file. The bundle has all files that fit the path, but only this one runs.
  * `@vite-ignore` keeps Vitest from listing them, since its cache would then hide a new file.
  */
-export async function loadNoun(row: CommandRow): Promise<Noun> {
-  const file: { command: Noun } = await import(/* @vite-ignore */ `./ottla/${fileNameOf(row)}.ts`)
+export async function loadNoun(row: CommandRow): Promise<ClientCommand> {
+  const file: { command: ClientCommand } = await import(
+    /* @vite-ignore */ `./ottla/${fileNameOf(row)}.ts`
+  )
   return file.command
 }
 

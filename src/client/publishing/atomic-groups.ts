@@ -1,6 +1,6 @@
 import { groupBy } from '../../base/group-by.ts'
 import { conditionalKeys, errorOfCompanion, keyOf } from '../refused-records.ts'
-import type { Entry, Publication } from './publication.ts'
+import type { PendingRecord, Publication } from './publication.ts'
 
 // Groups the records of a call that are stored all or none. A caller cannot know the offsets
 // between its events of one key, so only the first has an expected offset, and the others go in its
@@ -22,7 +22,7 @@ export function formGroups({ entries, asBatch }: Publication): void {
 }
 
 /** Returns an object that is the same for all records that are stored together or not at all. */
-export function unitOf(entry: Entry): object {
+export function unitOf(entry: PendingRecord): object {
   return entry.group ?? entry
 }
 
@@ -30,7 +30,7 @@ export function unitOf(entry: Entry): object {
  * Returns 1 if the record begins an all-or-none group, -1 if it ends one, and else 0. A batch may
  * end only where the results sum to 0.
  */
-export function opensGroup(entry: Entry): number {
+export function opensGroup(entry: PendingRecord): number {
   if (entry.group?.[0] === entry) return 1
   return entry.group?.at(-1) === entry ? -1 : 0
 }
@@ -40,8 +40,8 @@ export function opensGroup(entry: Entry): number {
  * undefined if the batch cannot be divided.
  */
 export function halvesOf(
-  entries: readonly Entry[],
-): readonly [readonly Entry[], readonly Entry[]] | undefined {
+  entries: readonly PendingRecord[],
+): readonly [readonly PendingRecord[], readonly PendingRecord[]] | undefined {
   const middle = entries.length / 2
   let [open, cut] = [0, 0]
   for (const [position, entry] of entries.entries()) {
@@ -52,7 +52,7 @@ export function halvesOf(
   const units = [...new Set(entries.map(unitOf))]
   if (units.length < 2) return undefined
   const first = new Set(units.slice(0, Math.ceil(units.length / 2)))
-  const isFirst = (entry: Entry) => first.has(unitOf(entry))
+  const isFirst = (entry: PendingRecord) => first.has(unitOf(entry))
   return [entries.filter(isFirst), entries.filter((entry) => !isFirst(entry))]
 }
 
@@ -61,9 +61,9 @@ export function halvesOf(
  * the rest. None of them may have been stored by an earlier attempt.
  */
 export function withoutRefused(
-  entries: readonly Entry[],
-  errorOf: (entry: Entry, position: number) => Error | undefined,
-): readonly Entry[] {
+  entries: readonly PendingRecord[],
+  errorOf: (entry: PendingRecord, position: number) => Error | undefined,
+): readonly PendingRecord[] {
   const errors = entries.map(errorOf)
   const ofGroups = new Map<object, Error>()
   for (const [position, { group, publication }] of entries.entries()) {

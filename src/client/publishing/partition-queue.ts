@@ -15,7 +15,7 @@ import {
 } from '../refused-records.ts'
 import type { TopicPartition } from '../topic-partition.ts'
 import { halvesOf, opensGroup, unitOf, withoutRefused } from './atomic-groups.ts'
-import { type Entry, failAll } from './publication.ts'
+import { failAll, type PendingRecord } from './publication.ts'
 import { verdictsOn } from './shared-conflicts.ts'
 
 const BATCH_BYTES = 512 * 1024
@@ -60,11 +60,11 @@ export class PartitionQueue implements TopicPartition {
    */
   throttledUntilMs: number | undefined
   #sequence = 0
-  #entries: Entry[] = []
+  #entries: PendingRecord[] = []
   /** The parts of a refused batch. They are sent before `#entries`, the last element first. */
-  #parts: (readonly Entry[])[] = []
+  #parts: (readonly PendingRecord[])[] = []
   /** The current batch, which is kept so that retries send the same bytes. */
-  #batch: { readonly entries: readonly Entry[]; readonly bytes: Buffer } | undefined
+  #batch: { readonly entries: readonly PendingRecord[]; readonly bytes: Buffer } | undefined
   /** The smallest record size that the broker found too large. Such records then fail locally. */
   #oversize: { readonly sizeBytes: number; readonly error: Error } | undefined
 
@@ -77,7 +77,7 @@ export class PartitionQueue implements TopicPartition {
     return this.#batch === undefined && this.#parts.length === 0 && this.#entries.length === 0
   }
 
-  add(entry: Entry): void {
+  add(entry: PendingRecord): void {
     this.#entries.push(entry)
   }
 
@@ -132,14 +132,15 @@ export class PartitionQueue implements TopicPartition {
 
   /** Fails the records that are past their deadline. Do not call it while a batch is in flight. */
   expire(nowMs: number): void {
-    const isLate = (entry: Entry | undefined) => (entry?.publication.deadlineMs ?? nowMs) < nowMs
+    const isLate = (entry: PendingRecord | undefined) =>
+      (entry?.publication.deadlineMs ?? nowMs) < nowMs
     if (!isLate(this.#batch?.entries[0] ?? this.#parts.at(-1)?.[0] ?? this.#entries[0])) return
     const reason = this.trouble?.message ?? 'too many records were ahead'
     const message = `${this.topic}-${this.partition} did not answer in time: ${reason}`
     const error = new BrokerError(ErrorCode.REQUEST_TIMED_OUT, message)
     const begun = this.#takeBegun()
     // A record that may be stored fails too, since a retry in a new epoch could store it twice.
-    const isLost = (entry: Entry) => entry.mayBeStored || isLate(entry)
+    const isLost = (entry: PendingRecord) => entry.mayBeStored || isLate(entry)
     const all = [...begun, ...this.#entries]
     this.#entries = all.filter((entry) => !isLost(entry))
     failAll(all.filter(isLost), error)
@@ -156,7 +157,7 @@ export class PartitionQueue implements TopicPartition {
     this.#sequence = 0
   }
 
-  #takeBatch(): readonly Entry[] {
+  #takeBatch(): readonly PendingRecord[] {
     const entries = this.#batch?.entries ?? []
     this.#batch = undefined
     return entries
@@ -166,13 +167,13 @@ export class PartitionQueue implements TopicPartition {
    * Removes and returns the records that have been in a batch. If there are any, the next batch
    * gets a new epoch, so that the broker does not mistake it for a retry.
    */
-  #takeBegun(): readonly Entry[] {
+  #takeBegun(): readonly PendingRecord[] {
     const begun = [this.#takeBatch(), ...this.#parts.splice(0).reverse()].flat()
     if (begun.length > 0) this.#dropIdentity()
     return begun
   }
 
-  #takeEntries(): readonly Entry[] {
+  #takeEntries(): readonly PendingRecord[] {
     let count = 0
     let sizeBytes = 0
     let openGroups = 0
@@ -186,7 +187,7 @@ export class PartitionQueue implements TopicPartition {
     return this.#entries.splice(0, count)
   }
 
-  #withoutOversize(entries: readonly Entry[]): readonly Entry[] {
+  #withoutOversize(entries: readonly PendingRecord[]): readonly PendingRecord[] {
     const oversize = this.#oversize
     if (oversize === undefined) return entries
     const { sizeBytes, error } = oversize
@@ -225,7 +226,7 @@ export class PartitionQueue implements TopicPartition {
     this.#parts.push(...[later, next].filter((part) => part.length > 0))
   }
 
-  #tooLarge({ code, message }: BrokerError, [entry, another]: readonly Entry[]): Error {
+  #tooLarge({ code, message }: BrokerError, [entry, another]: readonly PendingRecord[]): Error {
     if (entry?.publication.asBatch !== undefined) return new BrokerError(code, message)
     if (another !== undefined) {
       const rule = 'with an expected offset, the records of a key must fit into one batch'
@@ -238,7 +239,7 @@ export class PartitionQueue implements TopicPartition {
 
   #beginAgain(error: Error): void {
     const begun = this.#takeBegun()
-    const isInDoubt = (entry: Entry) => entry.mayBeStored
+    const isInDoubt = (entry: PendingRecord) => entry.mayBeStored
     failAll(begun.filter(isInDoubt), error)
     this.#entries = [...begun.filter((entry) => !isInDoubt(entry)), ...this.#entries]
     this.trouble = error
@@ -250,7 +251,7 @@ function compressed(batch: Buffer): Buffer {
   return recompressed(batch, gzip.id, 1, DEFAULT_DECOMPRESSION_LIMITS)
 }
 
-function isWithdrawn({ isWanted }: Entry): boolean {
+function isWithdrawn({ isWanted }: PendingRecord): boolean {
   return isWanted?.() === false
 }
 
@@ -259,7 +260,7 @@ function withdrawal(): Error {
 }
 
 /** Returns the records that are still wanted, and fails those that were withdrawn. */
-function wanted(entries: readonly Entry[]): readonly Entry[] {
+function wanted(entries: readonly PendingRecord[]): readonly PendingRecord[] {
   if (!entries.some(isWithdrawn)) return entries
   const error = withdrawal()
   return withoutRefused(entries, (entry) => (isWithdrawn(entry) ? error : undefined))

@@ -34,7 +34,7 @@ export interface PublishOptions {
 }
 
 /** A record from the time of its call until it has an outcome. */
-export interface Entry extends RecordToBuild {
+export interface PendingRecord extends RecordToBuild {
   readonly timestampMs: number
   readonly partition: number | undefined
   readonly isCopy: boolean
@@ -45,7 +45,7 @@ export interface Entry extends RecordToBuild {
   /** True after an attempt whose outcome is unknown. */
   mayBeStored: boolean
   /** The records of the same call that are stored all or none with this one, if there are any. */
-  group: readonly Entry[] | undefined
+  group: readonly PendingRecord[] | undefined
 }
 
 /** These two sizes estimate the memory of the objects for a call and for each record. */
@@ -55,7 +55,7 @@ const NO_HEADERS: NonNullable<RecordToBuild['headers']> = []
 
 /** The records of one call of `Publisher.publish`, and their outcomes. */
 export class Publication {
-  readonly entries: readonly Entry[]
+  readonly entries: readonly PendingRecord[]
   /** The size of the records in a batch. */
   readonly sizeBytes: number
   readonly deadlineMs: number
@@ -120,7 +120,7 @@ export class Publication {
 }
 
 /** Fails records with `error`, and those that may be stored with `UnknownOutcome`. */
-export function failAll(entries: readonly Entry[], error: Error): void {
+export function failAll(entries: readonly PendingRecord[], error: Error): void {
   let unknown: UnknownOutcome | undefined
   for (const { publication, index, mayBeStored } of entries) {
     if (mayBeStored) unknown ??= new UnknownOutcome(error)

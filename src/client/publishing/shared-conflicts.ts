@@ -6,7 +6,7 @@ import {
 import type { BrokerError } from '../broker-error.ts'
 import { ConflictError, keyOf } from '../refused-records.ts'
 import { unitOf } from './atomic-groups.ts'
-import type { Entry } from './publication.ts'
+import type { PendingRecord } from './publication.ts'
 
 export interface Verdicts {
   /** The errors of the records that fail, by position in the batch. */
@@ -26,7 +26,7 @@ const WITH_ITSELF = `conflict: an earlier record of the same request has this ke
  * such a record of another caller may never come true, and names an offset that does not exist.
  */
 export function verdictsOn(
-  entries: readonly Entry[],
+  entries: readonly PendingRecord[],
   named: ReadonlyMap<number, BrokerError>,
 ): Verdicts {
   if (![...named.values()].some((error) => error instanceof ConflictError)) {

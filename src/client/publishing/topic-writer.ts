@@ -8,11 +8,11 @@ import { withoutRefused } from './atomic-groups.ts'
 import { PartitionQueue } from './partition-queue.ts'
 import { inTime, type ProduceRequests } from './produce-requests.ts'
 import type { ProducerEpochs } from './producer-epochs.ts'
-import type { Entry, Publication } from './publication.ts'
+import type { PendingRecord, Publication } from './publication.ts'
 import { isUnknownTopic, type TopicLookup } from './topic-lookup.ts'
 
 /** What the topics of a publisher share. */
-export interface Means {
+export interface PublisherContext {
   readonly client: KafkaClient
   readonly lookup: TopicLookup
   readonly looksUpWhenIdle: boolean
@@ -37,7 +37,7 @@ const MAX_TIMESTAMP_MS = 2 ** 51
 /** Distributes the records for one topic to its partitions, in the order of the calls. */
 export class TopicWriter {
   readonly #topic: string
-  readonly #means: Means
+  readonly #means: PublisherContext
   readonly #partitioner: Partitioner
   readonly #queues = new Map<number, PartitionQueue>()
   /** The leader's id for each partition, or -1 for none. */
@@ -48,7 +48,7 @@ export class TopicWriter {
   #waiting: Publication[] | undefined
   #activeQueues = 0
 
-  constructor(topic: string, means: Means) {
+  constructor(topic: string, means: PublisherContext) {
     this.#topic = topic
     this.#means = means
     this.#partitioner = new Partitioner(means.client.world.random)
@@ -138,7 +138,7 @@ export class TopicWriter {
     // All keyless records of the call go to this one partition, so that they keep their order.
     let ofKeyless: number | undefined
     const refusals = new Map<number, Error>()
-    const placed = (entry: Entry) => {
+    const placed = (entry: PendingRecord) => {
       const { key, isCopy } = entry
       let { partition } = entry
       if (partition === undefined || (isCopy && partition >= count)) {
@@ -148,7 +148,7 @@ export class TopicWriter {
       return partition
     }
     const partitions = publication.entries.map(placed)
-    const partitionOf = ({ index }: Entry) => partitions[index] ?? 0
+    const partitionOf = ({ index }: PendingRecord) => partitions[index] ?? 0
     const accepted = withoutRefused(publication.entries, (entry) => {
       const partition = partitionOf(entry)
       if (partition === partitionOf(entry.group?.[0] ?? entry)) {
@@ -182,7 +182,7 @@ export class TopicWriter {
    * code, since creating an error takes longer than storing a record.
    */
   #refusalOf(
-    { timestampMs }: Entry,
+    { timestampMs }: PendingRecord,
     partition: number,
     isShortOfMemory: boolean,
     made: Map<number, Error>,
@@ -206,7 +206,7 @@ export class TopicWriter {
     return new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, reason)
   }
 
-  #enqueue(entry: Entry, partition: number): void {
+  #enqueue(entry: PendingRecord, partition: number): void {
     let queue = this.#queues.get(partition)
     if (queue === undefined) {
       queue = new PartitionQueue(this.#topic, partition)

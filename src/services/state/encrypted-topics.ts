@@ -3,7 +3,12 @@ import { BrokerError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../client/received-records.ts'
 import { OWN_TOPICS } from '../../config/own-topics.ts'
-import { type Keyring, keyringOf, type Place, Undecryptable } from '../../security/keyring.ts'
+import {
+  type Keyring,
+  keyringOf,
+  type StorageLocation,
+  Undecryptable,
+} from '../../security/keyring.ts'
 
 export interface EncryptedTopic {
   readonly topic: string
@@ -110,11 +115,11 @@ export class TopicCipher {
     return record
   }
 
-  #placeOf({ key }: Pick<ReceivedRecord, 'key'>): Place {
+  #placeOf({ key }: Pick<ReceivedRecord, 'key'>): StorageLocation {
     return [this.#topic, key ?? Buffer.alloc(0)]
   }
 
-  #refusal(place: Place, failure: Undecryptable): SecretsUnreadable {
+  #refusal(place: StorageLocation, failure: Undecryptable): SecretsUnreadable {
     this.#keyring?.complain(place, failure)
     const reason = `an encrypted value in ${this.#topic} ${failure.message}`
     return new SecretsUnreadable(ErrorCode.UNKNOWN_SERVER_ERROR, reason)

@@ -3,7 +3,7 @@ import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { describeBroker } from '../../../src/config/describe.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
-import { Keyring, type Place, Undecryptable } from '../../../src/security/keyring.ts'
+import { Keyring, type StorageLocation, Undecryptable } from '../../../src/security/keyring.ts'
 import {
   requireKeysOutside,
   type SecretKey,
@@ -11,7 +11,7 @@ import {
 } from '../../../src/security/secret-keys.ts'
 
 const [ONE, TWO] = [Buffer.alloc(32, 0xfb), Buffer.alloc(32, 2)]
-const PLACE: Place = ['topic', Buffer.from('key')]
+const PLACE: StorageLocation = ['topic', Buffer.from('key')]
 const VALUE = Buffer.from('a secret')
 
 const ringOf = (...keys: SecretKey[]) => new Keyring(keys, new NodeRandom(), quietLogger)

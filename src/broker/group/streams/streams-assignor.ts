@@ -29,7 +29,7 @@ export function assignTasks(
   members: readonly StreamsAssignorMember[],
   { taskCounts, stateful, standbyReplicas }: StreamsWork,
 ): Targets {
-  const team = new Team(members)
+  const team = new WorkerPool(members)
   const tasks = tasksOf(taskCounts)
   const withState = tasks.filter(({ subtopologyId }) => stateful.has(subtopologyId))
   const copies = Math.max(0, Math.min(standbyReplicas, team.hostCount - 1))
@@ -75,7 +75,7 @@ interface Host {
 /** The previous owners of each task, by task name. */
 type Holders = Map<string, Worker[]>
 
-class Team {
+class WorkerPool {
   readonly #workers: readonly Worker[]
   readonly #before: Readonly<Record<Role, Holders>> = { active: new Map(), standby: new Map() }
   readonly hostCount: number

@@ -35,7 +35,7 @@ export async function restoreFromWal(
   const { disk, giveUpDamaged } = options
   const results = new Map<string, Restored>()
   const reportOf = (folder: string) => reportPartition(disk, folder, false, wal.offsetsOf(folder))
-  const inPlace = new Map<string, Filling[]>()
+  const inPlace = new Map<string, HoleWriter[]>()
   for (const folder of folders) {
     if (wal.keyOf(folder) === undefined) continue
     const report = await reportOf(folder)
@@ -46,11 +46,11 @@ export async function restoreFromWal(
     const fillable = report.holes.filter(({ from, wantedFrom }) => from === wantedFrom)
     inPlace.set(
       folder,
-      fillable.map((hole) => new Filling(folder, hole, 'in place')),
+      fillable.map((hole) => new HoleWriter(folder, hole, 'in place')),
     )
   }
   await fill(disk, wal, inPlace)
-  const inserted = new Map<string, Filling[]>()
+  const inserted = new Map<string, HoleWriter[]>()
   for (const [folder, { repairs }] of results) {
     const written = inPlace.get(folder)?.filter(({ sizeBytes }) => sizeBytes > 0) ?? []
     for (const path of new Set(written.map(({ path }) => path))) await syncFile(disk, path)
@@ -60,7 +60,7 @@ export async function restoreFromWal(
     if (giveUpDamaged && lacksLogged(report)) {
       inserted.set(
         folder,
-        report.holes.map((hole) => new Filling(folder, hole, 'inserted')),
+        report.holes.map((hole) => new HoleWriter(folder, hole, 'inserted')),
       )
     } else if (report.replay.stranded.length > 0) {
       const what = rangesText(report.replay.stranded)
@@ -87,7 +87,7 @@ function lacksLogged({ replay }: PartitionReport): boolean {
  * The batches for one hole. `in place`: those that continue the valid batches before it overwrite
  * its invalid bytes, as far as they fit. `inserted`: all of them are collected in a temporary file.
  */
-class Filling {
+class HoleWriter {
   readonly hole: Hole
   readonly path: string
   readonly ranges: OffsetRange[] = []
@@ -140,11 +140,11 @@ class Filling {
 async function fill(
   disk: Disk,
   wal: WalReport,
-  byFolder: ReadonlyMap<string, readonly Filling[]>,
+  byFolder: ReadonlyMap<string, readonly HoleWriter[]>,
 ): Promise<void> {
   if (byFolder.size === 0) return
   const byKey = new Map([...byFolder].map(([folder, fillings]) => [wal.keyOf(folder), fillings]))
-  const pending = new Set<Filling>()
+  const pending = new Set<HoleWriter>()
   let readBytes = 0
   const write = async () => {
     for (const filling of pending) await filling.write(disk)
@@ -168,7 +168,7 @@ async function fill(
 }
 
 /** Returns the first filling whose hole ends after `offset`. */
-function fillingFor(fillings: readonly Filling[], offset: number): Filling | undefined {
+function fillingFor(fillings: readonly HoleWriter[], offset: number): HoleWriter | undefined {
   let low = 0
   for (let high = fillings.length; low < high; ) {
     const middle = (low + high) >>> 1
@@ -182,7 +182,7 @@ function fillingFor(fillings: readonly Filling[], offset: number): Filling | und
 async function insert(
   directory: string,
   baseOffset: number,
-  fillings: readonly Filling[],
+  fillings: readonly HoleWriter[],
   { disk, indexIntervalBytes }: RepairOptions,
 ): Promise<void> {
   const name = fileName(baseOffset, '.log')
@@ -201,13 +201,13 @@ async function insert(
   for (const filling of fillings) await disk.remove(filling.path)
 }
 
-function bySegment(fillings: readonly Filling[]): Map<number, Filling[]> {
-  const groups = new Map<number, Filling[]>()
+function bySegment(fillings: readonly HoleWriter[]): Map<number, HoleWriter[]> {
+  const groups = new Map<number, HoleWriter[]>()
   for (const each of fillings) getOrMake(groups, each.hole.baseOffset, () => []).push(each)
   return groups
 }
 
-function noteRestored(repairs: Repair[], fillings: readonly Filling[]): void {
+function noteRestored(repairs: Repair[], fillings: readonly HoleWriter[]): void {
   for (const [baseOffset, ofSegment] of bySegment(fillings)) {
     const what = rangesText(ofSegment.flatMap(({ ranges }) => ranges))
     const text = `${what} restored from the write-ahead log`

@@ -8,7 +8,7 @@ import {
   recordOfMaxTimestamp,
   type TimestampOffset,
 } from '../../log/reading/timestamp-lookup.ts'
-import type { Entry, RemoteSegment } from '../manifest.ts'
+import type { ManifestEntry, RemoteSegment } from '../manifest.ts'
 import type { RemoteSegments } from '../remote-segments.ts'
 import { type Block, readSegmentIndex, type SegmentIndex } from '../segment-index.ts'
 import { damaged, defectOf, firstBlockFrom, readBytes, withSecondTry } from './blocks.ts'
@@ -21,7 +21,7 @@ export interface Searched {
   readonly limits: DecompressionLimits
 }
 
-type Timed = Pick<Entry, 'maxTimestampMs'>
+type Timed = Pick<ManifestEntry, 'maxTimestampMs'>
 
 /**
  * Finds records in the bucket by time. The manifest and the index lead to one block, which is read
@@ -52,7 +52,7 @@ export class TimeLookup {
     const isWanted = ({ maxTimestampMs }: Timed) => maxTimestampMs >= maxMs
     // A part that lies wholly inside the offsets has its largest timestamp on record. Only the two
     // parts at the edges have to be read.
-    const hasToBeOpened = (part: Timed & Pick<Entry, 'baseOffset' | 'endOffset'>) => {
+    const hasToBeOpened = (part: Timed & Pick<ManifestEntry, 'baseOffset' | 'endOffset'>) => {
       if (part.baseOffset < fromOffset || part.endOffset > upperOffset) return isWanted(part)
       maxMs = Math.max(maxMs, part.maxTimestampMs)
       return false
@@ -80,13 +80,13 @@ export class TimeLookup {
   /** Returns the first result of `search` in the blocks that `isWanted` leads to. */
   async #first<Found>(
     searched: Searched,
-    isWanted: (part: Timed & Pick<Entry, 'baseOffset' | 'endOffset'>) => boolean,
+    isWanted: (part: Timed & Pick<ManifestEntry, 'baseOffset' | 'endOffset'>) => boolean,
     search: (range: LookupRange, index: SegmentIndex) => Promise<Found | undefined>,
   ): Promise<Found | undefined> {
     const remoteLog = this.#remoteLog
     const { store, place, bucket } = remoteLog
     const { fromOffset, upperOffset } = searched
-    const isNear = (entry: Entry) => entry.baseOffset < upperOffset && isWanted(entry)
+    const isNear = (entry: ManifestEntry) => entry.baseOffset < upperOffset && isWanted(entry)
     // Only reads of segments queue up: most searches end at the manifest, even during an outage.
     const searchSegment = async (segment: RemoteSegment) => {
       const index = await readSegmentIndex(store, place, segment)

@@ -11,7 +11,7 @@ import {
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { operationName, operationOf, permissionName, resourceName } from '../acl-words.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { type Output, table } from './output.ts'
 
 const resourceOptions = {
@@ -32,7 +32,7 @@ const whoOptions = {
   host: { argument: 'ADDRESS', doc: 'only from this address' },
 } as const satisfies OptionTable
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla acl create --allow shop --operation write -t orders', ''],
     ["ottla acl create --allow billing --operation read -t 'orders*' -g billing", ''],

@@ -1,8 +1,8 @@
 import { UsageError } from '../../usage-error.ts'
 import { moveOptions, runMoves } from '../moves/run-moves.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla cluster drain 3', 'show the plan, and ask'],
     ['ottla cluster drain 4 5 --yes --throttle 200MB', ''],

@@ -1,9 +1,9 @@
 import { describeCluster, describeFeatures } from '../../../client/cluster-info.ts'
 import { listTopics } from '../../../client/topics.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { facts, sections, table } from './output.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [['ottla cluster info -b kafka.example.com:9092', '']],
   commands: {
     '': {

@@ -1,7 +1,7 @@
 import { moveOptions, runMoves } from '../moves/run-moves.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla cluster rebalance', 'show the plan, and ask'],
     ['ottla cluster rebalance --dry-run -o json', 'all moves of the plan'],

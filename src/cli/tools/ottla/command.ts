@@ -36,7 +36,7 @@ interface ClusterCommand extends CommandFacts {
 }
 
 /** What the file of a client command exports as `command`. */
-export interface Noun {
+export interface ClientCommand {
   /** The commands by verb. A command without verbs has the single key ''. */
   readonly commands: Readonly<Record<string, Command>>
   readonly examples: readonly (readonly [string, string])[]
@@ -64,7 +64,7 @@ export const clusterOptions = {
 } as const satisfies OptionTable
 
 /** Returns the verbs that the help lists, with their commands. */
-export function listedCommands({ commands }: Noun): [verb: string, command: Command][] {
+export function listedCommands({ commands }: ClientCommand): [verb: string, command: Command][] {
   return Object.entries(commands).filter(([, { isHidden }]) => !isHidden)
 }
 

@@ -3,7 +3,7 @@ import { namesInCluster } from '../completion/cluster-names.ts'
 import { SCRIPTS } from '../completion/scripts.ts'
 import { type Suggestion, suggestionsFor } from '../completion/suggestions.ts'
 import type { ToolContext } from '../context.ts'
-import type { Command, Noun } from './command.ts'
+import type { ClientCommand, Command } from './command.ts'
 import type { Output } from './output.ts'
 
 function scriptFor(shell: keyof typeof SCRIPTS): Command {
@@ -16,7 +16,7 @@ function scriptFor(shell: keyof typeof SCRIPTS): Command {
   }
 }
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['eval "$(ottla completion bash)"', 'in ~/.bashrc'],
     ['eval "$(ottla completion zsh)"', 'in ~/.zshrc, after compinit'],

@@ -11,7 +11,7 @@ import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { withMilliseconds } from '../moments.ts'
-import { type Noun, pairsOf } from './command.ts'
+import { type ClientCommand, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 import { hintAtPartitioner } from './partitioner-hint.ts'
 
@@ -23,7 +23,7 @@ const resourceOptions = {
   group: { short: 'g', argument: 'GROUP', doc: 'a group' },
 } as const satisfies OptionTable
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla config get -t orders', 'the settings of the topic itself'],
     ['ottla config get -t orders --all', 'its complete configuration'],

@@ -7,7 +7,7 @@ import type { LocalCall } from '../../../services/service.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type Noun, pairsOf } from './command.ts'
+import { type ClientCommand, pairsOf } from './command.ts'
 import { portOf, portOptions } from './connect-port.ts'
 import { ConnectApi, Refused } from './connector-calls.ts'
 import { applyFiles } from './connector-changes.ts'
@@ -21,7 +21,7 @@ const MIN_TIMEOUT_MS = 10_000
 const OWN_KEYS =
   /^(ottla\.connect\.(?!port$|listener$)|ottla\.http\.allowed\.|ottla\.secrets\.|ssl\.)/
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla connect shop.json lake.json', 'run these connectors, and show how they do'],
     ['ottla connect -b kafka.example.com:9092', 'a worker for any cluster, also of Apache Kafka'],

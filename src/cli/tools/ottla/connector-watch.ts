@@ -15,7 +15,7 @@ const SNAPSHOT_LINE_MS = 2_000
 const UNASSIGNED_MS = 10_000
 const CONNECTING = 'connecting'
 
-interface Told {
+interface PrintedStatus {
   readonly line: string
   readonly isSnapshot: boolean
   readonly atMs: number
@@ -26,7 +26,7 @@ interface Told {
 /** Turns what a worker says from time to time into lines that tell what is new. */
 export class Changes {
   readonly #clock: Clock
-  readonly #told = new Map<string, Told>()
+  readonly #told = new Map<string, PrintedStatus>()
 
   constructor(clock: Clock) {
     this.#clock = clock

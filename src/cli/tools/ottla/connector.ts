@@ -4,7 +4,7 @@ import type { KeyData, PluginData, StatusData } from '../../../services/connect/
 import type { OptionTable } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Command, Noun } from './command.ts'
+import type { ClientCommand, Command } from './command.ts'
 import { type ConnectApi, connectApi, Refused, serviceOption } from './connector-calls.ts'
 import { create, type Run, update, validate } from './connector-changes.ts'
 import { textIn } from './connector-file.ts'
@@ -81,7 +81,7 @@ const plugins: Run = async (api, { words: [name] }) =>
     ? pluginsOutput(await api.call<PluginData[]>('GET', '/connector-plugins?connectorsOnly=false'))
     : keysOutput(await keysOf(api, name))
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla connector create shop.json --wait', 'start it, and follow its snapshot'],
     ['ottla connector describe shop', 'state, progress, and the cause of a failure'],

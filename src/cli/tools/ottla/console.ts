@@ -1,10 +1,10 @@
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { loggingTo, serveUntilStopped } from './standalone.ts'
 
 const DEFAULT_HOST = '127.0.0.1'
 const DEFAULT_PORT = 8080
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla console', 'the cluster at localhost:9092'],
     ['ottla console -b kafka.example.com:9092 --port 8081', 'any other, also of Apache Kafka'],

@@ -11,13 +11,13 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { recordOutput, recordOutputOptions } from './record-output.ts'
 
 /** Interval at which the command checks whether it should stop. */
 const TURN_MS = 200
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla consume orders', 'new records, until Ctrl-C'],
     ['ottla consume orders --from start --exit', 'all records so far'],

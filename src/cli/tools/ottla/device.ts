@@ -8,7 +8,7 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { ageOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type Command, type Noun, pairsOf } from './command.ts'
+import { type ClientCommand, type Command, pairsOf } from './command.ts'
 import {
   type DeviceApi,
   type DeviceData,
@@ -130,7 +130,7 @@ const set: Run = async (api, options, context) => {
   return twinOutput(await api.call('PATCH', `/twins/${inPath(deviceId)}`, Buffer.from(body)))
 }
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla device create boiler', 'print the connection string for an SDK of IoT Hub'],
     ['ottla device ca > ca.pem', 'what the device has to trust'],

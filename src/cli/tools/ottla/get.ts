@@ -6,13 +6,13 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { TIME_FORMS, timeOf } from '../moments.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { FailureWithCode, NO_SUCH_KEY } from './exit-codes.ts'
 import { recordOutput, recordOutputOptions } from './record-output.ts'
 
 const OF_HISTORY = ['from', 'newest-first', 'number']
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla get accounts alice', 'the value of its latest record'],
     ["ottla get accounts alice -f '%o\\n'", 'the offset to expect next'],

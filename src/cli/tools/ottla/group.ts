@@ -18,10 +18,10 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type Noun, oneOf } from './command.ts'
+import { type ClientCommand, oneOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla group describe billing', 'members, assigned partitions and lag'],
     ['ottla group seek billing --to start', 'read everything again'],

@@ -7,7 +7,7 @@ import { explain } from '../../failure.ts'
 import { type Imported, importCluster } from '../../import/import-cluster.ts'
 import { ImportError } from '../../import/import-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import type { Output } from './output.ts'
 
 const DEFAULT_DIRECTORY = './data'
@@ -15,7 +15,7 @@ const DEFAULT_DIRECTORY = './data'
 const SERVED_NODE_ID = 1
 const SILENCE_MS = 10_000
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla import /var/lib/kafka/data --data-dir /var/lib/ottla', ''],
     ['ottla import /mnt/broker-1 /mnt/broker-2 /mnt/broker-3', 'a whole cluster into one node'],

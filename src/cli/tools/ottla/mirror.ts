@@ -4,7 +4,7 @@ import { ask } from '../mirror/ask.ts'
 import { sourceProperties } from '../mirror/source-properties.ts'
 import { stopMirror } from '../mirror/stop.ts'
 import { listView, mirrorView } from '../mirror/views.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { all, done } from './output.ts'
 
 const topicOption = { short: 't', argument: 'TOPIC,…', aliases: ['topics'] } as const
@@ -29,7 +29,7 @@ const createOptions = {
   replace: { doc: 'give a running mirror of this name these options, such as a new password' },
 } as const satisfies OptionTable
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla mirror create old --source kafka:9092', 'all topics, also later ones'],
     ['ottla mirror create old orders -s kafka:9093 --source-config kafka.properties', ''],

@@ -13,12 +13,12 @@ import { Progress } from '../input/progress.ts'
 import { Sender } from '../input/sender.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { CONFLICT, FailureWithCode } from './exit-codes.ts'
 import { done, type Output } from './output.ts'
 import { reasonOf } from './run-command.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['echo hello | ottla produce orders', 'one record per line'],
     ['ottla produce orders -k 42 -v hello -H source=shop', 'one record'],

@@ -8,7 +8,7 @@ import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Command, Noun } from './command.ts'
+import type { ClientCommand, Command } from './command.ts'
 import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
 import { done, type Output } from './output.ts'
 import { descriptionOutput, listOutput } from './query-output.ts'
@@ -36,7 +36,7 @@ const serviceOption: OptionTable = {
   },
 }
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla query create bursts -f bursts.sql', 'the cluster keeps it running'],
     ['ottla query describe bursts', 'state, watermark, lag and the last error'],

@@ -1,7 +1,7 @@
 import { alterQuota, describeQuotas, type QuotaEntityType } from '../../../client/quotas.ts'
 import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
-import { type Noun, pairsOf } from './command.ts'
+import { type ClientCommand, pairsOf } from './command.ts'
 import { done, table } from './output.ts'
 
 const ENTITY_OPTIONS = { user: 'user', client: 'client-id', ip: 'ip' } as const
@@ -16,7 +16,7 @@ const entityOptions = {
   ip: { argument: 'ADDRESS', doc: 'an IP address' },
 } as const satisfies OptionTable
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla quota set -u shop producer_byte_rate=1048576', 'one MiB per second'],
     ['ottla quota list', ''],

@@ -1,9 +1,9 @@
 import { replayed } from '../../../client/replay/replay.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { table } from './output.ts'
 import { readRecording } from './recording.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla run -- ottla replay failed-test.jsonl', 'against a new, empty broker'],
     ['ottla replay failed-test.jsonl -b localhost:9092', ''],

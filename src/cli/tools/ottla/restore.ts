@@ -24,13 +24,13 @@ import type { RestoreOptions } from '../../restore/restore-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import type { Output } from './output.ts'
 
 const SILENCE_MS = 2_000
 const MADE_FOR_PEOPLE = [RestoreError, ObjectStoreError, UnreadableObject]
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla restore s3://backups/prod --dry-run', 'what would be restored, and what is lacking'],
     ['ottla restore s3://backups/prod --data-dir trial --rehearse', 'while the cluster runs'],

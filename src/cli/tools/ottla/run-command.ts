@@ -11,7 +11,7 @@ import type { Style } from '../../style.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolContext, type ToolWorld } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type Command, connect, listedCommands, type Noun, optionsOf } from './command.ts'
+import { type ClientCommand, type Command, connect, listedCommands, optionsOf } from './command.ts'
 import { FailureWithCode } from './exit-codes.ts'
 
 /** The retry timeout is short, because a user waits. `-X default.api.timeout.ms=…` overrides it. */
@@ -26,7 +26,7 @@ const MISUSED = 2
  */
 export async function runCommand(
   row: CommandRow,
-  noun: Noun,
+  noun: ClientCommand,
   args: readonly string[],
   world: ToolWorld,
 ): Promise<number> {
@@ -131,7 +131,7 @@ export function reasonOf(error: unknown): string | undefined {
   return isForPeople ? error.message : undefined
 }
 
-function nounPage({ name, summary }: CommandRow, noun: Noun, style: Style): string {
+function nounPage({ name, summary }: CommandRow, noun: ClientCommand, style: Style): string {
   const rows = listedCommands(noun).map(
     ([verb, command]): Row => [`ottla ${name} ${verb} ${command.words}`.trimEnd(), command.summary],
   )
@@ -142,7 +142,12 @@ function nounPage({ name, summary }: CommandRow, noun: Noun, style: Style): stri
   return `${page}\n${style.dim(`ottla ${name} COMMAND --help lists its options.`)}\n`
 }
 
-function commandPage(full: string, command: Command, { examples }: Noun, style: Style): string {
+function commandPage(
+  full: string,
+  command: Command,
+  { examples }: ClientCommand,
+  style: Style,
+): string {
   const { summary, words } = command
   const own = examples.filter(([example]) => example.includes(full))
   return helpPage(style, full, summary, [

@@ -6,7 +6,7 @@ import { compareVersions, listSubjects, listVersions, showSchema } from '../sche
 import type { RegistryClient } from '../schemas/registry-client.ts'
 import { fileOptions } from '../schemas/schema-file.ts'
 import { registryOptions, withRegistry } from '../schemas/with-registry.ts'
-import type { Command, Noun } from './command.ts'
+import type { ClientCommand, Command } from './command.ts'
 import type { Output } from './output.ts'
 
 const deletedOption = { deleted: { doc: 'also what is deleted, but not for good' } } as const
@@ -40,7 +40,7 @@ function commandOf({ writes, use, ...facts }: SchemaCommand): Command {
   }
 }
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla schema register orders-value order.avsc', 'for the values of orders'],
     ['ottla schema check orders-value order.avsc', 'exit code 1 if it would be refused'],

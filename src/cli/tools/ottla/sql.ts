@@ -11,11 +11,11 @@ import { type Script, sqlFailure } from '../sql/failure.ts'
 import { schemasOfRegistry } from '../sql/registry-schemas.ts'
 import { runQuestions } from '../sql/run-questions.ts'
 import { readScript } from '../sql/script-input.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 
 const LEAST_BYTES = 32_000_000
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla sql', 'a prompt'],
     ['ottla sql "select sum(amount) from orders"', 'a topic is a table, a field a column'],

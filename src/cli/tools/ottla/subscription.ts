@@ -13,7 +13,7 @@ import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { TIME_FORMS, timeOf } from '../moments.ts'
-import type { Command, Noun } from './command.ts'
+import type { ClientCommand, Command } from './command.ts'
 import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
 import { done, type Output } from './output.ts'
 import { descriptionOutput, listOutput, redriveText } from './subscription-output.ts'
@@ -59,7 +59,7 @@ const createOptions: OptionTable = {
   secret: { argument: 'SECRET', doc: 'whsec_… for signatures (default: a new one, shown once)' },
 }
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla subscription create billing -t orders --url http://localhost:3000/hook', ''],
     ['ottla subscription describe billing', 'lag, dead letters and the last failure'],

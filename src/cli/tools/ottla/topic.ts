@@ -26,12 +26,12 @@ import { UsageError } from '../../usage-error.ts'
 import { TIME_FORMS, timeOf, withMilliseconds } from '../moments.ts'
 import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type Noun, pairsOf } from './command.ts'
+import { type ClientCommand, pairsOf } from './command.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 import { hintAtPartitioner } from './partitioner-hint.ts'
 import { analyze } from './topic-analyze.ts'
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla topic create orders -p 6 -c retention.ms=1d', ''],
     ['ottla topic describe orders', 'partitions, leaders, offsets, configuration'],

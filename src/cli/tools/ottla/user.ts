@@ -6,7 +6,7 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { linesOf } from '../lines.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { Noun } from './command.ts'
+import type { ClientCommand } from './command.ts'
 import { done, table } from './output.ts'
 
 const passwordOptions = {
@@ -24,7 +24,7 @@ const passwordOptions = {
 
 const MECHANISMS = ['SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
 
-export const command: Noun = {
+export const command: ClientCommand = {
   examples: [
     ['ottla user create shop -p secret', ''],
     ['ottla user create shop < password.txt', 'without showing the password in the process list'],

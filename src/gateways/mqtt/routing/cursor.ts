@@ -7,7 +7,7 @@ import type { Partition } from './partitions.ts'
 import { offsetIn, type Positions } from './positions.ts'
 import type { LogMessage, Subscribers } from './subscriptions.ts'
 
-export interface Entry {
+export interface CursorSubscription {
   readonly subscription: Subscription
   /** The subscription does not apply to messages before these positions. */
   readonly from: Positions | undefined
@@ -15,7 +15,7 @@ export interface Entry {
 
 export interface CursorListener {
   /** Offers a message. Returns false if there is no room; it comes again after `Cursor.wake`. */
-  take(message: LogMessage, entries: readonly Entry[]): boolean
+  take(message: LogMessage, entries: readonly CursorSubscription[]): boolean
   /** Called when the cursor has fallen behind the feed, or has advanced while it is behind. */
   moved(): void
   /** Called for offsets that were removed unread. Nobody knows how many of them matched. */
@@ -39,7 +39,7 @@ export class Cursor implements Reader {
   readonly #feed: Feed
   readonly #listener: CursorListener
   /** Each entry is kept in a list, so that a single match needs no new list for the listener. */
-  readonly #entries = new Map<Subscribers<Reader>, readonly [Entry]>()
+  readonly #entries = new Map<Subscribers<Reader>, readonly [CursorSubscription]>()
   /** The next offset to read in each partition in which the cursor is behind the feed. */
   #behind: Map<Partition, number> | undefined
   /** The cursor's start if that is ahead of the feed, as another node may have read further. */
@@ -76,7 +76,7 @@ export class Cursor implements Reader {
     this.wake()
   }
 
-  set(filter: string, entry: Entry): void {
+  set(filter: string, entry: CursorSubscription): void {
     const subscribers = this.#feed.subscriptions.add(filter, this)
     this.#entries.set(subscribers, [entry])
     this.#marks = undefined
@@ -141,7 +141,7 @@ export class Cursor implements Reader {
   }
 
   #take(message: LogMessage, matches: readonly Subscribers<Reader>[]): boolean {
-    let entries: readonly Entry[] | undefined
+    let entries: readonly CursorSubscription[] | undefined
     for (const subscribers of matches) {
       const own = this.#entries.get(subscribers)
       if (own !== undefined) entries = entries === undefined ? own : entries.concat(own)

@@ -5,7 +5,7 @@ import { firstWhere } from './first-where.ts'
 import { Follower } from './follower.ts'
 import { Pages } from './pages.ts'
 import type { Partition, Partitions } from './partitions.ts'
-import { offsetIn, type Place, type Positions } from './positions.ts'
+import { type LogPosition, offsetIn, type Positions } from './positions.ts'
 import { LogMessage, Subscriptions } from './subscriptions.ts'
 import { Turns } from './turns.ts'
 
@@ -90,7 +90,10 @@ export class Feed {
    * Returns the message at a place, or null if the log has lost it. Returns undefined if it must be
    * loaded first, and then calls `wake` when it is time to ask again.
    */
-  messageAt([topicId, index, offset]: Place, wake: () => void): LogMessage | null | undefined {
+  messageAt(
+    [topicId, index, offset]: LogPosition,
+    wake: () => void,
+  ): LogMessage | null | undefined {
     const partition = this.partitions.find(topicId, index)
     if (partition === undefined) return null
     const messages = this.pages.get(partition, offset, wake)?.messages

@@ -8,7 +8,7 @@ import { OffsetTime, offsetsOfLeader } from '../../../client/offsets.ts'
 import { createAndAwait } from '../../../client/topic-existence.ts'
 import { type Position, partitionKey } from '../../../client/topic-partition.ts'
 import type { TopicToCreate } from '../../../client/topics.ts'
-import type { PartitionId, Place, Positions } from './positions.ts'
+import type { LogPosition, PartitionId, Positions } from './positions.ts'
 
 export interface Partition extends PartitionId {
   readonly topic: string
@@ -57,7 +57,7 @@ export class Partitions {
   }
 
   /** Describes a place for a log line. A deleted topic is named by its id. */
-  describe([topicId, partition, offset]: Place): Position {
+  describe([topicId, partition, offset]: LogPosition): Position {
     return { topic: this.find(topicId, partition)?.topic ?? topicId, partition, offset }
   }
 

@@ -7,7 +7,7 @@ export interface PartitionId {
 }
 
 /** The position of one record in the log. */
-export type Place = readonly [topicId: string, partition: number, offset: number]
+export type LogPosition = readonly [topicId: string, partition: number, offset: number]
 
 /** An offset for each partition of the routed topics. A missing topic has no offsets. */
 export type Positions = readonly {

@@ -1,6 +1,6 @@
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Partition } from './partitions.ts'
-import type { Place } from './positions.ts'
+import type { LogPosition } from './positions.ts'
 import { RecordMessage } from './records.ts'
 import { TopicTree } from './topic-tree.ts'
 
@@ -23,7 +23,7 @@ export class LogMessage<Reader = unknown> extends RecordMessage {
     this.source = source
   }
 
-  get place(): Place {
+  get place(): LogPosition {
     return [this.source.topicId, this.source.partition, this.record.offset]
   }
 }

@@ -1,7 +1,7 @@
 import { loggable } from '../../../base/loggable.ts'
 import type { Clock } from '../../../env/env.ts'
 import type { Feed } from '../routing/feed.ts'
-import { type Place, type Positions, withNewRoutes } from '../routing/positions.ts'
+import { type LogPosition, type Positions, withNewRoutes } from '../routing/positions.ts'
 import { type Checkpoints, KeyWriter } from './key-writer.ts'
 import { type GroupRecord, LANES, type Lane, type Pending, placeKey, spread } from './lanes.ts'
 import type { Losses } from './losses.ts'
@@ -108,13 +108,13 @@ export class Group implements DispatcherOwner {
     })
   }
 
-  lose(count: number, place: Place): void {
+  lose(count: number, place: LogPosition): void {
     const { losses, feed } = this.#context
     const filter = loggable(this.filter)
     losses.add('removed', count, { filter, ...feed.partitions.describe(place) })
   }
 
-  staysWith(place: Place, [name, id]: NonNullable<Pending['to']>): boolean {
+  staysWith(place: LogPosition, [name, id]: NonNullable<Pending['to']>): boolean {
     const session = this.#context.table.ownRecordOf(name)
     // A message may have been sent to an ended session, and is not sent again (MQTT-4.8.2-5).
     if (session?.id !== id || session.expirySeconds === 0) return true

@@ -1,4 +1,4 @@
-import type { Place, Positions } from '../routing/positions.ts'
+import type { LogPosition, Positions } from '../routing/positions.ts'
 
 /**
  * A shared subscription is split into lanes: a record's lane is its offset modulo this number. It
@@ -14,7 +14,7 @@ export interface Lane {
 
 /** A message that was handed out for a shared subscription, and is not acknowledged yet. */
 export interface Pending {
-  readonly place: Place
+  readonly place: LogPosition
   readonly run?: string | undefined
   /** With QoS 2, the name and the id of the session to which the message is promised. */
   readonly to?: readonly [name: string, id: string] | undefined
@@ -28,7 +28,7 @@ export interface GroupRecord {
   readonly pending: readonly Pending[]
 }
 
-export function placeKey(place: Place): string {
+export function placeKey(place: LogPosition): string {
   return place.join('/')
 }
 

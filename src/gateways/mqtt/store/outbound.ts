@@ -2,7 +2,7 @@ import { NameMap } from '../../../base/name-map.ts'
 import { isShared } from '../model/filters.ts'
 import { Reason } from '../model/reasons.ts'
 import type { QoS, Subscription } from '../model/sessions.ts'
-import { Cursor, type CursorListener, type Entry } from '../routing/cursor.ts'
+import { Cursor, type CursorListener, type CursorSubscription } from '../routing/cursor.ts'
 import type { Partition } from '../routing/partitions.ts'
 import {
   hasReached,
@@ -44,7 +44,7 @@ interface RetainedScan {
 export class Outbound implements CursorListener, Member {
   readonly outbox: Outbox
   readonly #session: ConnectedSession
-  readonly #entries = new NameMap<Entry>()
+  readonly #entries = new NameMap<CursorSubscription>()
   #cursor: Cursor | undefined
   #shared: NameMap<true> | undefined
   #scans: NameMap<RetainedScan> | undefined
@@ -162,7 +162,7 @@ export class Outbound implements CursorListener, Member {
     }
   }
 
-  take(message: LogMessage, entries: readonly Entry[]): boolean {
+  take(message: LogMessage, entries: readonly CursorSubscription[]): boolean {
     const { source, record } = message
     let qos: QoS | undefined
     let retain = false

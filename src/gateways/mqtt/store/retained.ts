@@ -31,7 +31,7 @@ const MAX_EARLY = 1_000
 const MAX_EARLY_BYTES = 32 * 1024 * 1024
 const SWEEP_MS = 10_000
 
-interface Early {
+interface PendingRetained {
   readonly message: RecordMessage
   readonly levels: readonly string[]
   readonly atMs: number
@@ -58,7 +58,7 @@ export class Retained {
   readonly #tree = new TopicTree<Copy>()
   readonly #expiring = new Set<Copy>()
   readonly #tombstones = new RecentValues<Copy>(Number.POSITIVE_INFINITY, MAX_TOMBSTONE_BYTES)
-  readonly #early = new Map<string, Early>()
+  readonly #early = new Map<string, PendingRetained>()
   /** The bytes that are reserved for messages on their way to the state topic. */
   #reservedBytes = 0
   #sweptMs = Number.NEGATIVE_INFINITY
@@ -145,7 +145,7 @@ export class Retained {
   /** Notes a message that is in the log, and will be in the state topic soon. */
   seen(message: RecordMessage): void {
     const known = [this.latest(message.topic), this.#early.get(message.topic)]
-    const isKnown = ({ message: other }: Copy | Early) =>
+    const isKnown = ({ message: other }: Copy | PendingRetained) =>
       isSame(other, message) || isAfter(other, message)
     if (known.some((each) => each && isKnown(each))) return
     if (this.#newerThan(message) || this.isStaleWill(message)) return

@@ -1,5 +1,5 @@
 import { FOR_EVER, type Message, type Subscription, type Will } from '../model/sessions.ts'
-import type { Place, Positions } from '../routing/positions.ts'
+import type { LogPosition, Positions } from '../routing/positions.ts'
 
 /** Names the connection that has a session, and its gateway. Connection 0 is the gateway itself. */
 export interface Holder {
@@ -49,7 +49,7 @@ export interface StoredInFlight {
   readonly number?: number | undefined
   readonly packetId: number
   readonly qos: 0 | 1 | 2
-  readonly source: Place | RetainedSource
+  readonly source: LogPosition | RetainedSource
   readonly retain: boolean
   readonly subscriptionIds: readonly number[]
   /** True once the client's PUBREC has arrived. */
@@ -57,7 +57,7 @@ export interface StoredInFlight {
 }
 
 /** A message of QoS 2 that the session has taken from a shared subscription. */
-export type Taken = readonly [filter: string, place: Place]
+export type Taken = readonly [filter: string, place: LogPosition]
 
 export interface OutboundRecord {
   readonly subscriptions: readonly StoredSubscription[]

@@ -3,7 +3,7 @@ import { partsOfFilter } from '../model/filters.ts'
 import { Cursor, type CursorListener } from '../routing/cursor.ts'
 import type { Feed } from '../routing/feed.ts'
 import type { Partition } from '../routing/partitions.ts'
-import { laterOf, offsetIn, type Place, type Positions } from '../routing/positions.ts'
+import { type LogPosition, laterOf, offsetIn, type Positions } from '../routing/positions.ts'
 import type { RecordMessage } from '../routing/records.ts'
 import type { LogMessage } from '../routing/subscriptions.ts'
 import { LANES, type Pending, placeKey } from './lanes.ts'
@@ -24,10 +24,10 @@ export interface DispatcherOwner {
   readonly filter: string
   touch(): void
   /** Reports that `count` records from this place on were removed before their delivery. */
-  lose(count: number, place: Place): void
+  lose(count: number, place: LogPosition): void
   save(done: () => void): void
   /** Whether a message that was promised to this session must not go to another. */
-  staysWith(place: Place, to: NonNullable<Pending['to']>): boolean
+  staysWith(place: LogPosition, to: NonNullable<Pending['to']>): boolean
 }
 
 /** So many messages may be unsettled on a node. Each member may have an equal part of them. */
@@ -35,13 +35,13 @@ const MAX_PENDING = 2_000
 
 /** A message of a shared subscription that a member has, or should get. */
 export class SharedMessage {
-  readonly place: Place
+  readonly place: LogPosition
   to: Pending['to']
   /** The load of the member that has the message. */
   load: MemberLoad | undefined
   readonly #dispatcher: SharedDispatcher
 
-  constructor(dispatcher: SharedDispatcher, place: Place) {
+  constructor(dispatcher: SharedDispatcher, place: LogPosition) {
     this.#dispatcher = dispatcher
     this.place = place
   }

@@ -3,8 +3,8 @@ import type {
   Config,
   ConfigKey,
   Location,
-  Place,
   PluginDefinition,
+  PluginUse,
   Problem,
   WithoutEffect,
 } from '../plugins/definition.ts'
@@ -176,7 +176,7 @@ export const CONVERTERS: readonly ConverterDefinition[] = [
   },
 ]
 
-function registryKeysWithoutEffect(config: Config, { isSink, prefix }: Place): WithoutEffect[] {
+function registryKeysWithoutEffect(config: Config, { isSink, prefix }: PluginUse): WithoutEffect[] {
   const logins = ['basic.auth.user.info', 'schema.registry.basic.auth.user.info'] as const
   const [own, other] = prefix.startsWith('key.') ? ['key', 'value'] : ['value', 'key']
   const registers = config['auto.register.schemas'] !== 'false'

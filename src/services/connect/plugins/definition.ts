@@ -50,10 +50,10 @@ export interface PluginDefinition {
   /** Checks rules that `keys` cannot express. The config has valid values and defaults. */
   check?(config: Config): readonly Problem[]
   /** A key that has no effect gets a warning in the status, unless it has its default value. */
-  withoutEffect?(config: Config, place: Place): readonly WithoutEffect[]
+  withoutEffect?(config: Config, place: PluginUse): readonly WithoutEffect[]
 }
 
-export interface Place {
+export interface PluginUse {
   readonly isSink: boolean
   /** The prefix of the plugin's keys, such as `key.converter.`. */
   readonly prefix: string

@@ -14,7 +14,7 @@ import { OFFSETS_TOPIC } from './names.ts'
  */
 export type Kind = 'offset' | 'history' | 'input' | 'state' | 'topic'
 
-export interface Entry {
+export interface OffsetTopicEntry {
   readonly kind: Kind
   readonly id: JsonObject
   /** The value null removes the entry. */
@@ -42,12 +42,12 @@ export class Entries {
     return text === undefined ? undefined : this.#valueOf(text)
   }
 
-  all(kind: Kind): (Entry & { readonly value: JsonObject })[] {
+  all(kind: Kind): (OffsetTopicEntry & { readonly value: JsonObject })[] {
     return this.#ids(kind).map(([id, text]) => ({ kind, id, value: this.#valueOf(text) }))
   }
 
   /** Returns entries that remove all stored entries of these kinds, also unreadable ones. */
-  removals(kinds: readonly Kind[] = KINDS): Entry[] {
+  removals(kinds: readonly Kind[] = KINDS): OffsetTopicEntry[] {
     return kinds.flatMap((kind) => this.#ids(kind).map(([id]) => ({ kind, id, value: null })))
   }
 
@@ -56,7 +56,7 @@ export class Entries {
     else this.#stored.set(String(key), value.toString())
   }
 
-  recordOf({ kind, id, value }: Entry): RecordToSend {
+  recordOf({ kind, id, value }: OffsetTopicEntry): RecordToSend {
     return {
       topic: OFFSETS_TOPIC,
       partition: 0,

@@ -10,7 +10,7 @@ import { HttpError } from '../../../http/http-error.ts'
 import { TOPIC_NAME } from '../plugins/names.ts'
 import type { SourceOffset } from '../plugins/task.ts'
 import type { ConnectorDescription } from './description.ts'
-import type { Entry } from './entries.ts'
+import type { OffsetTopicEntry } from './entries.ts'
 import { groupOf } from './names.ts'
 import { readEntriesIfAny } from './read-entries.ts'
 import { Writer } from './writer.ts'
@@ -59,7 +59,7 @@ export async function alterOffsets(
     throw new HttpError(400, `A source's offsets have at most ${MAX_SOURCE_CHARACTERS} characters`)
   }
   const entries = changes.map(
-    ({ partition, offset }): Entry => ({ kind: 'offset', id: partition, value: offset }),
+    ({ partition, offset }): OffsetTopicEntry => ({ kind: 'offset', id: partition, value: offset }),
   )
   await (await Writer.takeOver(client, name)).commit({ entries })
 }
@@ -96,7 +96,11 @@ async function alterGroup(client: KafkaClient, name: string, changes: readonly S
   for (const { refusal } of results) if (refusal !== undefined) throw refusal
   // Without these entries, the next run takes the group's offsets over those in the target.
   const entries = changes.map(
-    ({ topic, partition }): Entry => ({ kind: 'input', id: { topic, partition }, value: null }),
+    ({ topic, partition }): OffsetTopicEntry => ({
+      kind: 'input',
+      id: { topic, partition },
+      value: null,
+    }),
   )
   await writer.commit({ entries })
 }

@@ -9,13 +9,13 @@ import {
 } from '../../../client/transactional-producer.ts'
 import { MIB, MINUTE_MS } from '../../../config/keys/row.ts'
 import { ensureStateTopic } from '../../state/topics.ts'
-import type { Entries, Entry } from './entries.ts'
+import type { Entries, OffsetTopicEntry } from './entries.ts'
 import { groupOf, OFFSETS_TOPIC, transactionalIdOf } from './names.ts'
 import { readEntries } from './read-entries.ts'
 
 /** What a transaction stores besides the records of a source. */
 export interface Commit {
-  readonly entries?: readonly Entry[]
+  readonly entries?: readonly OffsetTopicEntry[]
   /** The offsets to commit to the connector's group. */
   readonly offsets?: readonly OffsetToCommit[]
 }

@@ -4,11 +4,11 @@ import type { ClusterData, SessionData } from '../data.ts'
 import { MayWrite } from './dialog.tsx'
 import { type Loaded, useView } from './loading.ts'
 import { Notices } from './notices.tsx'
-import { type Place, placeOf, usePlace } from './place.ts'
+import { type PageAddress, placeOf, usePlace } from './place.ts'
 import { Session } from './service.tsx'
 import { formatCount } from './words.ts'
 
-type Page = FunctionComponent<Place>
+type Page = FunctionComponent<PageAddress>
 
 const FIRST_PAGE = 'overview'
 const SESSION_MS = 30_000

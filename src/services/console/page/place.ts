@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks'
 
 /** The address behind the hash: `#/topics/orders?search=a` has the parts `topics` and `orders`. */
-export interface Place {
+export interface PageAddress {
   readonly parts: readonly string[]
   readonly query: URLSearchParams
 }
 
-export function usePlace(): Place {
+export function usePlace(): PageAddress {
   const [hash, setHash] = useState(location.hash)
   useEffect(() => {
     const changed = () => setHash(location.hash)

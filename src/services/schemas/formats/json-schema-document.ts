@@ -20,11 +20,11 @@ export interface Resource {
   readonly draft: Draft
   /** The resource of the whole document, or undefined if this is that resource. */
   readonly top: Resource | undefined
-  readonly anchors: Map<string, Place>
+  readonly anchors: Map<string, SchemaLocation>
 }
 
 /** A schema and the resource that it is in. `at` is a JSON pointer, for messages. */
-export interface Place {
+export interface SchemaLocation {
   readonly json: ExactJson
   readonly at: string
   readonly resource: Resource
@@ -65,14 +65,14 @@ export function pointer(at: string, key: string | number): string {
 
 /** A schema and those that it refers to. Finds what references lead to, and fetches nothing. */
 export class Documents {
-  readonly root: Place
+  readonly root: SchemaLocation
   readonly #byUri = new Map<string, Resource>()
   /** The referenced documents, by the names under which they are registered. */
   readonly #byName = new Map<string, Resource>()
   readonly #byFileName = new Map<string, Resource>()
   readonly #inner = new Map<ExactJson, Resource>()
   /** The places of the dynamic anchors by name. A `$recursiveAnchor` has the empty name. */
-  readonly #dynamicAnchors = new Map<string, Place[]>()
+  readonly #dynamicAnchors = new Map<string, SchemaLocation[]>()
 
   constructor(root: ExactJson, others: ReadonlyMap<string, ExactJson>, draft: Draft) {
     const main = this.#add(root, DEFAULT_BASE, '#', draft)
@@ -90,12 +90,12 @@ export class Documents {
   }
 
   /** Returns the place of a subschema of `outer`, which may be a resource of its own. */
-  inside(outer: Place, json: ExactJson, at: string): Place {
+  inside(outer: SchemaLocation, json: ExactJson, at: string): SchemaLocation {
     return { json, at, resource: this.#inner.get(json) ?? outer.resource }
   }
 
   /** The target of a `$ref`. If it is in a document on another site, its address. */
-  find(reference: string, { resource: from }: Place): Place | string | undefined {
+  find(reference: string, { resource: from }: SchemaLocation): SchemaLocation | string | undefined {
     const [address, fragment] = split(reference)
     const resource = address === '' ? from : this.#resource(address, from)
     if (resource === undefined) return /^[a-z][\w+.-]*:/i.test(address) ? reference : undefined
@@ -110,7 +110,7 @@ export class Documents {
    * Returns the possible targets of a `$dynamicRef` or `$recursiveRef`. `target` is that of a plain
    * `$ref`. The outermost resource with the anchor wins, and validation always begins at the root.
    */
-  dynamicTargets(reference: string, target: Place): readonly Place[] {
+  dynamicTargets(reference: string, target: SchemaLocation): readonly SchemaLocation[] {
     const all = this.#dynamicAnchors.get(split(reference)[1]) ?? []
     if (!all.some(({ json }) => json === target.json)) return [target]
     const outermost = all.find(({ resource }) => resource === this.root.resource)
@@ -126,7 +126,7 @@ export class Documents {
     )
   }
 
-  #inResource(resource: Resource, fragment: string): Place | undefined {
+  #inResource(resource: Resource, fragment: string): SchemaLocation | undefined {
     if (fragment !== '' && !fragment.startsWith('/')) return resource.anchors.get(fragment)
     const keys = fragment
       .split('/')
@@ -140,7 +140,7 @@ export class Documents {
     )
   }
 
-  #follow(resource: Resource, keys: readonly string[]): Place | undefined {
+  #follow(resource: Resource, keys: readonly string[]): SchemaLocation | undefined {
     let place = wholeOf(resource)
     for (const key of keys) {
       const { json, at } = place
@@ -213,7 +213,7 @@ export class Documents {
   }
 }
 
-function wholeOf(resource: Resource): Place {
+function wholeOf(resource: Resource): SchemaLocation {
   return { json: resource.json, at: resource.at, resource }
 }
 

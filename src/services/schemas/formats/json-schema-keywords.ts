@@ -19,7 +19,7 @@ import {
   TYPE,
   valueKey,
 } from './json-schema-constraints.ts'
-import { ANY_DRAFT, type Draft, type Place, pointer } from './json-schema-document.ts'
+import { ANY_DRAFT, type Draft, pointer, type SchemaLocation } from './json-schema-document.ts'
 
 export interface Context {
   /** Returns the parsed subschema for `json`, whose JSON pointer is `at`. */
@@ -74,7 +74,12 @@ export class Keywords {
   readonly #context: Context
   readonly #read = new Set<string>()
 
-  constructor(json: ExactObject, { at, resource }: Place, schema: Schema, context: Context) {
+  constructor(
+    json: ExactObject,
+    { at, resource }: SchemaLocation,
+    schema: Schema,
+    context: Context,
+  ) {
     this.#json = json
     this.#at = at
     this.#draft = resource.draft

@@ -1,7 +1,7 @@
 import { type ExactJson, exactText, excerpt, isExactObject } from '../../../base/json/exact-json.ts'
 import { InvalidSchema } from './format.ts'
 import { ALL_TYPES, ANYTHING, type Demand, type Schema } from './json-schema-constraints.ts'
-import type { Documents, Place } from './json-schema-document.ts'
+import type { Documents, SchemaLocation } from './json-schema-document.ts'
 import { type Context, Keywords } from './json-schema-keywords.ts'
 
 /** Dynamic references are limited, since each looks at all anchors of its name. */
@@ -33,7 +33,7 @@ class Parser {
   readonly #documents: Documents
   readonly #options: Options
   /** The schemas found so far. The map grows as it is walked, so references need no recursion. */
-  readonly #found = new Map<ExactJson, readonly [Place, Schema]>()
+  readonly #found = new Map<ExactJson, readonly [SchemaLocation, Schema]>()
   #missing: string | undefined
   #dependsOnDraft = false
   #dynamicReferences = 0
@@ -52,7 +52,7 @@ class Parser {
     return { schema, missing: this.#missing, dependsOnDraft: this.#dependsOnDraft }
   }
 
-  #contextOf(place: Place): Context {
+  #contextOf(place: SchemaLocation): Context {
     return {
       schemaAt: (json, at) => this.#schemaAt(this.#documents.inside(place, json, at)),
       refuse: (message) => this.#refuse(place, message),
@@ -64,7 +64,7 @@ class Parser {
     }
   }
 
-  #schemaAt(place: Place): Schema {
+  #schemaAt(place: SchemaLocation): Schema {
     const { json, at } = place
     if (json === true) return ANYTHING
     const source = { about: ALL_TYPES, at, keyword: 'type' }
@@ -81,7 +81,7 @@ class Parser {
     return schema
   }
 
-  #reference(keyword: string, reference: string, from: Place): Demand {
+  #reference(keyword: string, reference: string, from: SchemaLocation): Demand {
     const target = this.#documents.find(reference, from)
     if (target === undefined) this.#missing ??= reference
     if (typeof target !== 'object') {
@@ -103,7 +103,7 @@ class Parser {
   }
 
   /** Throws, unless parsing is lenient or the fault is in a referenced schema, accepted earlier. */
-  #refuse({ resource }: Place, message: string): void {
+  #refuse({ resource }: SchemaLocation, message: string): void {
     const isOwn = (resource.top ?? resource) === this.#documents.root.resource
     if (isOwn && !this.#options.isLenient) throw new InvalidSchema(message)
   }

@@ -2,7 +2,7 @@ import { errorText } from '../../../base/error-text.ts'
 import { isObject, parsedJson } from '../../../base/json/json.ts'
 
 /** A position in SQL. The line and the column count from 1, the column in characters. */
-export interface Place {
+export interface TextPosition {
   readonly line: number
   readonly column: number
 }
@@ -15,7 +15,7 @@ export class SqlError extends Error {
   readonly line: number | undefined
   readonly column: number | undefined
 
-  constructor(reason: string, place?: Place, options?: ErrorOptions) {
+  constructor(reason: string, place?: TextPosition, options?: ErrorOptions) {
     super(place ? `line ${place.line}, column ${place.column}: ${reason}` : reason, options)
     this.reason = reason
     this.line = place?.line
@@ -26,7 +26,7 @@ export class SqlError extends Error {
 export const OUT_OF_MEMORY = 'the statement needs more memory than it may have'
 
 /** Returns the line and the column of the index `at`. */
-export function placeIn(text: string, at: number): Place {
+export function placeIn(text: string, at: number): TextPosition {
   const lines = text.slice(0, at).split(/\r\n?|\n/)
   return { line: lines.length, column: [...(lines.at(-1) ?? '')].length + 1 }
 }

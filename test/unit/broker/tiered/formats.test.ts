@@ -11,10 +11,10 @@ import { expiredUpTo, fold, splitAt } from '../../../../src/broker/tiered/entry-
 import {
   decodeManifest,
   decodePage,
-  type Entry,
   encodeManifest,
   encodePage,
   type Manifest,
+  type ManifestEntry,
 } from '../../../../src/broker/tiered/manifest.ts'
 import { UnreadableObject } from '../../../../src/broker/tiered/owner.ts'
 import {
@@ -25,7 +25,7 @@ import {
 const sample = (name: string) => readFileSync(new URL(`samples/${name}`, import.meta.url))
 
 /** The segment with the offsets from `10 * at` on. */
-function segment(at: number): Entry {
+function segment(at: number): ManifestEntry {
   const times = { maxTimestampMs: 1_000 + at, newestMs: 1_000 + at }
   const offsets = { baseOffset: 10 * at, endOffset: 10 * at + 10 }
   const id = '3-0123456789abcdef'
@@ -105,15 +105,15 @@ describe('a manifest', () => {
   })
 
   it('stays small with 10,000 segments, and few pages lead to any of them', async () => {
-    const pages = new Map<string, readonly Entry[]>()
+    const pages = new Map<string, readonly ManifestEntry[]>()
     let reads = 0
-    const read = async ({ id }: Entry) => {
+    const read = async ({ id }: ManifestEntry) => {
       reads++
       return pages.get(id)!
     }
-    const write = async (content: readonly Entry[]) =>
+    const write = async (content: readonly ManifestEntry[]) =>
       `${pages.set(`${pages.size}`, content).size - 1}`
-    let roots: readonly Entry[] = []
+    let roots: readonly ManifestEntry[] = []
     let longest = 0
     for (let at = 0; at < 10_000; at++) {
       roots = await fold([...roots, segment(at)], write)
@@ -121,7 +121,8 @@ describe('a manifest', () => {
     }
     expect(longest).toBeLessThan(140)
     const { before, after } = await splitAt(roots, 12_345, read)
-    const count = (some: readonly Entry[]) => some.reduce((sum, it) => sum + it.segmentCount, 0)
+    const count = (some: readonly ManifestEntry[]) =>
+      some.reduce((sum, it) => sum + it.segmentCount, 0)
     expect([count(before), count(after), after[0]]).toEqual([1_234, 8_766, segment(1_234)])
     const byTime = await expiredUpTo(roots, { beforeMs: 6_000, surplusBytes: -1 }, read)
     const bySize = await expiredUpTo(roots, { beforeMs: 0, surplusBytes: 700 * 77 + 699 }, read)

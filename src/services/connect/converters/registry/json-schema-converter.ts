@@ -11,7 +11,7 @@ import type { Logger } from '../../../../env/env.ts'
 import {
   Documents,
   declaredDraft,
-  type Place,
+  type SchemaLocation,
 } from '../../../schemas/formats/json-schema-document.ts'
 import { JsonScanner } from '../../data/json-scanner.ts'
 import { schemalessText } from '../../data/json-text.ts'
@@ -75,7 +75,7 @@ class Translation {
     this.#documents = documents
   }
 
-  schema(place: Place): Schema {
+  schema(place: SchemaLocation): Schema {
     this.#count()
     const { json } = place
     if (!isExactObject(json) || this.#outer.has(json)) return ANYTHING

@@ -5,11 +5,11 @@ import type { SinkContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { execute, queriesOf } from './execute.ts'
 import { classifyError, Refusal } from './refusals.ts'
-import { changesOf, type Entry, isMismatch, type RowMismatch } from './translator.ts'
+import { changesOf, isMismatch, type RowMismatch, type TranslatedRecord } from './translator.ts'
 
 export interface Bisected {
   /** The entries that were written or skipped. */
-  readonly done: readonly Entry[]
+  readonly done: readonly TranslatedRecord[]
   readonly unmatched: number
   /** The error of a record that fails the task, and the unwritten records from that one on. */
   readonly stop?: { readonly error: unknown; readonly left: readonly SinkRecord[] }
@@ -25,10 +25,10 @@ const CHECK = 'set constraints all immediate; set constraints all deferred'
 export async function bisect(
   context: Pick<SinkContext, 'reject'>,
   connection: Connection,
-  entries: readonly Entry[],
+  entries: readonly TranslatedRecord[],
   maxRows: number,
 ): Promise<Bisected> {
-  const done: Entry[] = []
+  const done: TranslatedRecord[] = []
   const rejections: Promise<PromiseSettledResult<void>[]>[] = []
   let unmatched = 0
   let size = entries.length
@@ -66,8 +66,12 @@ export async function bisect(
 }
 
 /** Returns up to `size` entries, and stops before a record that is known not to fit. */
-function partOf(entries: readonly Entry[], from: number, size: number): Entry[] {
-  const part: Entry[] = []
+function partOf(
+  entries: readonly TranslatedRecord[],
+  from: number,
+  size: number,
+): TranslatedRecord[] {
+  const part: TranslatedRecord[] = []
   for (
     let entry = entries[from];
     entry && part.length < size;
@@ -81,7 +85,7 @@ function partOf(entries: readonly Entry[], from: number, size: number): Entry[] 
 
 async function attempt(
   connection: Connection,
-  part: readonly Entry[],
+  part: readonly TranslatedRecord[],
   maxRows: number,
 ): Promise<number | Refusal> {
   const [written, checked] = await Promise.allSettled([
@@ -101,7 +105,7 @@ async function attempt(
   return error
 }
 
-function errorOf(entry: Entry, refusal: Refusal | undefined): DataError {
+function errorOf(entry: TranslatedRecord, refusal: Refusal | undefined): DataError {
   const { table, reason }: Omit<RowMismatch, 'kind'> = isMismatch(entry.outcome)
     ? entry.outcome
     : { table: changesOf([entry])[0]?.table.sql, reason: refusal?.message ?? '' }

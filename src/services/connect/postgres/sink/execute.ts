@@ -2,9 +2,9 @@ import type { Connection } from '../connection.ts'
 import { plan } from './plan.ts'
 import { type Query, queryOf } from './queries.ts'
 import { classifyError, rowIsMissing } from './refusals.ts'
-import { changesOf, type Entry } from './translator.ts'
+import { changesOf, type TranslatedRecord } from './translator.ts'
 
-export function queriesOf(entries: readonly Entry[], maxRows: number): Query[] {
+export function queriesOf(entries: readonly TranslatedRecord[], maxRows: number): Query[] {
   return plan(changesOf(entries), maxRows).map(queryOf)
 }
 

@@ -6,7 +6,7 @@ import type { Options } from './options.ts'
 import { type Change, MissingColumn, type TargetTable } from './target.ts'
 import type { TargetTables } from './targets.ts'
 
-export interface Entry {
+export interface TranslatedRecord {
   readonly record: SinkRecord
   readonly outcome: Change | RowMismatch | Skipped
 }
@@ -18,11 +18,11 @@ export interface RowMismatch {
   readonly reason: string
 }
 
-export function isMismatch(outcome: Entry['outcome']): outcome is RowMismatch {
+export function isMismatch(outcome: TranslatedRecord['outcome']): outcome is RowMismatch {
   return typeof outcome !== 'string' && outcome.kind === 'mismatch'
 }
 
-export function changesOf(entries: readonly Entry[]): Change[] {
+export function changesOf(entries: readonly TranslatedRecord[]): Change[] {
   const changes: Change[] = []
   for (const { outcome } of entries) {
     if (typeof outcome !== 'string' && outcome.kind !== 'mismatch') changes.push(outcome)
@@ -40,9 +40,9 @@ export class Translator {
   }
 
   /** Translates without a query. Returns undefined unless all records fit the cached tables. */
-  withKnownTables({ records, newKeys }: Ordered): Entry[] | undefined {
+  withKnownTables({ records, newKeys }: Ordered): TranslatedRecord[] | undefined {
     if (this.#targets.areStale) return undefined
-    const entries: Entry[] = []
+    const entries: TranslatedRecord[] = []
     try {
       for (const record of records) {
         const event = eventOf(record, this.#options)
@@ -63,16 +63,16 @@ export class Translator {
   }
 
   /** Translates after reading the tables anew, and creates or extends them as needed. */
-  async withCurrentTables(ordered: Ordered): Promise<Entry[]> {
+  async withCurrentTables(ordered: Ordered): Promise<TranslatedRecord[]> {
     this.#targets.forget()
-    const entries: Entry[] = []
+    const entries: TranslatedRecord[] = []
     for (const record of ordered.records) {
       entries.push({ record, outcome: await this.#outcomeOf(record, ordered) })
     }
     return entries
   }
 
-  async #outcomeOf(record: SinkRecord, { newKeys }: Ordered): Promise<Entry['outcome']> {
+  async #outcomeOf(record: SinkRecord, { newKeys }: Ordered): Promise<TranslatedRecord['outcome']> {
     const { topic } = record
     let target: TargetTable | null = null
     try {

@@ -15,7 +15,7 @@ import type { Query } from './queries.ts'
 import { classifyError, Refusal } from './refusals.ts'
 import { inTransaction } from './session.ts'
 import { TargetTables } from './targets.ts'
-import { type Entry, isMismatch, Translator } from './translator.ts'
+import { isMismatch, type TranslatedRecord, Translator } from './translator.ts'
 
 export interface Prepared {
   readonly ordered: Ordered
@@ -25,7 +25,7 @@ export interface Prepared {
 }
 
 interface Ready {
-  readonly entries: readonly Entry[]
+  readonly entries: readonly TranslatedRecord[]
   readonly queries: readonly Query[]
 }
 
@@ -92,7 +92,7 @@ export class Writer {
     return this.#writeInParts(entries, positions)
   }
 
-  #readyOf(entries: readonly Entry[]): Ready {
+  #readyOf(entries: readonly TranslatedRecord[]): Ready {
     return { entries, queries: queriesOf(entries, this.#maxRows) }
   }
 
@@ -120,7 +120,10 @@ export class Writer {
     }
   }
 
-  async #writeInParts(entries: readonly Entry[], all: readonly Position[]): Promise<Written> {
+  async #writeInParts(
+    entries: readonly TranslatedRecord[],
+    all: readonly Position[],
+  ): Promise<Written> {
     const { bisected, positions } = await inTransaction(this.#connection, async () => {
       // Check the fence first, or a fenced worker would take its successor's rows for duplicates.
       await this.#offsets.advance(this.#offsets.current(all))

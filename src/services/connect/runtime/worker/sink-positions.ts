@@ -9,7 +9,7 @@ import { MINUTE_MS } from '../../../../config/keys/row.ts'
 import { ConnectError } from '../../errors.ts'
 import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
 import { RESET_KEY } from '../../validation/client-overrides.ts'
-import type { Entry } from '../entries.ts'
+import type { OffsetTopicEntry } from '../entries.ts'
 import { groupOf } from '../names.ts'
 import { isolationOf } from './client-options.ts'
 import type { RunContext } from './run.ts'
@@ -59,7 +59,7 @@ export class SinkPositions {
     const time = OffsetTime[context.config[RESET_KEY] === 'latest' ? 'latest' : 'earliest']
     const questions = partitions.map((each) => ({ time, ...each }))
     const starts = byPartition(await listOffsets(client, questions, isolationOf(context.config)))
-    const entries: Entry[] = []
+    const entries: OffsetTopicEntry[] = []
     const inputs = partitions.map((partition): Input => {
       const key = partitionKey(partition)
       const { offsetsVersion, offset: ofGroup } = this.#reconcile(
@@ -126,7 +126,11 @@ export class SinkPositions {
    * target's own offsets and state still count, unless the group's offset was changed from outside
    * or the topic is a new one. Adds what must be stored to `entries`.
    */
-  #reconcile(input: InputPartition, committed: CommittedOffset | undefined, entries: Entry[]) {
+  #reconcile(
+    input: InputPartition,
+    committed: CommittedOffset | undefined,
+    entries: OffsetTopicEntry[],
+  ) {
     const { writer, task, client } = this.#run
     const { topic, partition, topicId } = input
     const id = { topic, partition }

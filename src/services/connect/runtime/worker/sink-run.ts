@@ -5,7 +5,7 @@ import { ProducerFencedError } from '../../../../client/transactional-producer.t
 import type { SinkRecord } from '../../data/record.ts'
 import { DataError, FencedError } from '../../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../../plugins/task.ts'
-import type { Entry } from '../entries.ts'
+import type { OffsetTopicEntry } from '../entries.ts'
 import { isolationOf } from './client-options.ts'
 import { closing } from './closing.ts'
 import type { Stage } from './conversion.ts'
@@ -65,7 +65,7 @@ class SinkRun {
         read: ({ topic, partition }) => writer.entries.get('state', { topic, partition }),
         write: (states) => {
           const entries = states.map(
-            ([{ topic, partition }, value]): Entry => ({
+            ([{ topic, partition }, value]): OffsetTopicEntry => ({
               kind: 'state',
               id: { topic, partition },
               value,

@@ -3,7 +3,7 @@ import { endOfTurn } from '../../../../env/pause.ts'
 import { DataError, RetriableError } from '../../errors.ts'
 import type { SourceBatch, SourceOffset, SourceTask, StartSource } from '../../plugins/task.ts'
 import { groupFinder } from '../../validation/topic-groups.ts'
-import type { Entry } from '../entries.ts'
+import type { OffsetTopicEntry } from '../entries.ts'
 import type { Commit, Send } from '../writer.ts'
 import { closing } from './closing.ts'
 import type { Stage } from './conversion.ts'
@@ -122,7 +122,7 @@ class SourceRun {
   async #fill(send: Send, sent: Sent): Promise<Commit> {
     const { context, used } = this.#run
     const topics = new Set<string>()
-    const history: Entry[] = []
+    const history: OffsetTopicEntry[] = []
     for (let batch = await this.#queue.peek(); ; ) {
       if (batch === undefined) {
         throw this.#failure ?? new NoOffset('The source has ended where it cannot resume')
@@ -145,7 +145,11 @@ class SourceRun {
       if (batch?.offset === undefined) break
     }
     const offsets = [...sent.offsets.values()].map(
-      ({ partition, offset }): Entry => ({ kind: 'offset', id: partition, value: offset }),
+      ({ partition, offset }): OffsetTopicEntry => ({
+        kind: 'offset',
+        id: partition,
+        value: offset,
+      }),
     )
     return { entries: [...used.entriesFor(topics), ...history, ...offsets] }
   }

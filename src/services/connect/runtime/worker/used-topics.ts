@@ -1,4 +1,4 @@
-import type { Entries, Entry } from '../entries.ts'
+import type { Entries, OffsetTopicEntry } from '../entries.ts'
 
 /** Records the topics that a connector uses, once after each reset of that list (KIP-558). */
 export class UsedTopics {
@@ -11,7 +11,7 @@ export class UsedTopics {
   }
 
   /** Returns the entries for those of the topics that are not yet recorded. */
-  entriesFor(topics: Iterable<string>): Entry[] {
+  entriesFor(topics: Iterable<string>): OffsetTopicEntry[] {
     const topicsVersion = this.version
     return [...topics]
       .filter((topic) => this.#entries.get('topic', { topic })?.['topicsVersion'] !== topicsVersion)

@@ -6,9 +6,9 @@ import { AddAcl, sentenceOf } from '../forms/acl.tsx'
 import { Finder, finding } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, Table, WhenLoaded } from '../parts.tsx'
-import type { Place } from '../place.ts'
+import type { PageAddress } from '../place.ts'
 
-export function Page({ query }: Place) {
+export function Page({ query }: PageAddress) {
   const loaded = useView<AclsData>('acls')
   const operations = loaded.data?.operations
   const isFound = finding(query)

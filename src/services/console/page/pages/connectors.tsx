@@ -6,7 +6,7 @@ import { Opener } from '../dialog.tsx'
 import { CreateConnector, EditConnector } from '../forms/connector.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
-import { type Place, pathOf, placeOf } from '../place.ts'
+import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
 import { count, size, time } from '../words.ts'
 
@@ -19,7 +19,7 @@ const TAG_CLASSES: Readonly<Record<State, string>> = {
   STOPPED: '',
 }
 
-export function Page({ parts: [name] }: Place) {
+export function Page({ parts: [name] }: PageAddress) {
   const loaded = useView<readonly ConnectorData[]>('connectors')
   const found = loaded.data?.find(({ status }) => status.name === name)
   return (

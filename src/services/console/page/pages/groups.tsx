@@ -4,13 +4,13 @@ import { GroupTable } from '../group/group-table.tsx'
 import { Finder, finding } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, WhenLoaded } from '../parts.tsx'
-import type { Place } from '../place.ts'
+import type { PageAddress } from '../place.ts'
 
-export function Page({ parts: [id], query }: Place) {
+export function Page({ parts: [id], query }: PageAddress) {
   return id === undefined ? <Groups query={query} /> : <Group key={id} id={id} />
 }
 
-function Groups({ query }: Pick<Place, 'query'>) {
+function Groups({ query }: Pick<PageAddress, 'query'>) {
   const isFound = finding(query)
   return (
     <>

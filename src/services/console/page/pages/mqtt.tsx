@@ -1,10 +1,10 @@
 import type { DeviceRow, MqttClientRow } from '../../../listings.ts'
 import { Heading } from '../parts.tsx'
-import { type Place, placeOf } from '../place.ts'
+import { type PageAddress, placeOf } from '../place.ts'
 import { ServiceList, WithService } from '../service.tsx'
 import { count, time } from '../words.ts'
 
-export function Page({ parts: [tab], query }: Place) {
+export function Page({ parts: [tab], query }: PageAddress) {
   const isDevices = tab === 'devices'
   return (
     <>
@@ -24,7 +24,7 @@ export function Page({ parts: [tab], query }: Place) {
   )
 }
 
-function Clients({ query }: Pick<Place, 'query'>) {
+function Clients({ query }: Pick<PageAddress, 'query'>) {
   return (
     <ServiceList<MqttClientRow>
       path="mqtt/clients"
@@ -48,7 +48,7 @@ function Clients({ query }: Pick<Place, 'query'>) {
   )
 }
 
-function Devices({ query }: Pick<Place, 'query'>) {
+function Devices({ query }: Pick<PageAddress, 'query'>) {
   return (
     <ServiceList<DeviceRow>
       path="mqtt/devices"

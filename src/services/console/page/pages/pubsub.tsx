@@ -1,10 +1,10 @@
 import type { PubSubRow } from '../../../listings.ts'
 import { Heading } from '../parts.tsx'
-import { type Place, placeOf } from '../place.ts'
+import { type PageAddress, placeOf } from '../place.ts'
 import { ServiceList, WithService } from '../service.tsx'
 import { count } from '../words.ts'
 
-export function Page({ query }: Place) {
+export function Page({ query }: PageAddress) {
   return (
     <>
       <Heading title="Pub/Sub subscriptions" />

@@ -4,17 +4,17 @@ import { RegisterSchema } from '../forms/schema.tsx'
 import { Finder, finding } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, Table, WhenLoaded } from '../parts.tsx'
-import { type Place, placeOf } from '../place.ts'
+import { type PageAddress, placeOf } from '../place.ts'
 import { Subject, typeName } from '../schema/subject.tsx'
 import { ServiceButtons } from '../service.tsx'
 import { count } from '../words.ts'
 
-export function Page({ parts: [subject], query }: Place) {
+export function Page({ parts: [subject], query }: PageAddress) {
   if (subject === undefined) return <Subjects query={query} />
   return <Subject key={subject} subject={subject} query={query} />
 }
 
-function Subjects({ query }: Pick<Place, 'query'>) {
+function Subjects({ query }: Pick<PageAddress, 'query'>) {
   const isFound = finding(query)
   const none = (
     <>

@@ -1,9 +1,9 @@
 import { Heading } from '../parts.tsx'
-import { type Place, placeOf } from '../place.ts'
+import { type PageAddress, placeOf } from '../place.ts'
 import { Editor } from '../sql/editor.tsx'
 import { Queries, Query } from '../sql/queries.tsx'
 
-export function Page({ parts: [tab, name], query }: Place) {
+export function Page({ parts: [tab, name], query }: PageAddress) {
   const isEditor = tab !== 'queries'
   return (
     <>

@@ -3,13 +3,13 @@ import { Opener } from '../dialog.tsx'
 import { Check, Finder, finding } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, Table, usePaging, WhenLoaded } from '../parts.tsx'
-import { ask, changed, type Place, placeOf } from '../place.ts'
+import { ask, changed, type PageAddress, placeOf } from '../place.ts'
 import { CreateTopic } from '../topic/changes.tsx'
 import { RecordPage } from '../topic/record.tsx'
 import { Topic } from '../topic/topic.tsx'
 import { count, formatCount, size } from '../words.ts'
 
-export function Page({ parts: [name, tab = 'records', partition, offset], query }: Place) {
+export function Page({ parts: [name, tab = 'records', partition, offset], query }: PageAddress) {
   if (name === undefined) return <Topics query={query} />
   if (partition === undefined || offset === undefined) {
     return <Topic key={name} name={name} tab={tab} query={query} />
@@ -17,7 +17,7 @@ export function Page({ parts: [name, tab = 'records', partition, offset], query 
   return <RecordPage topic={name} partition={partition} offset={offset} />
 }
 
-function Topics({ query }: Pick<Place, 'query'>) {
+function Topics({ query }: Pick<PageAddress, 'query'>) {
   const loaded = useView<readonly TopicData[]>('topics?records=false')
   const isFound = finding(query)
   const showsInternal = query.has('internal')

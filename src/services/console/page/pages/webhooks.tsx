@@ -5,13 +5,13 @@ import { Opener } from '../dialog.tsx'
 import { WebhookForm } from '../forms/webhook.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Trouble, WhenLoaded } from '../parts.tsx'
-import { type Place, pathOf, placeOf } from '../place.ts'
+import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceList, Session, WithService } from '../service.tsx'
 import { count, formatCount, time } from '../words.ts'
 
 const TAG_CLASSES = { active: 'good', paused: '', disabled: 'bad' }
 
-export function Page({ parts: [name], query }: Place) {
+export function Page({ parts: [name], query }: PageAddress) {
   const isOn = useContext(Session)?.services?.includes('http')
   if (isOn && name !== undefined) return <Webhook key={name} name={name} />
   return (

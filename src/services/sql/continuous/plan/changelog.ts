@@ -1,7 +1,7 @@
 // Fits a result whose rows change to its target.
 import { foldName } from '../../engine/quoting.ts'
 import { childrenOf, nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import type { OperatorPlanner, Place } from './operator-planner.ts'
+import type { OperatorPlanner, QueryPart } from './operator-planner.ts'
 import { RANK, RECORD, type Relation } from './relation.ts'
 import type { Sink } from './sink.ts'
 
@@ -10,7 +10,7 @@ import type { Sink } from './sink.ts'
  * would otherwise delete them all. Returns whether it then has only upserts and deletes.
  */
 export function planUpserts(
-  place: Place,
+  place: QueryPart,
   operators: OperatorPlanner,
   query: SyntaxNode,
   relation: Relation,

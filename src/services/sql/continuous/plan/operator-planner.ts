@@ -29,7 +29,7 @@ import { volatileCallsIn } from './volatile.ts'
 export const RESULT = `${OWN_PREFIX}_result_`
 
 /** The text of a query, and what the part of it that is being planned reads. */
-export interface Place {
+export interface QueryPart {
   readonly sql: SqlText
   readonly reads: Reads
 }
@@ -73,7 +73,7 @@ export class OperatorPlanner {
    * added and when it is taken back. Returns what the clauses must read in place of `input`.
    */
   stable<Input extends Pick<Side, 'from' | 'scope'>>(
-    place: Place,
+    place: QueryPart,
     input: Input,
     clauses: SyntaxNode,
   ): Input {
@@ -102,7 +102,7 @@ export class OperatorPlanner {
   }
 
   /** Adds an operator. The input tables keep their aliases and columns, unless it aggregates. */
-  add(place: Place, node: SyntaxNode, spec: OperatorSpec, sides: readonly Side[]): Output {
+  add(place: QueryPart, node: SyntaxNode, spec: OperatorSpec, sides: readonly Side[]): Output {
     const inputs = sides.map((side) => {
       const { where, keys, conditions, reads } = side
       return this.stable({ ...place, reads }, side, { where, keys, conditions, spec })
@@ -111,7 +111,7 @@ export class OperatorPlanner {
   }
 
   #add(
-    { sql, reads }: Place,
+    { sql, reads }: QueryPart,
     node: SyntaxNode,
     spec: OperatorSpec,
     sides: readonly Side[],
@@ -178,7 +178,7 @@ export class OperatorPlanner {
 
   /** Changes `query` so that its rows pass through an operator. `keys` are indexes of columns. */
   wrap(
-    place: Place,
+    place: QueryPart,
     query: SyntaxNode,
     relation: Relation,
     spec: OperatorSpec,

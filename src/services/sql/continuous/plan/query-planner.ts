@@ -6,7 +6,7 @@ import type { Column } from '../../script/script.ts'
 import type { AsOf, Dialect } from './dialect.ts'
 import { isGroupWindowInput } from './group-windows.ts'
 import { equatesAll, joinedScope } from './joins.ts'
-import { OperatorPlanner, type Place, RESULT } from './operator-planner.ts'
+import { OperatorPlanner, type QueryPart, RESULT } from './operator-planner.ts'
 import { type OperatorSpec, type PlannedWindow, Reads } from './reads.ts'
 import { placeOf, unboundedState, undeclared } from './refusals.ts'
 import {
@@ -72,7 +72,7 @@ export interface PlannedVersions {
   readonly table: TopicTable
 }
 
-interface Context extends Place {
+interface Context extends QueryPart {
   readonly visible: ReadonlyMap<string, NamedQuery>
   /** Whether a table with a key gives its changes. Otherwise a stream looks up its rows. */
   readonly readsChanges: boolean
@@ -114,7 +114,7 @@ export class QueryPlanner {
     this.operators = new OperatorPlanner(prefix, isExact)
   }
 
-  plan(node: SyntaxNode, place: Place, readsChanges: boolean): Relation {
+  plan(node: SyntaxNode, place: QueryPart, readsChanges: boolean): Relation {
     return this.#query(node, { ...place, visible: new Map(), readsChanges })
   }
 
@@ -497,7 +497,7 @@ export class QueryPlanner {
   }
 
   /** Plans the volatile calls in a join of changing rows, its side `key`, with constant rows. */
-  #stableSide(join: SyntaxNode, key: 'left' | 'right', side: Scope, place: Place): Scope {
+  #stableSide(join: SyntaxNode, key: 'left' | 'right', side: Scope, place: QueryPart): Scope {
     const other = childOf(join, key === 'left' ? 'right' : 'left') ?? {}
     if (hasVolatile(other, side)) {
       this.operators.volatileCalls.push({ ...other })

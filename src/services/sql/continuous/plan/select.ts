@@ -55,7 +55,7 @@ export function hideOperatorColumns(select: SyntaxNode, scope: Scope): void {
 }
 
 /** Whether a clause combines rows only within a window, or across the whole stream. */
-type Reach = 'window' | 'stream' | undefined
+type ClauseScope = 'window' | 'stream' | undefined
 
 export function isAggregate(node: SyntaxNode, aggregates: ReadonlySet<string>): boolean {
   return node['class'] === 'FUNCTION' && aggregates.has(foldName(String(node['function_name'])))
@@ -66,7 +66,7 @@ export function reachOf(
   select: SyntaxNode,
   scope: Scope,
   aggregates: ReadonlySet<string>,
-): Record<'group' | 'over' | 'distinct' | 'order', Reach> {
+): Record<'group' | 'over' | 'distinct' | 'order', ClauseScope> {
   const columns = selectedColumns(select, scope)
   const isBoundKey = (key: SyntaxNode | undefined) => {
     const position = Number(childOf(key, 'literal')?.['text'])
@@ -87,7 +87,7 @@ export function reachOf(
   const isGrouped = isByAll || (aggregate ?? keys[0] ?? having) !== undefined
   const sets: unknown[] = Array.isArray(select['group_sets']) ? select['group_sets'] : []
   const isApart = (set: unknown) => Array.isArray(set) && set.some((at) => isBoundKey(keys[at]))
-  const reach = (isThere: unknown, isInWindow: boolean): Reach =>
+  const reach = (isThere: unknown, isInWindow: boolean): ClauseScope =>
     isThere ? (isInWindow ? 'window' : 'stream') : undefined
   return {
     group: reach(isGrouped, isByAll ? hasBound : sets.length > 0 && sets.every(isApart)),

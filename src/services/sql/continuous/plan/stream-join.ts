@@ -1,7 +1,7 @@
 // Plans a join of streams without windows: within an interval, or of all their rows.
 import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
 import { optional } from './joins.ts'
-import type { OperatorPlanner, Place } from './operator-planner.ts'
+import type { OperatorPlanner, QueryPart } from './operator-planner.ts'
 import type { Reads, TimeBound } from './reads.ts'
 import { placeOf, unboundedState } from './refusals.ts'
 import {
@@ -29,7 +29,7 @@ type Sides = readonly [JoinSide, JoinSide]
 
 /** Replaces `join` by an operator's output. `filters` are the conditions of the WHERE above it. */
 export function planStreamJoin(
-  place: Place,
+  place: QueryPart,
   operators: OperatorPlanner,
   join: SyntaxNode,
   inputs: readonly [[Scope, Reads], [Scope, Reads]],

@@ -1,7 +1,7 @@
 // Rewrites a SELECT that combines rows without a window, so that operators do that.
 import { foldName } from '../../engine/quoting.ts'
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import type { OperatorPlanner, Output, Place, Side } from './operator-planner.ts'
+import type { OperatorPlanner, Output, QueryPart, Side } from './operator-planner.ts'
 import type { OperatorSpec } from './reads.ts'
 import { placeOf, unboundedState } from './refusals.ts'
 import { columnIn, columnOf, columnReference, isEventTime, roleOf, type Scope } from './relation.ts'
@@ -12,10 +12,10 @@ import { integerOf, replaceExpressions } from './trees.ts'
 export class UnwindowedSelect {
   scope: Scope
   readonly #node: SyntaxNode
-  readonly #place: Place
+  readonly #place: QueryPart
   readonly #operators: OperatorPlanner
 
-  constructor(node: SyntaxNode, scope: Scope, place: Place, operators: OperatorPlanner) {
+  constructor(node: SyntaxNode, scope: Scope, place: QueryPart, operators: OperatorPlanner) {
     this.scope = scope
     this.#node = node
     this.#place = place
