@@ -13,7 +13,7 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { copyJars, installOnce } from '../compat-tests/runner/toolchains.ts'
 import { propertiesText } from '../compat-tests/servers/kafka-process.ts'
-import { accepted } from '../src/client/broker-error.ts'
+import { throwIfError } from '../src/client/broker-error.ts'
 import type { KafkaClient } from '../src/client/kafka-client.ts'
 import { mirrorAction } from '../src/client/mirrors.ts'
 import { listOffsets, OffsetTime } from '../src/client/offsets.ts'
@@ -75,7 +75,7 @@ async function fill(client: KafkaClient, name: string, batches: readonly Buffer[
       })
       const request = { acks: -1, timeoutMs: 30_000, topicData: [{ name, partitionData }] }
       const { responses } = await client.send('Produce', request)
-      for (const response of responses[0]!.partitionResponses) accepted(response)
+      for (const response of responses[0]!.partitionResponses) throwIfError(response)
     }
   }
   await Promise.all(Array.from({ length: IN_FLIGHT }, send))

@@ -4,7 +4,7 @@ import { freePort } from '../compat-tests/servers/readiness.ts'
 import { createTopic, deleteTopics } from '../src/client/topics.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../src/records/codecs/codec.ts'
-import { recompressed } from '../src/records/decompress.ts'
+import { recompress } from '../src/records/decompress.ts'
 import { formatOf } from '../src/services/schemas/formats/formats.ts'
 import { withSchemaId } from '../src/services/schemas/wire-format.ts'
 import { BrokerClient } from '../test/broker-client.ts'
@@ -107,7 +107,7 @@ async function batchFor(topic: string, schemaType: keyof typeof SCHEMAS): Promis
     return { key: Buffer.from(`order-${index}`), value: withSchemaId(id, data) }
   })
   const batch = buildBatch({ records: orders, timestampMs: Date.now() })
-  return values.zstd ? recompressed(batch, ZSTD, 3, DEFAULT_DECOMPRESSION_LIMITS) : batch
+  return values.zstd ? recompress(batch, ZSTD, 3, DEFAULT_DECOMPRESSION_LIMITS) : batch
 }
 
 async function turnOf(name: string, configs: Record<string, string>, batch: Buffer) {

@@ -1,4 +1,4 @@
-import { wrapped } from '../src/cli/columns.ts'
+import { wrapText } from '../src/cli/columns.ts'
 import {
   COMMANDS,
   type CommandRow,
@@ -116,5 +116,5 @@ function sentence(summary: string): string {
 }
 
 function prose(text: string): string {
-  return wrapped(text, WIDTH).join('\n')
+  return wrapText(text, WIDTH).join('\n')
 }

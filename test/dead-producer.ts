@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted } from '../src/client/broker-error.ts'
+import { throwIfError } from '../src/client/broker-error.ts'
 import { Leaders } from '../src/client/leaders.ts'
 import type { TopicPartition } from '../src/client/topic-partition.ts'
 import { buildBatch } from '../src/records/build.ts'
@@ -25,7 +25,7 @@ export async function deadProducer(servers: string, death: Death): Promise<numbe
       const connection = await cluster.transactionCoordinator(transactionalId)
       const request = { transactionalId, transactionTimeoutMs: 600_000 }
       const response = await connection.request('InitProducerId', request)
-      accepted(response)
+      throwIfError(response)
       return { coordinator: connection, ...response }
     })
     if (isCoordinated) {

@@ -2,7 +2,7 @@ import { ErrorCode, type ShareFetchResponse } from '#protocol'
 import { groupBy } from '../src/base/group-by.ts'
 import type { Acknowledgement } from '../src/client/acquired-records.ts'
 import type { BrokerConnection } from '../src/client/broker-connection.ts'
-import { accepted, BrokerError, errorIn } from '../src/client/broker-error.ts'
+import { BrokerError, errorIn, throwIfError } from '../src/client/broker-error.ts'
 import type { KafkaClient } from '../src/client/kafka-client.ts'
 import { connectToLeader } from '../src/client/leaders.ts'
 import { endOfTurn } from '../src/env/pause.ts'
@@ -93,7 +93,7 @@ export class ShareSession {
       const response = await connection.request('ShareFetch', request, timeoutMs).finally(() => {
         this.#isFetching = false
       })
-      accepted(response)
+      throwIfError(response)
       return response
     })
   }
@@ -156,7 +156,7 @@ export class ShareSession {
       shareSessionEpoch: this.#nextEpoch(),
       topics: topicsOf(partitions),
     })
-    accepted(response)
+    throwIfError(response)
     const results = new Map(
       response.responses.flatMap(({ topicId, partitions: own }) =>
         own.map((each) => [keyOf({ topicId, partition: each.partitionIndex }), each] as const),

@@ -3,7 +3,12 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import fc from 'fast-check'
-import { exactText, isExactObject, parseExactJson, sorted } from '../../src/base/json/exact-json.ts'
+import {
+  exactText,
+  isExactObject,
+  parseExactJson,
+  sortKeys,
+} from '../../src/base/json/exact-json.ts'
 import type { ConnectRecord } from '../../src/services/connect/data/record.ts'
 import type { Data } from '../../src/services/connect/data/schema.ts'
 import { DataError } from '../../src/services/connect/errors.ts'
@@ -61,7 +66,7 @@ function ours({ config, record }: Case): Result {
 
 /** Java keeps an object in a hash map. The order of a struct shows in its schema. */
 function comparable({ outcome, place, key, value, headers = [] }: Result): string {
-  const ordered = (text = 'null') => exactText(sorted(parseExactJson(text)))
+  const ordered = (text = 'null') => exactText(sortKeys(parseExactJson(text)))
   const texts = headers.map(([name, text]) => `${name}=${ordered(text)}`)
   return [outcome, place, ordered(key), ordered(value), ...texts].join('\n')
 }

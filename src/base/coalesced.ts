@@ -2,7 +2,7 @@
  * Wraps `run` so that each caller gets the result of a run that began after its call. All calls
  * that arrive during one run share the next run.
  */
-export function coalesced<Value>(run: () => Promise<Value>): () => Promise<Value> {
+export function coalesceCalls<Value>(run: () => Promise<Value>): () => Promise<Value> {
   let running: Promise<Value> | undefined
   let next: Promise<Value> | undefined
   const start = (): Promise<Value> => {

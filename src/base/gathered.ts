@@ -1,7 +1,7 @@
 import { getOrMake } from './get-or-make.ts'
 
 /** Merges the lists of each key into a set. A client may send a key any number of times. */
-export function gathered<Key, Value>(
+export function gatherByKey<Key, Value>(
   lists: Iterable<readonly [key: Key, values: readonly Value[]]>,
 ): Map<Key, Set<Value>> {
   const sets = new Map<Key, Set<Value>>()

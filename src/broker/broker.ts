@@ -28,7 +28,7 @@ import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
 import type { ClientQuotas } from './quota/client-quotas.ts'
 import { openRemoteStorage } from './remote-storage.ts'
-import { audited, servedApis } from './served-apis.ts'
+import { addAuditing, servedApis } from './served-apis.ts'
 import type { RelayTarget } from './server/relay.ts'
 import { type OpenListener, Server } from './server/server.ts'
 
@@ -202,7 +202,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
       logs,
       open,
       backup: makeBackup(options, parts),
-      controllerServer: serverOf(audited(options, controllerApis), ofController),
+      controllerServer: serverOf(addAuditing(options, controllerApis), ofController),
       server: serverOf(servedApis(options), ofClients),
     }
   } catch (error) {

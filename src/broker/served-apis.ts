@@ -5,10 +5,10 @@ import type { BrokerOptions } from './options.ts'
 
 /** Returns the APIs for clients that the configuration enables. */
 export function servedApis(options: BrokerOptions): ApiTable {
-  return audited(options, enabledApis(options.apis ?? apis, options.config))
+  return addAuditing(options, enabledApis(options.apis ?? apis, options.config))
 }
 
-export function audited(
+export function addAuditing(
   { env, config, connectionClock }: BrokerOptions,
   table: ApiTable,
 ): ApiTable {

@@ -17,7 +17,7 @@ export function columns(style: Style, rows: readonly (readonly [string, string])
     .flatMap(([left, right]) => {
       if (left === '') return ['']
       if (right === '') return [INDENT + style.accent(left)]
-      const [first = '', ...rest] = wrapped(right, secondWidth)
+      const [first = '', ...rest] = wrapText(right, secondWidth)
       const gap = firstWidth - left.length
       const head =
         gap < GAP
@@ -30,18 +30,18 @@ export function columns(style: Style, rows: readonly (readonly [string, string])
 
 /** Formats the title of a help page, with the name of the command in bold. */
 export function title(style: Style, name: string, summary: string): string {
-  const text = wrapped(`${name}: ${summary}`, style.width).join('\n')
+  const text = wrapText(`${name}: ${summary}`, style.width).join('\n')
   return style.bold(name) + text.slice(name.length)
 }
 
 export function paragraph({ width }: Style, text: string, indent = ''): string {
-  return wrapped(text, width - indent.length)
+  return wrapText(text, width - indent.length)
     .map((line) => indent + line)
     .join('\n')
 }
 
 /** Breaks a text into lines of at most `width` characters. A longer word gets its own line. */
-export function wrapped(text: string, width: number): string[] {
+export function wrapText(text: string, width: number): string[] {
   const lines: string[] = []
   for (const word of text.split(' ')) {
     const last = lines.at(-1)

@@ -6,7 +6,7 @@ import {
   Permission,
   ResourceType,
 } from '../security/acls/acl.ts'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 export const ANY_ACL: AclFilter = {
@@ -34,7 +34,7 @@ function filterFields(filter: AclFilter) {
 export async function listAcls(client: KafkaClient, filter: AclFilter): Promise<Acl[]> {
   return client.withRetries(async () => {
     const response = await client.send('DescribeAcls', filterFields(filter))
-    accepted(response)
+    throwIfError(response)
     return response.resources.flatMap(({ acls, resourceType, resourceName, patternType }) =>
       acls.map((acl) => ({ resourceType, resourceName, patternType, ...acl })),
     )
@@ -48,7 +48,7 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[]): Pro
   }))
   await client.withRetries(async () => {
     const { results } = await client.send('CreateAcls', { creations })
-    for (const result of results) accepted(result)
+    for (const result of results) throwIfError(result)
   })
 }
 
@@ -60,7 +60,7 @@ export async function deleteAcls(
     const { filterResults } = await client.send('DeleteAcls', {
       filters: filters.map(filterFields),
     })
-    for (const result of filterResults) accepted(result)
+    for (const result of filterResults) throwIfError(result)
     return filterResults.flatMap(({ matchingAcls }) => matchingAcls)
   })
 }

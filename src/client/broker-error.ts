@@ -69,7 +69,7 @@ export function errorIn({ errorCode, errorMessage }: Response): BrokerError | un
 }
 
 /** Throws a `BrokerError` if the response contains an error. */
-export function accepted(response: Response): void {
+export function throwIfError(response: Response): void {
   const brokerError = errorIn(response)
   if (brokerError !== undefined) throw brokerError
 }

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, BrokerError } from './broker-error.ts'
+import { BrokerError, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 export interface BrokerInfo {
@@ -30,7 +30,7 @@ export async function describeCluster(client: KafkaClient): Promise<ClusterInfo>
       includeClusterAuthorizedOperations: false,
       endpointType: ENDPOINT_TYPES[isController(connection) ? 'controller' : 'broker'],
     })
-    accepted(response)
+    throwIfError(response)
     return {
       clusterId: response.clusterId,
       controllerId: response.controllerId,
@@ -74,7 +74,7 @@ export function isController(connection: BrokerConnection): boolean {
 /** Removes the registration of a broker that will not return. */
 export async function unregisterBroker(client: KafkaClient, brokerId: number): Promise<void> {
   await client.withRetries(async () => {
-    accepted(await client.send('UnregisterBroker', { brokerId }))
+    throwIfError(await client.send('UnregisterBroker', { brokerId }))
   })
 }
 
@@ -129,7 +129,7 @@ export async function updateFeatures(
   }
   await client.withRetries(async () => {
     const response = await client.send('UpdateFeatures', request)
-    accepted(response)
-    for (const result of response.results) accepted(result)
+    throwIfError(response)
+    for (const result of response.results) throwIfError(result)
   })
 }

@@ -1,4 +1,4 @@
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, numbersOf, type Position, type TopicPartition } from './topic-partition.ts'
 
@@ -27,10 +27,10 @@ export async function committedOffsets(
   return client.withRetries(async () => {
     const response = await client.sendToCoordinator(groupId, 'OffsetFetch', request)
     return response.groups.flatMap((group) => {
-      accepted(group)
+      throwIfError(group)
       return group.topics.flatMap(({ name: topic, partitions: responses }) =>
         responses.flatMap((response) => {
-          accepted(response)
+          throwIfError(response)
           if (response.committedOffset < 0) return []
           return [
             {
@@ -73,7 +73,7 @@ export async function commitOffsets(
   }
   await client.withRetries(async () => {
     const { topics } = await client.sendToCoordinator(groupId, 'OffsetCommit', request)
-    for (const response of topics.flatMap(({ partitions }) => partitions)) accepted(response)
+    for (const response of topics.flatMap(({ partitions }) => partitions)) throwIfError(response)
   })
 }
 

@@ -1,6 +1,6 @@
 import type { DescribeConfigsResponseResourceResult } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import { activeController, isController, nodeWithId } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
@@ -68,7 +68,7 @@ export async function describeConfigs(
         : nodeWithId(client, owner))
       const { results } = await connection.request('DescribeConfigs', request)
       for (const result of results) {
-        accepted(result)
+        throwIfError(result)
         entries.set(`${result.resourceType} ${result.resourceName}`, result.configs)
       }
     })
@@ -87,7 +87,7 @@ export async function listConfigResources(client: KafkaClient, type: number): Pr
     if (!takesTypes && type !== ResourceType.clientMetrics) return []
     const request = takesTypes ? { resourceTypes: [type] } : {}
     const response = await connection.request('ListConfigResources', request)
-    accepted(response)
+    throwIfError(response)
     return response.configResources.map(({ resourceName }) => resourceName)
   })
 }
@@ -131,7 +131,7 @@ export async function alterConfigs(
       owner === undefined || (isController(any) && resource.type === ResourceType.broker)
     const connection = isForAny ? any : await nodeWithId(client, owner)
     const { responses } = await connection.request('IncrementalAlterConfigs', request)
-    for (const response of responses) accepted(response)
+    for (const response of responses) throwIfError(response)
   })
 }
 

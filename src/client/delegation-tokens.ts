@@ -1,4 +1,4 @@
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 export interface DelegationToken {
@@ -30,7 +30,7 @@ export async function createToken(
     maxLifetimeMs,
   }
   const token = await client.send('CreateDelegationToken', request)
-  accepted(token)
+  throwIfError(token)
   return {
     tokenId: token.tokenId,
     hmac: token.hmac,
@@ -50,7 +50,7 @@ export async function describeTokens(
 ): Promise<DelegationToken[]> {
   const request = { owners: owners.length === 0 ? null : owners.map(partsOf) }
   const response = await client.withRetries(() => client.send('DescribeDelegationToken', request))
-  accepted(response)
+  throwIfError(response)
   return response.tokens.map((token) => ({
     tokenId: token.tokenId,
     hmac: token.hmac,
@@ -66,7 +66,7 @@ export async function describeTokens(
 /** Returns the new time of expiry. A period of -1 is the longest possible. */
 export async function renewToken(client: KafkaClient, hmac: Buffer, periodMs: number) {
   const response = await client.send('RenewDelegationToken', { hmac, renewPeriodMs: periodMs })
-  accepted(response)
+  throwIfError(response)
   return response.expiryTimestampMs
 }
 
@@ -76,7 +76,7 @@ export async function expireToken(client: KafkaClient, hmac: Buffer, periodMs: n
     hmac,
     expiryTimePeriodMs: periodMs,
   })
-  accepted(response)
+  throwIfError(response)
   return response.expiryTimestampMs
 }
 

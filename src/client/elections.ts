@@ -1,4 +1,4 @@
-import { accepted, type BrokerError, errorIn } from './broker-error.ts'
+import { type BrokerError, errorIn, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 
@@ -27,7 +27,7 @@ export async function electLeaders(
   const request = { electionType: TYPES[type], topicPartitions, timeoutMs: TIMEOUT_MS }
   return client.withRetries(async () => {
     const response = await client.send('ElectLeaders', request)
-    accepted(response)
+    throwIfError(response)
     return response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
       partitionResult.map((response) => ({
         topic,

@@ -1,6 +1,6 @@
 import { clientCodecs, ErrorCode, type FetchResponse, ZERO_UUID } from '#protocol'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { BrokerError, errorOfLeader, throwIfError } from './broker-error.ts'
 import { withCleanedTails } from './cleaned-tails.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
@@ -118,7 +118,7 @@ async function send(
   if (response.throttleTimeMs > 0) {
     throttledUntilMs.set(connection, clock.monotonicMs() + response.throttleTimeMs)
   }
-  accepted(response)
+  throwIfError(response)
   if (!byId) return withCleanedTails(connection, request, response)
   const names = new Map(topics.map(({ topic, topicId }) => [topicId, topic]))
   const responses = response.responses.map(({ topicId, partitions }) => ({

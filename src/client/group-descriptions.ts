@@ -2,7 +2,7 @@ import {
   ErrorCode,
   type StreamsGroupDescribeResponseDescribedGroup as StreamsGroup,
 } from '#protocol'
-import { accepted, BrokerError, hasCode } from './broker-error.ts'
+import { BrokerError, hasCode, throwIfError } from './broker-error.ts'
 import { assignedPartitions } from './group-member.ts'
 import { consumes } from './groups.ts'
 import type { KafkaClient, Node } from './kafka-client.ts'
@@ -57,7 +57,7 @@ async function describeConsumerGroup(
     })
     const [group] = groups
     if (group !== undefined && !ELSEWHERE.has(group.errorCode)) {
-      accepted(group)
+      throwIfError(group)
       return described('consumer', group, coordinator, ({ assignment, targetAssignment }) => ({
         assignment: flattened(assignment.topicPartitions),
         target: flattened(targetAssignment.topicPartitions),
@@ -70,7 +70,7 @@ async function describeConsumerGroup(
     const reason = group?.errorMessage ?? `there is no group ${groupId}`
     throw new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, reason)
   }
-  accepted(group)
+  throwIfError(group)
   return {
     groupId,
     kind: 'consumer',
@@ -183,7 +183,7 @@ function only<Group extends { readonly errorCode: number; readonly errorMessage:
   group,
 ]: readonly Group[]): Group {
   if (group === undefined) throw new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND)
-  accepted(group)
+  throwIfError(group)
   return group
 }
 

@@ -7,7 +7,7 @@ import {
   writeConsumerProtocolSubscription,
 } from '#protocol'
 import type { Timer } from '../env/env.ts'
-import { accepted, errorIn } from './broker-error.ts'
+import { errorIn, throwIfError } from './broker-error.ts'
 import type { Committer } from './committed-offsets.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
@@ -113,7 +113,7 @@ export class GroupMember {
     if (this.#memberId === '') return
     const members = [{ memberId: this.#memberId, groupInstanceId: null }]
     const request = { groupId: this.#groupId, members }
-    accepted(await this.#client.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
+    throwIfError(await this.#client.sendToCoordinator(this.#groupId, 'LeaveGroup', request))
   }
 
   /** Closes the member's own connections. Without `leave`, it stays until its session ends. */
@@ -142,7 +142,7 @@ export class GroupMember {
       return undefined
     }
     if (this.#isLost(joined.errorCode)) return undefined
-    accepted(joined)
+    throwIfError(joined)
     this.#memberId = joined.memberId
     this.#generationId = joined.generationId
     const protocolName = joined.protocolName ?? 'range'
@@ -157,7 +157,7 @@ export class GroupMember {
     })
     if (synced.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) return undefined
     if (this.#isLost(synced.errorCode)) return undefined
-    accepted(synced)
+    throwIfError(synced)
     return assignedPartitions(synced.assignment)
   }
 

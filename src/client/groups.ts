@@ -1,4 +1,4 @@
-import { accepted, BrokerError, errorIn } from './broker-error.ts'
+import { BrokerError, errorIn, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type TopicPartition } from './topic-partition.ts'
 
@@ -21,7 +21,7 @@ export async function listGroups(
     const responses = await Promise.all(
       nodes.map(async ({ id }) => {
         const response = await client.sendToBroker(id, 'ListGroups', request)
-        accepted(response)
+        throwIfError(response)
         return response.groups
       }),
     )
@@ -64,7 +64,7 @@ async function deleteGroup(client: KafkaClient, groupId: string): Promise<void> 
   await client.withRetries(async () => {
     const request = { groupsNames: [groupId] }
     const { results } = await client.sendToCoordinator(groupId, 'DeleteGroups', request)
-    for (const result of results) accepted(result)
+    for (const result of results) throwIfError(result)
   })
 }
 
@@ -85,7 +85,7 @@ export async function deleteOffsets(
   return client.withRetries(async () => {
     const request = { groupId, topics }
     const response = await client.sendToCoordinator(groupId, 'OffsetDelete', request)
-    accepted(response)
+    throwIfError(response)
     return response.topics.flatMap(({ name: topic, partitions: responses }) =>
       responses.map((response) => ({
         topic,

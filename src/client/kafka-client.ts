@@ -4,7 +4,7 @@ import type { Endpoint } from '../base/host-port.ts'
 import { NetworkError, TlsError } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
 import { BrokerConnection } from './broker-connection.ts'
-import { accepted, BrokerError } from './broker-error.ts'
+import { BrokerError, throwIfError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
 import type { ClientWorld, Destination, Dial } from './dial.ts'
 
@@ -184,7 +184,7 @@ export class KafkaClient {
     const { coordinators } = await this.send('FindCoordinator', request)
     const [found] = coordinators
     if (found === undefined) throw new BrokerError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    accepted(found)
+    throwIfError(found)
     const { nodeId: id, host, port } = found
     return this.connectTo({ id, host, port, rack: null })
   }

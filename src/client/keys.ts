@@ -3,7 +3,7 @@ import { NetworkError } from '../env/env.ts'
 import { noKeyIndexMessage } from '../records/expected-offset.ts'
 import { partitionOfKey } from '../records/key-partition.ts'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { BrokerError, errorOfLeader, throwIfError } from './broker-error.ts'
 import { ResourceType } from './configs.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
@@ -137,7 +137,7 @@ async function hasKeyIndex(client: KafkaClient, topic: string): Promise<boolean 
   if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     throw new BrokerError(result.errorCode, `there is no topic ${topic}`)
   }
-  accepted(result)
+  throwIfError(result)
   return result.configs.some((each) => each.name === name && each.value === 'true')
 }
 

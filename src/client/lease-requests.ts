@@ -5,7 +5,7 @@ import {
   ErrorCode,
   encodeControlRequest,
 } from '#protocol'
-import { accepted, BrokerError, errorOfLeader } from './broker-error.ts'
+import { BrokerError, errorOfLeader, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { connectToLeader } from './leaders.ts'
 
@@ -27,7 +27,7 @@ export async function leaseRoutes(client: KafkaClient, topic: string): Promise<L
   if (found === undefined || found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${topic}`)
   }
-  accepted(found)
+  throwIfError(found)
   const leaders = new Map(found.partitions.map((each) => [each.partitionIndex, each.leaderId]))
   return { clusterId: clusterId ?? '', topic, topicId: found.topicId, leaders }
 }

@@ -1,5 +1,5 @@
 import { type DescribeLogDirsResponse, ErrorCode } from '#protocol'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, numbersOf, type TopicPartition } from './topic-partition.ts'
 
@@ -25,7 +25,7 @@ export async function describeLogDirs(
     ids.map((brokerId) =>
       client.withRetries(async () => {
         const response = await client.sendToBroker(brokerId, 'DescribeLogDirs', { topics })
-        accepted(response)
+        throwIfError(response)
         return { brokerId, directories: response.results }
       }),
     ),
@@ -47,6 +47,6 @@ export async function moveReplica(client: KafkaClient, placement: Placement): Pr
   )
   for (const response of results.flatMap(({ partitions }) => partitions)) {
     // The broker will create a replica that it does not have yet in this directory.
-    if (response.errorCode !== ErrorCode.REPLICA_NOT_AVAILABLE) accepted(response)
+    if (response.errorCode !== ErrorCode.REPLICA_NOT_AVAILABLE) throwIfError(response)
   }
 }

@@ -1,6 +1,6 @@
 import type { MirrorAction, MirrorActions } from '#protocol'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 
 /**
  * Sends an action for a mirror. The API is not advertised: Apache Kafka, and releases of Ottla
@@ -15,7 +15,7 @@ export async function mirrorAction<Action extends MirrorAction>(
 ): Promise<MirrorActions[Action]['response']> {
   const request = { action, name, details: Buffer.from(JSON.stringify(details)) }
   const response = await connection.requestIn(0, 'OttlaMirror', request, timeoutMs)
-  accepted(response)
+  throwIfError(response)
   return JSON.parse(response.details.toString())
 }
 

@@ -6,8 +6,8 @@ import { endOfTurn, pause } from '../env/pause.ts'
 import { buildBatch, type RecordToBuild, recordBytes } from '../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
 import { codecByName } from '../records/codecs/codecs.ts'
-import { recompressed } from '../records/decompress.ts'
-import { accepted, BrokerError, errorOfLeader, hasCode } from './broker-error.ts'
+import { recompress } from '../records/decompress.ts'
+import { BrokerError, errorOfLeader, hasCode, throwIfError } from './broker-error.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { connectToLeader, Leaders } from './leaders.ts'
 import { Partitioner } from './partitioner.ts'
@@ -288,7 +288,7 @@ export class Producer {
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
     this.#producer = await this.#client.withRetries(async () => {
       const response = await this.#client.send('InitProducerId', request)
-      accepted(response)
+      throwIfError(response)
       return { producerId: response.producerId, producerEpoch: response.producerEpoch }
     })
   }
@@ -407,7 +407,7 @@ export class Producer {
     const bytes =
       codecId === undefined
         ? plain
-        : recompressed(plain, codecId, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS)
+        : recompress(plain, codecId, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS)
     return { records, bytes, sinceMs: this.#client.world.clock.monotonicMs(), mayBeStored: false }
   }
 

@@ -1,7 +1,7 @@
 import { type DescribeQuorumResponseReplicaState, ErrorCode } from '#protocol'
 import type { Endpoint } from '../base/host-port.ts'
 import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
-import { accepted, BrokerError } from './broker-error.ts'
+import { BrokerError, throwIfError } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
@@ -42,9 +42,9 @@ export async function describeQuorum(client: KafkaClient): Promise<Quorum> {
   return client.withRetries(async () => {
     const controller = await activeController(client)
     const response = await controller.request('DescribeQuorum', { topics: [METADATA_LOG] })
-    accepted(response)
+    throwIfError(response)
     const [state] = response.topics.flatMap(({ partitions }) => partitions)
-    if (state !== undefined) accepted(state)
+    if (state !== undefined) throwIfError(state)
     const listeners = new Map(response.nodes.map((node) => [node.nodeId, node.listeners]))
     const described = (replica: DescribeQuorumResponseReplicaState): QuorumReplica => ({
       id: replica.replicaId,
@@ -74,7 +74,7 @@ export async function addVoter(
   await client.withRetries(async () => {
     const controller = await activeController(client)
     const request = { clusterId: null, timeoutMs: TIMEOUT_MS, ...voter }
-    accepted(await controller.request('AddRaftVoter', request))
+    throwIfError(await controller.request('AddRaftVoter', request))
   })
 }
 
@@ -85,6 +85,6 @@ export async function removeVoter(
   await client.withRetries(async () => {
     const controller = await activeController(client)
     const request = { clusterId: null, voterId: id, voterDirectoryId: directoryId }
-    accepted(await controller.request('RemoveRaftVoter', request))
+    throwIfError(await controller.request('RemoveRaftVoter', request))
   })
 }

@@ -1,4 +1,4 @@
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 const QUOTA_ENTITIES = ['user', 'client-id', 'ip'] as const
@@ -26,7 +26,7 @@ export async function describeQuotas(
   }))
   return client.withRetries(async () => {
     const response = await client.send('DescribeClientQuotas', { components, strict: true })
-    accepted(response)
+    throwIfError(response)
     return (response.entries ?? []).map(({ entity, values }) => ({
       entity: new Map(
         QUOTA_ENTITIES.flatMap((type): [QuotaEntityType, string | null][] => {
@@ -56,6 +56,6 @@ export async function alterQuota(
   await client.withRetries(async () => {
     const request = { entries: [entry], validateOnly: false }
     const { entries } = await client.send('AlterClientQuotas', request)
-    for (const result of entries) accepted(result)
+    for (const result of entries) throwIfError(result)
   })
 }

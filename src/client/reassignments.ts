@@ -1,4 +1,4 @@
-import { accepted, type BrokerError, errorIn } from './broker-error.ts'
+import { type BrokerError, errorIn, throwIfError } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type TopicPartition } from './topic-partition.ts'
@@ -43,7 +43,7 @@ export async function reassignPartitions(
   return client.withRetries(async () => {
     const controller = await activeController(client)
     const response = await controller.request('AlterPartitionReassignments', request)
-    accepted(response)
+    throwIfError(response)
     return response.responses.flatMap(({ name: topic, partitions }) =>
       partitions.map((response) => ({
         topic,
@@ -59,7 +59,7 @@ export function listReassignments(client: KafkaClient): Promise<readonly Reassig
     const request = { timeoutMs: TIMEOUT_MS, topics: null }
     const controller = await activeController(client)
     const response = await controller.request('ListPartitionReassignments', request)
-    accepted(response)
+    throwIfError(response)
     return response.topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, replicas, addingReplicas, removingReplicas }) => ({
         topic: name,

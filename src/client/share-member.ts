@@ -1,6 +1,6 @@
 import { ErrorCode, randomUuid } from '#protocol'
 import type { Timer } from '../env/env.ts'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 /** The partitions that a member may read, by topic id. */
@@ -64,7 +64,7 @@ export class ShareMember {
     await this.#heartbeat
     if (this.#epoch === JOINING) return
     const response = await this.#send(LEAVING, null)
-    if (!LOST_MEMBERSHIP.has(response.errorCode)) accepted(response)
+    if (!LOST_MEMBERSHIP.has(response.errorCode)) throwIfError(response)
   }
 
   async #beat(): Promise<void> {
@@ -90,7 +90,7 @@ export class ShareMember {
       this.#epoch = JOINING
       return this.#tryToBeat()
     }
-    accepted(response)
+    throwIfError(response)
     this.#epoch = response.memberEpoch
     const topics = response.assignment?.topicPartitions
     if (topics !== undefined) {

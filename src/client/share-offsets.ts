@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted, type BrokerError, errorIn } from './broker-error.ts'
+import { type BrokerError, errorIn, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type Position, type TopicPartition } from './topic-partition.ts'
 
@@ -32,13 +32,13 @@ export async function shareProgress(
   const topics = await client.withRetries(async () => {
     const request = { groups: [{ groupId, topics: null }] }
     const { groups } = await client.sendToCoordinator(groupId, 'DescribeShareGroupOffsets', request)
-    for (const group of groups) accepted(group)
+    for (const group of groups) throwIfError(group)
     return groups.flatMap((group) => group.topics)
   })
   return topics.flatMap(({ topicName: topic, partitions }) => {
     const existing = partitions.filter(({ errorCode }) => !DELETED.has(errorCode))
     // The errors of partitions are not retried, since the coordinator has done that already.
-    for (const partition of existing) accepted(partition)
+    for (const partition of existing) throwIfError(partition)
     return existing.map(
       ({ partitionIndex: partition, startOffset, leaderEpoch, lag, errorMessage }) => ({
         topic,
@@ -78,9 +78,9 @@ export async function moveShareGroup(
   await client.withRetries(async () => {
     const request = { groupId, topics }
     const response = await client.sendToCoordinator(groupId, 'AlterShareGroupOffsets', request)
-    accepted(response)
+    throwIfError(response)
     for (const partition of response.responses.flatMap(({ partitions }) => partitions)) {
-      accepted(partition)
+      throwIfError(partition)
     }
   })
 }
@@ -102,7 +102,7 @@ export async function forgetShareOffsets(
   return client.withRetries(async () => {
     const request = { groupId, topics: topics.map((topicName) => ({ topicName })) }
     const response = await client.sendToCoordinator(groupId, 'DeleteShareGroupOffsets', request)
-    accepted(response)
+    throwIfError(response)
     return response.responses.map((response) => ({
       topic: response.topicName,
       refusal: errorIn(response),

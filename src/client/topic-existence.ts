@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError } from './broker-error.ts'
+import { BrokerError, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { createTopic, type TopicToCreate } from './topics.ts'
 
@@ -8,7 +8,7 @@ export function topicExists(client: KafkaClient, name: string): Promise<boolean>
     const [found] = (await client.metadata([name])).topics
     if (found === undefined || found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       return false
-    accepted(found)
+    throwIfError(found)
     return true
   })
 }

@@ -1,5 +1,5 @@
 import { type DescribeTopicPartitionsResponse, ErrorCode } from '#protocol'
-import { accepted, BrokerError } from './broker-error.ts'
+import { BrokerError, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 export interface TopicListing {
@@ -161,7 +161,7 @@ export async function createTopic(client: KafkaClient, topic: TopicToCreate): Pr
   }
   await client.withRetries(async () => {
     const { topics } = await client.send('CreateTopics', request)
-    for (const result of topics) accepted(result)
+    for (const result of topics) throwIfError(result)
   })
 }
 
@@ -174,7 +174,7 @@ export async function deleteTopics(client: KafkaClient, names: readonly string[]
   }
   await client.withRetries(async () => {
     const { responses } = await client.send('DeleteTopics', request)
-    for (const result of responses) accepted(result)
+    for (const result of responses) throwIfError(result)
   })
 }
 
@@ -183,7 +183,7 @@ export async function deleteTopicById(client: KafkaClient, topicId: string): Pro
   const request = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: TIMEOUT_MS }
   await client.withRetries(async () => {
     const { responses } = await client.send('DeleteTopics', request)
-    for (const result of responses) accepted(result)
+    for (const result of responses) throwIfError(result)
   })
 }
 
@@ -210,6 +210,6 @@ export async function createPartitions(
   }
   await client.withRetries(async () => {
     const { results } = await client.send('CreatePartitions', request)
-    for (const result of results) accepted(result)
+    for (const result of results) throwIfError(result)
   })
 }

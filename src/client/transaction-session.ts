@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { NetworkError } from '../env/env.ts'
 import type { BrokerConnection } from './broker-connection.ts'
-import { accepted, errorOfLeader, hasCode } from './broker-error.ts'
+import { errorOfLeader, hasCode, throwIfError } from './broker-error.ts'
 import { type Committer, topicsToCommit } from './committed-offsets.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import type { ProducerIdentity, TransactionContext } from './producer.ts'
@@ -49,7 +49,7 @@ export class TransactionSession implements TransactionContext {
     return client.withRetries(async () => {
       const coordinator = await client.transactionCoordinator(transactionalId)
       const response = await coordinator.request('InitProducerId', request)
-      accepted(response)
+      throwIfError(response)
       const { producerId, producerEpoch } = response
       return new TransactionSession(client, transactionalId, { producerId, producerEpoch })
     })
@@ -104,7 +104,7 @@ export class TransactionSession implements TransactionContext {
     const group = { transactionalId: this.transactionalId, ...this.identity, groupId }
     await this.#client.withRetries(() =>
       this.#withCoordinator(async (coordinator) => {
-        accepted(await coordinator.requestIn(VERSION, 'AddOffsetsToTxn', group))
+        throwIfError(await coordinator.requestIn(VERSION, 'AddOffsetsToTxn', group))
       }),
     )
     const topics = topicsToCommit(positions)
@@ -114,7 +114,7 @@ export class TransactionSession implements TransactionContext {
       const response = await this.#watched(
         coordinator.requestIn(VERSION, 'TxnOffsetCommit', request),
       )
-      for (const each of response.topics.flatMap(({ partitions }) => partitions)) accepted(each)
+      for (const each of response.topics.flatMap(({ partitions }) => partitions)) throwIfError(each)
     })
   }
 
@@ -127,7 +127,7 @@ export class TransactionSession implements TransactionContext {
       this.#withCoordinator(async (coordinator) => {
         const response = await coordinator.requestIn(VERSION, 'EndTxn', request)
         // There is nothing to abort if no attempt to add something has succeeded.
-        if (committed || response.errorCode !== ErrorCode.INVALID_TXN_STATE) accepted(response)
+        if (committed || response.errorCode !== ErrorCode.INVALID_TXN_STATE) throwIfError(response)
       }),
     )
     this.#hasBegun = false

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import type { TopicPartition } from './topic-partition.ts'
 
@@ -34,7 +34,7 @@ export async function listTransactions(
     const responses = await Promise.all(
       nodes.map(async ({ id: coordinatorId }) => {
         const response = await client.sendToBroker(coordinatorId, 'ListTransactions', request)
-        accepted(response)
+        throwIfError(response)
         return response.transactionStates.map(
           ({ transactionalId, producerId, transactionState: state }) => ({
             transactionalId,
@@ -72,7 +72,7 @@ export function describeTransaction(
     if (found === undefined || found.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND) {
       return undefined
     }
-    accepted(found)
+    throwIfError(found)
     return {
       transactionalId,
       coordinatorId: (await client.nodeAt(connection.endpoint)).id,
@@ -97,6 +97,6 @@ export async function terminateTransaction(
   // The coordinator returns CONCURRENT_TRANSACTIONS until all markers are written.
   await client.withRetries(async () => {
     const connection = await client.transactionCoordinator(transactionalId)
-    accepted(await connection.request('InitProducerId', request))
+    throwIfError(await connection.request('InitProducerId', request))
   })
 }

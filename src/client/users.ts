@@ -7,7 +7,7 @@ import {
   type ScramMechanism,
   saltedPassword,
 } from '../security/sasl/scram.ts'
-import { accepted } from './broker-error.ts'
+import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 
 export interface ScramUser {
@@ -26,11 +26,11 @@ export async function scramUsers(
   const request = { users: names?.map((name) => ({ name })) ?? null }
   return client.withRetries(async () => {
     const response = await client.send('DescribeUserScramCredentials', request)
-    accepted(response)
+    throwIfError(response)
     const found = response.results.filter(
       ({ errorCode }) => errorCode !== ErrorCode.RESOURCE_NOT_FOUND,
     )
-    for (const result of found) accepted(result)
+    for (const result of found) throwIfError(result)
     return found
       .map(({ user, credentialInfos }) => ({
         name: user,
@@ -79,6 +79,6 @@ export async function alterScramUser(
   }))
   await client.withRetries(async () => {
     const { results } = await client.send('AlterUserScramCredentials', { deletions, upsertions })
-    for (const result of results) accepted(result)
+    for (const result of results) throwIfError(result)
   })
 }

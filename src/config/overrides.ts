@@ -29,7 +29,7 @@ export class EffectiveConfigs<Config extends object> {
     if (overrides.size === 0) return this.#defaults
     let config = this.#configs.get(overrides)
     if (config === undefined) {
-      config = overridden(this.#defaults, overrides, this.#rows)
+      config = applyOverrides(this.#defaults, overrides, this.#rows)
       this.#configs.set(overrides, config)
     }
     return config
@@ -40,7 +40,7 @@ export class EffectiveConfigs<Config extends object> {
  * Applies overrides to `base`. Texts that do not parse, for example from a newer version, leave the
  * base value in place.
  */
-export function overridden<Config extends object>(
+export function applyOverrides<Config extends object>(
   base: Config,
   overrides: Overrides,
   rows: Rows,

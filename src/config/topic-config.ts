@@ -1,5 +1,5 @@
 import { type TopicConfig, topicKeyRows } from './keys.ts'
-import { type Overrides, overridden } from './overrides.ts'
+import { applyOverrides, type Overrides } from './overrides.ts'
 import { parseValue } from './value.ts'
 
 export type { TopicConfig, TopicKey, TopicValue } from './keys.ts'
@@ -26,7 +26,7 @@ export function validateTopicConfigs(
     const reason = validateTopicConfig(key, value)
     if (reason !== undefined) return { key, reason }
   }
-  const config = overridden(withoutOverrides, overrides, topicKeyRows)
+  const config = applyOverrides(withoutOverrides, overrides, topicKeyRows)
   if (config['min.compaction.lag.ms'] > config['max.compaction.lag.ms']) {
     return { key: 'min.compaction.lag.ms', reason: 'must not be above max.compaction.lag.ms' }
   }

@@ -31,7 +31,7 @@ type Ports = Pick<ServiceContext, 'env' | 'security'>
  * service asks the ACLs before it acts for a user. So a request that asks for the right to change
  * something is a change, and no route has to say so.
  */
-export function audited(
+export function addAuditing(
   { env, security }: Ports,
   log: AuditLog,
   service: string,

@@ -22,7 +22,7 @@ import type { LocalBroker } from './local-broker.ts'
 import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
-import { audited } from './service-audit.ts'
+import { addAuditing } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
 
@@ -89,7 +89,7 @@ export async function startBesideBroker(
       topicVersion,
       offers,
       clients,
-      ...(audit === undefined ? ports : audited(ports, audit, service.name, config)),
+      ...(audit === undefined ? ports : addAuditing(ports, audit, service.name, config)),
     }
     return startOne(service, { schemas, startWorker, ...context }).catch((error: unknown) => {
       if (!(error instanceof NetworkError)) throw error

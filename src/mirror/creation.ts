@@ -7,7 +7,7 @@ import { isInternalTopic } from '../config/internal-topics.ts'
 import { Operation } from '../security/acls/acl.ts'
 import { sourceAcls } from './acl-sync.ts'
 import type { Cluster } from './cluster.ts'
-import { encrypted } from './credentials.ts'
+import { encryptProperties } from './credentials.ts'
 import { lacksPermission, refusal, someOf, whileDoing } from './problems.ts'
 import { compiledPattern } from './selection.ts'
 import { sourceClient } from './source.ts'
@@ -50,7 +50,7 @@ export async function createMirror(
       )
     }
     await requireWorkable(cluster, source, { ...definition, sourceClusterId })
-    const mirror = { ...wanted, properties: encrypted(cluster, name, wanted.properties) }
+    const mirror = { ...wanted, properties: encryptProperties(cluster, name, wanted.properties) }
     await cluster.alter(name, { type: 'define', mirror, sourceClusterId })
   } finally {
     source.close()

@@ -16,14 +16,18 @@ const ENCRYPTED = 'ottla.encrypted'
 const SOURCE = 'bootstrap.servers'
 const OF_LOGIN = /^(sasl|ssl\.keystore)\./
 
-export function encrypted({ keyring }: Keys, name: string, properties: Properties): Properties {
+export function encryptProperties(
+  { keyring }: Keys,
+  name: string,
+  properties: Properties,
+): Properties {
   if (keyring.keyId === NO_KEY) return properties
   const value = keyring.encrypt(Buffer.from(JSON.stringify(properties)), placeOf(name))
   return [...properties.filter(([key]) => key === SOURCE), [ENCRYPTED, value.toString('base64')]]
 }
 
 /** Returns a mirror's properties in plain text. Throws if this node cannot decrypt them. */
-export function decrypted(
+export function decryptProperties(
   { keyring }: Keys,
   { name, properties }: Pick<MirrorImage, 'name' | 'properties'>,
 ): Properties {
@@ -34,7 +38,7 @@ export function decrypted(
   }
   const value = keyring.decrypt(Buffer.from(stored, 'base64'), placeOf(name))
   if (value instanceof Undecryptable) throw refusal(`its encrypted login ${value.message}`)
-  // The cast is safe, since the encryption authenticates that `encrypted` wrote the value.
+  // The cast is safe, since the encryption authenticates that `encryptProperties` wrote the value.
   return parseJson(value.toString()) as [string, string][]
 }
 
@@ -45,9 +49,9 @@ export async function reencryptMirrors(cluster: Cluster): Promise<void> {
     !isStopped && keyring.isOutdated(Buffer.from(properties.get(ENCRYPTED) ?? '', 'base64'))
   const outdated = () => [...cluster.image.mirrors.values()].filter(isOutdated)
   // All are decrypted before any is written: if a key is missing, the first key may be wrong too.
-  const due = outdated().map((mirror) => [mirror, decrypted(cluster, mirror)] as const)
+  const due = outdated().map((mirror) => [mirror, decryptProperties(cluster, mirror)] as const)
   for (const [{ name, properties: before }, plain] of due) {
-    const properties = encrypted(cluster, name, plain)
+    const properties = encryptProperties(cluster, name, plain)
     await cluster.alter(name, { type: 'encrypt', expected: [...before], properties })
   }
   if (outdated().length > 0) throw refusal('another node has other keys, or an earlier release')

@@ -1,7 +1,7 @@
 import { ErrorCode, type FetchRequestDraft, type FetchResponse } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import { keyOfPartition } from '../base/partition-key.ts'
-import { accepted } from '../client/broker-error.ts'
+import { throwIfError } from '../client/broker-error.ts'
 import type { TrackedCopy } from './tracked-copy.ts'
 
 /** A partition as the source's session has it. */
@@ -136,7 +136,7 @@ export class FetchSession {
       this.#epoch = INITIAL_EPOCH
       return false
     }
-    accepted(response)
+    throwIfError(response)
     this.#id = response.sessionId
     if (this.#id === NO_SESSION) this.#epoch = INITIAL_EPOCH
     else this.#epoch = this.#epoch === MAX_EPOCH ? 1 : this.#epoch + 1

@@ -181,7 +181,7 @@ export class Fetcher {
     const diverges = divergingEpoch.endOffset >= 0
     if (diverges && logStartOffset < fetchOffset) {
       const offset = Math.min(divergingEpoch.endOffset, fetchOffset)
-      this.#owner.failed(tracked, truncated(tracked, offset))
+      this.#owner.failed(tracked, truncationMessage(tracked, offset))
       return false
     }
     tracked.addSample(logStartOffset, fetched.highWatermark)
@@ -229,6 +229,6 @@ function versionFor(connection: BrokerConnection, due: readonly TrackedCopy[]): 
   return connection.versionOf('Fetch') ?? FIRST_VERSION_WITH_EPOCHS
 }
 
-export function truncated({ partition, copy }: TrackedCopy, offset: number): string {
+export function truncationMessage({ partition, copy }: TrackedCopy, offset: number): string {
   return `partition ${partition} was truncated at the source to offset ${offset} or below, and the copy has records up to ${copy.endOffset}`
 }

@@ -9,7 +9,7 @@ import { OffsetTime, offsetsAt } from '../client/offsets.ts'
 import { partitionKey } from '../client/topic-partition.ts'
 import { pause } from '../env/pause.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
-import { Fetcher, type FetcherOwner, truncated } from './fetcher.ts'
+import { Fetcher, type FetcherOwner, truncationMessage } from './fetcher.ts'
 import { GONE_FROM_SOURCE, lacksPermission, problemOf, RECREATED } from './problems.ts'
 import { sourceMetadata } from './source.ts'
 import { TrackedCopy } from './tracked-copy.ts'
@@ -196,7 +196,7 @@ export class Fetchers implements FetcherOwner {
       const isSame = ids.get(tracked.topic) === tracked.sourceTopicId
       if (isSame && start > fetchOffset) belowStart.push({ tracked, start })
       else if (isSame && end >= 0 && end < fetchOffset)
-        this.failed(tracked, truncated(tracked, end))
+        this.failed(tracked, truncationMessage(tracked, end))
       else tracked.backOff(`the source does not serve offset ${fetchOffset}`, MAX_PAUSE_MS)
     }
     await this.#skip(belowStart)

@@ -6,7 +6,7 @@ import type { KafkaClient } from '../client/kafka-client.ts'
 import type { Cluster } from './cluster.ts'
 import { Confirmations } from './confirmations.ts'
 import { Coordinator, NEVER_SYNCED } from './coordinator.ts'
-import { decrypted } from './credentials.ts'
+import { decryptProperties } from './credentials.ts'
 import { type AllFetchers, Fetchers, type LedPartition } from './fetchers.ts'
 import { problemOf, someOf } from './problems.ts'
 import { sourceClient } from './source.ts'
@@ -37,7 +37,7 @@ export class RunningMirror {
 
   async #open(mirror: MirrorImage, allFetchers: AllFetchers): Promise<void> {
     try {
-      const properties = new Map(decrypted(this.#cluster, mirror))
+      const properties = new Map(decryptProperties(this.#cluster, mirror))
       const source = await sourceClient(this.#cluster.host, { ...mirror, properties })
       if (this.#isStopped) return
       this.#source = source

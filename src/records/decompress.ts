@@ -87,7 +87,7 @@ export function decompress(
  * Returns the batch with its records compressed by another codec (0: none), and with a new
  * checksum.
  */
-export function recompressed(
+export function recompress(
   batch: Buffer,
   codecId: number,
   level: number,

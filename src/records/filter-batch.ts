@@ -126,7 +126,7 @@ export function withoutHorizon(bytes: Buffer, position: number): Buffer {
 }
 
 /** Returns the header alone, which preserves the offsets and the last sequence of the producer. */
-export function emptied(bytes: Buffer, position: number): Buffer {
+export function stripRecords(bytes: Buffer, position: number): Buffer {
   const batch = Buffer.from(bytes.subarray(position, position + HEADER_BYTES))
   stampEmpty(batch)
   stampCrc(batch)

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import { HEADER_BYTES, NO_TIMESTAMP, stampCrc, writeHeader } from './batch.ts'
 import { putRecord, recordBytes } from './build.ts'
 import { CodecError, type DecompressionLimits, decompressedLimit } from './codecs/codec.ts'
-import { decompress, recompressed } from './decompress.ts'
+import { decompress, recompress } from './decompress.ts'
 import { APPEND_TIME_BIT, MessageCursor } from './message-cursor.ts'
 import type { BatchDefect } from './validate.ts'
 
@@ -49,7 +49,7 @@ function convert(set: Buffer, rules: MessageSetRules): Buffer | BatchDefect {
   if (first.next()) return invalid('a compressed message must be alone', 1)
   if (first.defect !== undefined) return corrupt(first)
   const plain = plainBatch(wrapped, first.magic, Number.POSITIVE_INFINITY)
-  return plain instanceof Buffer ? recompressed(plain, codec, rules.gzipLevel, rules.limits) : plain
+  return plain instanceof Buffer ? recompress(plain, codec, rules.gzipLevel, rules.limits) : plain
 }
 
 function unwrap(wrapper: MessageCursor, rules: MessageSetRules): Buffer | BatchDefect {

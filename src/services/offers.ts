@@ -56,7 +56,7 @@ export interface Selection {
 }
 
 /** Describes one page of the items that the search finds, in the order of their names. */
-export async function listing<Item extends { readonly name: string }, Row>(
+export async function listPage<Item extends { readonly name: string }, Row>(
   items: readonly Item[],
   { search, start, count }: Selection,
   describe: (item: Item) => Row | Promise<Row>,

@@ -4,7 +4,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { encrypted } from '../../src/mirror/credentials.ts'
+import { encryptProperties } from '../../src/mirror/credentials.ts'
 import { must, storeSecrets, urlOf } from '../secrets.ts'
 import { built } from '../unit/cli/process.ts'
 import { archive, fileOf } from './archives.ts'
@@ -29,6 +29,6 @@ try {
 }
 
 archive(name, 'secrets', folder)
-const mirror = encrypted(MIRROR.cluster, MIRROR.name, MIRROR.properties)
+const mirror = encryptProperties(MIRROR.cluster, MIRROR.name, MIRROR.properties)
 writeFileSync(fileOf(name, 'mirror.json'), JSON.stringify(mirror))
 rmSync(folder, { recursive: true })

@@ -1,6 +1,6 @@
 import { Webhook } from 'standardwebhooks'
 import { expect, it, onTestFinished } from 'vitest'
-import { decrypted } from '../../src/mirror/credentials.ts'
+import { decryptProperties } from '../../src/mirror/credentials.ts'
 import { type Kind, must, SECRETS, TOPIC, textsIn, urlOf } from '../secrets.ts'
 import { built, OttlaProcess } from '../unit/cli/process.ts'
 import { newFolder, newHook } from '../unit/services/secret-helpers.ts'
@@ -41,5 +41,7 @@ it.each(['data', 'restored'])('format 8 opens with its secrets and owners: %s', 
 it('format 8 has the login of a mirror', () => {
   const properties = new Map(recorded<[string, string][]>('format-8', 'mirror'))
   expect(properties.has('sasl.password')).toBe(false)
-  expect(decrypted(MIRROR.cluster, { name: MIRROR.name, properties })).toEqual(MIRROR.properties)
+  expect(decryptProperties(MIRROR.cluster, { name: MIRROR.name, properties })).toEqual(
+    MIRROR.properties,
+  )
 })

@@ -65,11 +65,11 @@ export function excerpt(json: ExactJson): string {
 }
 
 /** Returns a copy of the value in which the keys of all objects are sorted. */
-export function sorted(json: ExactJson): ExactJson {
-  if (isList(json)) return json.map(sorted)
+export function sortKeys(json: ExactJson): ExactJson {
+  if (isList(json)) return json.map(sortKeys)
   if (!isExactObject(json)) return json
   const entries = Object.entries(json).sort(([left], [right]) => (left < right ? -1 : 1))
-  return Object.fromEntries(entries.map(([key, value]) => [key, sorted(value)]))
+  return Object.fromEntries(entries.map(([key, value]) => [key, sortKeys(value)]))
 }
 
 /** Reads the value that begins with this token. */

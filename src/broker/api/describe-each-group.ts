@@ -31,7 +31,7 @@ export async function describeEachGroup<Described extends object>(
   const authorizedOperations = includeAuthorizedOperations
     ? GROUP_OPERATIONS
     : OPERATIONS_NOT_REQUESTED
-  const groups = await eachAtOnce<string, Described | ReturnType<typeof undescribed>>(
+  const groups = await eachAtOnce<string, Described | ReturnType<typeof groupErrorResponse>>(
     context,
     [...new Set(groupIds)],
     new ResponseBudget('groups').around(async (groupId: string) => {
@@ -43,12 +43,12 @@ export async function describeEachGroup<Described extends object>(
       const reason = isOther ? `is not a ${kind} group.` : 'not found.'
       throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} ${reason}`)
     }),
-    undescribed,
+    groupErrorResponse,
   )
   return { throttleTimeMs: 0, groups }
 }
 
-export function undescribed(groupId: string, errorCode: ErrorCode, errorMessage: string) {
+export function groupErrorResponse(groupId: string, errorCode: ErrorCode, errorMessage: string) {
   return {
     errorCode,
     errorMessage,

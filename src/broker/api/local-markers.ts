@@ -4,7 +4,7 @@ import type { Clock } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import type { GroupCoordinator } from '../group/group-coordinator.ts'
 import { takesMarkers } from '../replica/mirror-refusal.ts'
-import { appended } from '../replica/pending-appends.ts'
+import { awaitAppend } from '../replica/pending-appends.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
 import type { MarkedPartition, MarkerDestination, MarkersToWrite } from '../txn/markers.ts'
 
@@ -52,7 +52,7 @@ export class LocalMarkers implements MarkerDestination {
   #append(markers: MarkersToWrite, topic: string, index: number): Promise<void> {
     const partition = this.#replicas.leaderOf(topic, index)
     if (!takesMarkers(partition)) return Promise.resolve()
-    return appended((pending) =>
+    return awaitAppend((pending) =>
       partition.appendMarker(markers, this.#clock.now(), partition.leaderEpoch, pending),
     )
   }

@@ -10,7 +10,7 @@ import { MAX_OBJECT_BYTES, TooLarge } from './format.ts'
 const BATCH_BYTES = 128 * KIB
 
 /** Packs records into batches with the offsets 0, 1, 2… Rejects with `TooLarge`. */
-export async function packed(
+export async function packBatches(
   what: string,
   records: Iterable<RecordToBuild>,
   budget: TimeBudget,

@@ -6,7 +6,7 @@ import type { TimeBudget } from '../../env/time-budget.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { Partition } from '../replica/partition.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
-import { keyedRecords, packed } from './batches.ts'
+import { keyedRecords, packBatches } from './batches.ts'
 import type { Content, Pairs } from './format.ts'
 import type { Part } from './part.ts'
 
@@ -63,7 +63,7 @@ export async function brokerContent(
       yield { key: Buffer.from(topicId), value: Buffer.from(JSON.stringify(ofTopic)) }
     }
   }
-  const batches = await packed('the list of partitions', records(), budget)
+  const batches = await packBatches('the list of partitions', records(), budget)
   return { epoch, offset: 0, settings, batches }
 }
 

@@ -53,7 +53,7 @@ export class TooLarge extends Error {
   }
 }
 
-export async function sealed(
+export async function addDigest(
   content: Content,
   writtenMs: number,
   budget: TimeBudget,

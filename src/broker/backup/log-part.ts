@@ -10,7 +10,7 @@ import { sizeOf } from '../../records/batch.ts'
 import type { SerialQueue } from '../log/serial-queue.ts'
 import type { MetadataView, TopicImage } from '../metadata/image.ts'
 import type { Partition } from '../replica/partition.ts'
-import { packed } from './batches.ts'
+import { packBatches } from './batches.ts'
 import type { Content } from './format.ts'
 import { LatestRecords } from './latest-records.ts'
 import type { Part } from './part.ts'
@@ -107,7 +107,7 @@ export class LogPart implements Part {
       if (budget.isOver(true)) await budget.pause()
     }
     await this.#read(earlier?.endOffset ?? startOffset, endOffset, latest, budget)
-    const batches = await packed(latest.what, latest.records(), budget)
+    const batches = await packBatches(latest.what, latest.records(), budget)
     this.#reading = { batches, sizeBytes: latest.sizeBytes, startOffset, endOffset, atMs }
     const { offset: metadataOffset, topicsById } = this.#options.metadata.current
     const image = topicsById.get(topicId)

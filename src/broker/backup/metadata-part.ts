@@ -5,7 +5,7 @@ import type { RecordToBuild } from '../../records/build.ts'
 import { imageRecords } from '../metadata/image-records.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
-import { packed } from './batches.ts'
+import { packBatches } from './batches.ts'
 import type { Content } from './format.ts'
 import type { Part } from './part.ts'
 
@@ -31,7 +31,7 @@ export async function metadataContent(
   mirrors: readonly string[],
   budget: TimeBudget,
 ): Promise<Content> {
-  const batches = await packed('the metadata', lasting(records), budget)
+  const batches = await packBatches('the metadata', lasting(records), budget)
   return { epoch: 0, offset, mirrors: mirrors.length === 0 ? undefined : mirrors, batches }
 }
 

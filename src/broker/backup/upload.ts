@@ -4,7 +4,13 @@ import { compareAndSwap, type ObjectStore, ObjectStoreError } from '../../env/ob
 import { TimeBudget } from '../../env/time-budget.ts'
 import { requireOwn, setAside } from '../tiered/foreign-objects.ts'
 import { UnreadableObject } from '../tiered/owner.ts'
-import { type Content, decodeContent, encodeContent, type StoredContent, sealed } from './format.ts'
+import {
+  addDigest,
+  type Content,
+  decodeContent,
+  encodeContent,
+  type StoredContent,
+} from './format.ts'
 import type { Part } from './part.ts'
 
 /**
@@ -70,7 +76,7 @@ export class Upload<Of extends Part = Part> {
     this.#notBeforeMs = this.#clock.monotonicMs() + this.#pauseMs
     this.#pauseMs = Math.min(intervalMs, Math.max(FIRST_PAUSE_MS, 2 * this.#pauseMs))
     const budget = new TimeBudget(this.#clock)
-    const content = await sealed(await this.part.content(budget), nowMs, budget)
+    const content = await addDigest(await this.part.content(budget), nowMs, budget)
     const stored = (this.#isDueToCheck ? undefined : this.#stored) ?? (await this.#read(store))
     // What the bucket has is unknown from here on: even a write that fails may take effect.
     this.#stored = undefined

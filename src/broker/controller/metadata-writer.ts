@@ -1,7 +1,7 @@
 import { KafkaError, type MetadataRecord } from '#protocol'
 import type { Clock } from '../../env/env.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
-import { applied, type MetadataStore } from '../metadata/metadata-store.ts'
+import { applyRecords, type MetadataStore } from '../metadata/metadata-store.ts'
 import { RECOVERING } from '../metadata/partition-alteration.ts'
 import { type MetadataListener, type MetadataLog, notController } from '../quorum/metadata-log.ts'
 import type { Decide } from './decision.ts'
@@ -174,7 +174,7 @@ export class MetadataWriter implements MetadataListener {
     const { metadataLog, store } = this.#options
     const batch = this.#batch
     const { baseOffset, committed } = (batch ?? metadataLog).append(records)
-    const { image: ahead } = applied(image, records, baseOffset)
+    const { image: ahead } = applyRecords(image, records, baseOffset)
     this.#ahead = ahead
     this.#lastAppend = committed.finally(() => {
       if (batch?.isRefused) return

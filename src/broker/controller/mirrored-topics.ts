@@ -10,7 +10,7 @@ import { AlterOperation } from '../../config/alter.ts'
 import { topicKeyRows } from '../../config/keys.ts'
 import type { MirroredTopicImage, MirrorImage, TopicImage } from '../metadata/image.ts'
 import { ConfigResourceType, type MetadataImage } from '../metadata/metadata-image.ts'
-import { applied } from '../metadata/metadata-store.ts'
+import { applyRecords } from '../metadata/metadata-store.ts'
 import { decideAlterConfigs } from './alter-configs.ts'
 import { decideCreatePartitions } from './create-partitions.ts'
 import { decideCreateTopics, type TopicRules } from './create-topics.ts'
@@ -34,7 +34,7 @@ export function copiedIn(
   return { ...topic, mirrored: topic.mirrored }
 }
 
-export function changed(
+export function mirroredTopicRecord(
   { topicId, mirrored }: Pick<Copied, 'topicId' | 'mirrored'>,
   changes: Partial<MirroredTopicImage> = {},
 ): MetadataRecord {
@@ -120,7 +120,7 @@ class CopyDraft {
 
   #add(records: readonly MetadataRecord[]): void {
     if (records.length === 0) return
-    this.image = applied(this.image, records, this.image.offset).image
+    this.image = applyRecords(this.image, records, this.image.offset).image
     pushAll(this.records, records)
   }
 
@@ -169,7 +169,7 @@ class CopyDraft {
       skippedConfigs: [],
       gaps: [],
     }
-    this.#add([changed({ topicId: this.#topic.topicId, mirrored })])
+    this.#add([mirroredTopicRecord({ topicId: this.#topic.topicId, mirrored })])
   }
 
   #extend(): void {
@@ -203,7 +203,7 @@ class CopyDraft {
         : mirrored.skippedConfigs.includes(key),
     )
     const { topicId } = this.#topic
-    this.#add([changed({ topicId, mirrored }, { sourceConfigs, skippedConfigs })])
+    this.#add([mirroredTopicRecord({ topicId, mirrored }, { sourceConfigs, skippedConfigs })])
   }
 
   /** Sets or deletes configs of the topic. Returns false if this cluster refuses them. */

@@ -16,9 +16,9 @@ import type { Decision } from './decision.ts'
 import { MIRROR_FEATURE } from './features.ts'
 import {
   type Copied,
-  changed,
   copiedIn,
   decideFollow,
+  mirroredTopicRecord,
   raisedAbove,
   startingEpoch,
 } from './mirrored-topics.ts'
@@ -80,7 +80,7 @@ function recordsOf(
     case 'fail': {
       const topic = copied(change.topicId)
       if (topic?.mirrored.state !== 'copying') return []
-      return [changed(topic, { state: 'failed', failure: change.reason })]
+      return [mirroredTopicRecord(topic, { state: 'failed', failure: change.reason })]
     }
     case 'stop':
       return stop(
@@ -157,15 +157,16 @@ function miss(topic: Copied, ranges: Change<'miss'>['partitions']): MetadataReco
     gaps.delete(partition)
     gaps.set(partition, { partition, startOffset, endOffset, missedCount })
   }
-  return [changed(topic, { gaps: [...gaps.values()] })]
+  return [mirroredTopicRecord(topic, { gaps: [...gaps.values()] })]
 }
 
 function confirm(topic: Copied, partitions: readonly CopiedPartitionId[]): MetadataRecord[] {
   const { topicId, mirrored } = topic
   const all = new Set([...mirrored.confirmedPartitions, ...partitions.map((one) => one.partition)])
-  if (all.size < topic.partitions.length) return [changed(topic, { confirmedPartitions: [...all] })]
+  if (all.size < topic.partitions.length)
+    return [mirroredTopicRecord(topic, { confirmedPartitions: [...all] })]
   return mirrored.state === 'checking'
-    ? [changed(topic, { state: 'copying', confirmedPartitions: [] })]
+    ? [mirroredTopicRecord(topic, { state: 'copying', confirmedPartitions: [] })]
     : [{ type: 'RemoveMirroredTopicRecord', topicId }]
 }
 
@@ -184,7 +185,7 @@ function stop(mirror: MirrorImage, topics: readonly Copied[]): MetadataRecord[] 
       // Nothing has been copied to a topic that is still being checked, so it is simply released.
       if (mirrored.state === 'checking') return [{ type: 'RemoveMirroredTopicRecord', topicId }]
       return [
-        changed(topic, { state: 'stopping', confirmedPartitions: [] }),
+        mirroredTopicRecord(topic, { state: 'stopping', confirmedPartitions: [] }),
         ...partitions.map(({ leaderEpoch }, index) => startingEpoch(topic, index, leaderEpoch)),
       ]
     }),

@@ -1,4 +1,4 @@
-import { gathered } from '../../base/gathered.ts'
+import { gatherByKey } from '../../base/gathered.ts'
 
 /** Partitions by topic id, in ascending order. Topics without partitions are omitted. Immutable. */
 export type Assignment = ReadonlyMap<string, readonly number[]>
@@ -10,14 +10,15 @@ export function assignmentOf(
   topics: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
 ): Assignment {
   const assignment = new Map<string, readonly number[]>()
-  const byTopic = gathered<string, number>(
+  const byTopic = gatherByKey<string, number>(
     topics.map(({ topicId, partitions }) => [topicId, partitions]),
   )
-  for (const [topicId, all] of byTopic) if (all.size > 0) assignment.set(topicId, ascending(all))
+  for (const [topicId, all] of byTopic)
+    if (all.size > 0) assignment.set(topicId, sortPartitions(all))
   return assignment
 }
 
-export function ascending(partitions: Iterable<number>): number[] {
+export function sortPartitions(partitions: Iterable<number>): number[] {
   return [...partitions].sort((left, right) => left - right)
 }
 
@@ -74,7 +75,7 @@ export function union(left: Assignment, right: Assignment): Assignment {
     const mine = left.get(topicId)
     result.set(
       topicId,
-      mine === undefined ? partitions : ascending(new Set([...mine, ...partitions])),
+      mine === undefined ? partitions : sortPartitions(new Set([...mine, ...partitions])),
     )
   }
   return result

@@ -75,7 +75,7 @@ export class MetadataStore implements MetadataView {
       if (record.type === 'RemoveTopicRecord') this.#noteDeletion(record.topicId)
     }
     if (this.#announced) {
-      this.#publish(applied(this.current, records, baseOffset))
+      this.#publish(applyRecords(this.current, records, baseOffset))
       return
     }
     const endOffset = baseOffset + records.length
@@ -129,7 +129,7 @@ export class MetadataStore implements MetadataView {
  * Returns the image after a batch of records. The controller also uses this to look ahead of what
  * is committed.
  */
-export function applied(
+export function applyRecords(
   image: MetadataImage,
   records: readonly MetadataRecord[],
   baseOffset: number,

@@ -11,7 +11,7 @@ import type { Env, Timer } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { isRetriable } from '../log/disk-errors.ts'
 import type { Log } from '../log/log.ts'
-import { refused } from '../log/writing/append-result.ts'
+import { refuseAppend } from '../log/writing/append-result.ts'
 import type { Peers } from '../peer/peers.ts'
 import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
 import { AppliedWaits } from './applied-waits.ts'
@@ -254,7 +254,7 @@ export class RaftDriver implements MetadataLog {
     // must be written first.
     const { errorCode, baseOffset, message } =
       this.#actions.waiting.length > 0
-        ? refused(ErrorCode.KAFKA_STORAGE_ERROR)
+        ? refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR)
         : this.#storage.append(batch, 'coordinator', raft.epoch)
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && raft.voters.size > 1) {
       this.#options.env.clock.endOfTick(() => this.resign())

@@ -3,7 +3,7 @@ import { loggable } from '../../base/loggable.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
-import { type AppendResult, refused } from '../log/writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
 import { type CheckedBatch, NO_CONNECTION, type Sender } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 import {
@@ -112,7 +112,7 @@ export class BackPressure {
     else {
       watch.heldBatches++
       // KAFKA_STORAGE_ERROR is the error of a full disk, which all producers retry.
-      return refused(ErrorCode.KAFKA_STORAGE_ERROR, reasonOf(backlog))
+      return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, reasonOf(backlog))
     }
     return undefined
   }
@@ -169,7 +169,7 @@ export class BackPressure {
       return checked.waitFor(pauseWithin(hold, clock, request.heldUntilMs - nowMs))
     }
     // The producer has disconnected, and may have sent the batch again.
-    if (sender.closed && request.isAnswered) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (sender.closed && request.isAnswered) return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     const pauseMs = Math.min(MAX_PAUSE_MS, (nowMs - hold.sinceMs) / 2) - waitMs
     request.throttleMs = Math.round(Math.max(request.throttleMs, MIN_PAUSE_MS, pauseMs))
     this.#pausedUntilMs.set(sender, nowMs + request.throttleMs)

@@ -26,7 +26,7 @@ import type {
   VisitRecord,
 } from '../coordinator/partition-store.ts'
 import type { Partition } from './partition.ts'
-import { appended } from './pending-appends.ts'
+import { awaitAppend } from './pending-appends.ts'
 
 /** The part of `ReplicaManager` that a coordinator's log needs. */
 export interface OpenPartitions {
@@ -86,13 +86,13 @@ export class InternalTopicStore implements PartitionStore {
   }
 
   appendMarker(index: number, leaderEpoch: number, marker: MarkerToAppend): Promise<void> {
-    return appended((pending) =>
+    return awaitAppend((pending) =>
       this.#find(index).appendMarker(marker, this.#clock.now(), leaderEpoch, pending),
     )
   }
 
   #append(index: number, leaderEpoch: number, batch: Buffer): Promise<void> {
-    return appended((pending) => this.#find(index).appendInternal(batch, leaderEpoch, pending))
+    return awaitAppend((pending) => this.#find(index).appendInternal(batch, leaderEpoch, pending))
   }
 
   #find(index: number): Partition {

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { type AppendResult, refused } from '../log/writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
 import type { MirroredTopicImage } from '../metadata/image.ts'
 
 interface MaybeMirrored {
@@ -8,7 +8,7 @@ interface MaybeMirrored {
 }
 
 /** The refusal while a mirror starts or stops, with an error that producers retry. */
-const notYet = refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'a mirror is starting or stopping')
+const notYet = refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'a mirror is starting or stopping')
 
 /** Returns why only its mirror may write to the partition, or undefined if clients may. */
 export function refusalOfMirror({ index, mirrored }: MaybeMirrored): AppendResult | undefined {
@@ -18,7 +18,7 @@ export function refusalOfMirror({ index, mirrored }: MaybeMirrored): AppendResul
   if (state === 'checking') return notYet
   if (state === 'stopping') return confirmedPartitions.includes(index) ? undefined : notYet
   const reason = `the topic is a read-only copy until its mirror is stopped: ottla mirror stop ${mirrorName}`
-  return refused(ErrorCode.POLICY_VIOLATION, reason)
+  return refuseAppend(ErrorCode.POLICY_VIOLATION, reason)
 }
 
 /**

@@ -14,7 +14,7 @@ import { pause } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { MAX_RECORD_ERRORS } from '../../records/validate.ts'
 import { refusalOf } from '../log/keys/conditions.ts'
-import { refused } from '../log/writing/append-result.ts'
+import { refuseAppend } from '../log/writing/append-result.ts'
 import { findingsOf } from '../log/writing/plain-records.ts'
 import type { MetadataView, TopicImage } from '../metadata/image.ts'
 import type { CheckedBatch } from './checked-batch.ts'
@@ -97,7 +97,7 @@ export class MisplacedKeys {
       },
       (error: unknown) => {
         if (!(error instanceof KafkaError)) throw error
-        checked.refusal = refused(error.code, error.message)
+        checked.refusal = refuseAppend(error.code, error.message)
       },
     )
   }

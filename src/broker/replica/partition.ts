@@ -15,7 +15,7 @@ import type { KeySource } from '../log/keys/indexed-log.ts'
 import type { KeyPage, KeyQuery } from '../log/keys/key-query.ts'
 import type { FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
 import type { Admission } from '../log/writing/append-check.ts'
-import { type AppendResult, refused } from '../log/writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
@@ -281,14 +281,14 @@ export class Partition {
    */
   append(batch: Buffer, acks: number, pending: PendingAppend, checked?: Admission): AppendResult {
     const refusal = this.refusal(-1)
-    if (refusal !== ErrorCode.NONE) return refused(refusal)
+    if (refusal !== ErrorCode.NONE) return refuseAppend(refusal)
     const readOnly = refusalOfMirror(this)
     if (readOnly !== undefined) return readOnly
     if (acks === ACKS_ALL && !this.hasEnoughInSync) {
-      return refused(ErrorCode.NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS)
+      return refuseAppend(ErrorCode.NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS)
     }
     const unverified = this.#refusalOfUnverified(batch)
-    if (unverified !== ErrorCode.NONE) return refused(unverified, UNVERIFIED)
+    if (unverified !== ErrorCode.NONE) return refuseAppend(unverified, UNVERIFIED)
     const result = this.log.append(batch, 'client', this.leaderEpoch, checked)
     if (result.errorCode !== ErrorCode.NONE) return result
     if (!result.duplicate) this.#produced(batch, result)
@@ -409,10 +409,10 @@ export class Partition {
   /** Appends one batch as fetched from the leader of `leaderEpoch`. */
   appendFetched(batch: Buffer, leaderEpoch: number): AppendResult {
     if (!this.isFollower || leaderEpoch !== this.leaderEpoch) {
-      return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
     if (batch.length >= HEADER_BYTES && leaderEpochOf(batch, 0) > leaderEpoch) {
-      return refused(ErrorCode.CORRUPT_MESSAGE, 'the batch is of a later leader epoch')
+      return refuseAppend(ErrorCode.CORRUPT_MESSAGE, 'the batch is of a later leader epoch')
     }
     const result = this.log.append(batch, 'replication', leaderEpoch)
     if (result.errorCode === ErrorCode.NONE) this.acceptedBytes += batch.length

@@ -72,7 +72,7 @@ export class PendingAppends {
 }
 
 /** Returns a promise that settles with the append. Throws if the batch is refused. */
-export function appended(append: (pending: PendingAppend) => ErrorCode): Promise<void> {
+export function awaitAppend(append: (pending: PendingAppend) => ErrorCode): Promise<void> {
   let refusal: ErrorCode = ErrorCode.NONE
   const committed = new Promise<void>((resolve, reject) => {
     refusal = append(new PromisedAppend(resolve, reject))

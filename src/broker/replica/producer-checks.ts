@@ -3,7 +3,7 @@ import { validatesSchemas } from '../../config/schema-validation.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
 import { type Admission, admit } from '../log/writing/append-check.ts'
-import { type AppendResult, refused } from '../log/writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
 import type { AppendRequest, PartitionAppend } from './append-request.ts'
 import type { BackPressure } from './back-pressure.ts'
 import { CheckedBatch, type Sender } from './checked-batch.ts'
@@ -48,7 +48,7 @@ export class ProducerChecks {
     const { partition, batch } = checked
     checked.waiting = undefined
     const errorCode = partition.refusal(-1)
-    if (errorCode !== ErrorCode.NONE) return refused(errorCode)
+    if (errorCode !== ErrorCode.NONE) return refuseAppend(errorCode)
     // A batch without a whole header is refused by the log. A retry of a stored batch skips the
     // checks, because its producer must learn that it is stored.
     if (batch.length < HEADER_BYTES || partition.log.appends.isRetry(batch)) return undefined

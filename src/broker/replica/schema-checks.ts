@@ -11,7 +11,7 @@ import { codecOf, HEADER_BYTES, recordCountOf } from '../../records/batch.ts'
 import { SchemaSearch, type SchemaUse, schemaUsesOf } from '../../records/schema-ids.ts'
 import type { RecordsToValidate, SchemaVerdict, SenderNames } from '../../records/schema-verdict.ts'
 import { admit } from '../log/writing/append-check.ts'
-import { type AppendResult, refused } from '../log/writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
 import { admittedRecords } from '../log/writing/plain-records.ts'
 import type { CheckedBatch } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
@@ -171,7 +171,7 @@ export class SchemaChecks {
       const { reason } = verdict
       this.#log(checked, { reason }, 'a batch must be sent again: its schemas cannot be checked')
       // This is the only error that all producers retry and that says nothing about replicas.
-      return refused(ErrorCode.KAFKA_STORAGE_ERROR, `schemas cannot be checked now: ${reason}`)
+      return refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, `schemas cannot be checked now: ${reason}`)
     }
     const { records } = verdict
     const { batchIndex, message, withoutData } = records[0]!
@@ -179,7 +179,7 @@ export class SchemaChecks {
     this.#log(checked, fields, 'a batch was refused for its schemas')
     const place = `record ${batchIndex} of the ${recordCountOf(batch, 0)} in the batch (from 0)`
     const more = records.length > 1 ? `; ${records.length - 1} more are invalid` : ''
-    const refusal = refused(ErrorCode.INVALID_RECORD, `${place}: ${message}${more}`)
+    const refusal = refuseAppend(ErrorCode.INVALID_RECORD, `${place}: ${message}${more}`)
     return { ...refusal, recordErrors: records }
   }
 

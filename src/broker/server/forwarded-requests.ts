@@ -16,7 +16,7 @@ import { type ForwardedRequest, forwardFromWire } from '../controller/forwarded-
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import { type ApiEntry, apiEntries } from './api-entries.ts'
 import { handleLong, isLong } from './long-request.ts'
-import { throttled } from './response-encoding.ts'
+import { addThrottleTime } from './response-encoding.ts'
 
 /**
  * Handles requests that other nodes forward while this one is the active controller, with the same
@@ -71,7 +71,7 @@ export class ForwardedRequests implements ControlReceiver {
         : entry.handle(context, request))
       assert(typeof response !== 'symbol', 'whatever is forwarded has an answer')
       const writer = new Writer()
-      entry.writeResponse(writer, throttled(response, usage?.throttleMs ?? 0), apiVersion)
+      entry.writeResponse(writer, addThrottleTime(response, usage?.throttleMs ?? 0), apiVersion)
       body = Buffer.concat(writer.finish())
       isFinal = entry.forwarding?.isFinal?.(response) ?? false
       await controller.appliedEverywhere()

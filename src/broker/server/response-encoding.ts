@@ -39,7 +39,7 @@ export function encodeResponse(
   const headerVersion = responseHeaderVersion(entry, version)
   const writer = beginResponse(headerVersion)
   if (response instanceof EncodedResponse) writer.chunk(response.body)
-  else entry.writeResponse(writer, throttled(response, throttleMs), version)
+  else entry.writeResponse(writer, addThrottleTime(response, throttleMs), version)
   return endResponse(writer, headerVersion, correlationId)
 }
 
@@ -55,7 +55,7 @@ function responseHeaderVersion(entry: ApiEntry, version: number): ResponseHeader
  * Returns the response with the throttle time set. Nearly every API has the field; for the others
  * the writer ignores it.
  */
-export function throttled(
+export function addThrottleTime(
   response: ResponseDrafts[ApiName],
   throttleTimeMs: number,
 ): ResponseDrafts[ApiName] {

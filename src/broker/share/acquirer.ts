@@ -9,7 +9,7 @@ import { isRemote, readWhole } from '../tiered/reading/whole-log.ts'
 import { bucketIsAway } from '../tiered/reading/whole-slice.ts'
 import { AcquiredRecordsBuilder, type Taken } from './acquired-records-builder.ts'
 import type { Acquisition, Picker } from './acquisition.ts'
-import { inspected, maxDelayMs } from './delays.ts'
+import { inspectRecords, maxDelayMs } from './delays.ts'
 import type { Inspected } from './delivery.ts'
 import type { InFlight } from './in-flight.ts'
 import type { SharedLog } from './shared-log.ts'
@@ -193,7 +193,7 @@ export class Acquirer {
     const times = { nowMs: clock.now(), maxDelayMs: maxDelayMs(source.config) }
     for (const chunk of chunks) {
       for (let start = 0; start < chunk.length; start += sizeOf(chunk, start)) {
-        if (!aborted.leavesOut(chunk, start)) yield* inspected(chunk, start, from, times)
+        if (!aborted.leavesOut(chunk, start)) yield* inspectRecords(chunk, start, from, times)
       }
     }
   }
@@ -273,7 +273,9 @@ export class Acquirer {
       if (aborted.leavesOut(chunk, start)) records.skip(firstOffset, lastOffset)
       else if (this.#inspects === 'nothing') {
         builder.add(picker.acquire(batch, room()), start, end)
-      } else if (records.inspect(batch, (from) => inspected(chunk, start, from, times), room)) {
+      } else if (
+        records.inspect(batch, (from) => inspectRecords(chunk, start, from, times), room)
+      ) {
         // The room is 0, because `inspect` has already taken the records into flight.
         builder.add(picker.acquire(batch, 0), start, end)
       }

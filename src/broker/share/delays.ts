@@ -27,7 +27,7 @@ export function backoffMs(config: GroupConfig, deliveryCount: number): number {
 }
 
 /** Yields the readable records of the batch at `start`, from an offset on. */
-export function* inspected(
+export function* inspectRecords(
   chunk: Buffer,
   start: number,
   from: number,

@@ -22,7 +22,7 @@ import type { SharePartition } from './share-partition.ts'
 import type { SharePartitions } from './share-partitions.ts'
 import type { ShareKey } from './state-records.ts'
 import { SubscriptionRequests, type WantedLeases } from './subscription-requests.ts'
-import { trimmed } from './trimmed.ts'
+import { trimToAcquired } from './trimmed.ts'
 
 type AcquireRequest = controlWire.control.AcquireLeasesRequest.$Properties
 type SettleRequest = controlWire.control.SettleLeasesRequest.$Properties
@@ -224,7 +224,7 @@ const START_POINTS = ['earliest', 'latest'] as const
 function toWire(taken: PartitionTaken, { memberId, isTrimmed }: WantedLeases): WirePartition {
   const { key, errorCode, errorMessage, acquired } = taken
   const leaseEpoch = Number(memberId)
-  const records = Buffer.concat(isTrimmed ? trimmed(taken.records, acquired) : taken.records)
+  const records = Buffer.concat(isTrimmed ? trimToAcquired(taken.records, acquired) : taken.records)
   bigBuffers.releaseAll(taken.records)
   const partitionIndex = key.partition
   return { partitionIndex, errorCode, errorMessage, leaseEpoch, records, acquired: [...acquired] }

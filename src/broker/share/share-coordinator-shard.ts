@@ -5,6 +5,7 @@ import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coord
 import { Deadline } from '../coordinator/deadlines.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import {
+  applyUpdate,
   NOT_BEGUN,
   NOT_READ,
   ownFields,
@@ -12,7 +13,6 @@ import {
   type ShareState,
   type ShareStateRecord,
   type StoredShareState,
-  updated,
 } from './state-records.ts'
 
 export type StateAction =
@@ -62,7 +62,7 @@ export class ShareCoordinatorShard implements CoordinatorShard<ShareStateRecord>
     states.count -= this.#states.size
     if (record.value === null) this.#states.delete(key)
     else if (record.isUpdate) {
-      const value = updated(this.#states.get(key)?.value, record.value)
+      const value = applyUpdate(this.#states.get(key)?.value, record.value)
       this.#states.set(key, { ...record, value })
     } else this.#states.set(key, record)
     states.count += this.#states.size

@@ -52,7 +52,7 @@ export const NOT_READ = -1
 /** A record of `__share_group_state`. A null value is a tombstone. */
 export interface ShareStateRecord extends ShareKey {
   readonly value: StoredShareState | null
-  /** True for Kafka's ShareUpdate record, which holds only changes to the state; see `updated`. */
+  /** True for Kafka's ShareUpdate record, which holds only changes to the state; see `applyUpdate`. */
   readonly isUpdate?: boolean
 }
 
@@ -130,7 +130,7 @@ function decodeUpdate(bytes: Buffer): StoredShareState {
 }
 
 /** Applies an update of Kafka to a state. -1 and missing batches mean no change. */
-export function updated(
+export function applyUpdate(
   state: StoredShareState | null | undefined,
   update: StoredShareState,
 ): StoredShareState {

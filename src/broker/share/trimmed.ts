@@ -20,7 +20,10 @@ const MIN_BYTES = 8 * 1024
  * Cuts batches down to the span of their acquired records, where that halves them: a subscriber that
  * takes one record at a time would get each batch once for every record. The result refers to `chunks`.
  */
-export function trimmed(chunks: readonly Buffer[], acquired: readonly OffsetRange[]): Buffer[] {
+export function trimToAcquired(
+  chunks: readonly Buffer[],
+  acquired: readonly OffsetRange[],
+): Buffer[] {
   const parts: Buffer[] = []
   let index = 0
   for (const chunk of chunks) {

@@ -110,7 +110,7 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
  * Returns the transaction in PrepareCommit or PrepareAbort. If the epochs of the producer id are
  * used up, `newProducerId` replaces that id when the transaction is complete.
  */
-export function prepared(
+export function prepareEnd(
   current: Transaction,
   request: EndRequest,
   isEmpty: boolean,

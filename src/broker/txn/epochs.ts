@@ -98,7 +98,7 @@ export function ready(
  * the epoch is bumped, the transaction ends by version 2 of the protocol, whichever the client
  * uses: the producer can ask for the new epoch and continue (KIP-588).
  */
-export function fenced(current: Transaction, nowMs: number): Transaction {
+export function fenceProducer(current: Transaction, nowMs: number): Transaction {
   return {
     ...current,
     state: 'PrepareAbort',
@@ -114,7 +114,7 @@ export function fenced(current: Transaction, nowMs: number): Transaction {
  * Returns the transaction after all markers are written. If the epochs of the producer are used up,
  * it continues with its next id.
  */
-export function completed(current: Transaction, nowMs: number): Transaction {
+export function completeTransaction(current: Transaction, nowMs: number): Transaction {
   const moved =
     current.nextProducerId === NO_PRODUCER_ID
       ? {}

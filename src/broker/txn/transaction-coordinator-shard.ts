@@ -9,11 +9,11 @@ import {
   type EndRequest,
   endNeedsProducerId,
   judgeEnd,
-  prepared,
+  prepareEnd,
 } from './end-transaction.ts'
 import {
-  completed,
-  fenced,
+  completeTransaction,
+  fenceProducer,
   isNext,
   needsNewProducerId,
   nextEpochs,
@@ -210,7 +210,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       }
       // The markers with this epoch fence the previous producer. The new one gets a higher epoch
       // when it tries again.
-      const record = recordOf(fenced(current, nowMs))
+      const record = recordOf(fenceProducer(current, nowMs))
       return { records: [record], response: 'being completed' }
     }
     const needsId = needsNewProducerId(current, request)
@@ -305,7 +305,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     if (needsId && newProducerId === undefined) return NEEDS_ID
     const nextId = needsId ? (newProducerId ?? NO_PRODUCER_ID) : NO_PRODUCER_ID
     const isEmpty = verdict === 'prepare empty'
-    const next = prepared(current, request, isEmpty, nextId, this.#clock.now())
+    const next = prepareEnd(current, request, isEmpty, nextId, this.#clock.now())
     return { records: [recordOf(next)], response: { response: afterEnd(next) } }
   }
 
@@ -313,7 +313,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   complete(decided: Transaction): Decision<TransactionRecord, undefined> {
     const current = this.#transactions.get(decided.transactionalId)
     if (current !== decided) return { records: [], response: undefined }
-    return { records: [recordOf(completed(current, this.#clock.now()))], response: undefined }
+    return {
+      records: [recordOf(completeTransaction(current, this.#clock.now()))],
+      response: undefined,
+    }
   }
 
   #require(request: ProducerIdentity & { readonly transactionalId: string }): Transaction {
@@ -379,7 +382,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       const { producerId, producerEpoch, timeoutMs } = transaction
       const fields = { transactionalId, producerId, producerEpoch, timeoutMs }
       this.#logger.info(fields, 'a transaction timed out and will be aborted')
-      records.push(recordOf(fenced(transaction, nowMs)))
+      records.push(recordOf(fenceProducer(transaction, nowMs)))
     }
     return records
   }

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { gathered } from '../../base/gathered.ts'
+import { gatherByKey } from '../../base/gathered.ts'
 import { TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
 import { pause } from '../../env/pause.ts'
 import type { Decision } from '../coordinator/coordinator-shard.ts'
@@ -108,7 +108,7 @@ export class TransactionCoordinator {
         throw new KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       }
       if (request.verifyOnly) return await this.verify(request, partitions)
-      const byTopic = gathered(
+      const byTopic = gatherByKey(
         partitions.map(({ topic, partition }) => [topic, [partition]] as const),
       )
       await this.add({ ...request, partitions: byTopic, clientVersion: 2 }, waitMs)

@@ -3,11 +3,11 @@ import type { KeyedRecord } from '../../broker/backup/batches.ts'
 import { groupRecordCodec, type OffsetRecord } from '../../broker/group/group-records.ts'
 import { Delivery } from '../../broker/share/delivery.ts'
 import {
+  applyUpdate,
   NOT_READ,
   type ShareStateRecord,
   type StoredShareState,
   shareStateCodec,
-  updated,
 } from '../../broker/share/state-records.ts'
 
 export interface RestoredEnds {
@@ -85,7 +85,7 @@ export class ClampedGroups {
       if (!record?.value) continue
       const { groupId, topicId, partition, isUpdate } = record
       const key = `${topicId}/${partition}/${groupId}`
-      const value = isUpdate ? updated(states.get(key)?.value, record.value) : record.value
+      const value = isUpdate ? applyUpdate(states.get(key)?.value, record.value) : record.value
       states.set(key, { groupId, topicId, partition, value })
     }
     for (const state of states.values()) {

@@ -1,7 +1,7 @@
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
-import { type KeyedRecord, keyedRecords, packed } from '../../broker/backup/batches.ts'
+import { type KeyedRecord, keyedRecords, packBatches } from '../../broker/backup/batches.ts'
 import { isInBackup } from '../../broker/backup/log-part.ts'
 import { expiredUpTo } from '../../broker/tiered/entry-tree.ts'
 import type { Manifest, ManifestEntry } from '../../broker/tiered/manifest.ts'
@@ -181,7 +181,7 @@ async function copyLogs(
       const content = logs.get(keyOfPartition(topicId, partition.index))?.content
       if (content === undefined) continue
       const records = [...change(content.batches.flatMap((batch) => [...keyedRecords(batch)]))]
-      const batches = await packed(`${name}-${partition.index}`, records, budget)
+      const batches = await packBatches(`${name}-${partition.index}`, records, budget)
       const { offset: upTo, writtenMs: atMs } = content
       partition.copied = { batches, count: records.length, upTo, atMs }
     }

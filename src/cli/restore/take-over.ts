@@ -3,7 +3,7 @@ import { type MetadataRecord, randomUuid } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { sideBySide } from '../../base/side-by-side.ts'
 import { brokerContent, type Ends } from '../../broker/backup/broker-part.ts'
-import { type Content, encodeContent, sealed } from '../../broker/backup/format.ts'
+import { addDigest, type Content, encodeContent } from '../../broker/backup/format.ts'
 import { BackupKeys } from '../../broker/backup/keys.ts'
 import { metadataContent } from '../../broker/backup/metadata-part.ts'
 import { requireOwn, setAside } from '../../broker/tiered/foreign-objects.ts'
@@ -126,7 +126,7 @@ export async function writeBackup(
   const metadataOffset = firstOffsetOf(generation)
   const budget = new TimeBudget(env.clock)
   const write = async (key: string, content: Content, atMs = backup.writtenMs) => {
-    const stored = await sealed(content, atMs ?? env.clock.now(), budget)
+    const stored = await addDigest(content, atMs ?? env.clock.now(), budget)
     await store.write(key, await encodeContent(stored, budget))
   }
   const lacking: Ends = new Map()

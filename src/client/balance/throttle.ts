@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { inChunks } from '../../base/in-chunks.ts'
-import { accepted } from '../broker-error.ts'
+import { throwIfError } from '../broker-error.ts'
 import {
   alterConfigs,
   type ConfigChange,
@@ -172,7 +172,7 @@ export class Throttle {
         const request = { resources, validateOnly: false }
         const { responses } = await this.#client.send('IncrementalAlterConfigs', request)
         for (const response of responses) {
-          if (response.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) accepted(response)
+          if (response.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throwIfError(response)
         }
       })
     }

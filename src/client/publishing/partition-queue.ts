@@ -3,7 +3,7 @@ import { NetworkError } from '../../env/env.ts'
 import { buildBatch } from '../../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../records/codecs/codec.ts'
 import { gzip } from '../../records/codecs/gzip.ts'
-import { recompressed } from '../../records/decompress.ts'
+import { recompress } from '../../records/decompress.ts'
 import { BrokerError, errorOfLeader } from '../broker-error.ts'
 import { isRetriable } from '../kafka-client.ts'
 import type { ProducerIdentity } from '../producer.ts'
@@ -248,7 +248,7 @@ export class PartitionQueue implements TopicPartition {
 
 /** Compresses with gzip, which every client can read, at its fastest level. */
 function compressed(batch: Buffer): Buffer {
-  return recompressed(batch, gzip.id, 1, DEFAULT_DECOMPRESSION_LIMITS)
+  return recompress(batch, gzip.id, 1, DEFAULT_DECOMPRESSION_LIMITS)
 }
 
 function isWithdrawn({ isWanted }: PendingRecord): boolean {

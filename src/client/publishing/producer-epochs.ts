@@ -1,4 +1,4 @@
-import { accepted } from '../broker-error.ts'
+import { throwIfError } from '../broker-error.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import type { ProducerIdentity } from '../producer.ts'
 
@@ -41,7 +41,7 @@ export class ProducerEpochs {
   async #ask(): Promise<void> {
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
     const response = await this.#client.send('InitProducerId', request)
-    accepted(response)
+    throwIfError(response)
     this.#producerId = response.producerId
     this.#nextEpoch = response.producerEpoch
   }

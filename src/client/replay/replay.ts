@@ -30,7 +30,7 @@ interface UnderWay {
  * again. Clients therefore know what they knew then, and requests that depended on each other still
  * do.
  */
-export async function replayed(
+export async function replayRequests(
   client: KafkaClient,
   requests: readonly RecordedRequest[],
 ): Promise<ChangedResponse[]> {

@@ -8,7 +8,7 @@ import { parseSchema, SchemaParser } from '../../services/schemas/parse-schema.t
 import type { Schema, StoredSchema } from '../../services/schemas/schema.ts'
 import { sourceOf } from '../../services/schemas/schema-source.ts'
 import { StoredSchemas } from '../../services/schemas/stored-schemas.ts'
-import { qualified } from '../../services/schemas/subjects.ts'
+import { qualifySubject } from '../../services/schemas/subjects.ts'
 import { DATA_START, withSchemaId } from '../../services/schemas/wire-format.ts'
 import { inOrderOfTime } from '../../services/state/record-order.ts'
 import type { RecordFields } from './record-reader.ts'
@@ -70,7 +70,7 @@ export class RecordSchemas {
   }
 
   #versionsOf(subject: string): readonly StoredSchema[] {
-    return this.#stored.versionsOf(this.#stored.aliased(qualified(subject)), false)
+    return this.#stored.versionsOf(this.#stored.aliased(qualifySubject(subject)), false)
   }
 
   #parse(schema: StoredSchema): ParsedSchema {

@@ -5,7 +5,7 @@ import { CAUGHT_UP, checkedArguments, WAIT_FOR_RECORDS } from '../signatures.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
 import type { ExpectedRecord } from './expected-record.ts'
-import { compared, nearestText } from './record-comparison.ts'
+import { compareRecord, nearestText } from './record-comparison.ts'
 import { underWay } from './unawaited.ts'
 
 export type { ExpectedRecord }
@@ -77,7 +77,7 @@ const implementations: Implementations = {
     requireComparable(expected)
     const equals: Equals = (actual, wanted) => this.equals(actual, wanted)
     const where = (record: StoredRecord) =>
-      compared(equals, record, expected).differences.length === 0
+      compareRecord(equals, record, expected).differences.length === 0
     const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, count = 1, ...reading } = options ?? {}
     const check = async (): Promise<Verdict> => {
       const waiting = broker.waitForRecords(topic, { timeoutMs, count, where, ...reading })

@@ -15,7 +15,11 @@ import type { ExpectedRecord } from './expected-record.ts'
 const SHOWN_DIFFERENCES = 12
 
 /** The record matches if the comparison has no differences. */
-export function compared(equals: Equals, record: StoredRecord, wanted: ExpectedRecord): Comparison {
+export function compareRecord(
+  equals: Equals,
+  record: StoredRecord,
+  wanted: ExpectedRecord,
+): Comparison {
   const { headers = {}, partition } = wanted
   const [key, value, piece] = [wanted.key, wanted.value, wanted.valueContaining].map(withBuffer)
   const comparison = new Comparison(equals)
@@ -73,7 +77,7 @@ export function nearestText(
 ): string {
   let nearest: { record: StoredRecord; comparison: Comparison } | undefined
   for (const record of records) {
-    const comparison = compared(equals, record, wanted)
+    const comparison = compareRecord(equals, record, wanted)
     if (!nearest || !isNearer(nearest.comparison, comparison)) nearest = { record, comparison }
   }
   const given = Object.entries(wanted).filter(([, each]) => each !== undefined)

@@ -149,7 +149,7 @@ export function renewServer(server: tls.Server, settings: TlsServerSettings): vo
  * The client side of TLS. Resolves when the server's certificate has been verified; rejects with
  * `TlsError`.
  */
-export function secured(
+export function secureSocket(
   socket: net.Socket,
   addresses: SocketAddresses,
   settings: TlsClientSettings,

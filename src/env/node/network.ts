@@ -77,8 +77,8 @@ export class NodeNetwork implements Network {
     const lookup = refuseAddress && (await this.#names.allowedLookup(host, refuseAddress))
     const socket = await this.#connect(host, port, lookup)
     if (tls === undefined) return new NodeSocket(this.#source(socket))
-    const { secured } = await import('./network-tls.ts')
-    return secured(socket, addressesOf(socket), tls, this.#reading)
+    const { secureSocket } = await import('./network-tls.ts')
+    return secureSocket(socket, addressesOf(socket), tls, this.#reading)
   }
 
   #connect(host: string, port: number, lookup = this.#names.lookup): Promise<net.Socket> {

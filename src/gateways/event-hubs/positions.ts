@@ -7,7 +7,7 @@ import { leaseRoutes, sendToLeader } from '../../client/lease-requests.ts'
 import { type IsolationLevel, listOffsets, OffsetTime } from '../../client/offsets.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { AmqpError, notServed } from './amqp/amqp-error.ts'
-import { itemsOf, long, textOf, timestamp, typed, type Value } from './amqp/values.ts'
+import { asTyped, itemsOf, long, textOf, timestamp, type Value } from './amqp/values.ts'
 import type { Caller } from './gateway.ts'
 import type { HubPartition } from './hubs.ts'
 
@@ -137,7 +137,7 @@ function selectorIn(filters: Value | undefined): readonly (string | undefined)[]
   const [, filter, ...others] = itemsOf(filters)
   if (filter === undefined) return ['offset', '>', '-1']
   if (others.length > 0) throw notServed('A link with several filters')
-  const found = typed(filter)
+  const found = asTyped(filter)
   const match = SELECTOR.exec(textOf(found?.type === 'described' ? found.value : filter) ?? '')
   if (match !== null) return match.slice(1)
   const reason = `A filter has the form amqp.annotation.NAME > 'NUMBER', for x-opt-offset, x-opt-sequence-number or x-opt-enqueued-time.`

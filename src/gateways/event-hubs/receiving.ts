@@ -12,7 +12,7 @@ import type { EndUser } from '../../http/listener-security.ts'
 import type { Entity } from './addresses.ts'
 import { AmqpError } from './amqp/amqp-error.ts'
 import type { Attachment, Sender, Source } from './amqp/contract.ts'
-import { entryOf, itemsOf, mapOf, symbol, timestamp, typed, type Value } from './amqp/values.ts'
+import { asTyped, entryOf, itemsOf, mapOf, symbol, timestamp, type Value } from './amqp/values.ts'
 import { messageOf } from './events/to-message.ts'
 import type { Caller } from './gateway.ts'
 import type { HubPartition } from './hubs.ts'
@@ -250,7 +250,7 @@ class Receiving implements Source, Receiver {
 function ownerLevelOf({ properties }: Attachment): bigint | undefined {
   const given = entryOf(properties, 'com.microsoft:epoch') ?? null
   if (given === null) return undefined
-  const level = typed(given)?.value
+  const level = asTyped(given)?.value
   if (typeof level === 'bigint') return level
   if (typeof level === 'number' && Number.isSafeInteger(level)) return BigInt(level)
   throw new AmqpError('com.microsoft:argument-error', 'An owner level must be an integer.')

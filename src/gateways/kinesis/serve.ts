@@ -5,7 +5,7 @@ import type { Handler } from '../../http/http-port.ts'
 import { BodyMemory } from './api/body-memory.ts'
 import { CBOR_TYPE, type Encoding, JSON_ENCODING } from './api/encoding.ts'
 import { asKinesisError, KinesisError, unknownOperation } from './api/errors.ts'
-import { shortened } from './api/violations.ts'
+import { shortenText } from './api/violations.ts'
 import type { Gateway } from './gateway.ts'
 import { type Authenticate, type Operation, type Operations, RawOutput } from './operation.ts'
 
@@ -88,7 +88,7 @@ function unknownTarget(target: string): HttpError {
   return unknownOperation(
     target === ''
       ? `The header X-Amz-Target must name an operation, such as ${TARGET_PREFIX}ListStreams.`
-      : `${shortened(target)} is not an operation of Kinesis Data Streams.`,
+      : `${shortenText(target)} is not an operation of Kinesis Data Streams.`,
   )
 }
 

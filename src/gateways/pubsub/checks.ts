@@ -18,7 +18,7 @@ export function labelsOf(labels: ReadonlyMap<string, string>): Labels {
   for (const [key, value] of labels) {
     if (LABEL_KEY.test(key) && LABEL_VALUE.test(value)) continue
     throw invalid(
-      `You have passed an invalid argument to the service (argument=labels, key=${shortened(key)}). ` +
+      `You have passed an invalid argument to the service (argument=labels, key=${shortenText(key)}). ` +
         'Keys and values have up to 63 lowercase letters, digits, underscores and hyphens, and ' +
         'keys begin with a letter.',
     )
@@ -66,7 +66,7 @@ export function outOfRange<Value extends string | number>(
 }
 
 /** Cuts text from a request to a length that fits into an error message. */
-export function shortened(text: string): string {
+export function shortenText(text: string): string {
   return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}...` : text
 }
 
@@ -74,7 +74,7 @@ export function shortened(text: string): string {
  * Returns `current` with the fields of `given` that the mask names. A path may be in camel case,
  * as some clients send it, and may lead into a message.
  */
-export function masked<Name extends MessageName>(
+export function applyFieldMask<Name extends MessageName>(
   type: Name,
   current: Message<Name>,
   given: Message<Name>,
@@ -91,8 +91,8 @@ export function masked<Name extends MessageName>(
   let merged: unknown = current
   for (const path of new Set(mask.paths)) {
     const refusal = (reason: string) =>
-      invalid(`Invalid update_mask provided in the ${request}: '${shortened(path)}' ${reason}.`)
-    const steps = shortened(path)
+      invalid(`Invalid update_mask provided in the ${request}: '${shortenText(path)}' ${reason}.`)
+    const steps = shortenText(path)
       .replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase())
       .split('.')
     merged = copied(type, merged, given, steps)

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted } from '../../client/broker-error.ts'
+import { throwIfError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { pause } from '../../env/pause.ts'
 import type { EndUser } from '../../http/listener-security.ts'
@@ -110,7 +110,7 @@ export class Directory {
       const [found] = topics
       const isThere =
         found !== undefined && found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-      if (isThere) accepted(found)
+      if (isThere) throwIfError(found)
       return {
         topicId: isThere && !this.isDeleted(found.topicId) ? found.topicId : undefined,
         partitionCount: found?.partitions.length ?? 0,

@@ -1,5 +1,5 @@
 import { type Authenticated, type SaslExchange, SaslFailure, type SaslStep } from './exchange.ts'
-import { unescaped } from './scram.ts'
+import { unescapeName } from './scram.ts'
 
 /** Verifies a token. Rejects with `TokenRefused`. */
 export type CheckToken = (token: string) => Promise<Authenticated>
@@ -72,5 +72,5 @@ function parseResponse(response: Buffer): { authorizationId: string | undefined;
   const [authorization = '', ...others] = pairs.filter((pair) => pair.startsWith('auth='))
   const token = AUTHORIZATION.exec(authorization.slice('auth='.length))?.[1]
   if (token === undefined || others.length > 0) throw new SaslFailure(MALFORMED)
-  return { authorizationId: header[1] && unescaped(header[1]), token }
+  return { authorizationId: header[1] && unescapeName(header[1]), token }
 }

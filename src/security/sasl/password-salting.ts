@@ -2,7 +2,7 @@ import { createHmac, pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
-import { normalized } from '../../base/normalized.ts'
+import { normalizeUnicode } from '../../base/normalized.ts'
 import type { Random } from '../../env/env.ts'
 import { TooManyLogins } from './exchange.ts'
 import type { SaltPassword } from './sasl-client.ts'
@@ -70,7 +70,10 @@ export class PasswordSalting {
     const { name, length } = hashOf(mechanism)
     return new Promise((resolve, reject) => {
       const run = () =>
-        derive(normalized(password, 'NFKC'), salt, iterations, length, name).then(resolve, reject)
+        derive(normalizeUnicode(password, 'NFKC'), salt, iterations, length, name).then(
+          resolve,
+          reject,
+        )
       waiting.users.set(user, [...own, run])
       waiting.count++
       if (!this.#isWorking) void this.#work()

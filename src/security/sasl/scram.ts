@@ -1,5 +1,5 @@
 import { createHash, createHmac, pbkdf2Sync, timingSafeEqual } from 'node:crypto'
-import { normalized } from '../../base/normalized.ts'
+import { normalizeUnicode } from '../../base/normalized.ts'
 import type { Random } from '../../env/env.ts'
 import { type SaslExchange, SaslFailure, type SaslStep } from './exchange.ts'
 
@@ -53,7 +53,7 @@ export function saltedPassword(
   iterations: number,
 ): Buffer {
   const { name, length } = hashOf(mechanism)
-  return pbkdf2Sync(normalized(password, 'NFKC'), salt, iterations, length, name)
+  return pbkdf2Sync(normalizeUnicode(password, 'NFKC'), salt, iterations, length, name)
 }
 
 export function credentialFrom(
@@ -128,9 +128,9 @@ export class ScramExchange implements SaslExchange {
     if (match === null) throw this.#malformed()
     const [, header = '', authorizationId = '', bare = '', name = '', clientNonce = ''] = match
     const isToken = match[6]?.split(',').includes('tokenauth=true') ?? false
-    const user = unescaped(name)
+    const user = unescapeName(name)
     if (clientNonce.length > MAX_NONCE_LENGTH) throw this.#malformed()
-    if (authorizationId !== '' && unescaped(authorizationId) !== user) throw this.#refusal()
+    if (authorizationId !== '' && unescapeName(authorizationId) !== user) throw this.#refusal()
     const delegation = isToken ? this.#users.tokenOf?.(user) : undefined
     const stored = isToken ? delegation?.credential : this.#users.credentialOf(user)
     const credential = stored ?? this.#nobody(user)
@@ -203,6 +203,6 @@ export class ScramExchange implements SaslExchange {
  * Decodes a user name of a SASL message, in which a comma is written as =2C and an equals sign as
  * =3D.
  */
-export function unescaped(name: string): string {
+export function unescapeName(name: string): string {
   return name.replaceAll('=2C', ',').replaceAll('=3D', '=')
 }

@@ -21,7 +21,7 @@ export function alert(
 }
 
 /** Keeps the most severe alerts, and sums up the others in a last one that links to their page. */
-export function limited(alerts: readonly AlertData[], ...place: string[]): AlertData[] {
+export function limitAlerts(alerts: readonly AlertData[], ...place: string[]): AlertData[] {
   const sorted = alerts.toSorted((one, other) => Number(other.isSevere) - Number(one.isSevere))
   if (sorted.length <= MAX_OF_A_KIND + 1) return sorted
   const rest = sorted.splice(MAX_OF_A_KIND)
@@ -106,10 +106,10 @@ export async function serviceAlerts(request: ConsoleRequest): Promise<AlertData[
     firstOf(`The subscription ${name}`, ['pubsub'], [[true, problem && `is held up: ${problem}`]]),
   )
   return [
-    ...limited(ofConnectors, 'connectors'),
-    ...limited(ofQueries, 'sql', 'queries'),
-    ...limited(ofWebhooks, 'webhooks'),
-    ...limited(ofPubSub, 'pubsub'),
+    ...limitAlerts(ofConnectors, 'connectors'),
+    ...limitAlerts(ofQueries, 'sql', 'queries'),
+    ...limitAlerts(ofWebhooks, 'webhooks'),
+    ...limitAlerts(ofPubSub, 'pubsub'),
     ...gaps,
   ]
 }

@@ -12,7 +12,7 @@ type Verbs = { readonly [Name in Changing]: Parameters<NonNullable<Offers[Name]>
 export const PAGE_ROWS = 100
 
 /** Returns a view of one page, which `search` and `start` in the query select. */
-export function listed<Name extends keyof Offers>(
+export function listView<Name extends keyof Offers>(
   service: Name,
   listOf: (offer: NonNullable<Offers[Name]>) => List<unknown>,
 ): View[1] {
@@ -24,7 +24,7 @@ export function listed<Name extends keyof Offers>(
 }
 
 /** Returns an action that passes a change to a service. The name is in the path or the body. */
-export function changing<Name extends Changing>(service: Name, verb: Verbs[Name]): Action[3] {
+export function changeAction<Name extends Changing>(service: Name, verb: Verbs[Name]): Action[3] {
   return (request) => {
     const { body, note } = request
     const name = request.name || body.text('name')

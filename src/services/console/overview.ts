@@ -1,7 +1,7 @@
 import type { MetadataResponse } from '#protocol'
 import { sendToLeader } from '../../client/lease-requests.ts'
 import { within } from '../../env/pause.ts'
-import { alert, firstOf, limited } from './alerts.ts'
+import { alert, firstOf, limitAlerts } from './alerts.ts'
 import type { AlertData, OverviewData } from './data.ts'
 import { type ConsoleRequest, partOfView } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
@@ -45,7 +45,7 @@ export async function overviewData(request: ConsoleRequest): Promise<OverviewDat
     missingBrokers: missing.size,
     topics: ofUsers.length,
     partitions: ofUsers.reduce((sum, { partitions }) => sum + partitions.length, 0),
-    alerts: [...limited(ofBrokers, 'brokers'), ...limited(ofTopics, 'topics')],
+    alerts: [...limitAlerts(ofBrokers, 'brokers'), ...limitAlerts(ofTopics, 'topics')],
   }
 }
 

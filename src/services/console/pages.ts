@@ -6,7 +6,7 @@ import { connectorsData } from './connectors.ts'
 import { exportRecords, exportSize } from './export.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
 import { keyHistory } from './key-history.ts'
-import { changing, connectorConfig, listed, webhookData } from './offered.ts'
+import { changeAction, connectorConfig, listView, webhookData } from './offered.ts'
 import { planReset, resetOffsets } from './offset-reset.ts'
 import { overviewData } from './overview.ts'
 import { rateData } from './rate.ts'
@@ -98,12 +98,17 @@ export const PAGES: readonly PageRow[] = [
       ['connectors/:name/config', connectorConfig],
     ],
     actions: [
-      ['POST', 'connectors', 'create a connector', changing('connect', 'create')],
-      ['POST', 'connectors/:name/config', 'configure a connector', changing('connect', 'edit')],
-      ['POST', 'connectors/:name/pause', 'pause a connector', changing('connect', 'pause')],
-      ['POST', 'connectors/:name/resume', 'resume a connector', changing('connect', 'resume')],
-      ['POST', 'connectors/:name/restart', 'restart a connector', changing('connect', 'restart')],
-      ['DELETE', 'connectors/:name', 'delete a connector', changing('connect', 'delete')],
+      ['POST', 'connectors', 'create a connector', changeAction('connect', 'create')],
+      ['POST', 'connectors/:name/config', 'configure a connector', changeAction('connect', 'edit')],
+      ['POST', 'connectors/:name/pause', 'pause a connector', changeAction('connect', 'pause')],
+      ['POST', 'connectors/:name/resume', 'resume a connector', changeAction('connect', 'resume')],
+      [
+        'POST',
+        'connectors/:name/restart',
+        'restart a connector',
+        changeAction('connect', 'restart'),
+      ],
+      ['DELETE', 'connectors/:name', 'delete a connector', changeAction('connect', 'delete')],
     ],
   },
   {
@@ -115,44 +120,44 @@ export const PAGES: readonly PageRow[] = [
       ['schemas/:name/:version', schemaData],
     ],
     actions: [
-      ['POST', 'schemas', 'register a schema', changing('registry', 'register')],
-      ['POST', 'schemas/:name', 'configure a subject', changing('registry', 'configure')],
-      ['DELETE', 'schemas/:name', 'delete schemas', changing('registry', 'delete')],
+      ['POST', 'schemas', 'register a schema', changeAction('registry', 'register')],
+      ['POST', 'schemas/:name', 'configure a subject', changeAction('registry', 'configure')],
+      ['DELETE', 'schemas/:name', 'delete schemas', changeAction('registry', 'delete')],
     ],
   },
   {
     name: 'webhooks',
     title: 'Webhooks',
     views: [
-      ['webhooks', listed('http', ({ webhooks }) => webhooks)],
+      ['webhooks', listView('http', ({ webhooks }) => webhooks)],
       ['webhooks/:name', webhookData],
     ],
     actions: [
-      ['POST', 'webhooks', 'create a webhook', changing('http', 'create')],
-      ['POST', 'webhooks/:name', 'change a webhook', changing('http', 'change')],
-      ['POST', 'webhooks/:name/pause', 'pause a webhook', changing('http', 'pause')],
-      ['POST', 'webhooks/:name/resume', 'resume a webhook', changing('http', 'resume')],
-      ['POST', 'webhooks/:name/redrive', 'redrive a webhook', changing('http', 'redrive')],
-      ['DELETE', 'webhooks/:name', 'delete a webhook', changing('http', 'delete')],
+      ['POST', 'webhooks', 'create a webhook', changeAction('http', 'create')],
+      ['POST', 'webhooks/:name', 'change a webhook', changeAction('http', 'change')],
+      ['POST', 'webhooks/:name/pause', 'pause a webhook', changeAction('http', 'pause')],
+      ['POST', 'webhooks/:name/resume', 'resume a webhook', changeAction('http', 'resume')],
+      ['POST', 'webhooks/:name/redrive', 'redrive a webhook', changeAction('http', 'redrive')],
+      ['DELETE', 'webhooks/:name', 'delete a webhook', changeAction('http', 'delete')],
     ],
   },
   {
     name: 'mqtt',
     title: 'MQTT',
     views: [
-      ['mqtt/clients', listed('mqtt', ({ clients }) => clients)],
-      ['mqtt/devices', listed('mqtt', ({ devices }) => devices)],
+      ['mqtt/clients', listView('mqtt', ({ clients }) => clients)],
+      ['mqtt/devices', listView('mqtt', ({ devices }) => devices)],
     ],
   },
   {
     name: 'kinesis',
     title: 'Kinesis',
-    views: [['kinesis', listed('kinesis', ({ streams }) => streams)]],
+    views: [['kinesis', listView('kinesis', ({ streams }) => streams)]],
   },
   {
     name: 'pubsub',
     title: 'Pub/Sub',
-    views: [['pubsub', listed('pubsub', ({ subscriptions }) => subscriptions)]],
+    views: [['pubsub', listView('pubsub', ({ subscriptions }) => subscriptions)]],
   },
   {
     name: 'acls',

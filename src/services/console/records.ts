@@ -10,7 +10,7 @@ import { recordsAt } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
 import { authorize, type ConsoleRequest, chargeReading, decodingFor, numberIn } from './request.ts'
 import { chosenPartitions } from './topics.ts'
-import { unfinished } from './transactions.ts'
+import { findUncommitted } from './transactions.ts'
 
 const PAGE = 50
 /**
@@ -84,7 +84,7 @@ export async function shown(
   records: readonly ReceivedRecord[],
   toJson: ToJson,
 ): Promise<RecordData[]> {
-  const transactions = await unfinished(client, records)
+  const transactions = await findUncommitted(client, records)
   let left = MAX_DECODED
   const limited: ToJson = async (bytes) => (left-- > 0 ? toJson(bytes) : undefined)
   return Promise.all(

@@ -2,7 +2,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { groupBy } from '../../base/group-by.ts'
 import type { EndUser } from '../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
-import { alert, limited } from './alerts.ts'
+import { alert, limitAlerts } from './alerts.ts'
 import type { AlertData, TrafficData } from './data.ts'
 import type { ConsoleRequest } from './request.ts'
 import type { Sample } from './sample.ts'
@@ -43,7 +43,7 @@ export function trafficOf({ samples: all, problem }: History, user: EndUser): Tr
     groups: top([...byGroup(groups)].map(([groupId, own]) => [groupId, sumOf(own, 'lag')])),
     alerts: [
       ...(gap ? [alert(false, 'Rates and lag', gap, 'brokers')] : []),
-      ...limited(stuckGroups(samples), 'groups'),
+      ...limitAlerts(stuckGroups(samples), 'groups'),
     ],
   }
 }

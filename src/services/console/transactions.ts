@@ -16,7 +16,7 @@ const WAIT_MS = 20
  * Finds the records whose transactions were aborted or are still open, which are the ones that
  * read_committed consumers do not get.
  */
-export async function unfinished(
+export async function findUncommitted(
   client: KafkaClient,
   records: readonly ReceivedRecord[],
 ): Promise<ReadonlyMap<ReceivedRecord, Transaction>> {

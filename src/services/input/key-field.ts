@@ -1,5 +1,5 @@
 import { isJson } from '../../base/json/is-json.ts'
-import { normalized } from '../../base/normalized.ts'
+import { normalizeUnicode } from '../../base/normalized.ts'
 import { atOnce, endsStep, type Steps } from '../../base/steps.ts'
 import { InputError, shown } from './input-error.ts'
 import { bytesInSteps, membersInSteps } from './json-members.ts'
@@ -50,7 +50,7 @@ export function fieldNamed(wanted: string, names: readonly string[]): string {
 }
 
 function* inOtherCase(wanted: string, names: readonly string[]): Steps<string> {
-  const fold = (name: string) => normalized(name, 'NFC').toLowerCase()
+  const fold = (name: string) => normalizeUnicode(name, 'NFC').toLowerCase()
   const folded = fold(wanted)
   const found: string[] = []
   for (const [index, name] of names.entries()) {

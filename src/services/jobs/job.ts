@@ -90,7 +90,7 @@ export function ownershipOf({ creator, editors }: Pick<Job, 'creator' | 'editors
   return { owner: creator, editors }
 }
 
-export function written(value: Job | Status): string {
+export function serializeJob(value: Job | Status): string {
   return JSON.stringify({ version: VERSION, ...value })
 }
 

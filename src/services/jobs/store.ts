@@ -4,7 +4,14 @@ import type { Publisher } from '../../client/publisher.ts'
 import { OWN_PREFIX } from '../../config/own-topics.ts'
 import type { Logger } from '../../env/env.ts'
 import { type KeyAndValue, StateTopic } from '../state/state-topic.ts'
-import { type Job, readJob, readStatus, type Status, UnreadableRecord, written } from './job.ts'
+import {
+  type Job,
+  readJob,
+  readStatus,
+  type Status,
+  serializeJob,
+  UnreadableRecord,
+} from './job.ts'
 
 /** The names of a kind of job, in the cluster and in messages. */
 export interface JobNames {
@@ -83,7 +90,7 @@ export class JobStore {
     const job = await this.#log.change(() => {
       const result = decide()
       const isNew = result !== this.#jobs.get(result.id)
-      return { records: isNew ? [{ key: keyOf(result), value: written(result) }] : [], result }
+      return { records: isNew ? [{ key: keyOf(result), value: serializeJob(result) }] : [], result }
     })
     this.#isLoaded = true
     return job
@@ -107,7 +114,7 @@ export class JobStore {
   ): Promise<void> {
     const records = statuses.map(([{ id }, status]) => ({
       partition: 0,
-      ...this.#log.encode({ key: `status/${id}`, value: written(status) }),
+      ...this.#log.encode({ key: `status/${id}`, value: serializeJob(status) }),
     }))
     const outcomes = await publisher.publish(this.#topic, records, { mayCreate: () => false })
     for (const outcome of outcomes) if (outcome instanceof Error) throw outcome

@@ -10,7 +10,7 @@ import { response } from '../../http/responses.ts'
 import type { PathParameters, Route } from '../../http/router.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
-import { contextNamed, qualified } from '../schemas/subjects.ts'
+import { contextNamed, qualifySubject } from '../schemas/subjects.ts'
 import { mustBeSupported } from './http-fields.ts'
 import type { Registry } from './registry.ts'
 import { RawText, type RegistryHandler, type RegistryInfo, routes } from './routes.ts'
@@ -46,7 +46,7 @@ export function registryApi(
       mustBeSupported(query)
       const body = parsed(await readText(request))
       const context = contextNamed(path['context'] ?? '')
-      const subject = qualified(path['subject'] ?? '', context)
+      const subject = qualifySubject(path['subject'] ?? '', context)
       const client = clientName(user, request)
       const result = await handle({ registry, info, path, context, subject, query, body, client })
       if (result === undefined) return { status: 204, headers: {}, body: '' }

@@ -1,7 +1,7 @@
 import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import type { Offers } from '../offers.ts'
-import { qualified } from '../schemas/subjects.ts'
+import { qualifySubject } from '../schemas/subjects.ts'
 import { schemaIn, versionNamed } from './http-fields.ts'
 import type { Registry } from './registry.ts'
 
@@ -18,7 +18,7 @@ export function registryOffer(
       if (!user.may(Operation.WRITE, ResourceType.TOPIC, topic)) {
         throw new HttpError(403, `you may not write to the topic ${topic}, which has the schemas`)
       }
-      const subject = qualified(name)
+      const subject = qualifySubject(name)
       const { compatibility = '', version } = json
       if (verb === 'register') {
         const how = {

@@ -1,6 +1,11 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
-import { type Contract, mergedContracts, numbered, propertyOf } from '../schemas/contract.ts'
+import {
+  type Contract,
+  mergedContracts,
+  propertyOf,
+  setVersionNumber,
+} from '../schemas/contract.ts'
 import { comparedAt } from '../schemas/levels.ts'
 import {
   invalidSchema,
@@ -224,7 +229,7 @@ export class Registration {
     }
     this.#mustReferToVisible(subject, schema)
     this.#mustBeValid(subject, schema, description.flaw)
-    const given = { ...schema, ...numbered(this.#contract(subject, schema), version) }
+    const given = { ...schema, ...setVersionNumber(this.#contract(subject, schema), version) }
     if (!how.force) await this.#mustBeCompatible(subject, given, how)
     await equal.prepareContext(contextOf(subject), given, how.client)
     return { ...accepted, given }

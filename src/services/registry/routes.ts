@@ -7,7 +7,7 @@ import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/regis
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import { oneOf } from '../schemas/schema-records.ts'
 import { MODES } from '../schemas/settings.ts'
-import { ANY_CONTEXT, contextName, contextOf, nameOf, qualified } from '../schemas/subjects.ts'
+import { ANY_CONTEXT, contextName, contextOf, nameOf, qualifySubject } from '../schemas/subjects.ts'
 import {
   isSet,
   newSchemaIn,
@@ -230,7 +230,7 @@ async function listSubjects({ registry, path, context, query }: RegistryRequest)
   const prefix = query.get('subjectPrefix') ?? ('context' in path ? '' : ANY_CONTEXT)
   const others = isSet(query, 'deleted') ? 'any' : 'visible'
   const kind = isSet(query, 'deletedOnly') ? 'deleted' : others
-  return pageOf(await registry.catalog.subjects(qualified(prefix, context), kind), query)
+  return pageOf(await registry.catalog.subjects(qualifySubject(prefix, context), kind), query)
 }
 
 async function listVersions({ registry, subject, query }: RegistryRequest): Promise<unknown> {
@@ -244,7 +244,7 @@ async function listVersions({ registry, subject, query }: RegistryRequest): Prom
 
 async function listSchemas({ registry, context, query }: RegistryRequest): Promise<unknown> {
   const schemas = await registry.catalog.schemas({
-    prefix: qualified(query.get('subjectPrefix') ?? '', context),
+    prefix: qualifySubject(query.get('subjectPrefix') ?? '', context),
     withDeleted: isSet(query, 'deleted'),
     latestOnly: isSet(query, 'latestOnly'),
     withAliases: isSet(query, 'aliases'),
@@ -297,7 +297,7 @@ function mustHaveFormat(query: URLSearchParams, { schemaType, references }: Sche
 /** Returns the schema id in the path, and the subject or context in which to look it up. */
 function idIn({ path: { id = '' }, context, query }: RegistryRequest): [number, string] {
   if (!/^\d{1,10}$/.test(id)) throw new HttpError(404, 'the id is not a number')
-  return [Number(id), qualified(query.get('subject') ?? '', context)]
+  return [Number(id), qualifySubject(query.get('subject') ?? '', context)]
 }
 
 function guidIn({ path: { guid = '' } }: RegistryRequest): string {
@@ -335,7 +335,7 @@ async function checkCompatibility(request: RegistryRequest): Promise<unknown> {
 
 /** Returns the subject or context that the path names. A context may lack its last colon. */
 function scopeIn({ subject }: RegistryRequest): string {
-  return nameOf(subject) === '' ? qualified(contextOf(subject)) : subject
+  return nameOf(subject) === '' ? qualifySubject(contextOf(subject)) : subject
 }
 
 async function getSettings(request: RegistryRequest): Promise<unknown> {

@@ -114,7 +114,7 @@ export function hasRuleOfType({ ruleSet }: Contract, type: string): boolean {
 }
 
 /** Sets the version number in a contract that has one. */
-export function numbered(contract: Contract, version: number): Contract {
+export function setVersionNumber(contract: Contract, version: number): Contract {
   if (propertyOf(contract, VERSION) === undefined) return contract
   return mergedContracts(contract, { metadata: { properties: { [VERSION]: String(version) } } })
 }

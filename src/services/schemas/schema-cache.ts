@@ -6,7 +6,7 @@ import { StateTopic } from '../state/state-topic.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema, VersionName } from './schema.ts'
 import { StoredSchemas } from './stored-schemas.ts'
-import { contextOf, qualified } from './subjects.ts'
+import { contextOf, qualifySubject } from './subjects.ts'
 
 /**
  * The cache is refreshed after this time, because an id may then stand for another schema: a
@@ -109,7 +109,7 @@ export class SchemaCache {
 
   #known(name: SchemaName): StoredSchema | undefined {
     const { stored } = this
-    const subject = stored.aliased(qualified(name.subject ?? ''))
+    const subject = stored.aliased(qualifySubject(name.subject ?? ''))
     if ('id' in name) {
       const context = stored.contextWithId(name.id, subject) ?? contextOf(subject)
       return stored.firstWithId(name.id, context)

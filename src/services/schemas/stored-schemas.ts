@@ -8,7 +8,7 @@ import { highestIdRecord, oneOf, rankOfKey, versionIn } from './schema-records.t
 import { SetIndex } from './set-index.ts'
 import { MODES, type Mode, type Settings, storedSettings } from './settings.ts'
 import { SubjectVersions } from './subject-versions.ts'
-import { contextName, contextOf, DEFAULT_CONTEXT, nameOf, qualified } from './subjects.ts'
+import { contextName, contextOf, DEFAULT_CONTEXT, nameOf, qualifySubject } from './subjects.ts'
 
 /**
  * The content of the topic `_schemas`, with an index for each question that a request asks.
@@ -105,7 +105,7 @@ export class StoredSchemas implements LogState {
   /** The subject that this one is an alias of, or else itself. */
   aliased(subject: string): string {
     const alias = nameOf(subject) === '' ? undefined : this.#settings.get(subject)?.alias
-    return alias === undefined || alias === '' ? subject : qualified(alias, contextOf(subject))
+    return alias === undefined || alias === '' ? subject : qualifySubject(alias, contextOf(subject))
   }
 
   /** Returns the subject and, if it names no context, the same name in every other context. */
@@ -136,9 +136,9 @@ export class StoredSchemas implements LogState {
   /** The subject that a reference in a schema of `parent` names. */
   referencedSubject(parent: string, subject: string): string {
     const context = contextOf(parent)
-    const inContext = qualified(subject, context)
+    const inContext = qualifySubject(subject, context)
     const isShared = this.isSharing(context) && !this.#subjects.has(inContext)
-    return isShared ? qualified(subject) : inContext
+    return isShared ? qualifySubject(subject) : inContext
   }
 
   referenced(parent: string, { subject, version }: Reference): StoredSchema | undefined {

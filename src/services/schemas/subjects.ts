@@ -24,7 +24,7 @@ export function nameOf(subject: string): string {
 }
 
 /** Prefixes the subject with the context, unless it names one. `:.:` names the default context. */
-export function qualified(subject: string, context = DEFAULT_CONTEXT): string {
+export function qualifySubject(subject: string, context = DEFAULT_CONTEXT): string {
   if (subject.startsWith(':.:')) return subject.slice(':.:'.length)
   return subject.startsWith(':.') || subject.startsWith(ANY_CONTEXT) ? subject : context + subject
 }

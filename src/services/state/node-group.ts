@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol'
 import { isObject, parsedJson } from '../../base/json/json.ts'
-import { accepted, BrokerError } from '../../client/broker-error.ts'
+import { BrokerError, throwIfError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { murmur2 } from '../../client/partitioner.ts'
 import type { Logger } from '../../env/env.ts'
@@ -196,7 +196,7 @@ export class NodeGroup {
       REQUEST_TIMEOUT_MS,
     )
     const [{ errorCode = ErrorCode.NONE, groupState = '', members = [] } = {}] = groups
-    if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) accepted({ errorCode })
+    if (errorCode !== ErrorCode.GROUP_ID_NOT_FOUND) throwIfError({ errorCode })
     if (declined !== undefined && members.length > 0 && groupState !== 'Stable') return undefined
     return members
       .flatMap(({ groupInstanceId: name, memberMetadata }) =>
@@ -231,12 +231,12 @@ export class NodeGroup {
       ...this.#identity,
     }
     const joined = await coordinator.request('JoinGroup', join, waitMs)
-    accepted(joined)
+    throwIfError(joined)
     const { memberId, generationId } = joined
     this.#memberId = memberId
     const protocol = { protocolType: group, protocolName: group }
     const sync = { generationId, assignments: [], ...protocol, ...this.#identity }
-    accepted(await coordinator.request('SyncGroup', sync, waitMs))
+    throwIfError(await coordinator.request('SyncGroup', sync, waitMs))
     this.#members = (await this.#describe()) ?? this.#members
     this.#metadata = metadata
     this.#generationId = generationId
@@ -245,7 +245,9 @@ export class NodeGroup {
   async #beat(generationId: number): Promise<void> {
     const request = { generationId, ...this.#identity }
     const { group } = this.#options
-    accepted(await this.#client.sendToCoordinator(group, 'Heartbeat', request, REQUEST_TIMEOUT_MS))
+    throwIfError(
+      await this.#client.sendToCoordinator(group, 'Heartbeat', request, REQUEST_TIMEOUT_MS),
+    )
   }
 }
 

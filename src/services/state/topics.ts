@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError, errorOfLeader } from '../../client/broker-error.ts'
+import { BrokerError, errorOfLeader, throwIfError } from '../../client/broker-error.ts'
 import { alterConfigs, ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { describeQuorum } from '../../client/quorum.ts'
@@ -48,7 +48,7 @@ export async function findTopic(
   const [found] = (await client.metadata([name])).topics
   if (found === undefined || found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     return undefined
-  accepted(found)
+  throwIfError(found)
   const partitions = found.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex)
   return { topicId: found.topicId, leaders: partitions.map(({ leaderId }) => leaderId) }
 }

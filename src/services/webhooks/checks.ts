@@ -24,7 +24,7 @@ export const text = is<string>('a text', (value) => typeof value === 'string')
 
 export const flag = is<boolean>('true or false', (value) => typeof value === 'boolean')
 
-export function matching(pattern: RegExp, wanted: string): Check<string> {
+export function patternCheck(pattern: RegExp, wanted: string): Check<string> {
   return is(wanted, (value) => typeof value === 'string' && pattern.test(value))
 }
 

@@ -13,8 +13,8 @@ import {
   is,
   isBetween,
   listOf,
-  matching,
   oneOf,
+  patternCheck,
   someOf,
   text,
 } from './checks.ts'
@@ -88,14 +88,14 @@ export function settingsOfNew(creation: Creation): Settings {
   }
 }
 
-export const subscriptionName = matching(
+export const subscriptionName = patternCheck(
   NAME_PATTERN,
   'at most 100 letters, digits, ".", "_" and "-", and begin with a letter or a digit',
 )
 
 export const secret = is<string>(SECRET_FORM, isSecret)
 
-const topicText = matching(
+const topicText = patternCheck(
   /^(?!\.\.?$)[\w.-]{1,249}$/,
   'the name of a topic: at most 249 letters, digits, ".", "_" and "-"',
 )

@@ -5,11 +5,11 @@ import {
   flag,
   is,
   listOf,
-  matching,
   objectOf,
   oneOf,
   orAbsent,
   orNull,
+  patternCheck,
   text,
 } from './checks.ts'
 import { SETTINGS, type Settings, secret, subscriptionName, topicName } from './settings.ts'
@@ -68,7 +68,7 @@ export interface Redrive {
 const VERSION = 1
 const MAX_PARTITIONS = 1_000_000
 
-const id = matching(/^[\da-f]{16}$/, '16 hexadecimal digits')
+const id = patternCheck(/^[\da-f]{16}$/, '16 hexadecimal digits')
 const offsets = listOf(count, MAX_PARTITIONS)
 const failedRecord = objectOf({ partition: count, offset: count, attempt: count })
 const principal = objectOf({ type: text, name: text, hasPassword: orAbsent(flag, undefined) })

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '#protocol'
 import { buildBatch } from '../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
-import { recompressed } from '../../../src/records/decompress.ts'
+import { recompress } from '../../../src/records/decompress.ts'
 import { type Client, keyOf, type Partition } from '../client.ts'
 import type { Outcome } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
@@ -196,8 +196,6 @@ export class Producer {
             baseSequence,
           }),
     })
-    return this.#random.oneIn(4)
-      ? recompressed(batch, GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS)
-      : batch
+    return this.#random.oneIn(4) ? recompress(batch, GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS) : batch
   }
 }

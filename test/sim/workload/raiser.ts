@@ -1,7 +1,7 @@
 import { ErrorCode, type ProduceResponsePartitionProduceResponse } from '#protocol'
 import { type BatchToBuild, buildBatch } from '../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
-import { recompressed } from '../../../src/records/decompress.ts'
+import { recompress } from '../../../src/records/decompress.ts'
 import { conflictIn, expectedOffsetHeader } from '../../../src/records/expected-offset.ts'
 import { partitionOfKey } from '../../../src/records/key-partition.ts'
 import { keyOf, type Partition } from '../client.ts'
@@ -188,7 +188,7 @@ export class Raiser {
     }
     const batch = buildBatch({ ...producer, records: [record], timestampMs: this.#scene.wallMs })
     const limits = DEFAULT_DECOMPRESSION_LIMITS
-    return this.#random.oneIn(4) ? recompressed(batch, GZIP, 1, limits) : batch
+    return this.#random.oneIn(4) ? recompress(batch, GZIP, 1, limits) : batch
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { packed } from '../../../src/broker/backup/batches.ts'
+import { packBatches } from '../../../src/broker/backup/batches.ts'
 import type { Layout } from '../../../src/cli/restore/restore-options.ts'
 import { committedOffsets } from '../../../src/client/committed-offsets.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
@@ -91,5 +91,5 @@ it('a restore names the mirrors that it lacks, and their topics take writes', as
 it('refuses more than 256 MiB', async () => {
   const records = Array(3).fill({ key: null, value: Buffer.alloc(86 << 20) })
   const budget = new TimeBudget(new ManualClock())
-  await expect(packed('t-0', records, budget)).rejects.toThrow('t-0 has more than 256 MiB')
+  await expect(packBatches('t-0', records, budget)).rejects.toThrow('t-0 has more than 256 MiB')
 })

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { type EmbeddedBroker, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS as limits } from '../../../src/records/codecs/codec.ts'
-import { codecWork, recompressed } from '../../../src/records/decompress.ts'
+import { codecWork, recompress } from '../../../src/records/decompress.ts'
 import { withSchemaId } from '../../../src/services/schemas/wire-format.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
@@ -177,9 +177,9 @@ it('checks content with references, in large and compressed batches, and logs no
   const values = Array.from({ length: 8_000 }, () =>
     text(id, `{"age":1,"a":"${randomBytes(20).toString('hex')}"}`),
   )
-  const zstd = () => recompressed(batchOf(values), 4, 1, limits)
+  const zstd = () => recompress(batchOf(values), 4, 1, limits)
   expect(await errors(zstd())).toEqual([])
-  const [small, before] = [recompressed(batchOf(values.slice(0, 1)), 1, 1, limits), codecWork()]
+  const [small, before] = [recompress(batchOf(values.slice(0, 1)), 1, 1, limits), codecWork()]
   expect(await errors(small)).toEqual([])
   expect(codecWork() - before).toBeLessThan(2 * values[0]!.length)
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { parseHttpUrl } from '../../../src/base/http-url.ts'
-import { normalized } from '../../../src/base/normalized.ts'
+import { normalizeUnicode } from '../../../src/base/normalized.ts'
 import { searchFor } from '../../../src/base/text-search.ts'
 
 const textOf = (units: readonly string[], minLength: number, maxLength: number) =>
@@ -35,7 +35,7 @@ it('parses the URLs of HTTP that URL does, unless the host is too long for any n
 })
 
 it('normalizes a text unless it has too many marks in a row', () => {
-  expect(normalized('e\u0301\ufb01'.repeat(200), 'NFKC')).toBe('éfi'.repeat(200))
+  expect(normalizeUnicode('e\u0301\ufb01'.repeat(200), 'NFKC')).toBe('éfi'.repeat(200))
   const marks = `e${'\u0301\u0316'.repeat(51)}`
-  expect(normalized(marks, 'NFKC')).toBe(marks)
+  expect(normalizeUnicode(marks, 'NFKC')).toBe(marks)
 })

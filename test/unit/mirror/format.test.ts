@@ -4,7 +4,7 @@ import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from 
 import { ProducerState } from '../../../src/broker/log/producers/producer-state.ts'
 import { imageRecords } from '../../../src/broker/metadata/image-records.ts'
 import { emptyImage } from '../../../src/broker/metadata/metadata-image.ts'
-import { applied } from '../../../src/broker/metadata/metadata-store.ts'
+import { applyRecords } from '../../../src/broker/metadata/metadata-store.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 import { buildProducerReset } from '../../../src/records/producer-reset.ts'
 
@@ -59,7 +59,7 @@ describe('the stored format of mirrors', () => {
 
   it('survives a snapshot', () => {
     const topic: MetadataRecord = { type: 'TopicRecord', name: 'orders', topicId }
-    const { image } = applied(emptyImage('c'), [topic, ...RECORDS.slice(0, 2)], 0)
+    const { image } = applyRecords(emptyImage('c'), [topic, ...RECORDS.slice(0, 2)], 0)
     expect([...imageRecords(image)]).toEqual([RECORDS[0], topic, RECORDS[1]])
   })
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished } from 'vitest'
 import { ErrorCode, type MirrorDescription, type StopProgress } from '#protocol'
-import { accepted, errorOfLeader } from '../../../src/client/broker-error.ts'
+import { errorOfLeader, throwIfError } from '../../../src/client/broker-error.ts'
 import { commitOffsets, committedOffsets } from '../../../src/client/committed-offsets.ts'
 import { ConfigSource, describeConfigs, ResourceType } from '../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../src/client/kafka-client.ts'
@@ -144,7 +144,7 @@ export class Side {
           topics: [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 20 }] }],
           forgottenTopicsData: [],
         })
-        accepted(response.responses[0]!.partitions[0]!)
+        throwIfError(response.responses[0]!.partitions[0]!)
         return response.responses[0]!.partitions[0]!
       })
       const { records, nextOffset } = recordsFrom(topic, fetched, fetchOffset)

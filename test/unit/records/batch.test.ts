@@ -5,7 +5,7 @@ import * as header from '../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../src/records/build.ts'
 import { CodecError, DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
 import { codecByName } from '../../../src/records/codecs/codecs.ts'
-import { recompressed, recordsOf } from '../../../src/records/decompress.ts'
+import { recompress, recordsOf } from '../../../src/records/decompress.ts'
 import { clientDefectOf, damageOf, walkRecords } from '../../../src/records/validate.ts'
 
 const limits = DEFAULT_DECOMPRESSION_LIMITS
@@ -312,18 +312,18 @@ describe('repacked', () => {
       producerEpoch: 3,
       baseSequence: 8,
     })
-    const packed = recompressed(batch, codec.id, 3, limits)
+    const packed = recompress(batch, codec.id, 3, limits)
     expect(damageOf(packed)).toBeUndefined()
     expect(header.codecOf(packed, 0)).toBe(codec.id)
     expect(header.producerIdOf(packed, 0)).toBe(12)
     expect(walkRecords(recordsOf(packed, 0, limits), false).defect).toBeUndefined()
-    expect(recompressed(packed, 0, 0, limits).equals(batch)).toBe(true)
+    expect(recompress(packed, 0, 0, limits).equals(batch)).toBe(true)
   })
 
   it('refuses data that exceeds the limit after decompression', () => {
     const value = Buffer.alloc(33 << 20)
     const batch = buildBatch({ records: [{ key: null, value }], timestampMs: 1 })
-    const packed = recompressed(batch, 1, 9, limits)
+    const packed = recompress(batch, 1, 9, limits)
     expect(() => recordsOf(packed, 0, { maxBytes: 1 << 20, maxRatio: 1000 })).toThrow(CodecError)
     expect(() => recordsOf(packed, 0, { maxBytes: 1 << 30, maxRatio: 2 })).toThrow(CodecError)
   })

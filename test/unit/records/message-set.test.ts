@@ -11,7 +11,7 @@ import {
 import { buildBatch } from '../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../src/records/codecs/codec.ts'
 import { codecById, codecByName } from '../../../src/records/codecs/codecs.ts'
-import { recompressed, recordsOf } from '../../../src/records/decompress.ts'
+import { recompress, recordsOf } from '../../../src/records/decompress.ts'
 import { batchOfMessages } from '../../../src/records/message-set.ts'
 import {
   type MessageSetOptions,
@@ -244,7 +244,7 @@ describe('batches become messages for an old consumer', () => {
   })
 
   it.each(['gzip', 'snappy', 'lz4', 'zstd'])('decompresses records of %s batches', (codec) => {
-    const packed = recompressed(batch, codecByName(codec)!.id, -1, limits)
+    const packed = recompress(batch, codecByName(codec)!.id, -1, limits)
     expect(codecById(codecOf(packed, 0))).toBeDefined()
     expect(written([packed])).toEqual(written([batch]))
   })
@@ -299,7 +299,7 @@ describe('batches become messages for an old consumer', () => {
   })
 
   it('data that cannot be decompressed is reported as corrupt', () => {
-    const packed = recompressed(batch, 1, -1, limits)
+    const packed = recompress(batch, 1, -1, limits)
     packed[61] = packed[61]! ^ 255
     expect(() => written([packed])).toThrow(KafkaError)
   })

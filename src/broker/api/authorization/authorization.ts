@@ -87,7 +87,7 @@ function authorizedRow<Name extends ApiName>(
 type Answered<Response> = ResponseOrNone<Response> | Promise<ResponseOrNone<Response>>
 
 /** Applies `change` to a response once it is there, unless the handler gives no response. */
-export function answered<Response extends object>(
+export function mapResponse<Response extends object>(
   reply: Answered<Response>,
   change: (response: Response) => ResponseOrNone<Response>,
 ): Answered<Response> {
@@ -104,7 +104,7 @@ export function clusterAuthorization<Name extends ApiName>(
 }
 
 /** Divides the items of a request by what the caller may access. */
-export function divided<Item>(
+export function splitByAccess<Item>(
   items: readonly Item[],
   isAllowed: (item: Item) => boolean,
 ): { readonly allowed: Item[]; readonly refused: Item[] } {

@@ -5,11 +5,11 @@ import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import {
   type Authorization,
   type AuthorizationFor,
-  answered,
   clusterRefused,
-  divided,
   GROUP,
   groupRefused,
+  mapResponse,
+  splitByAccess,
   TOPIC,
   topicRefused,
 } from './authorization.ts'
@@ -48,11 +48,11 @@ export const describeConfigsAuthorization: Authorization<'DescribeConfigs'> = (
   request,
   handle,
 ) => {
-  const { allowed, refused } = divided(request.resources, (resource) =>
+  const { allowed, refused } = splitByAccess(request.resources, (resource) =>
     mayTouch(access, Operation.DESCRIBE_CONFIGS, resource),
   )
   const reply = handle(context, { ...request, resources: allowed })
-  return answered(reply, (response) => ({
+  return mapResponse(reply, (response) => ({
     ...response,
     results: [
       ...response.results,
@@ -66,10 +66,10 @@ export const alterConfigsAuthorization: AuthorizationFor<
   { readonly resources: readonly Resource[] },
   ResponseDrafts['AlterConfigs']
 > = (access, context, request, handle) => {
-  const { allowed, refused } = divided(request.resources, (resource) =>
+  const { allowed, refused } = splitByAccess(request.resources, (resource) =>
     mayTouch(access, Operation.ALTER_CONFIGS, resource),
   )
-  return answered(handle(context, { ...request, resources: allowed }), (response) => ({
+  return mapResponse(handle(context, { ...request, resources: allowed }), (response) => ({
     ...response,
     responses: [...response.responses, ...refused.map(refusal)],
   }))

@@ -2,7 +2,7 @@ import { ErrorCode, type OffsetFetchRequestTopics, type ResponseDrafts } from '#
 import { Operation } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { GROUP_OPERATIONS, OPERATIONS_NOT_REQUESTED } from '../authorized-operations.ts'
-import { undescribed } from '../describe-each-group.ts'
+import { groupErrorResponse } from '../describe-each-group.ts'
 import { absent } from '../handlers/describe-groups.ts'
 import { withoutGroup, withoutOffsets } from '../handlers/offset-fetch.ts'
 import type { RequestContext } from '../request-context.ts'
@@ -12,11 +12,11 @@ import {
   type Authorizations,
   allowedOperations,
   allowedTopics,
-  answered,
   clusterRefused,
-  divided,
   GROUP,
   groupRefused,
+  mapResponse,
+  splitByAccess,
   TOPIC,
   TRANSACTIONAL_ID,
   topicRefused,
@@ -80,10 +80,10 @@ export const groupAuthorizations = {
     if (context.apiVersion < FIRST_FIND_OF_MANY) {
       return isAllowed(request.key) ? handle(context, request) : { throttleTimeMs: 0, ...nowhere }
     }
-    const keys = divided(request.coordinatorKeys, isAllowed)
+    const keys = splitByAccess(request.coordinatorKeys, isAllowed)
     if (keys.refused.length === 0) return handle(context, request)
     const reply = handle(context, { ...request, coordinatorKeys: keys.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       coordinators: [
         ...(response.coordinators ?? []),
@@ -93,9 +93,9 @@ export const groupAuthorizations = {
   },
 
   DescribeGroups(access, context, request, handle) {
-    const groups = divided(request.groups, (id) => access.may(Operation.DESCRIBE, GROUP, id))
+    const groups = splitByAccess(request.groups, (id) => access.may(Operation.DESCRIBE, GROUP, id))
     const reply = handle(context, { ...request, groups: groups.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       groups: [
         ...response.groups.map((group) => {
@@ -149,7 +149,7 @@ export const groupAuthorizations = {
   /** Shows all groups with Describe on the cluster, else those that the caller may describe. */
   ListGroups(access, context, request, handle) {
     if (access.mayOnCluster(Operation.DESCRIBE)) return handle(context, request)
-    return answered(handle(context, request), (response) => ({
+    return mapResponse(handle(context, request), (response) => ({
       ...response,
       groups: response.groups.filter(({ groupId }) =>
         access.may(Operation.DESCRIBE, GROUP, groupId),
@@ -158,11 +158,11 @@ export const groupAuthorizations = {
   },
 
   DeleteGroups(access, context, request, handle) {
-    const groups = divided([...new Set(request.groupsNames)], (id) =>
+    const groups = splitByAccess([...new Set(request.groupsNames)], (id) =>
       access.may(Operation.DELETE, GROUP, id),
     )
     const reply = handle(context, { ...request, groupsNames: groups.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       results: [
         ...response.results,
@@ -183,10 +183,10 @@ export const groupAuthorizations = {
       return { throttleTimeMs: 0, topics: refuse(request.topics, groupRefused.errorCode) }
     }
     const mayRead = allowedTopics(access, context, Operation.READ, FIRST_COMMIT_BY_ID)
-    const topics = divided(request.topics, mayRead)
+    const topics = splitByAccess(request.topics, mayRead)
     if (topics.refused.length === 0) return handle(context, request)
     const reply = handle(context, { ...request, topics: topics.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       topics: [...response.topics, ...refuse(topics.refused, topicRefused.errorCode)],
     }))
@@ -197,9 +197,11 @@ export const groupAuthorizations = {
     if (!access.may(Operation.DELETE, GROUP, request.groupId)) {
       return { throttleTimeMs: 0, errorCode: groupRefused.errorCode, topics: [] }
     }
-    const topics = divided(request.topics, ({ name }) => access.may(Operation.READ, TOPIC, name))
+    const topics = splitByAccess(request.topics, ({ name }) =>
+      access.may(Operation.READ, TOPIC, name),
+    )
     const reply = handle(context, { ...request, topics: topics.allowed })
-    return answered(reply, (response) => {
+    return mapResponse(reply, (response) => {
       if (response.errorCode !== ErrorCode.NONE) return response
       return {
         ...response,
@@ -230,9 +232,9 @@ export const groupAuthorizations = {
       if (!maySeeGroup(request.groupId)) {
         return withoutGroup(request, groupRefused.errorCode, apiVersion)
       }
-      const named = topics === null ? undefined : divided(topics, maySee)
+      const named = topics === null ? undefined : splitByAccess(topics, maySee)
       const reply = handle(context, { ...request, topics: named?.allowed ?? null })
-      return answered(reply, (response) => ({
+      return mapResponse(reply, (response) => ({
         ...response,
         topics: [
           ...(response.topics ?? []).filter(maySee),
@@ -240,16 +242,16 @@ export const groupAuthorizations = {
         ],
       }))
     }
-    const groups = divided(request.groups, ({ groupId }) => maySeeGroup(groupId))
+    const groups = splitByAccess(request.groups, ({ groupId }) => maySeeGroup(groupId))
     const refusedTopics = new Map<string, OffsetFetchRequestTopics[]>()
     const allowed = groups.allowed.map((group) => {
       if (group.topics === null) return group
-      const topics = divided(group.topics, maySee)
+      const topics = splitByAccess(group.topics, maySee)
       refusedTopics.set(group.groupId, topics.refused)
       return { ...group, topics: topics.allowed }
     })
     const reply = handle(context, { ...request, groups: allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       groups: [
         ...(response.groups ?? []).map((group) => ({
@@ -325,8 +327,8 @@ function describeAuthorization<
   { readonly groups: readonly Group[] }
 > {
   return (access, context, request, handle) => {
-    const ids = divided(request.groupIds, (id) => access.may(Operation.DESCRIBE, GROUP, id))
-    return answered(handle(context, { ...request, groupIds: ids.allowed }), (response) => ({
+    const ids = splitByAccess(request.groupIds, (id) => access.may(Operation.DESCRIBE, GROUP, id))
+    return mapResponse(handle(context, { ...request, groupIds: ids.allowed }), (response) => ({
       ...response,
       groups: [
         ...response.groups.map((group) => shown(access, group, topicsOf(group))),
@@ -347,7 +349,7 @@ function shown(access: Access, group: DescribedGroup, topics: readonly string[])
 }
 
 function unseen(groupId: string, { errorCode, errorMessage }: Refusal) {
-  return undescribed(groupId, errorCode, errorMessage)
+  return groupErrorResponse(groupId, errorCode, errorMessage)
 }
 
 function topicsIn(assignment: {

@@ -12,9 +12,9 @@ import {
   type AuthorizationFor,
   type Authorizations,
   allowedTopics,
-  answered,
   clusterRefused,
-  divided,
+  mapResponse,
+  splitByAccess,
   TOPIC,
   TRANSACTIONAL_ID,
   topicRefused,
@@ -40,13 +40,13 @@ export const recordAuthorizations = {
       return { responses: refusals(request.topicData, transactionRefused), throttleTimeMs: 0 }
     }
     const mayWrite = allowedTopics(access, context, Operation.WRITE, FIRST_PRODUCE_BY_ID)
-    const { allowed, refused } = divided(request.topicData, mayWrite)
+    const { allowed, refused } = splitByAccess(request.topicData, mayWrite)
     if (refused.length === 0) return handle(context, request)
     const reply = handle(context, { ...request, topicData: allowed })
     // With acks=0 there is no response, so an error closes the connection. Batches for allowed
     // topics have been appended.
     if (acks === ACKS_NONE) return onResponse(reply, () => CLOSE_CONNECTION)
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       responses: [...response.responses, ...refusals(refused, topicRefused)],
     }))
@@ -151,9 +151,9 @@ function topicsAuthorization<
   { readonly topics: readonly Result[] }
 > {
   return (access, context, request, handle) => {
-    const { allowed, refused } = divided(request.topics, (topic) => isAllowed(access, topic))
+    const { allowed, refused } = splitByAccess(request.topics, (topic) => isAllowed(access, topic))
     if (refused.length === 0) return handle(context, request)
-    return answered(handle(context, { ...request, topics: allowed }), (response) => ({
+    return mapResponse(handle(context, { ...request, topics: allowed }), (response) => ({
       ...response,
       topics: [...response.topics, ...refused.map(refuse)],
     }))

@@ -3,10 +3,10 @@ import { Operation } from '../../../security/acls/acl.ts'
 import { NO_HINT } from '../leader-hints.ts'
 import {
   type Authorizations,
-  answered,
-  divided,
   GROUP,
   groupRefused,
+  mapResponse,
+  splitByAccess,
   TOPIC,
   topicName,
   topicRefused,
@@ -20,12 +20,12 @@ export const shareAuthorizations = {
     if (!access.may(Operation.READ, GROUP, request.groupId ?? '')) {
       return { throttleTimeMs: 0, ...groupRefused, responses: [], nodeEndpoints: [] }
     }
-    const topics = divided(request.topics, ({ topicId }) => {
+    const topics = splitByAccess(request.topics, ({ topicId }) => {
       const name = topicName(context, topicId)
       return name === undefined || access.may(Operation.READ, TOPIC, name)
     })
     const reply = handle(context, { ...request, topics: topics.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       responses: [
         ...response.responses,
@@ -48,18 +48,21 @@ export const shareAuthorizations = {
   DescribeShareGroupOffsets(access, context, request, handle) {
     const maySee = ({ topicName: name }: { readonly topicName: string }) =>
       access.may(Operation.DESCRIBE, TOPIC, name)
-    const groups = divided(request.groups, ({ groupId }) =>
+    const groups = splitByAccess(request.groups, ({ groupId }) =>
       access.may(Operation.DESCRIBE, GROUP, groupId),
     )
     const hidden = new Map(
-      groups.allowed.map(({ groupId, topics }) => [groupId, divided(topics ?? [], maySee).refused]),
+      groups.allowed.map(({ groupId, topics }) => [
+        groupId,
+        splitByAccess(topics ?? [], maySee).refused,
+      ]),
     )
     const allowed = groups.allowed.map((group) => ({
       ...group,
       topics: group.topics?.filter(maySee) ?? null,
     }))
     const reply = handle(context, { ...request, groups: allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       groups: [
         ...response.groups.map((group) => ({
@@ -88,11 +91,11 @@ export const shareAuthorizations = {
     if (!access.may(Operation.READ, GROUP, request.groupId)) {
       return { throttleTimeMs: 0, ...groupRefused, responses: [] }
     }
-    const topics = divided(request.topics, (topic) =>
+    const topics = splitByAccess(request.topics, (topic) =>
       access.may(Operation.READ, TOPIC, topic.topicName),
     )
     const reply = handle(context, { ...request, topics: topics.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       responses: [
         ...response.responses,
@@ -110,11 +113,11 @@ export const shareAuthorizations = {
     if (!access.may(Operation.DELETE, GROUP, request.groupId)) {
       return { throttleTimeMs: 0, ...groupRefused, responses: [] }
     }
-    const topics = divided(request.topics, (topic) =>
+    const topics = splitByAccess(request.topics, (topic) =>
       access.may(Operation.READ, TOPIC, topic.topicName),
     )
     const reply = handle(context, { ...request, topics: topics.allowed })
-    return answered(reply, (response) =>
+    return mapResponse(reply, (response) =>
       response.errorCode === ErrorCode.NONE
         ? {
             ...response,

@@ -19,8 +19,8 @@ import type { RequestContext } from '../request-context.ts'
 import {
   type Authorizations,
   allowedOperations,
-  answered,
-  divided,
+  mapResponse,
+  splitByAccess,
   TOPIC,
   topicName,
   topicRefused,
@@ -41,9 +41,11 @@ export const topicAuthorizations = {
   Metadata(access, context, request, handle) {
     const { topics } = request
     const isAll = topics === null || (context.apiVersion === 0 && topics.length === 0)
-    const requested = divided(topics ?? [], (topic) => mayAskFor(access, context, request, topic))
+    const requested = splitByAccess(topics ?? [], (topic) =>
+      mayAskFor(access, context, request, topic),
+    )
     const onlyAllowed = isAll ? request : { ...request, topics: requested.allowed }
-    return answered(handle(context, onlyAllowed), (response) => {
+    return mapResponse(handle(context, onlyAllowed), (response) => {
       // In v0 an empty list requests all topics, so the handler's answer is dropped if every
       // requested topic was refused.
       const visible = isAll
@@ -84,12 +86,12 @@ export const topicAuthorizations = {
       if (from.length === 0) return { throttleTimeMs: 0, topics: [], nextCursor: null }
       const cursor = from.includes(start) ? request.cursor : null
       const topics = from.map((name) => ({ name }))
-      return answered(handle(context, { ...request, topics, cursor }), (response) => ({
+      return mapResponse(handle(context, { ...request, topics, cursor }), (response) => ({
         ...response,
         topics: withAllowedOperations(response),
       }))
     }
-    const { allowed, refused } = divided(request.topics, ({ name }) => mayDescribe(name))
+    const { allowed, refused } = splitByAccess(request.topics, ({ name }) => mayDescribe(name))
     const refusals = [...new Set(refused.map(({ name }) => name))].map((name) => ({
       errorCode: TOPIC_REFUSED,
       name,
@@ -98,7 +100,7 @@ export const topicAuthorizations = {
     }))
     // An empty list would request all topics.
     if (allowed.length === 0) return { throttleTimeMs: 0, topics: refusals, nextCursor: null }
-    return answered(handle(context, { ...request, topics: allowed }), (response) => ({
+    return mapResponse(handle(context, { ...request, topics: allowed }), (response) => ({
       ...response,
       topics: [...withAllowedOperations(response), ...refusals],
     }))
@@ -109,7 +111,7 @@ export const topicAuthorizations = {
    * with DescribeConfigs on it.
    */
   CreateTopics(access, context, request, handle) {
-    const { allowed, refused } = divided(request.topics, ({ name }) =>
+    const { allowed, refused } = splitByAccess(request.topics, ({ name }) =>
       mayManageTopic(access, 'CREATE', name),
     )
     const hideConfigs = (topic: CreateTopicsResponseDraft['topics'][number]) => {
@@ -122,7 +124,7 @@ export const topicAuthorizations = {
       const shown = { name, topicId, errorCode, errorMessage }
       return { ...shown, configs: [], topicConfigErrorCode: TOPIC_REFUSED }
     }
-    return answered(handle(context, { ...request, topics: allowed }), (response) => ({
+    return mapResponse(handle(context, { ...request, topics: allowed }), (response) => ({
       ...response,
       topics: [
         ...response.topics.map(hideConfigs),
@@ -142,9 +144,9 @@ export const topicAuthorizations = {
     const mayDelete = (name: string) =>
       mayManageTopic(access, 'DELETE', name) || (!topicsByName.has(name) && mayDescribe(name))
     if (context.apiVersion < FIRST_DELETE_BY_ID) {
-      const names = divided(request.topicNames, mayDelete)
+      const names = splitByAccess(request.topicNames, mayDelete)
       const reply = handle(context, { ...request, topicNames: names.allowed })
-      return answered(reply, (response) => ({
+      return mapResponse(reply, (response) => ({
         ...response,
         responses: [
           ...response.responses,
@@ -159,12 +161,12 @@ export const topicAuthorizations = {
       readonly name: string | null
       readonly topicId: string
     }) => name ?? topicName(context, topicId)
-    const topics = divided(request.topics, (topic) => {
+    const topics = splitByAccess(request.topics, (topic) => {
       const named = [topic.name, topicName(context, topic.topicId)]
       return named.every((name) => name === null || name === undefined || mayDelete(name))
     })
     const reply = handle(context, { ...request, topics: topics.allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       responses: [
         ...response.responses,
@@ -178,11 +180,11 @@ export const topicAuthorizations = {
   },
 
   CreatePartitions(access, context, request, handle) {
-    const { allowed, refused } = divided(request.topics, ({ name }) =>
+    const { allowed, refused } = splitByAccess(request.topics, ({ name }) =>
       access.may(Operation.ALTER, TOPIC, name),
     )
     const reply = handle(context, { ...request, topics: allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       results: [
         ...response.results,
@@ -192,7 +194,7 @@ export const topicAuthorizations = {
   },
 
   DescribeCluster: (access, context, request, handle) =>
-    answered(handle(context, request), (response) => ({
+    mapResponse(handle(context, request), (response) => ({
       ...response,
       clusterAuthorizedOperations: clusterOperations(access, response.clusterAuthorizedOperations),
     })),

@@ -1,14 +1,14 @@
 import { type AddPartitionsToTxnRequest, ErrorCode, type Requests } from '#protocol'
 import { Operation } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
-import { undescribed } from '../handlers/describe-transactions.ts'
+import { transactionErrorResponse } from '../handlers/describe-transactions.ts'
 import {
   type Authorizations,
   allowedTopics,
-  answered,
-  divided,
   GROUP,
   groupRefused,
+  mapResponse,
+  splitByAccess,
   TOPIC,
   TRANSACTIONAL_ID,
   topicRefused,
@@ -34,12 +34,12 @@ export const transactionAuthorizations = {
       return { throttleTimeMs: 0, resultsByTopicV3AndBelow: results(topics, codeOf) }
     }
     if (access.mayOnCluster(Operation.CLUSTER_ACTION)) return handle(context, request)
-    const { allowed, refused } = divided(
+    const { allowed, refused } = splitByAccess(
       request.transactions,
       ({ transactionalId, topics }) => refusalOf(access, transactionalId, topics) === undefined,
     )
     const reply = handle(context, { ...request, transactions: allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       resultsByTransaction: [
         ...(response.resultsByTransaction ?? []),
@@ -75,10 +75,10 @@ export const transactionAuthorizations = {
       return { throttleTimeMs: 0, topics: refusedOffsets(request, groupRefused.errorCode) }
     }
     const mayRead = allowedTopics(access, context, Operation.READ, FIRST_COMMIT_BY_ID)
-    const { allowed, refused } = divided(request.topics, mayRead)
+    const { allowed, refused } = splitByAccess(request.topics, mayRead)
     if (refused.length === 0) return handle(context, request)
     const reply = handle(context, { ...request, topics: allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       topics: [...response.topics, ...refusedOffsets({ topics: refused }, topicRefused.errorCode)],
     }))
@@ -105,24 +105,24 @@ export const transactionAuthorizations = {
 
   /** Requires Describe on the transactional id, and omits topics that the caller may not see. */
   DescribeTransactions(access, context, request, handle) {
-    const { allowed, refused } = divided(request.transactionalIds, (id) =>
+    const { allowed, refused } = splitByAccess(request.transactionalIds, (id) =>
       access.may(Operation.DESCRIBE, TRANSACTIONAL_ID, id),
     )
     const reply = handle(context, { ...request, transactionalIds: allowed })
-    return answered(reply, (response) => ({
+    return mapResponse(reply, (response) => ({
       ...response,
       transactionStates: [
         ...response.transactionStates.map((state) => ({
           ...state,
           topics: state.topics.filter(({ topic }) => access.may(Operation.DESCRIBE, TOPIC, topic)),
         })),
-        ...refused.map((id) => undescribed(id, transactionRefused.errorCode)),
+        ...refused.map((id) => transactionErrorResponse(id, transactionRefused.errorCode)),
       ],
     }))
   },
 
   ListTransactions: (access, context, request, handle) =>
-    answered(handle(context, request), (response) => ({
+    mapResponse(handle(context, request), (response) => ({
       ...response,
       transactionStates: response.transactionStates.filter(({ transactionalId }) =>
         access.may(Operation.DESCRIBE, TRANSACTIONAL_ID, transactionalId),

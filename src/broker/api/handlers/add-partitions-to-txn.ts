@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { gathered } from '../../../base/gathered.ts'
+import { gatherByKey } from '../../../base/gathered.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import { isInternalTopic } from '../../../config/internal-topics.ts'
 import type { ClusterImage } from '../../metadata/image.ts'
@@ -72,7 +72,7 @@ async function add(context: RequestContext, transaction: Transaction): Promise<C
       transactionalId: transaction.transactionalId,
       producerId: transaction.producerId,
       producerEpoch: transaction.producerEpoch,
-      partitions: gathered(transaction.topics.map(({ name, partitions }) => [name, partitions])),
+      partitions: gatherByKey(transaction.topics.map(({ name, partitions }) => [name, partitions])),
       clientVersion: context.apiVersion >= FIRST_BATCHED_VERSION ? 2 : 0,
     })
     return () => ErrorCode.NONE

@@ -4,7 +4,7 @@ import {
   type DescribeLogDirsResponseTopicDraft,
   ErrorCode,
 } from '#protocol'
-import { gathered } from '../../../base/gathered.ts'
+import { gatherByKey } from '../../../base/gathered.ts'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Partition } from '../../replica/partition.ts'
 import type { HostingDirectory } from '../../replica/replica-manager.ts'
@@ -33,7 +33,7 @@ export const describeLogDirs: Handler<'DescribeLogDirs'> = (context, request) =>
 
 function filterOf({ topics }: DescribeLogDirsRequest): (partition: Partition) => boolean {
   if (topics === null) return () => true
-  const wanted = gathered<string, number>(
+  const wanted = gatherByKey<string, number>(
     topics.map(({ topic, partitions }) => [topic, partitions]),
   )
   return ({ topic, index }) => wanted.get(topic)?.has(index) ?? false

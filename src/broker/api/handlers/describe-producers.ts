@@ -3,7 +3,7 @@ import {
   ErrorCode,
   KafkaError,
 } from '#protocol'
-import { gathered } from '../../../base/gathered.ts'
+import { gatherByKey } from '../../../base/gathered.ts'
 import { eachPartition } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { ResponseBudget } from '../response-budget.ts'
@@ -13,7 +13,7 @@ import { ResponseBudget } from '../response-budget.ts'
 // replica answers.
 export const describeProducers: Handler<'DescribeProducers'> = async (context, request) => {
   // A partition is described once, however often it is named: it may have thousands of producers.
-  const requested = gathered<string, number>(
+  const requested = gatherByKey<string, number>(
     request.topics.map(({ name, partitionIndexes }) => [name, partitionIndexes]),
   )
   const budget = new ResponseBudget('producers')

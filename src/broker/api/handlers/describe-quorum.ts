@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import { gathered } from '../../../base/gathered.ts'
+import { gatherByKey } from '../../../base/gathered.ts'
 import { CLUSTER_METADATA_TOPIC } from '../../../config/internal-topics.ts'
 import type { QuorumDescription, QuorumReplica } from '../../quorum/quorum-administration.ts'
 import type { Handler } from '../request-context.ts'
@@ -19,7 +19,7 @@ export const describeQuorum: Handler<'DescribeQuorum'> = ({ broker }, { topics }
     return { ...errorFields(error), topics: [], nodes: [] }
   }
   // The quorum is described once, however often it is named, because its state lists all nodes.
-  const requested = gathered<string, number>(
+  const requested = gatherByKey<string, number>(
     topics.map(({ topicName, partitions }) => [
       topicName,
       partitions.map((each) => each.partitionIndex),

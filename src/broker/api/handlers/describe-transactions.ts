@@ -15,11 +15,11 @@ export const describeTransactions: Handler<'DescribeTransactions'> = async (cont
     context,
     [...new Set(request.transactionalIds)],
     new ResponseBudget('transactions').around((id: string) => describe(context, id)),
-    undescribed,
+    transactionErrorResponse,
   ),
 })
 
-export function undescribed(transactionalId: string, errorCode: ErrorCode): Described {
+export function transactionErrorResponse(transactionalId: string, errorCode: ErrorCode): Described {
   return {
     errorCode,
     transactionalId,

@@ -9,7 +9,7 @@ import type { FetchContext } from '../../replica/fetch-sessions.ts'
 import type { PartitionFetch } from '../../replica/partition-fetch.ts'
 import { HERE } from '../../replica/read-replica.ts'
 import type { FollowerIdentity } from '../../replica/replication.ts'
-import { accessOf, divided, topicName } from '../authorization/authorization.ts'
+import { accessOf, splitByAccess, topicName } from '../authorization/authorization.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import {
@@ -65,7 +65,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
   )
   const isClient = access !== undefined && follower === undefined
   const { allowed, refused } = isClient
-    ? divided(fetchContext.targets, (target) => mayRead(context, access, target))
+    ? splitByAccess(fetchContext.targets, (target) => mayRead(context, access, target))
     : { allowed: fetchContext.targets, refused: NONE_REFUSED }
   if (context.broker.topicClients?.isWatching && follower === undefined) {
     const topics = allowed.map(({ topic }) => topic)

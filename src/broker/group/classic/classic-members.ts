@@ -5,7 +5,11 @@ import { isStorableText } from '../../coordinator/storable-text.ts'
 import type { MetadataView } from '../../metadata/image.ts'
 import { difference, isEmpty, onlyWhere } from '../assignment.ts'
 import { type ConsumerGroup, ConsumerMember } from '../consumer/consumer-group.ts'
-import { type ConsumerProtocol, returned, type Sender } from '../consumer/consumer-protocol.ts'
+import {
+  type ConsumerProtocol,
+  resumeAssignment,
+  type Sender,
+} from '../consumer/consumer-protocol.ts'
 import { readSubscription, withTopicIds, writeAssignment } from '../consumer/embedded-protocol.ts'
 import type { GroupMigration } from '../consumer/migration.ts'
 import { NEW_MEMBER } from '../consumer/reconciliation.ts'
@@ -83,7 +87,12 @@ export class ClassicMembers {
     const holder = groupInstanceId === null ? undefined : group.staticMember(groupInstanceId)
     if (request.memberId === '' && holder !== undefined) {
       const memberId = newMemberId(request, this.#random)
-      return { memberId, member: undefined, predecessor: holder, current: returned(holder.current) }
+      return {
+        memberId,
+        member: undefined,
+        predecessor: holder,
+        current: resumeAssignment(holder.current),
+      }
     }
     if (request.memberId !== '' && groupInstanceId !== null) {
       if (holder === undefined) return ErrorCode.UNKNOWN_MEMBER_ID

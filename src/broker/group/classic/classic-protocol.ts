@@ -14,12 +14,12 @@ import { Member } from './classic-group-member.ts'
 import type { JoinRequest, LeavingMember, SyncRequest } from './classic-requests.ts'
 import {
   type JoinResponse,
-  joined,
+  joinResponseFor,
   refusedJoin,
   refusedSync,
-  returned,
+  rejoinResponseFor,
   type SyncResponse,
-  synced,
+  syncResponseFor,
 } from './classic-responses.ts'
 
 export interface ClassicProtocolOptions extends ProtocolOptions {
@@ -206,7 +206,7 @@ export class ClassicProtocol {
     switch (group.state) {
       case 'CompletingRebalance':
         // The first response was probably lost, so it is repeated.
-        if (member.offers(request.protocols)) return respondWith(joined(group, member))
+        if (member.offers(request.protocols)) return respondWith(joinResponseFor(group, member))
         return this.#rejoin(group, member, request, 'member changed its protocols')
       case 'Stable':
         if (group.leaderId === memberId) {
@@ -214,7 +214,7 @@ export class ClassicProtocol {
           // partitions.
           return this.#rejoin(group, member, request, 'leader rejoined')
         }
-        if (member.offers(request.protocols)) return respondWith(joined(group, member))
+        if (member.offers(request.protocols)) return respondWith(joinResponseFor(group, member))
         return this.#rejoin(group, member, request, 'member changed its protocols')
       default:
         return this.#rejoin(group, member, request, 'member rejoined')
@@ -282,7 +282,7 @@ export class ClassicProtocol {
       const stored = group.toStored((each) => each.assignment, this.#clock.now())
       const records: Records = [{ type: 'group', groupId: group.groupId, group: stored }]
       if (this.#host.fits(records)) {
-        const response = returned(group, member, leaderIdBefore, request.canSkipAssignment)
+        const response = rejoinResponseFor(group, member, leaderIdBefore, request.canSkipAssignment)
         return { records, response }
       }
     }
@@ -364,7 +364,7 @@ export class ClassicProtocol {
     group.stateTimestampMs = nowMs
     for (const member of group.members.values()) {
       member.owesSync = true
-      group.respondToJoin(member, joined(group, member))
+      group.respondToJoin(member, joinResponseFor(group, member))
       member.isNew = false
       this.touch(member)
     }
@@ -382,7 +382,7 @@ export class ClassicProtocol {
     if (group.state === 'Stable') {
       this.#paySync(group, member)
       this.touch(member)
-      return respondWith(synced(group, member.assignment))
+      return respondWith(syncResponseFor(group, member.assignment))
     }
     if (group.leaderId === member.memberId) return this.#assign(group, member, request)
     this.#paySync(group, member)
@@ -424,11 +424,14 @@ export class ClassicProtocol {
     }
     this.#paySync(group, leader)
     for (const member of group.members.values()) {
-      const response = synced(group, assignments.get(member.memberId) ?? NO_BYTES)
+      const response = syncResponseFor(group, assignments.get(member.memberId) ?? NO_BYTES)
       if (group.respondToSync(member, response)) this.touch(member)
     }
     this.touch(leader)
-    return { records, response: synced(group, assignments.get(leader.memberId) ?? NO_BYTES) }
+    return {
+      records,
+      response: syncResponseFor(group, assignments.get(leader.memberId) ?? NO_BYTES),
+    }
   }
 
   #paySync(group: ClassicGroup, member: Member): void {

@@ -37,7 +37,7 @@ interface Generation {
   membersForLeader(): readonly JoinedMember[]
 }
 
-export function joined(group: Generation, member: MemberProfile): JoinResponse {
+export function joinResponseFor(group: Generation, member: MemberProfile): JoinResponse {
   return {
     errorCode: ErrorCode.NONE,
     memberId: member.memberId,
@@ -55,18 +55,18 @@ export function joined(group: Generation, member: MemberProfile): JoinResponse {
  * leader, it would assign partitions for a generation that is already complete. Before JoinGroup
  * v9, which can tell it to skip that, the response therefore contains the previous leader id.
  */
-export function returned(
+export function rejoinResponseFor(
   group: Generation,
   member: MemberProfile,
   leaderIdBefore: string | null,
   canSkipAssignment: boolean,
 ): JoinResponse {
-  const response = joined(group, member)
+  const response = joinResponseFor(group, member)
   if (canSkipAssignment) return { ...response, skipAssignment: group.leaderId === member.memberId }
   return { ...response, leaderId: leaderIdBefore ?? '', members: [] }
 }
 
-export function synced(group: Generation, assignment: Buffer): SyncResponse {
+export function syncResponseFor(group: Generation, assignment: Buffer): SyncResponse {
   const { protocolType, protocolName } = group
   return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment }
 }

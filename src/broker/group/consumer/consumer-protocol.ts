@@ -239,7 +239,12 @@ export class ConsumerProtocol {
       ) {
         throw unreleasedInstance(predecessor, memberId)
       }
-      return { memberId, member: undefined, predecessor, current: returned(predecessor.current) }
+      return {
+        memberId,
+        member: undefined,
+        predecessor,
+        current: resumeAssignment(predecessor.current),
+      }
     }
     const member = group.members.get(memberId)
     if (joins && member === undefined) {
@@ -250,7 +255,7 @@ export class ConsumerProtocol {
     if (member === undefined) throw unknownMember(group.groupId, memberId)
     const isBack = joins && member.current.memberEpoch === STATIC_MEMBER_AWAY
     if (isBack) {
-      return { memberId, member, predecessor: undefined, current: returned(member.current) }
+      return { memberId, member, predecessor: undefined, current: resumeAssignment(member.current) }
     }
     if (!joins) requireEpoch(member, request)
     return { memberId, member, predecessor: undefined, current: member.current }
@@ -475,7 +480,7 @@ export class ConsumerProtocol {
 }
 
 /** Returns the assignment with which a static member resumes: the partitions that it had. */
-export function returned(current: CurrentAssignment): CurrentAssignment {
+export function resumeAssignment(current: CurrentAssignment): CurrentAssignment {
   return { ...NEW_MEMBER, assigned: current.assigned }
 }
 

@@ -1,5 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { type Assignment, ascending } from '../assignment.ts'
+import { type Assignment, sortPartitions } from '../assignment.ts'
 import type { AssignorMember, Targets } from '../assignor.ts'
 import { subscribersByTopic } from '../subscribers.ts'
 
@@ -79,7 +79,7 @@ class Share {
 
   toAssignment(): Assignment {
     if (!this.#isChanged) return this.member.assigned
-    return new Map([...this.#partitions].map(([topicId, all]) => [topicId, ascending(all)]))
+    return new Map([...this.#partitions].map(([topicId, all]) => [topicId, sortPartitions(all)]))
   }
 }
 

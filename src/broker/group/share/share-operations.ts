@@ -5,7 +5,7 @@ import type { GroupRecord } from '../group-records.ts'
 import { type Group, groupOf } from '../group-types.ts'
 import { unknownMember } from '../member-epoch.ts'
 import type { ShareGroup } from './share-group.ts'
-import { type ShareProtocol, unlisted } from './share-protocol.ts'
+import { dropListedPartitions, type ShareProtocol } from './share-protocol.ts'
 import type { StatefulTopic } from './share-records.ts'
 import type {
   ShareGroupDescription,
@@ -56,7 +56,7 @@ export class ShareOperations {
   /** Returns those of the partitions that no share group with this id reads. */
   unlisted(groupId: string, topics: readonly StatefulTopic[]): StatefulTopic[] {
     const stateful = this.#find(groupId)?.stateful
-    return topics.map((topic) => unlisted(stateful, topic))
+    return topics.map((topic) => dropListedPartitions(stateful, topic))
   }
 
   /** Handles a heartbeat. `prepared` has the partitions whose state has just been created. */

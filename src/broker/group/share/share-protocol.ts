@@ -96,7 +96,7 @@ export class ShareProtocol {
         topicName: name,
         partitions: [...topic.partitions.keys()],
       }
-      const added = unlisted(group.stateful, whole)
+      const added = dropListedPartitions(group.stateful, whole)
       return [...configured, { ...added, startOffset: listed === undefined ? -1 : 0 }]
     })
   }
@@ -297,7 +297,7 @@ function readableIn(topic: StatefulTopic | undefined): number {
 }
 
 /** Returns the topic with only those partitions that the group does not list yet. */
-export function unlisted(
+export function dropListedPartitions(
   stateful: ReadonlyMap<string, StatefulTopic> | undefined,
   topic: StatefulTopic,
 ): StatefulTopic {
@@ -313,7 +313,7 @@ export function withPrepared(
 ): ReadonlyMap<string, StatefulTopic> {
   const added = prepared.flatMap((topic) => {
     // Another member may have added some of the partitions already.
-    const { topicId, topicName, partitions } = unlisted(stateful, topic)
+    const { topicId, topicName, partitions } = dropListedPartitions(stateful, topic)
     if (partitions.length === 0) return []
     const all = new Set([...(stateful.get(topicId)?.partitions ?? []), ...partitions])
     return [{ topicId, topicName, partitions: [...all].sort((a, b) => a - b) }]

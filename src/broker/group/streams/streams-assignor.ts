@@ -1,5 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { type Assignment, ascending, isSame } from '../assignment.ts'
+import { type Assignment, isSame, sortPartitions } from '../assignment.ts'
 import type { Targets } from '../assignor.ts'
 import { roleOf, subtopologyOf, taskKey, taskName } from './streams-tasks.ts'
 
@@ -160,7 +160,9 @@ class WorkerPool {
   targets(): Targets {
     return new Map(
       this.#workers.map(({ member, tasks }) => {
-        const target = new Map([...tasks].map(([key, partitions]) => [key, ascending(partitions)]))
+        const target = new Map(
+          [...tasks].map(([key, partitions]) => [key, sortPartitions(partitions)]),
+        )
         const isAsBefore = isSame(member.assigned, target)
         return [member.memberId, isAsBefore ? member.assigned : target]
       }),

@@ -51,7 +51,7 @@ export function epochsChecksum(epochs: readonly EpochStart[], bounds: LogBounds)
 }
 
 /** Returns the parts of the range that none of the others covers. */
-export function uncovered(range: OffsetRange, others: readonly OffsetRange[]): OffsetRange[] {
+export function subtractRanges(range: OffsetRange, others: readonly OffsetRange[]): OffsetRange[] {
   const parts: OffsetRange[] = []
   let { from } = range
   const overlapping = others.filter((other) => other.to > range.from && other.from < range.to)

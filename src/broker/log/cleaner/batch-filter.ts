@@ -13,9 +13,9 @@ import {
 import type { DecompressionLimits } from '../../../records/codecs/codec.ts'
 import { codecById } from '../../../records/codecs/codecs.ts'
 import {
-  emptied,
   filteredBatch,
   KeptRecords,
+  stripRecords,
   withoutHorizon,
 } from '../../../records/filter-batch.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
@@ -115,7 +115,7 @@ export class BatchFilter {
 
   #without(bytes: Buffer, at: number, keepsHeader: boolean): Buffer | 'all' | undefined {
     if (!keepsHeader) return undefined
-    return recordCountOf(bytes, at) === 0 ? 'all' : emptied(bytes, at)
+    return recordCountOf(bytes, at) === 0 ? 'all' : stripRecords(bytes, at)
   }
 
   #filterRecords(

@@ -84,7 +84,7 @@ export class LogMove {
     this.hasBegun = true
     source.isBeingCopied = true
     try {
-      this.#mustGoOn()
+      this.#throwIfStopped()
       this.#future = await this.#openFuture()
       for (let isDone = false; !isDone; ) {
         await this.#copy(NEARLY_BYTES)
@@ -107,7 +107,7 @@ export class LogMove {
     void this.#future?.abandon()
   }
 
-  #mustGoOn(): void {
+  #throwIfStopped(): void {
     if (this.#ended) throw new MoveEnded()
     if (this.#options.source.failed !== undefined) throw storageError()
   }
@@ -136,7 +136,7 @@ export class LogMove {
       // The copy waits for a truncation, since reads still return the records that it removes. The
       // last round need not: a log that this move has paused is not truncated.
       while (enoughBytes > 0 && !source.isOpen) await this.#wait()
-      this.#mustGoOn()
+      this.#throwIfStopped()
       const isElsewhere = future.logEndOffset < source.localLogStartOffset
       if (source.cutCount !== this.#cutCount || isElsewhere) {
         this.#cutCount = source.cutCount
@@ -161,7 +161,7 @@ export class LogMove {
     const { directory } = this.#requireFuture()
     await copyRuns(context.env.disk, source.directory, directory, async (sizeBytes) => {
       await this.#throttler.pause(sizeBytes)
-      this.#mustGoOn()
+      this.#throwIfStopped()
     })
     await this.#copy(NEARLY_BYTES)
   }
@@ -188,7 +188,7 @@ export class LogMove {
   }
 
   async #wait(): Promise<void> {
-    this.#mustGoOn()
+    this.#throwIfStopped()
     await pause(this.#options.context.env.clock, WAIT_MS)
   }
 
@@ -262,7 +262,7 @@ export class LogMove {
     const { topic, partition, owner } = source
     const folder = folderName(topic, partition)
     await to.forgetEarlier(topic, partition, source.topicId)
-    this.#mustGoOn()
+    this.#throwIfStopped()
     await to.renameFolder(futureFolder, folder)
     let log: Log
     try {

@@ -2,7 +2,12 @@ import type { BrokerConfig } from '../../../config/broker-config.ts'
 import { storageError } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
-import { folderName, folderOfFuture, futureFolderName, shortened } from '../segments/file-names.ts'
+import {
+  folderName,
+  folderOfFuture,
+  futureFolderName,
+  shortenFolderName,
+} from '../segments/file-names.ts'
 import { SerialQueue } from '../serial-queue.ts'
 import type { LogDirectory } from './log-directory.ts'
 import { LogMove } from './log-move.ts'
@@ -137,7 +142,7 @@ export class LogMoves {
 function byShortenedFolder(all: Iterable<Log>): ReadonlyMap<string, Log | undefined> {
   const logs = new Map<string, Log | undefined>()
   for (const log of all) {
-    const name = shortened(folderName(log.topic, log.partition))
+    const name = shortenFolderName(folderName(log.topic, log.partition))
     logs.set(name, logs.has(name) ? undefined : log)
   }
   return logs

@@ -3,7 +3,7 @@ import { CLUSTER_METADATA_FOLDER } from '../../../config/internal-topics.ts'
 import type { Disk } from '../../../env/env.ts'
 import { Checkpoints } from '../checkpoints/checkpoints.ts'
 import { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
-import { epochsChecksum, uncovered } from '../checkpoints/log-summary.ts'
+import { epochsChecksum, subtractRanges } from '../checkpoints/log-summary.ts'
 import { OWN_CHECKPOINT, parseOwnCheckpoint } from '../checkpoints/own-checkpoints.ts'
 import { DamagedRun, readSample, readSummary } from '../keys/run-format.ts'
 import { runNamesIn } from '../keys/run-names.ts'
@@ -167,7 +167,7 @@ class PartitionCheck {
   /** Returns all findings. `recorded` are the offsets that an earlier start found damaged. */
   findings(recorded: readonly OffsetRange[]): Finding[] {
     const beforeFirst = { from: this.logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
-    for (const { from, to } of uncovered(beforeFirst, this.#known.explained)) {
+    for (const { from, to } of subtractRanges(beforeFirst, this.#known.explained)) {
       this.#unreadable(fileName(from, '.log'), from, to, 'the log lacks its first segment')
     }
     for (const [index, segment] of this.#segments.entries()) {
@@ -179,7 +179,7 @@ class PartitionCheck {
     if (this.#segments.length === 0) this.#checkMissing()
     this.#checkReplay()
     for (const range of recorded) {
-      for (const { from, to } of uncovered(range, this.lost)) {
+      for (const { from, to } of subtractRanges(range, this.lost)) {
         this.#unreadable(DAMAGED_OFFSETS, from, to, 'an earlier start has found damage')
       }
     }
@@ -270,7 +270,8 @@ class PartitionCheck {
       return
     }
     const gap = { from: endOffset, to: next.baseOffset }
-    for (const { from, to } of uncovered(gap, this.#known.explained)) this.#checkGap(file, from, to)
+    for (const { from, to } of subtractRanges(gap, this.#known.explained))
+      this.#checkGap(file, from, to)
   }
 
   #checkGap(file: string, from: number, to: number): void {

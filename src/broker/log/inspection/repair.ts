@@ -3,7 +3,7 @@ import type { Disk } from '../../../env/env.ts'
 import { formatCheckpoint } from '../checkpoints/checkpoint-files.ts'
 import { Checkpoints } from '../checkpoints/checkpoints.ts'
 import { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
-import { uncovered } from '../checkpoints/log-summary.ts'
+import { subtractRanges } from '../checkpoints/log-summary.ts'
 import {
   formatOwnCheckpoint,
   OWN_CHECKPOINT,
@@ -219,7 +219,7 @@ class PartitionRepair {
     const damaged = segments
       .flatMap((segment) => this.#damagedIn(segment))
       .map(({ fromOffset, toOffset }) => ({ from: fromOffset, to: toOffset }))
-    const missing = lost.flatMap((range) => uncovered(range, damaged))
+    const missing = lost.flatMap((range) => subtractRanges(range, damaged))
     if (missing.length === 0) return
     const what = rangesText(missing)
     if (this.#options.giveUpDamaged) this.#done(basename(path), `${what} given up`)
@@ -244,7 +244,7 @@ class PartitionRepair {
       to: baseOffset,
     }))
     // Without a summary, the gaps that the report does not object to are Kafka's.
-    const accepted = before?.gaps ?? between.flatMap((gap) => uncovered(gap, lost))
+    const accepted = before?.gaps ?? between.flatMap((gap) => subtractRanges(gap, lost))
     const checksumOf = (baseOffset: number) => {
       const content = disk.readWhole(this.#path(fileName(baseOffset, '.txnindex')))
       return TransactionIndex.load(content, baseOffset)?.checksum() ?? NO_CHECKSUM

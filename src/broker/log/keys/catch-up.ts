@@ -66,9 +66,9 @@ export class CatchUp {
 
   /** Reads the log, and calls `done` once all is indexed. May be run again after a failure. */
   async run(done: () => void): Promise<void> {
-    const { context, log, mustGoOn, isBacklogged, add } = this.#options
+    const { context, log, throwIfStopped, isBacklogged, add } = this.#options
     for (let goal = log.writtenOffset; ; ) {
-      mustGoOn()
+      throwIfStopped()
       if (this.#offset < log.logStartOffset) throw new OutdatedRuns('retention has passed it')
       if (this.#tail === undefined && this.#offset >= goal) {
         this.#tail = []
@@ -88,12 +88,12 @@ export class CatchUp {
   }
 
   async #readSlice(): Promise<void> {
-    const { context, log, source, mustGoOn } = this.#options
+    const { context, log, source, throwIfStopped } = this.#options
     const read = () => source.read(this.#offset, Math.max(READ_BYTES, this.#owedBytes))
     // The bucket is read outside the shared queue, so that other indexes do not wait for it.
     const remote = this.#offset < log.localLogStartOffset ? await read() : undefined
     await context.keyIndexes.catchUps.run(async () => {
-      mustGoOn()
+      throwIfStopped()
       if (remote === undefined && this.#offset < log.localLogStartOffset) return
       const { writtenOffset } = log
       const slice = remote ?? (await read())
@@ -111,8 +111,8 @@ export class CatchUp {
   }
 
   #add(bytes: Buffer, at: number): void {
-    const { tables, mustGoOn, refusesGaps, add } = this.#options
-    mustGoOn()
+    const { tables, throwIfStopped, refusesGaps, add } = this.#options
+    throwIfStopped()
     const isThinned = recordCountOf(bytes, at) <= lastOffsetDeltaOf(bytes, at)
     const hasGap = baseOffsetOf(bytes, at) > tables.to || (isThinned && !isControl(bytes, at))
     if (refusesGaps && hasGap) throw new OutdatedRuns('the log was compacted without it')

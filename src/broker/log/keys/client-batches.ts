@@ -3,7 +3,7 @@ import { recordCountOf } from '../../../records/batch.ts'
 import { expectedOffsetAt } from '../../../records/expected-offset-header.ts'
 import { partitionOfKey } from '../../../records/key-partition.ts'
 import type { LogContext } from '../log-context.ts'
-import { type AppendResult, refused } from '../writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../writing/append-result.ts'
 import { admittedRecords, findingsOf, noteFindings } from '../writing/plain-records.ts'
 import { type BatchConditions, compare, conditionsOf, refusalOf } from './conditions.ts'
 import type { Hash } from './entries.ts'
@@ -14,9 +14,9 @@ import type { Tables } from './tables.ts'
 
 export const NOT_READY = 'the key index is being built; try again'
 // All clients retry this error.
-const notReady = refused(ErrorCode.KAFKA_STORAGE_ERROR, NOT_READY)
-const isBehind = refused(ErrorCode.KAFKA_STORAGE_ERROR, 'the key index waits for the disk')
-export const reusesSequence = refused(
+const notReady = refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, NOT_READY)
+const isBehind = refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, 'the key index waits for the disk')
+export const reusesSequence = refuseAppend(
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   'the batch has the sequence of a stored one, but is no retry of it; use a new producer',
 )

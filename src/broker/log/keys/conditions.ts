@@ -10,7 +10,7 @@ import { expectedOffsetAt } from '../../../records/expected-offset-header.ts'
 import { partitionOfKey } from '../../../records/key-partition.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
 import { MAX_RECORD_ERRORS } from '../../../records/validate.ts'
-import { type AppendResult, type RecordError, refused } from '../writing/append-result.ts'
+import { type AppendResult, type RecordError, refuseAppend } from '../writing/append-result.ts'
 import type { BatchEntries } from './batch-entries.ts'
 import { type Hash, TOMBSTONE } from './entries.ts'
 import type { KeyHasher } from './key-hasher.ts'
@@ -160,5 +160,5 @@ export function refusalOf(batch: Buffer, errors: readonly RecordError[]): Append
   const [first] = errors
   if (first === undefined) return undefined
   const place = recordCountOf(batch, 0) === 1 ? '' : `record ${first.batchIndex}: `
-  return { ...refused(ErrorCode.INVALID_RECORD, place + first.message), recordErrors: errors }
+  return { ...refuseAppend(ErrorCode.INVALID_RECORD, place + first.message), recordErrors: errors }
 }

@@ -66,13 +66,13 @@ export class IndexMaintenance {
 
   /** Writes the memtables that are frozen now. Rejects if that fails. */
   store(): Promise<void> {
-    const { tables, context, mustGoOn } = this.#build
+    const { tables, context, throwIfStopped } = this.#build
     const wanted = [...tables.frozen]
     return this.#stores.run(async () => {
       for (const frozen of wanted) {
         if (tables.frozen[0] !== frozen) continue
         await context.keyIndexes.stores.run(() => {
-          mustGoOn()
+          throwIfStopped()
           return this.#track(storeFrozen(this.#build, frozen))
         })
         this.review()
@@ -113,7 +113,7 @@ export class IndexMaintenance {
   }
 
   async #rewrite(runs: readonly Run[]): Promise<void> {
-    const { context, tables, mustGoOn } = this.#build
+    const { context, tables, throwIfStopped } = this.#build
     const { smallMerges, largeMerges } = context.keyIndexes
     const count = runs.reduce((sum, run) => sum + run.count, 0)
     for (const run of runs) run.isBusy = true
@@ -122,7 +122,7 @@ export class IndexMaintenance {
     let unswept: Run[] = []
     try {
       await (count < LARGE_MERGE_ENTRIES ? smallMerges : largeMerges).run(async () => {
-        mustGoOn()
+        throwIfStopped()
         startMs = clock.monotonicMs()
         unswept = runs.filter((run) => this.#unswept.delete(run))
         await this.#track(
@@ -147,7 +147,7 @@ export class IndexMaintenance {
     await work.finally(() => this.#running.delete(work))
   }
 
-  /** Stops the background work, and waits for it. `mustGoOn` must throw from now on. */
+  /** Stops the background work, and waits for it. `throwIfStopped` must throw from now on. */
   async stop(): Promise<void> {
     this.#isStopped = true
     await Promise.allSettled(this.#running)

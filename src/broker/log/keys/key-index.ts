@@ -289,22 +289,22 @@ export class KeyIndex {
   }
 
   #placeOf(generation: Generation) {
-    const mustGoOn = () => {
+    const throwIfStopped = () => {
       if (generation !== this.#generation) throw new GivenUp()
     }
-    return { context: this.#context, log: this.#log, source: this.source, mustGoOn }
+    return { context: this.#context, log: this.#log, source: this.source, throwIfStopped }
   }
 
   async #load(generation: Generation): Promise<CatchUp> {
     const place = this.#placeOf(generation)
     const load = () => {
-      place.mustGoOn()
+      place.throwIfStopped()
       return loadRuns(place, this.#validTo)
     }
     const loading = this.#quiet.then(() => this.#context.keyIndexes.loads.run(load))
     this.#quiet = Promise.allSettled([loading])
     const runs = await loading
-    place.mustGoOn()
+    place.throwIfStopped()
     this.#validTo = Number.POSITIVE_INFINITY
     const parts = this.#assemble(generation, runs)
     return new CatchUp({

@@ -35,7 +35,7 @@ export async function loadRuns(place: Place, validTo: number): Promise<Run[]> {
     runs.length = 0
   }
   while (runs.length > 0 && !(await endsAsLog(place, runs.at(-1)!))) runs.pop()
-  place.mustGoOn()
+  place.throwIfStopped()
   await removeRuns(disk, log.directory, runs)
   return runs
 }
@@ -62,9 +62,9 @@ function chainOf(names: readonly RunName[], logStartOffset: number): RunName[] {
 }
 
 async function openRun(place: Place, { name, from, to }: RunName, first: Run | undefined) {
-  const { context, log, mustGoOn } = place
+  const { context, log, throwIfStopped } = place
   const path = `${log.directory}/${name}`
-  mustGoOn()
+  throwIfStopped()
   const file = context.env.disk.open(path, 'read')
   try {
     const summary = await readSummary(file)
@@ -82,8 +82,11 @@ async function openRun(place: Place, { name, from, to }: RunName, first: Run | u
  * Reports whether the log still has the batch with which the run ends, and thus those before it. A
  * release that knows no index may have truncated the log.
  */
-async function endsAsLog({ log, source, mustGoOn }: Place, { to, summary }: Run): Promise<boolean> {
-  mustGoOn()
+async function endsAsLog(
+  { log, source, throwIfStopped }: Place,
+  { to, summary }: Run,
+): Promise<boolean> {
+  throwIfStopped()
   const { leaderEpoch, batchCrc } = summary.end
   const epoch = log.epochAt(to - 1)
   if (epoch >= 0 && leaderEpoch >= 0 && epoch !== leaderEpoch) return false

@@ -9,15 +9,15 @@ export interface Output {
   /** Reports whether an entry is written. If it is undefined, all are. */
   readonly keeps: ((entries: Entries, index: number) => boolean) | undefined
   /** Throws if the work is no longer wanted. */
-  readonly mustGoOn: () => void
+  readonly throwIfStopped: () => void
 }
 
 export async function writeMemtable(table: Memtable, output: Output): Promise<void> {
-  const { writer, keeps, mustGoOn } = output
+  const { writer, keeps, throwIfStopped } = output
   const { entries } = table
   const all = table.sortedOrder()
   const order = keeps === undefined ? all : all.filter((index) => keeps(entries, index))
-  for (let at = 0; at < order.length; mustGoOn()) {
+  for (let at = 0; at < order.length; throwIfStopped()) {
     at = writer.addInOrder(entries, order, at)
     if (writer.isFull) await writer.write()
   }
@@ -29,7 +29,7 @@ export async function writeMerged(runs: readonly RunScanner[], output: Output): 
     const left: RunScanner[] = []
     for (const input of inputs) if (input.at < input.end || (await input.next())) left.push(input)
     inputs = left
-    output.mustGoOn()
+    output.throwIfStopped()
     if (inputs.length > 0) fillMerged(inputs, output)
     if (output.writer.isFull) await output.writer.write()
   }

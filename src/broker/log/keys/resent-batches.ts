@@ -7,7 +7,7 @@ import {
   producerEpochOf,
   producerIdOf,
 } from '../../../records/batch.ts'
-import { type AppendResult, refused } from '../writing/append-result.ts'
+import { type AppendResult, refuseAppend } from '../writing/append-result.ts'
 
 /** Clients have at most five requests in flight. */
 const BATCHES_PER_PRODUCER = 5
@@ -67,7 +67,7 @@ export class ResentBatches {
     same.hasTwin ||= same.epoch === producerEpochOf(batch, 0)
     if (same.hasTwin) return undefined
     const message = `this producer has stored the same records before, from offset ${same.baseOffset} on`
-    return refused(ErrorCode.DUPLICATE_RESOURCE, message)
+    return refuseAppend(ErrorCode.DUPLICATE_RESOURCE, message)
   }
 }
 

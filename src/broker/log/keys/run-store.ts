@@ -21,7 +21,7 @@ export interface Build {
   readonly source: KeySource
   readonly tables: Tables
   /** Throws once the index has been discarded. */
-  readonly mustGoOn: () => void
+  readonly throwIfStopped: () => void
 }
 
 interface NewRun {
@@ -33,13 +33,13 @@ interface NewRun {
 
 /** Writes the oldest frozen memtable to a sorted file, a run. */
 export async function storeFrozen(build: Build, { table, end }: Frozen): Promise<void> {
-  const { context, log, tables, mustGoOn } = build
+  const { context, log, tables, throwIfStopped } = build
   const { from, to, count } = table
   const aborted = table.aborted.filter((start) => start < from)
   const plan = { from, to, secret: tables.hasher.secret, end, aborted }
   const keeps = filterOf(table.aborted)
   const fill = async (writer: RunWriter) => {
-    await writeMemtable(table, { writer, keeps, mustGoOn })
+    await writeMemtable(table, { writer, keeps, throwIfStopped })
     // The log is synced first: after a power failure, other records could get the indexed offsets.
     if (log.durableOffset < to) await log.flush()
   }
@@ -54,7 +54,7 @@ export async function storeFrozen(build: Build, { table, end }: Frozen): Promise
  * those that compaction has removed below `compactedTo`.
  */
 export async function rewriteRuns(build: Build, runs: readonly Run[], compactedTo: number) {
-  const { context, log, tables, mustGoOn } = build
+  const { context, log, tables, throwIfStopped } = build
   const { disk } = context.env
   const first = runs[0]!
   const { to, secret, end } = runs.at(-1)!.summary
@@ -85,7 +85,7 @@ export async function rewriteRuns(build: Build, runs: readonly Run[], compactedT
     try {
       for (const { path } of runs) files.push(disk.open(path, 'read'))
       const inputs = runs.map(({ summary }, index) => new RunScanner(files[index]!, summary))
-      await writeMerged(inputs, { writer, keeps, mustGoOn })
+      await writeMerged(inputs, { writer, keeps, throwIfStopped })
     } finally {
       for (const file of files) file.close()
     }
@@ -108,7 +108,11 @@ function filterOf(aborted: readonly number[], isLeft?: Output['keeps']): Output[
 }
 
 /** Reads which of the offsets in [from, to) the log still has. Other offsets count as present. */
-async function remainsIn({ context, log, source, mustGoOn }: Build, from: number, to: number) {
+async function remainsIn(
+  { context, log, source, throwIfStopped }: Build,
+  from: number,
+  to: number,
+) {
   const start = Math.max(from, log.localLogStartOffset)
   if (start >= to) return undefined
   const survivors = new Survivors()
@@ -119,7 +123,7 @@ async function remainsIn({ context, log, source, mustGoOn }: Build, from: number
       const slice = await source.read(end, READ_BYTES)
       if (slice.nextOffset <= end) break
       await eachBatchIn(slice, budget, (bytes, at) => {
-        mustGoOn()
+        throwIfStopped()
         survivors.addBatch(bytes, at, context.decompressionLimits)
       })
       end = slice.nextOffset
@@ -134,7 +138,7 @@ async function remainsIn({ context, log, source, mustGoOn }: Build, from: number
 
 /** Writes a run to a temporary file, then renames it and calls `use` in the same tick. */
 async function writeRun(
-  { context, log, mustGoOn }: Build,
+  { context, log, throwIfStopped }: Build,
   { plan, maxCount, maxKeyCount, fill }: NewRun,
   replaced: readonly Run[],
   use: (run: Run) => void,
@@ -143,7 +147,7 @@ async function writeRun(
   const { files } = context.keyIndexes
   const path = `${log.directory}/${runName(plan.from, plan.to)}`
   await disk.whenWritable?.(log.directory)
-  mustGoOn()
+  throwIfStopped()
   const file = disk.open(`${path}.tmp`, 'create')
   try {
     file.truncate(0)
@@ -151,7 +155,7 @@ async function writeRun(
     await fill(writer)
     const run = new Run(files, path, await writer.finish(plan), writer.sizeBytes)
     file.close()
-    mustGoOn()
+    throwIfStopped()
     // A replaced run may have the same name, and Windows does not replace open files.
     for (const old of replaced) files.close(old)
     disk.rename(file.path, path)

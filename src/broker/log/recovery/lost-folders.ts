@@ -1,5 +1,5 @@
 import type { Checkpoints } from '../checkpoints/checkpoints.ts'
-import { shortened } from '../segments/file-names.ts'
+import { shortenFolderName } from '../segments/file-names.ts'
 
 /**
  * Returns the folders that the checkpoints list with offsets, and that are neither among `names`
@@ -9,7 +9,9 @@ export function lostFolders(checkpoints: Checkpoints, names: readonly string[]):
   const found = new Set(names.map((name) => name.replace(/\.[0-9a-f]{32}-(delete|stray)$/, '')))
   return [...checkpoints.summaries.keys()].filter(
     (folder) =>
-      !found.has(folder) && !found.has(shortened(folder)) && checkpoints.knownEndOf(folder) > 0,
+      !found.has(folder) &&
+      !found.has(shortenFolderName(folder)) &&
+      checkpoints.knownEndOf(folder) > 0,
   )
 }
 

@@ -9,7 +9,7 @@ import {
   sizeOf,
 } from '../../../records/batch.ts'
 import { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
-import { segmentsChecksum, uncovered } from '../checkpoints/log-summary.ts'
+import { segmentsChecksum, subtractRanges } from '../checkpoints/log-summary.ts'
 import { storeIfRoom } from '../checkpoints/store-later.ts'
 import { loadProducers } from '../producers/producer-recovery.ts'
 import { type ProducersAt, replayProducers } from '../producers/producer-replay.ts'
@@ -112,9 +112,9 @@ class Recovery {
     const { logStartOffset, recoveryPoint, cleanedOffset = 0 } = hints
     const summary = this.#wasRolledByOther() ? undefined : hints.summary
     const beforeFirst = { from: logStartOffset, to: this.#segments[0]?.baseOffset ?? 0 }
-    for (const { from, to } of uncovered(beforeFirst, this.#gaps)) this.#damaged.add(from, to)
+    for (const { from, to } of subtractRanges(beforeFirst, this.#gaps)) this.#damaged.add(from, to)
     for (const gap of await gapsBetween(this.#segments, logStartOffset, context.env.disk)) {
-      for (const { from, to } of uncovered(gap, [...this.#gaps, ...this.#damaged.ranges])) {
+      for (const { from, to } of subtractRanges(gap, [...this.#gaps, ...this.#damaged.ranges])) {
         if (summary !== undefined && from < recoveryPoint) this.#damaged.add(from, to)
         else this.#gaps.push({ from, to })
         if (summary !== undefined || to <= cleanedOffset) continue

@@ -76,7 +76,7 @@ const MAX_FOLDER_PREFIX_LENGTH = 215
  * Returns the folder name as it begins the names of temporary folders: a long topic name is cut
  * off, as in Kafka.
  */
-export function shortened(folder: string): string {
+export function shortenFolderName(folder: string): string {
   const dash = folder.lastIndexOf('-')
   const partition = folder.slice(dash)
   return folder.slice(0, Math.min(dash, MAX_FOLDER_PREFIX_LENGTH - partition.length)) + partition
@@ -84,7 +84,7 @@ export function shortened(folder: string): string {
 
 /** Folder of a deleted partition: `<topic>-<partition>.<unique>-delete`. `unique` has 32 digits. */
 export function deletedFolderName(folder: string, unique: string): string {
-  return `${shortened(folder)}.${unique}-delete`
+  return `${shortenFolderName(folder)}.${unique}-delete`
 }
 
 export function isDeletedFolder(name: string): boolean {
@@ -93,12 +93,12 @@ export function isDeletedFolder(name: string): boolean {
 
 /** Folder of a partition that is unknown to the cluster. It is kept for the operator. */
 export function strayFolderName(folder: string, unique: string): string {
-  return `${shortened(folder)}.${unique}-stray`
+  return `${shortenFolderName(folder)}.${unique}-stray`
 }
 
 /** Folder of an unfinished copy of a partition from another log directory (KIP-113). */
 export function futureFolderName(folder: string, unique: string): string {
-  return `${shortened(folder)}.${unique}-future`
+  return `${shortenFolderName(folder)}.${unique}-future`
 }
 
 /**

@@ -21,7 +21,7 @@ export interface RecordError {
   readonly message: string
 }
 
-export function accepted(
+export function acceptAppend(
   baseOffset: number,
   lastOffset: number,
   logAppendTimeMs: number,
@@ -42,10 +42,10 @@ export function duplicate(
   lastOffset: number,
   logAppendTimeMs: number,
 ): AppendResult {
-  return { ...accepted(baseOffset, lastOffset, logAppendTimeMs), duplicate: true }
+  return { ...acceptAppend(baseOffset, lastOffset, logAppendTimeMs), duplicate: true }
 }
 
-export function refused(errorCode: ErrorCode, message?: string): AppendResult {
+export function refuseAppend(errorCode: ErrorCode, message?: string): AppendResult {
   return {
     errorCode,
     baseOffset: -1,
@@ -60,5 +60,5 @@ export function refused(errorCode: ErrorCode, message?: string): AppendResult {
 export function refusedFor(defect: BatchDefect): AppendResult {
   const { errorCode, message, batchIndexes } = defect
   const recordErrors = batchIndexes?.map((batchIndex) => ({ batchIndex, message }))
-  return { ...refused(errorCode, message), recordErrors }
+  return { ...refuseAppend(errorCode, message), recordErrors }
 }

@@ -21,7 +21,13 @@ import type { IndexLifecycle } from '../keys/index-lifecycle.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
 import { type Admission, type AppendRules, admit, admitAgain } from './append-check.ts'
-import { type AppendResult, accepted, duplicate, refused, refusedFor } from './append-result.ts'
+import {
+  type AppendResult,
+  acceptAppend,
+  duplicate,
+  refuseAppend,
+  refusedFor,
+} from './append-result.ts'
 import { dropFindings, findingsOf } from './plain-records.ts'
 import { StoreTimes } from './store-times.ts'
 
@@ -93,7 +99,7 @@ export class LogAppends {
         return duplicate(lastOffset - offsetDelta, lastOffset, appendTimeMs < 0 ? -1 : timestampMs)
       }
       const errorCode = producers.check(admitted, true)
-      if (errorCode !== ErrorCode.NONE) return refused(errorCode)
+      if (errorCode !== ErrorCode.NONE) return refuseAppend(errorCode)
     }
     // Conditions are checked after duplicates, or a retry would conflict with its first attempt.
     const refusal = this.#keys.index?.batches.check(admitted)
@@ -124,7 +130,7 @@ export class LogAppends {
       const marker = isControl(batch, 0) ? readMarker(batch, 0) : undefined
       const errorCode =
         marker === undefined ? producers.check(batch, false) : producers.checkMarker(batch, marker)
-      if (errorCode !== ErrorCode.NONE) return refused(errorCode)
+      if (errorCode !== ErrorCode.NONE) return refuseAppend(errorCode)
     }
     stampOffset(batch, writer.endOffset, leaderEpoch)
     return this.#accept(batch, context.env.clock.now(), -1)
@@ -139,10 +145,16 @@ export class LogAppends {
     const defect = damageOf(batch)
     if (defect !== undefined) return refusedFor(defect)
     if (baseOffsetOf(batch, 0) < writer.endOffset || lastOffsetDeltaOf(batch, 0) < 0) {
-      return refused(ErrorCode.CORRUPT_MESSAGE, 'the offsets do not continue at the end of the log')
+      return refuseAppend(
+        ErrorCode.CORRUPT_MESSAGE,
+        'the offsets do not continue at the end of the log',
+      )
     }
     if (leaderEpochOf(batch, 0) < this.#log.latestEpoch) {
-      return refused(ErrorCode.CORRUPT_MESSAGE, 'the leader epoch is lower than that of the log')
+      return refuseAppend(
+        ErrorCode.CORRUPT_MESSAGE,
+        'the leader epoch is lower than that of the log',
+      )
     }
     if (baseOffsetOf(batch, 0) > writer.endOffset) this.#openGap(baseOffsetOf(batch, 0))
     return this.#accept(batch, context.env.clock.now(), -1)
@@ -209,6 +221,6 @@ export class LogAppends {
       reader.hint(segment, baseOffset, segment.sizeBytes - batch.length)
     }
     this.#keys.index?.accepted(batch, isOfClient)
-    return accepted(baseOffset, lastOffsetOf(batch, 0), appendTimeMs)
+    return acceptAppend(baseOffset, lastOffsetOf(batch, 0), appendTimeMs)
   }
 }

@@ -51,7 +51,11 @@ export function defectOf(block: Block, bytes: Buffer, at: number): string | unde
   return undefined
 }
 
-export function damaged({ place }: RemoteSegments, segment: RemoteSegment, defect: string): Error {
+export function damageError(
+  { place }: RemoteSegments,
+  segment: RemoteSegment,
+  defect: string,
+): Error {
   return new UnreadableObject(objectKey(place, segment, '.log'), defect)
 }
 

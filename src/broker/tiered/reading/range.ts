@@ -9,7 +9,7 @@ import {
   readSegmentIndex,
   type SegmentIndex,
 } from '../segment-index.ts'
-import { damaged, defectOf, firstBlockFrom, readBytes } from './blocks.ts'
+import { damageError, defectOf, firstBlockFrom, readBytes } from './blocks.ts'
 import type { Cached } from './range-cache.ts'
 
 /** The offsets [baseOffset, endOffset), and where a segment has them. */
@@ -129,7 +129,7 @@ export class Range implements Cached {
       const block = index.blocks[next++]!
       const defect = defectOf(block, bytes, at)
       if (defect !== undefined) {
-        if (at === 0) throw damaged(remoteLog, segment, defect)
+        if (at === 0) throw damageError(remoteLog, segment, defect)
         this.endOffset = Math.min(this.endOffset, blocks.at(-1)!.endOffset)
         break
       }
@@ -137,7 +137,7 @@ export class Range implements Cached {
       at += block.sizeBytes
     }
     this.index = index
-    this.aborted = overlapping(index.aborted, this.baseOffset, this.endOffset)
+    this.aborted = findOverlapping(index.aborted, this.baseOffset, this.endOffset)
     this.#blocks = blocks
     this.#bytes = bytes.subarray(0, at)
   }
@@ -175,7 +175,7 @@ export class Range implements Cached {
 }
 
 /** Returns the transactions that have records in [fromOffset, toOffset). */
-export function overlapping(
+export function findOverlapping(
   aborted: readonly AbortedRange[],
   fromOffset: number,
   toOffset: number,

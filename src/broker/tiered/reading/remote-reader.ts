@@ -7,7 +7,7 @@ import { ObjectStoreError } from '../../../env/object-store.ts'
 import type { RemoteSegments } from '../remote-segments.ts'
 import { type AbortedRange, readSegmentIndex } from '../segment-index.ts'
 import { withSecondTry } from './blocks.ts'
-import { overlapping, planRange, Range, type RangePlan, type Wanted } from './range.ts'
+import { findOverlapping, planRange, Range, type RangePlan, type Wanted } from './range.ts'
 import type { RemoteReads } from './remote-reads.ts'
 import { TimeLookup } from './time-lookup.ts'
 import { bucketIsAway, inOrderOnce, type WholeSlice } from './whole-slice.ts'
@@ -85,14 +85,14 @@ export class RemoteReader {
         maxBytes: left,
         maxFirstBytes,
       })
-      pushAll(aborted, overlapping(range.aborted, nextOffset, found.nextOffset))
+      pushAll(aborted, findOverlapping(range.aborted, nextOffset, found.nextOffset))
       views.push(found.view)
       sizeBytes += found.view.length
       nextOffset = found.nextOffset
       used.push(range)
       if (nextOffset < range.endOffset) break
     }
-    pushAll(aborted, overlapping(this.#remoteLog.aborts, offset, nextOffset))
+    pushAll(aborted, findOverlapping(this.#remoteLog.aborts, offset, nextOffset))
     const chunks = sizeBytes === 0 ? [] : [copyOf(views, sizeBytes)]
     // The ranges are marked as used only after the copy, since that may evict them.
     for (const range of used) this.#used(range, nextOffset >= range.endOffset)

@@ -11,8 +11,8 @@ import {
 import type { ManifestEntry, RemoteSegment } from '../manifest.ts'
 import type { RemoteSegments } from '../remote-segments.ts'
 import { type Block, readSegmentIndex, type SegmentIndex } from '../segment-index.ts'
-import { damaged, defectOf, firstBlockFrom, readBytes, withSecondTry } from './blocks.ts'
-import { overlapping } from './range.ts'
+import { damageError, defectOf, firstBlockFrom, readBytes, withSecondTry } from './blocks.ts'
+import { findOverlapping } from './range.ts'
 
 /** The offsets [fromOffset, upperOffset), all below the local log start. */
 export interface Searched {
@@ -71,7 +71,7 @@ export class TimeLookup {
       if (batch === undefined) return undefined
       const { lastOffset, transactionOf } = batch
       const all = [...aborted, ...this.#remoteLog.aborts]
-      const around = overlapping(all, lastOffset, lastOffset + 1)
+      const around = findOverlapping(all, lastOffset, lastOffset + 1)
       return { isAborted: around.some(({ producerId }) => producerId === transactionOf), ...batch }
     }
     return this.#first(searched, () => true, search)
@@ -118,7 +118,7 @@ export class TimeLookup {
   async #open(segment: RemoteSegment, block: Block, searched: Searched): Promise<LookupRange> {
     const bytes = await readBytes(this.#remoteLog, segment, block)
     const defect = defectOf(block, bytes, 0)
-    if (defect !== undefined) throw damaged(this.#remoteLog, segment, defect)
+    if (defect !== undefined) throw damageError(this.#remoteLog, segment, defect)
     return {
       segment: { writtenBytes: bytes.length, timeIndex: undefined, floorPosition: () => 0 },
       file: { read: async (target, position) => bytes.copy(target, 0, position) },

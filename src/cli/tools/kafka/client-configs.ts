@@ -22,7 +22,7 @@ type ClientKind = keyof typeof QUOTA_TYPES
 
 const NAMES = { user: 'user-principal', 'client-id': 'client-id', ip: 'ip' } as const
 
-export function completed(kind: string, name: string): string {
+export function completionMessage(kind: string, name: string): string {
   return name === ''
     ? `Completed updating default config for ${kind} in the cluster.`
     : `Completed updating config for ${kind.slice(0, -1)} ${name}.`
@@ -74,7 +74,7 @@ export async function alterClients(
     }
     await alterQuota(client, entity, limits)
   }
-  print(completed(kind, name))
+  print(completionMessage(kind, name))
 }
 
 export async function describeClients(

@@ -25,7 +25,7 @@ export function widthOf(least: number, cells: readonly string[]): number {
   return cells.reduce((width, { length }) => Math.max(width, length), least)
 }
 
-export function capitalized(word: string): string {
+export function capitalize(word: string): string {
   return word.slice(0, 1).toUpperCase() + word.slice(1)
 }
 

@@ -20,7 +20,7 @@ import {
   alterClients,
   type Changes,
   clientsOf,
-  completed,
+  completionMessage,
   describeClients,
 } from './client-configs.ts'
 import {
@@ -204,7 +204,7 @@ async function alter(
     ...deleted.map((key) => ({ name: key, operation: 'delete' as const })),
   ]
   await alterConfigs(client, { type: RESOURCES[kind].type, name }, changes)
-  context.print(completed(kind, name))
+  context.print(completionMessage(kind, name))
 }
 
 /** Parses `a=1,b=[2,3]`. Throws `UsageError`. */

@@ -20,7 +20,7 @@ import type { Position, TopicPartition } from '../../../client/topic-partition.t
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { type Column, capitalized, grid, widthOf } from './columns.ts'
+import { type Column, capitalize, grid, widthOf } from './columns.ts'
 import { javaText } from './exceptions.ts'
 import { isOfGroup, printDeletion, statesOf, wordsOf } from './group-actions.ts'
 import {
@@ -39,7 +39,7 @@ import {
   refuseTogether,
 } from './kafka-tool.ts'
 import { newPositions, printResets, resetOptions, stateForReset } from './offset-resets.ts'
-import { assigned, partitionsOf } from './partition-words.ts'
+import { formatAssignment, partitionsOf } from './partition-words.ts'
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 
@@ -131,7 +131,7 @@ async function list(
   const ids = groups.map(({ groupId }) => groupId)
   const columns: Column<GroupListing>[] = [
     { title: 'GROUP', width: widthOf(15, ids) + 10, cell: ({ groupId }) => groupId },
-    { title: 'TYPE', width: 20, isShown: hasType, cell: ({ type }) => capitalized(type) },
+    { title: 'TYPE', width: 20, isShown: hasType, cell: ({ type }) => capitalize(type) },
     { title: 'STATE', width: 20, isShown: hasState, cell: ({ state }) => state },
   ]
   for (const line of grid(columns, groups)) print(shown(line))
@@ -221,14 +221,14 @@ function memberTable({ groupId, members, epochs }: GroupDescription, isVerbose: 
       title: 'CURRENT-ASSIGNMENT',
       fits: 20,
       ...details,
-      cell: ({ assignment }) => assigned(assignment) || MISSING,
+      cell: ({ assignment }) => formatAssignment(assignment) || MISSING,
     },
     { title: 'TARGET-EPOCH', width: 15, ...details, cell: () => epochs?.assignment ?? MISSING },
     {
       title: 'TARGET-ASSIGNMENT',
       fits: 20,
       ...details,
-      cell: ({ target }) => assigned(target ?? []) || MISSING,
+      cell: ({ target }) => formatAssignment(target ?? []) || MISSING,
     },
   ]
   const end = isVerbose ? '' : ' '

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { NetworkError } from '../../../env/env.ts'
-import { capitalized } from './columns.ts'
+import { capitalize } from './columns.ts'
 
 const PACKAGE = 'org.apache.kafka.common.errors'
 
@@ -33,7 +33,7 @@ export function exceptionOf(error: Error): string {
   if (error instanceof NetworkError) return `${PACKAGE}.TimeoutException`
   if (!(error instanceof BrokerError)) return error.name
   const words = errorName(error.code).toLowerCase().split('_')
-  const regular = words.map(capitalized).join('')
+  const regular = words.map(capitalize).join('')
   return `${PACKAGE}.${IRREGULAR.get(error.code) ?? `${regular}Exception`}`
 }
 

@@ -1,6 +1,6 @@
 import { type GroupListing, listGroups } from '../../../client/groups.ts'
 import { UsageError } from '../../usage-error.ts'
-import { type Column, capitalized, grid, widthOf } from './columns.ts'
+import { type Column, capitalize, grid, widthOf } from './columns.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const TYPES = ['classic', 'consumer', 'share', 'streams'] as const
@@ -39,7 +39,7 @@ export const command: KafkaTool = {
     const width = widthOf(20, ids)
     const columns: Column<GroupListing>[] = [
       { title: 'GROUP', width, cell: ({ groupId }) => groupId },
-      { title: 'TYPE', width, cell: (group) => capitalized(group.type) },
+      { title: 'TYPE', width, cell: (group) => capitalize(group.type) },
       // In Kafka's table, the last cells are one character wider than their title.
       { title: 'PROTOCOL', width, cell: ({ protocolType }) => `${protocolType.padEnd(width)} ` },
     ]

@@ -31,7 +31,7 @@ function somePartitions(word: string): TopicPartition[] {
 }
 
 /** Formats partitions as `orders:0,1;payments:2`. */
-export function assigned(partitions: readonly TopicPartition[]): string {
+export function formatAssignment(partitions: readonly TopicPartition[]): string {
   return byTopic(inOrder(partitions))
     .map(([topic, own]) => `${topic}:${numbersOf(own)}`)
     .join(';')

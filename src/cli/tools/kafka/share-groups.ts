@@ -38,7 +38,7 @@ import {
   refuseTogether,
 } from './kafka-tool.ts'
 import { newPositions, printResets, resetOptions, stateForReset } from './offset-resets.ts'
-import { assigned } from './partition-words.ts'
+import { formatAssignment } from './partition-words.ts'
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 const STATES = ['Empty', 'Stable', 'Dead']
@@ -201,7 +201,7 @@ function memberTable({ groupId, members }: GroupDescription, isVerbose: boolean)
       isShown: isVerbose,
       cell: ({ epoch }) => epoch ?? MISSING,
     },
-    { title: 'ASSIGNMENT', cell: ({ assignment }) => assigned(assignment) },
+    { title: 'ASSIGNMENT', cell: ({ assignment }) => formatAssignment(assignment) },
   ]
   const sorted = [...members].sort((left, right) => (left.memberId < right.memberId ? -1 : 1))
   return ['', ...grid(columns, sorted)]

@@ -1,4 +1,4 @@
-import { replayed } from '../../../client/replay/replay.ts'
+import { replayRequests } from '../../../client/replay/replay.ts'
 import type { ClientCommand } from './command.ts'
 import { table } from './output.ts'
 import { readRecording } from './recording.ts'
@@ -17,7 +17,7 @@ export const command: ClientCommand = {
       async run(client, options, context) {
         const [path = ''] = options.words
         const requests = readRecording(context.textIn(path), path)
-        const responses = await replayed(client, requests)
+        const responses = await replayRequests(client, requests)
         const report = table(
           ['request', 'client', 'api', 'field', 'was', 'is'],
           responses.map(({ number, clientId, api, field, was, is }) => [

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError, hasCode } from '../../../client/broker-error.ts'
+import { BrokerError, hasCode, throwIfError } from '../../../client/broker-error.ts'
 import {
   alterConfigs,
   type ConfigChange,
@@ -283,7 +283,7 @@ async function backlogSection(
       (await client.broker(id)).requestIn(0, 'OttlaDescribeBacklogs', { topic }),
     ),
   )
-  for (const response of responses) accepted(response)
+  for (const response of responses) throwIfError(response)
   const rows = responses
     .flatMap(({ backlogs }) => backlogs)
     .sort((one, other) => one.partition - other.partition)

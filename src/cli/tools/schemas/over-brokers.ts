@@ -5,7 +5,7 @@ import { Registry } from '../../../services/registry/registry.ts'
 import { routes } from '../../../services/registry/routes.ts'
 import { COMPATIBILITY_LEVELS } from '../../../services/schemas/levels.ts'
 import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
-import { DEFAULT_CONTEXT, qualified } from '../../../services/schemas/subjects.ts'
+import { DEFAULT_CONTEXT, qualifySubject } from '../../../services/schemas/subjects.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { RegistryConnection } from './registry-call.ts'
 import { registrySettings } from './registry-settings.ts'
@@ -38,7 +38,7 @@ export async function overBrokers(
       const [, , handle] = routes.find((each) => each[0] === method && each[1] === route)!
       return handle({
         ...{ registry, info, path, body, client: 'ottla', context: DEFAULT_CONTEXT },
-        subject: qualified(path['subject'] ?? ''),
+        subject: qualifySubject(path['subject'] ?? ''),
         query: new URLSearchParams(query),
       })
     },

@@ -36,7 +36,7 @@ export class AmqpError extends Error {
   }
 }
 
-export function malformed(reason: string): AmqpError {
+export function decodeError(reason: string): AmqpError {
   return new AmqpError('amqp:decode-error', reason)
 }
 

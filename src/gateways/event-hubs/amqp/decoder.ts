@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { malformed } from './amqp-error.ts'
+import { decodeError } from './amqp-error.ts'
 import {
   type DescriptorName,
   descriptorNamed,
@@ -47,7 +47,7 @@ export class Decoder {
   }
 
   #valueOf(code: number, depth: number): Value {
-    if (depth > MAX_DEPTH) throw malformed(`A value has more than ${MAX_DEPTH} levels.`)
+    if (depth > MAX_DEPTH) throw decodeError(`A value has more than ${MAX_DEPTH} levels.`)
     switch (code) {
       case 0x00: {
         const descriptor = this.value(depth + 1)
@@ -70,7 +70,7 @@ export class Decoder {
       case 0xc1:
       case 0xd1: {
         const value = this.#elements(code, depth)
-        if (value.length % 2 !== 0) throw malformed('A map has a key without a value.')
+        if (value.length % 2 !== 0) throw decodeError('A map has a key without a value.')
         return { type: 'map', value }
       }
       case 0xe0:
@@ -120,7 +120,7 @@ export class Decoder {
       }
       default: {
         const row = NUMBERS.get(code)
-        if (row === undefined) throw malformed(`0x${code.toString(16)} is not a type of AMQP.`)
+        if (row === undefined) throw decodeError(`0x${code.toString(16)} is not a type of AMQP.`)
         return { type: row.type, value: bytes[row.read](this.#skip(row.bytes)) }
       }
     }
@@ -131,12 +131,12 @@ export class Decoder {
     const end = this.#size(code) + this.at
     const count = this.#size(code)
     this.#elementsLeft -= count
-    if (this.#elementsLeft < 0) throw malformed('A value has more elements than bytes.')
+    if (this.#elementsLeft < 0) throw decodeError('A value has more elements than bytes.')
     let shared = code >= 0xe0 && this.at < end ? this.#byte() : undefined
     for (; shared === 0x00; shared = this.#byte()) this.value(depth + 1)
     const elements: Value[] = []
     while (elements.length < count) elements.push(this.#valueOf(shared ?? this.#byte(), depth + 1))
-    if (this.at !== end) throw malformed('The size of a value is not that of its elements.')
+    if (this.at !== end) throw decodeError('The size of a value is not that of its elements.')
     return elements
   }
 
@@ -148,7 +148,7 @@ export class Decoder {
     const start = this.#skip(length)
     const text = this.#bytes.toString('utf8', start, this.at)
     if (!text.includes('\ufffd') || isUtf8(this.#bytes.subarray(start, this.at))) return text
-    throw malformed('A string is not in UTF-8.')
+    throw decodeError('A string is not in UTF-8.')
   }
 
   #slice(length: number): Buffer {
@@ -161,7 +161,7 @@ export class Decoder {
 
   /** Skips `length` bytes, and returns the position at which they begin. */
   #skip(length: number): number {
-    if (this.at + length > this.#bytes.length) throw malformed('A value is incomplete.')
+    if (this.at + length > this.#bytes.length) throw decodeError('A value is incomplete.')
     this.at += length
     return this.at - length
   }
@@ -171,6 +171,6 @@ export class Decoder {
 export function decode(bytes: Buffer): Value {
   const decoder = new Decoder(bytes)
   const value = decoder.value()
-  if (!decoder.isAtEnd) throw malformed('More bytes follow a value.')
+  if (!decoder.isAtEnd) throw decodeError('More bytes follow a value.')
   return value
 }

@@ -1,4 +1,4 @@
-import { malformed } from './amqp-error.ts'
+import { decodeError } from './amqp-error.ts'
 import { Decoder } from './decoder.ts'
 import type { Value } from './values.ts'
 
@@ -42,11 +42,11 @@ export function decodeMessage(bytes: Buffer): Message {
       case 'properties':
       case 'application-properties':
       case 'footer':
-        if (message[name] !== null) throw malformed(`A message has the section ${name} twice.`)
+        if (message[name] !== null) throw decodeError(`A message has the section ${name} twice.`)
         message[name] = decoder.value()
         break
       default:
-        throw malformed('A message has something that is not a section.')
+        throw decodeError('A message has something that is not a section.')
     }
   }
   return message
@@ -55,11 +55,11 @@ export function decodeMessage(bytes: Buffer): Message {
 function bodySection(name: BodySection['name'], value: Value): BodySection {
   const fits = name === 'data' ? Buffer.isBuffer(value) : Array.isArray(value)
   if (fits || value === null || name === 'amqp-value') return { name, value }
-  throw malformed(`The section ${name} of a message has the wrong type.`)
+  throw decodeError(`The section ${name} of a message has the wrong type.`)
 }
 
 /** Returns the fields of the section `header` or `properties`. */
 export function fieldsOf(section: Value): Value[] {
   if (section === null || Array.isArray(section)) return section ?? []
-  throw malformed('A section that must be a list has another type.')
+  throw decodeError('A section that must be a list has another type.')
 }

@@ -3,13 +3,13 @@ import type { Attachment, Target } from './contract.ts'
 import { Encoder } from './encoder.ts'
 import { type Flow, Link, type LinkHost } from './link.ts'
 import { errorField } from './transport.ts'
-import { countOf, described, uint, type Value } from './values.ts'
+import { countOf, describeValue, uint, type Value } from './values.ts'
 
 /** Credit is renewed as messages arrive. A fast client is slowed by pausing its socket instead. */
 const CREDIT = 5_000
 /** The approximate memory overhead of one message. */
 const MESSAGE_BYTES = 1_024
-const ACCEPTED = described('accepted', [])
+const ACCEPTED = describeValue('accepted', [])
 
 /** A message whose frames are arriving. */
 interface Delivery {
@@ -110,7 +110,7 @@ export class ReceivingLink extends Link<Target> {
       // The client expects no outcome, so only the end of the link can tell it of a loss.
       if (refusal !== undefined) this.detach(refusal)
     } else if (this.terminus !== undefined) {
-      const outcome = refusal ? described('rejected', [errorField(refusal)]) : ACCEPTED
+      const outcome = refusal ? describeValue('rejected', [errorField(refusal)]) : ACCEPTED
       host.send('disposition', [true, uint(delivery.id), null, true, outcome])
     }
     host.container.release(delivery.reservedBytes)

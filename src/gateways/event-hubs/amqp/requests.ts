@@ -2,7 +2,7 @@ import { AmqpError } from './amqp-error.ts'
 import type { Attachment, Container, Sender, Source, Target } from './contract.ts'
 import { encode } from './encoder.ts'
 import { decodeMessage, fieldsOf, type Message } from './message.ts'
-import { described, int, mapOf, symbol, textOf, type Value } from './values.ts'
+import { describeValue, int, mapOf, symbol, textOf, type Value } from './values.ts'
 
 /** This size is enough for a request with a large JSON Web Token. */
 const MAX_REQUEST_BYTES = 32 * 1024
@@ -76,9 +76,9 @@ export class Requests {
       }
     }
     return encode(
-      described('properties', new Array<Value>(PROPERTY_COUNT).fill(null).with(5, id)),
-      described('application-properties', mapOf(status)),
-      described('amqp-value', body),
+      describeValue('properties', new Array<Value>(PROPERTY_COUNT).fill(null).with(5, id)),
+      describeValue('application-properties', mapOf(status)),
+      describeValue('amqp-value', body),
     )
   }
 

@@ -2,7 +2,7 @@ import type { Clock, Socket } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { AmqpError } from './amqp-error.ts'
 import { Encoder, LIST } from './encoder.ts'
-import { described, symbol, type Value } from './values.ts'
+import { describeValue, symbol, type Value } from './values.ts'
 
 /** This is the frame size of Azure Event Hubs. */
 export const MAX_FRAME_BYTES = 65_536
@@ -204,5 +204,5 @@ export class Transport {
 export function errorField(error: AmqpError | undefined): Value {
   if (error === undefined) return null
   const description = error.message.slice(0, MAX_DESCRIPTION_LENGTH)
-  return described('error', [symbol(error.condition), description, null])
+  return describeValue('error', [symbol(error.condition), description, null])
 }

@@ -1,6 +1,6 @@
 // The values of AMQP 1.0 (part 1 of its specification). Each keeps its type, since the SDKs for
 // Java, .NET and Go check types exactly.
-import { malformed } from './amqp-error.ts'
+import { decodeError } from './amqp-error.ts'
 
 /** A `Buffer` is a binary, and an array is a list. */
 export type Value = null | boolean | string | Buffer | Value[] | Typed
@@ -86,7 +86,7 @@ export const ulong = (value: number): Typed => ({ type: 'ulong', value: BigInt(v
 export const long = (value: number): Typed => ({ type: 'long', value: BigInt(value) })
 export const timestamp = (ms: number): Typed => ({ type: 'timestamp', value: BigInt(ms) })
 
-export function described(name: DescriptorName, value: Value): Described {
+export function describeValue(name: DescriptorName, value: Value): Described {
   return { type: 'described', descriptor: ulong(DESCRIPTORS[name]), value }
 }
 
@@ -102,7 +102,7 @@ export function mapOf(
 
 type Field = Value | undefined
 
-export function typed(value: Field): Typed | undefined {
+export function asTyped(value: Field): Typed | undefined {
   return typeof value === 'object' && value !== null && 'type' in value ? value : undefined
 }
 
@@ -112,7 +112,7 @@ export function descriptorNamed(code: number): DescriptorName | undefined {
 
 /** Returns undefined for a descriptor that the specification does not have. */
 export function nameOfDescriptor(descriptor: Value): DescriptorName | undefined {
-  const found = typed(descriptor)
+  const found = asTyped(descriptor)
   if (found?.type === 'ulong') return NAMES.get(Number(found.value))
   if (found?.type !== 'symbol') return undefined
   const [domain, name = ''] = found.value.split(':', 2)
@@ -121,7 +121,7 @@ export function nameOfDescriptor(descriptor: Value): DescriptorName | undefined 
 
 /** Takes a described list apart. Any other value has no name and no fields. */
 export function compositeOf(value: Field): [name: DescriptorName | undefined, fields: Value[]] {
-  const found = typed(value)
+  const found = asTyped(value)
   if (found?.type !== 'described' || !Array.isArray(found.value)) return [undefined, []]
   return [nameOfDescriptor(found.descriptor), found.value]
 }
@@ -130,23 +130,23 @@ export function compositeOf(value: Field): [name: DescriptorName | undefined, fi
 export function textOf(value: Field): string | undefined {
   if (typeof value === 'string') return value
   if (Buffer.isBuffer(value)) return value.toString()
-  const found = typed(value)
+  const found = asTyped(value)
   return found?.type === 'symbol' ? found.value : undefined
 }
 
 /** Returns an unsigned number of up to 32 bits. Without `fallback`, the field is mandatory. */
 export function countOf(value: Field, fallback?: number): number {
-  const found = value === undefined || value === null ? fallback : typed(value)?.value
+  const found = value === undefined || value === null ? fallback : asTyped(value)?.value
   if (typeof found === 'number' && found >>> 0 === found) return found
-  throw malformed('A field that must be an unsigned integer is missing or has another type.')
+  throw decodeError('A field that must be an unsigned integer is missing or has another type.')
 }
 
 /** Returns the keys and values of a map alternately, in one array. */
 export function itemsOf(map: Field): Value[] {
   if (map === undefined || map === null) return []
-  const found = typed(map)
+  const found = asTyped(map)
   if (found?.type === 'map') return found.value
-  throw malformed('A field that must be a map has another type.')
+  throw decodeError('A field that must be a map has another type.')
 }
 
 export function entryOf(map: Field, key: string): Field {
@@ -157,7 +157,7 @@ export function entryOf(map: Field, key: string): Field {
 
 /** Reads a field that may have one symbol or several. */
 export function symbolsOf(value: Field): string[] {
-  const found = typed(value)
+  const found = asTyped(value)
   const all = found?.type === 'encoded' ? (found.elements ?? []) : [value].flat()
   return all.flatMap((each) => textOf(each) ?? [])
 }

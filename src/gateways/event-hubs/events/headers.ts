@@ -1,10 +1,10 @@
 // The headers that keep what an event has beside its body and key. Values are text where they can
 // be, so that the clients of other protocols can read them.
 import { isUtf8 } from 'node:buffer'
-import { malformed } from '../amqp/amqp-error.ts'
+import { decodeError } from '../amqp/amqp-error.ts'
 import { decode } from '../amqp/decoder.ts'
 import { encode } from '../amqp/encoder.ts'
-import { symbol, typed, type Value } from '../amqp/values.ts'
+import { asTyped, symbol, type Value } from '../amqp/values.ts'
 
 /** This header holds a JSON object with the AMQP type of each header that is not a string. */
 export const TYPES = 'amqp.types'
@@ -85,7 +85,7 @@ const UUID = /^([\da-f]{8})-?([\da-f]{4})-?([\da-f]{4})-?([\da-f]{4})-?([\da-f]{
 export function headerOf(value: Exclude<Value, null>): [bytes: Buffer, type: string] {
   if (typeof value !== 'object') return [Buffer.from(String(value)), typeof value]
   if (Buffer.isBuffer(value)) return [value, 'binary']
-  const found = typed(value)
+  const found = asTyped(value)
   if (found?.type === 'uuid') {
     return [Buffer.from(found.value.toString('hex').replace(UUID, '$1-$2-$3-$4-$5')), 'uuid']
   }
@@ -106,7 +106,7 @@ export function valueOfHeader(bytes: Buffer | null, type: unknown): Value {
   if (type === undefined) return text ?? bytes
   const value = text === undefined ? undefined : parse(text, type)
   if (value !== undefined) return value
-  throw malformed('A field of the message does not have the type that AMQP gives it.')
+  throw decodeError('A field of the message does not have the type that AMQP gives it.')
 }
 
 function parse(text: string, type: unknown): Value | undefined {

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { parsedJson } from '../../../base/json/json.ts'
 import { NameMap } from '../../../base/name-map.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
-import { AmqpError, malformed } from '../amqp/amqp-error.ts'
+import { AmqpError, decodeError } from '../amqp/amqp-error.ts'
 import { decode } from '../amqp/decoder.ts'
 import { Encoder, encode, MAP } from '../amqp/encoder.ts'
 import { type BodySection, decodeMessage } from '../amqp/message.ts'
@@ -107,7 +107,7 @@ function restoredSections(value: Buffer | null, headers: Headers): Sections {
   const fieldsOf = (section: keyof typeof FIELDS) => {
     const fields = FIELDS[section].map(([key, fixed]) => {
       const type = fixed === 'id' ? (typeOf(key) ?? 'string') : fixed
-      if (fixed === 'id' && !ID_TYPES.has(type)) throw malformed('An id has the wrong type.')
+      if (fixed === 'id' && !ID_TYPES.has(type)) throw decodeError('An id has the wrong type.')
       return valueOfHeader(headers.get(key) ?? null, type)
     })
     return fields.some((field) => field !== null) ? fields : NONE
@@ -122,7 +122,7 @@ function restoredSections(value: Buffer | null, headers: Headers): Sections {
       (item, at) => at % 2 === 0 && OWN_ANNOTATIONS.has(textOf(item)),
     )
   ) {
-    throw malformed('An annotation is repeated.')
+    throw decodeError('An annotation is repeated.')
   }
   const application: Value[] = []
   for (const [key, bytes] of headers) {
@@ -141,7 +141,7 @@ function restoredSections(value: Buffer | null, headers: Headers): Sections {
 
 function typesIn(header: Buffer | null | undefined): (key: string) => unknown {
   const types = header ? parsedJson(header.toString()) : {}
-  if (typeof types !== 'object' || types === null) throw malformed('The types are not an object.')
+  if (typeof types !== 'object' || types === null) throw decodeError('The types are not an object.')
   return (key) => (Object.hasOwn(types, key) ? Reflect.get(types, key) : undefined)
 }
 
@@ -150,6 +150,6 @@ function bodyOf(value: Buffer | null, form: string | undefined): readonly BodySe
   if (form === undefined) return [{ name: 'data', value }]
   if (form !== 'encoded') return [{ name: 'amqp-value', value: valueOfHeader(value, form) }]
   const { body } = decodeMessage(value)
-  if (body.length === 0) throw malformed('The value has no body.')
+  if (body.length === 0) throw decodeError('The value has no body.')
   return body
 }

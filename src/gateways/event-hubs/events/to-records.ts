@@ -1,6 +1,6 @@
 import type { TimeBudget } from '../../../env/time-budget.ts'
 import type { RecordToBuild } from '../../../records/build.ts'
-import { AmqpError, malformed, notServed } from '../amqp/amqp-error.ts'
+import { AmqpError, decodeError, notServed } from '../amqp/amqp-error.ts'
 import { Encoder, encode } from '../amqp/encoder.ts'
 import { decodeMessage, fieldsOf, type Message } from '../amqp/message.ts'
 import { entryOf, itemsOf, textOf, type Value } from '../amqp/values.ts'
@@ -39,7 +39,7 @@ export async function recordsOf(bytes: Buffer, format: number, budget: TimeBudge
   let sharedKey = key
   for (const { name, value } of message.body) {
     if (name !== 'data' || !Buffer.isBuffer(value)) {
-      throw malformed('A batch has a section that is not an event.')
+      throw decodeError('A batch has a section that is not an event.')
     }
     const event = decodeMessage(value)
     const ownKey = keyOf(event)
@@ -110,7 +110,7 @@ class Headers {
     }
     for (let at = 0; at < items.length; at += 2) {
       const name = textOf(items[at])
-      if (name === undefined) throw malformed('The name of a property must be a string.')
+      if (name === undefined) throw decodeError('The name of a property must be a string.')
       if (RESERVED.has(name)) {
         throw new AmqpError('amqp:not-allowed', `The name ${name} is reserved for a header.`)
       }
@@ -125,7 +125,7 @@ class Headers {
       if (field === null) continue
       if (type === 'id') {
         if (ID_TYPES.has(this.add(key, field))) continue
-        throw malformed('An id must be a string, a ulong, a uuid or a binary.')
+        throw decodeError('An id must be a string, a ulong, a uuid or a binary.')
       }
       const [value, given] = headerOf(field)
       // This throws for a value that could not be delivered in the type of its field.

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { accepted } from '../../../client/broker-error.ts'
+import { throwIfError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { pause } from '../../../env/pause.ts'
 import { HttpError } from '../../../http/http-error.ts'
@@ -37,7 +37,7 @@ async function allAgree(client: KafkaClient, { groupId, topic }: GroupOptions): 
   const request = { groupIds: [groupId], includeAuthorizedOperations: false }
   const { groups } = await client.sendToCoordinator(groupId, 'ShareGroupDescribe', request)
   const markOf = (clientId: string) => MARK.exec(clientId)?.[0]
-  for (const group of groups) accepted(group)
+  for (const group of groups) throwIfError(group)
   return groups
     .flatMap(({ members }) => members)
     .filter(({ subscribedTopicNames }) => subscribedTopicNames.includes(topic))

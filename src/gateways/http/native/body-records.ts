@@ -84,7 +84,7 @@ function readerOf(format: Format, { keyField }: RecordOptions): JsonReading['rec
 const HEADER_BYTES = 32
 
 /** Applies the query's options to all records. Throws `HttpError` if they add over `maxBytes`. */
-export function* completed(
+export function* applyDefaults(
   records: readonly BodyRecord[],
   { key, headers, partition, repartitions, hasTombstones }: RecordOptions,
   maxBytes: number,

@@ -36,7 +36,7 @@ function parsed(name: string, text: string | undefined): number | undefined {
 }
 
 /** Adds the expected-offset header to the first record of each key. Throws `HttpError`. */
-export function* expecting(
+export function* addExpectedOffset(
   offset: number,
   records: readonly BodyRecord[],
   placeOf: (index: number) => string,

@@ -4,8 +4,8 @@ import { logIn } from '../../../http/listener-security.ts'
 import { type Gateway, type GatewayPart, REALM } from '../gateway.ts'
 import { checkName } from '../parameters.ts'
 import { checkMayPublish, publish, refusalOfTopic } from '../publish.ts'
-import { completed, recordsOfBody } from './body-records.ts'
-import { expectedOffsetIn, expecting } from './expected-offset.ts'
+import { applyDefaults, recordsOfBody } from './body-records.ts'
+import { addExpectedOffset, expectedOffsetIn } from './expected-offset.ts'
 import { inTurns } from './in-turns.ts'
 import { receipt } from './receipt.ts'
 import { NO_OPTIONS, recordOptionsOf } from './record-options.ts'
@@ -27,7 +27,7 @@ function postRecords(gateway: Gateway): Handler {
     return gateway.bodies.with(request, user, async (body) => {
       let { records, placeOf } = await inTurns(clock, recordsOfBody(request, body, options))
       if (options !== NO_OPTIONS) {
-        records = await inTurns(clock, completed(records, options, 4 * maxBytes))
+        records = await inTurns(clock, applyDefaults(records, options, 4 * maxBytes))
       }
       if (options.keySchema !== undefined || options.valueSchema !== undefined) {
         records = await encodedRecords(
@@ -42,7 +42,7 @@ function postRecords(gateway: Gateway): Handler {
         await requireKeyIndex(gateway.client, topic).catch((error: unknown) => {
           throw refusalOfTopic(error)
         })
-        records = await inTurns(clock, expecting(expectedOffset, records, placeOf))
+        records = await inTurns(clock, addExpectedOffset(expectedOffset, records, placeOf))
       }
       const outcomes = await publish(gateway, user, topic, records)
       return inTurns(clock, receipt(topic, outcomes, placeOf))

@@ -9,7 +9,7 @@ import { RegistryError, RegistryErrorCode } from '../../../services/schemas/regi
 import type { StoredSchema } from '../../../services/schemas/schema.ts'
 import type { SchemaCache, SchemaName } from '../../../services/schemas/schema-cache.ts'
 import { type SchemaEncoder, ValueMismatch } from '../../../services/schemas/schema-encoder.ts'
-import { qualified } from '../../../services/schemas/subjects.ts'
+import { qualifySubject } from '../../../services/schemas/subjects.ts'
 import { CodedError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
 
@@ -60,7 +60,7 @@ export class Schemas {
     // The registry would take an empty text for the latest version.
     if (text === '') throw new CodedError(42205, 'the schema is empty')
     const { registration } = this.#registry
-    const [name, schema] = [qualified(subject), { schemaType, schema: text, references: [] }]
+    const [name, schema] = [qualifySubject(subject), { schemaType, schema: text, references: [] }]
     const how = { client: clientName(user, request), normalize: false, force: false }
     return registration
       .lookUp(name, schema, false, how)

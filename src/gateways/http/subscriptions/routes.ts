@@ -9,7 +9,7 @@ import { type EndUser, logIn } from '../../../http/listener-security.ts'
 import { readText } from '../../../http/request-body.ts'
 import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import type { WebhookRow } from '../../../services/listings.ts'
-import { listing, type Order, type Selection } from '../../../services/offers.ts'
+import { listPage, type Order, type Selection } from '../../../services/offers.ts'
 import { storedUser } from '../../../services/owners.ts'
 import { type WebhookContext, webhookContextOf } from '../../../services/webhooks/context.ts'
 import { declare, declaredIn } from '../../../services/webhooks/declared.ts'
@@ -133,7 +133,7 @@ class SubscriptionsApi {
     const chosen = (await this.#webhooks.list()).filter(
       (each) => maySee(user, each) && each.topic === (selection.topic ?? each.topic),
     )
-    return listing(chosen, selection, (each) => this.#rowOf(each))
+    return listPage(chosen, selection, (each) => this.#rowOf(each))
   }
 
   async row(call: Call): Promise<WebhookRow> {

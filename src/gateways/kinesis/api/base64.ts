@@ -1,5 +1,5 @@
 import { serializationError } from './errors.ts'
-import { shortened } from './violations.ts'
+import { shortenText } from './violations.ts'
 
 /** The characters that may precede one or two `=`. Any other would have bits left over. */
 const LAST_CHARACTERS = ['', 'AEIMQUYcgkosw048', 'AQgw']
@@ -16,7 +16,9 @@ export function bytesOfBase64(text: string): Buffer {
     !text.includes('_') &&
     (padding === 0 || LAST_CHARACTERS[padding]?.includes(text.charAt(length - padding - 1)))
   if (isValid) return bytes
-  throw serializationError(`'${shortened(text)}' can not be converted to a Blob: ${defectOf(text)}`)
+  throw serializationError(
+    `'${shortenText(text)}' can not be converted to a Blob: ${defectOf(text)}`,
+  )
 }
 
 function defectOf(text: string): string {

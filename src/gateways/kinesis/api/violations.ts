@@ -59,14 +59,14 @@ export class Violations {
 const atLeast = (min: number) => `Member must have length greater than or equal to ${min}`
 const atMost = (max: number) => `Member must have length less than or equal to ${max}`
 
-export function shortened(text: string): string {
+export function shortenText(text: string): string {
   return text.length > MAX_SHOWN_LENGTH ? `${text.slice(0, MAX_SHOWN_LENGTH)}...` : text
 }
 
 function named(value: unknown): string {
   if (value === null) return 'Value null'
   const hasStructures = Array.isArray(value) && value.some((item) => typeof item === 'object')
-  return hasStructures ? 'Value' : `Value '${shortened(shown(value))}'`
+  return hasStructures ? 'Value' : `Value '${shortenText(shown(value))}'`
 }
 
 /** Formats a value as Java prints it, since AWS's messages do. */

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { mayManageTopic } from '../../../security/acls/topic-rights.ts'
 import type { StreamRow } from '../../../services/listings.ts'
-import { type List, listing } from '../../../services/offers.ts'
+import { type List, listPage } from '../../../services/offers.ts'
 import { authorize, may, streamFor } from '../access.ts'
 import { streamArn } from '../api/arns.ts'
 import { inAccount, inUse, invalidArgument, limitExceeded } from '../api/errors.ts'
@@ -164,7 +164,7 @@ export function allStreams(gateway: Call['gateway']): List<StreamRow> {
   return async (user, selection) => {
     const all = await visibleStreams({ gateway, user })
     const chosen = all.filter(({ name }) => name === (selection.topic ?? name))
-    return listing(chosen, selection, ({ name, partitionCount, stored }) => ({
+    return listPage(chosen, selection, ({ name, partitionCount, stored }) => ({
       name,
       isOnDemand: stored?.mode === 'ON_DEMAND',
       openShards: stored?.shards.filter(isOpen).length ?? partitionCount,

@@ -134,7 +134,7 @@ export function closedBy(children: readonly PlannedShard[]): ReadonlySet<number>
  * Returns the stream after a resharding. `ends` has the end of each partition whose shard closes.
  * Shards that were closed before `horizonMs` are dropped.
  */
-export function resharded(
+export function applyResharding(
   stream: StoredStream,
   children: readonly PlannedShard[],
   ends: ReadonlyMap<number, number>,

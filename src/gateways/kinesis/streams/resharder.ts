@@ -7,7 +7,7 @@ import { createPartitions } from '../../../client/topics.ts'
 import type { Clock } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { streamNotFound } from '../api/errors.ts'
-import { closedBy, resharded } from './plan.ts'
+import { applyResharding, closedBy } from './plan.ts'
 import { type StateLog, streamRecord, writerRecord } from './state-log.ts'
 import { type PlannedShard, type Resharding, type StoredStream, trimHorizonMs } from './stream.ts'
 import type { Topic, Topics } from './topics.ts'
@@ -146,7 +146,7 @@ export class Resharder {
     }
     const nowMs = clock.now()
     const horizonMs = trimHorizonMs(topic, nowMs)
-    await store((stream) => resharded(stream, children, ends, { nowMs, horizonMs }))
+    await store((stream) => applyResharding(stream, children, ends, { nowMs, horizonMs }))
   }
 
   async #grow({ name, leaders }: Topic, partitionCount: number): Promise<void> {

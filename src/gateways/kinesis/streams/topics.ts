@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted, hasCode } from '../../../client/broker-error.ts'
+import { hasCode, throwIfError } from '../../../client/broker-error.ts'
 import { alterConfigs, ResourceType } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import {
@@ -80,8 +80,8 @@ export class Topics {
       const [[found], [described]] = [topics, results]
       if (found === undefined || described === undefined) return undefined
       if (NO_TOPIC.has(found.errorCode) || NO_TOPIC.has(described.errorCode)) return undefined
-      accepted(found)
-      accepted(described)
+      throwIfError(found)
+      throwIfError(described)
       const leaders = found.partitions.map(() => -1)
       for (const { partitionIndex, leaderId } of found.partitions)
         leaders[partitionIndex] = leaderId

@@ -1,4 +1,4 @@
-import { coalesced } from '../../../base/coalesced.ts'
+import { coalesceCalls } from '../../../base/coalesced.ts'
 import { onceResolved } from '../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Publisher } from '../../../client/publisher.ts'
@@ -35,7 +35,7 @@ export class Hub {
   readonly methods: Methods = new Methods(this)
   /** The devices that are connected to this node, by id. */
   readonly connections = new Map<string, ConnectedDevice>()
-  readonly ensureTelemetryTopic = coalesced(() =>
+  readonly ensureTelemetryTopic = coalesceCalls(() =>
     ensureTopic(this.client, { name: this.telemetryTopic }),
   )
   readonly #listen = onceResolved(() => Promise.all([this.commands.end(), this.nodes.listen()]))

@@ -9,7 +9,7 @@ import { jsonResponse, withHeaders } from '../../../http/responses.ts'
 import { type Confinement, confinementOf } from '../../../security/acls/confinement.ts'
 import { ANONYMOUS, printPrincipal } from '../../../security/principal.ts'
 import type { DeviceRow } from '../../../services/listings.ts'
-import { type List, listing } from '../../../services/offers.ts'
+import { type List, listPage } from '../../../services/offers.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
 import type { Admission, LoginRequest } from '../access/login.ts'
 import type { Sessions } from '../model/sessions.ts'
@@ -94,7 +94,7 @@ export class IotHub {
     await store.catchUp()
     if (store.deviceCount > 0) await commands.catchUp()
     const named = store.deviceIds.map((name) => ({ name }))
-    return listing(named, selection, async ({ name }): Promise<DeviceRow> => {
+    return listPage(named, selection, async ({ name }): Promise<DeviceRow> => {
       const device = deviceNamed(hub, name)
       const { connectionState, cloudToDeviceMessageCount } = await stateOf(hub, name, device)
       const connection = connectionState === 'Connected' ? 'connected' : 'disconnected'

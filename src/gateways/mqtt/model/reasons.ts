@@ -81,5 +81,5 @@ export class Violation extends Error {
   }
 }
 
-export const malformed = (text: string) => new Violation(Reason.malformedPacket, text)
+export const malformedError = (text: string) => new Violation(Reason.malformedPacket, text)
 export const protocolError = (text: string) => new Violation(Reason.protocolError, text)

@@ -1,4 +1,4 @@
-import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import { malformedError, protocolError, Reason, Violation } from '../model/reasons.ts'
 import { FOR_EVER, type Will } from '../model/sessions.ts'
 import { checkTopicName, messageOf, qosOf } from './decode-message.ts'
 import type { FieldReader } from './field-reader.ts'
@@ -19,7 +19,7 @@ const BRIDGE = 0x80
 /** Reads the protocol's name and level, with which a CONNECT begins. */
 export function readVersion(reader: FieldReader): { version: Version; isBridge: boolean } {
   const name = reader.text()
-  if (name !== 'MQTT' && name !== 'MQIsdp') throw malformed('the protocol is not MQTT')
+  if (name !== 'MQTT' && name !== 'MQIsdp') throw malformedError('the protocol is not MQTT')
   const level = reader.byte()
   if (name === 'MQTT' && level === 5) return { version: 5, isBridge: false }
   const version = name === 'MQTT' ? 4 : 3
@@ -30,12 +30,12 @@ export function readVersion(reader: FieldReader): { version: Version; isBridge: 
 /** Reads the fields of a CONNECT that follow the protocol level. */
 export function readConnect(reader: FieldReader, version: Version): Connect {
   const flags = reader.byte()
-  if (flags & RESERVED && version > 3) throw malformed('the reserved flag of CONNECT is set')
+  if (flags & RESERVED && version > 3) throw malformedError('the reserved flag of CONNECT is set')
   if (!(flags & WILL) && flags & (WILL_QOS | WILL_RETAIN)) {
-    throw malformed('CONNECT has flags of a will, but no will')
+    throw malformedError('CONNECT has flags of a will, but no will')
   }
   if (version < 5 && flags & PASSWORD && !(flags & USER_NAME)) {
-    throw malformed('CONNECT has a password, but no user name')
+    throw malformedError('CONNECT has a password, but no user name')
   }
   const cleanStart = (flags & CLEAN_START) !== 0
   const keepAliveSeconds = reader.twoBytes()

@@ -1,11 +1,11 @@
-import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import { malformedError, protocolError, Reason, Violation } from '../model/reasons.ts'
 import type { Message, QoS } from '../model/sessions.ts'
 import { isTopicName, MAX_SLASHES } from '../model/topics.ts'
 import type { Properties } from './properties.ts'
 
 export function qosOf(bits: number): QoS {
   if (bits === 0 || bits === 1 || bits === 2) return bits
-  throw malformed('there is no QoS 3')
+  throw malformedError('there is no QoS 3')
 }
 
 export function checkTopicName(topic: string): void {

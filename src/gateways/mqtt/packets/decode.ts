@@ -1,5 +1,5 @@
 import { isShared } from '../model/filters.ts'
-import { isReasonOf, malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import { isReasonOf, malformedError, protocolError, Reason, Violation } from '../model/reasons.ts'
 import type { Subscription } from '../model/sessions.ts'
 import { isFilter, MAX_SLASHES } from '../model/topics.ts'
 import { checkTopicName, messageOf, qosOf } from './decode-message.ts'
@@ -53,7 +53,7 @@ export function readPacket(
     case Type.auth:
       throw protocolError('AUTH needs an Authentication Method in CONNECT')
     case 0:
-      throw malformed('there is no packet type 0')
+      throw malformedError('there is no packet type 0')
     default:
       throw protocolError(`only servers send packets of type ${type}`)
   }
@@ -64,12 +64,13 @@ function checkFlags(first: number, version: Version): void {
   const isAnswered = type === Type.pubrel || type === Type.subscribe || type === Type.unsubscribe
   // In MQTT 3.1, these three packets have the flag DUP when they are repeated.
   const flags = first & (isAnswered && version === 3 ? 0x07 : 0x0f)
-  if (flags !== (isAnswered ? 2 : 0)) throw malformed('the reserved flags of a packet are wrong')
+  if (flags !== (isAnswered ? 2 : 0))
+    throw malformedError('the reserved flags of a packet are wrong')
 }
 
 function readPublish(first: number, reader: FieldReader, version: Version): Publish {
   const qos = qosOf((first >> 1) & 3)
-  if (qos === 0 && first & DUP) throw malformed('a PUBLISH with QoS 0 has the flag DUP')
+  if (qos === 0 && first & DUP) throw malformedError('a PUBLISH with QoS 0 has the flag DUP')
   const topic = reader.text()
   const packetId = qos === 0 ? 0 : reader.packetId()
   const properties = version === 5 ? readProperties(reader, 'publish') : NO_PROPERTIES
@@ -114,7 +115,7 @@ function readSubscribe(reader: FieldReader, version: Version, isBridge: boolean)
   const subscriptions = readFilters(reader, (filter): Subscription => {
     const options = reader.byte()
     if (options & (version === 5 ? 0xc0 : 0xfc)) {
-      throw malformed('reserved bits of the subscription options are set')
+      throw malformedError('reserved bits of the subscription options are set')
     }
     const retainHandling = options >> 4
     if (retainHandling !== 0 && retainHandling !== 1 && retainHandling !== 2) {

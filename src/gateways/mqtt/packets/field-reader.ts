@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { malformed, protocolError } from '../model/reasons.ts'
+import { malformedError, protocolError } from '../model/reasons.ts'
 
 /** Reads the fields of one packet. Throws `Violation` for a bad one, and beyond the end. */
 export class FieldReader {
@@ -35,10 +35,10 @@ export class FieldReader {
     for (let shift = 0; shift < 28; shift += 7) {
       const byte = this.byte()
       value |= (byte & 0x7f) << shift
-      if (byte === 0 && shift > 0) throw malformed('an integer has more bytes than it needs')
+      if (byte === 0 && shift > 0) throw malformedError('an integer has more bytes than it needs')
       if (byte < 0x80) return value
     }
-    throw malformed('an integer has more than four bytes')
+    throw malformedError('an integer has more than four bytes')
   }
 
   packetId(): number {
@@ -54,11 +54,11 @@ export class FieldReader {
     let allBits = 0
     for (let at = start; at < end; at++) {
       const byte = bytes[at]!
-      if (byte === 0) throw malformed('a string contains U+0000')
+      if (byte === 0) throw malformedError('a string contains U+0000')
       allBits |= byte
     }
     if (allBits < 0x80) return bytes.toString('latin1', start, end)
-    if (!isUtf8(bytes.subarray(start, end))) throw malformed('a string is not UTF-8')
+    if (!isUtf8(bytes.subarray(start, end))) throw malformedError('a string is not UTF-8')
     return bytes.toString('utf8', start, end)
   }
 
@@ -86,7 +86,7 @@ export class FieldReader {
 
   #skip(length: number): number {
     const at = this.#at
-    if (length > this.#end - at) throw malformed('a field goes beyond the end of its packet')
+    if (length > this.#end - at) throw malformedError('a field goes beyond the end of its packet')
     this.#at = at + length
     return at
   }

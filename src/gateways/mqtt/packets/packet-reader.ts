@@ -1,4 +1,4 @@
-import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import { malformedError, protocolError, Reason, Violation } from '../model/reasons.ts'
 import { readPacket } from './decode.ts'
 import { readConnect, readVersion } from './decode-connect.ts'
 import { FieldReader } from './field-reader.ts'
@@ -68,13 +68,13 @@ export class PacketReader {
     let body = start + 1
     let length = 0
     for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
-      if (shift === 28) throw malformed('the Remaining Length has more than four bytes')
+      if (shift === 28) throw malformedError('the Remaining Length has more than four bytes')
       if (body === this.#end) return undefined
       byte = bytes[body++]!
       length |= (byte & 0x7f) << shift
       // Only MQTT 5 forbids a padded length, and some small clients always write two bytes.
       if (byte === 0 && shift > 0 && this.version === 5) {
-        throw malformed('the Remaining Length has more bytes than it needs')
+        throw malformedError('the Remaining Length has more bytes than it needs')
       }
     }
     this.packetBytes = body - start + length
@@ -95,7 +95,7 @@ export class PacketReader {
       this.#isBridge = isBridge
       packet = readConnect(reader, version)
     } else packet = readPacket(first, reader, this.version, this.#isBridge)
-    if (reader.left > 0) throw malformed('a packet has bytes after its last field')
+    if (reader.left > 0) throw malformedError('a packet has bytes after its last field')
     return packet
   }
 

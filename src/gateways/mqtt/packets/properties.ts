@@ -1,4 +1,4 @@
-import { malformed, protocolError, Reason, Violation } from '../model/reasons.ts'
+import { malformedError, protocolError, Reason, Violation } from '../model/reasons.ts'
 import type { UserProperty } from '../model/sessions.ts'
 import type { FieldReader } from './field-reader.ts'
 
@@ -123,7 +123,7 @@ export function readProperties(
       continue
     }
     const name = ALLOWED[place].get(id)
-    if (name === undefined) throw malformed(`property ${id} is not allowed in this packet`)
+    if (name === undefined) throw malformedError(`property ${id} is not allowed in this packet`)
     if (byName[name] !== undefined) throw protocolError(`property ${id} is repeated`)
     byName[name] = READERS[name](reader)
   }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
-import { coalesced } from '../../../base/coalesced.ts'
+import { coalesceCalls } from '../../../base/coalesced.ts'
 import { groupBy } from '../../../base/group-by.ts'
-import { accepted, BrokerError } from '../../../client/broker-error.ts'
+import { BrokerError, throwIfError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { connectToLeader } from '../../../client/leaders.ts'
 import { OffsetTime, offsetsOfLeader } from '../../../client/offsets.ts'
@@ -34,11 +34,11 @@ export class Partitions {
   /** Called when partitions or leaders have changed. */
   onChange: (() => void) | undefined
   /** Reads the metadata again. */
-  readonly refresh = coalesced(() => this.#refresh())
+  readonly refresh = coalesceCalls(() => this.#refresh())
   /** Resolves to the high watermarks. All records acknowledged before the call lie before them. */
-  readonly ends = coalesced(() => this.#ends(REPLICATED))
+  readonly ends = coalesceCalls(() => this.#ends(REPLICATED))
   /** Resolves to the log end offsets of the leaders, which include unreplicated records. */
-  readonly appendedEnds = coalesced(() => this.#ends(APPENDED))
+  readonly appendedEnds = coalesceCalls(() => this.#ends(APPENDED))
   readonly #client: KafkaClient
   readonly #topics: Map<string, readonly Partition[]>
 
@@ -88,7 +88,7 @@ export class Partitions {
     let hasChanged = false
     for (const { name, topicId, errorCode, partitions } of topics) {
       const isMissing = errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-      if (!isMissing) accepted({ errorCode })
+      if (!isMissing) throwIfError({ errorCode })
       const topic = name ?? ''
       const own = [...this.of(topic)]
       if (own.length > 0 && (isMissing || own[0]?.topicId !== topicId)) {

@@ -2,7 +2,7 @@ import { TimeBudget } from '../../../env/time-budget.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import type { Listing, MqttClientRow } from '../../../services/listings.ts'
-import { listing, type Selection } from '../../../services/offers.ts'
+import { listPage, type Selection } from '../../../services/offers.ts'
 import type { StoreContext } from './context.ts'
 import type { Registry } from './registry.ts'
 import { clientIdOf, ownerOf } from './session-record.ts'
@@ -35,7 +35,7 @@ export async function listSessions(
     if (budget.isOver()) await budget.pause()
     if (topic === undefined || filtersOf(name)?.length) chosen.push({ name })
   }
-  return listing(chosen, selection, ({ name }) => {
+  return listPage(chosen, selection, ({ name }) => {
     const { holder, expirySeconds = 0 } = table.ownRecordOf(name) ?? {}
     const filters = filtersOf(name)
     return {

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { coalesced } from '../../../base/coalesced.ts'
+import { coalesceCalls } from '../../../base/coalesced.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
 import { Fetcher, type Take } from '../../../client/fetcher.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -33,7 +33,7 @@ export class Receipts {
   readonly #logFailure: (error: unknown) => void
   /** The waiting searches by session id. One pass through the log serves them all. */
   #waiting = new Map<string, Search>()
-  readonly #search = coalesced(() => this.#searchAll())
+  readonly #search = coalesceCalls(() => this.#searchAll())
   #ends: { readonly positions: Positions; readonly atMs: number } | undefined
   #isAsking = false
 

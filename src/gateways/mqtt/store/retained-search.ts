@@ -1,4 +1,4 @@
-import { coalesced } from '../../../base/coalesced.ts'
+import { coalesceCalls } from '../../../base/coalesced.ts'
 import { loggable } from '../../../base/loggable.ts'
 import { NameMap } from '../../../base/name-map.ts'
 import { BrokerError } from '../../../client/broker-error.ts'
@@ -67,9 +67,9 @@ export class RetainedSearch {
   readonly #client: KafkaClient
   readonly #clock: Clock
   readonly #failure: LastingFailure
-  readonly #round = coalesced(() => this.#tryRound())
+  readonly #round = coalesceCalls(() => this.#tryRound())
   /** Stores how far the search has got. */
-  readonly save = coalesced(() => this.#save())
+  readonly save = coalesceCalls(() => this.#save())
   #stored: Positions = []
   /** True after an upgrade: the old release retained for its clients, but kept no deletions. */
   #isUpgrade = false

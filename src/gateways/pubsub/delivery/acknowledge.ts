@@ -1,5 +1,5 @@
 import { LeaseOutcome } from '#protocol'
-import { checkDeadline, shortened } from '../checks.ts'
+import { checkDeadline, shortenText } from '../checks.ts'
 import type { Call } from '../methods.ts'
 import { invalid, StatusError } from '../status.ts'
 import type { StoredSubscription } from '../stored.ts'
@@ -95,12 +95,12 @@ function settlementOf(seconds: number | undefined): Settlement {
 /** Refuses a malformed ack id. With exactly-once delivery, it only counts as expired. */
 function malformed({ isExactlyOnce }: StoredSubscription, text: string): undefined {
   if (isExactlyOnce) return undefined
-  throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shortened(text)}).`)
+  throw invalid(`You have passed an invalid ack ID to the service (ack_id=${shortenText(text)}).`)
 }
 
 function errorOf({ invalid, unordered }: Refused, all: readonly string[]): StatusError {
   const named = [
-    ...invalid.map((id) => [shortened(id), 'PERMANENT_FAILURE_INVALID_ACK_ID'] as const),
+    ...invalid.map((id) => [shortenText(id), 'PERMANENT_FAILURE_INVALID_ACK_ID'] as const),
     ...unordered.map((id) => [id, 'TRANSIENT_FAILURE_UNORDERED_ACK_ID'] as const),
   ]
   const metadata = new Map(named)

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
-import { accepted } from '../../../client/broker-error.ts'
+import { throwIfError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { LeaseRoutes } from '../../../client/lease-requests.ts'
 import type { TopicIdentity } from '../stored.ts'
@@ -47,7 +47,7 @@ export class Routes {
     const existing = topics.filter(
       ({ errorCode }) => errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     )
-    for (const topic of existing) accepted(topic)
+    for (const topic of existing) throwIfError(topic)
     const atMs = this.#client.world.clock.monotonicMs()
     if (this.#known.size >= MAX_TOPICS) this.#known.clear()
     for (const topic of wanted) this.forget(topic)

@@ -1,6 +1,6 @@
 import { DAY_MS, HOUR_MS, MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { labelsOf, mapOf, masked } from '../checks.ts'
+import { applyFieldMask, labelsOf, mapOf } from '../checks.ts'
 import { millisecondsOf, timeOf } from '../messages/time.ts'
 import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
@@ -102,7 +102,13 @@ export function snapshotHandlers(
       const updated = await store.change(() => {
         const current = findSnapshot(context, given.name, user, 'READ')
         const mutable = ['labels', 'expireTime'] as const
-        const { merged } = masked('Snapshot', messageOf(current, true), given, updateMask, mutable)
+        const { merged } = applyFieldMask(
+          'Snapshot',
+          messageOf(current, true),
+          given,
+          updateMask,
+          mutable,
+        )
         const expireMs = millisecondsOf(merged.expireTime ?? timeOf(0))
         // The expiry cannot be postponed, since the topic may not keep the messages for longer.
         if (expireMs <= clock.now() || expireMs > current.expireMs) {

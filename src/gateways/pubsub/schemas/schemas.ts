@@ -1,6 +1,6 @@
 import { MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { shortened } from '../checks.ts'
+import { shortenText } from '../checks.ts'
 import type { Gateway } from '../gateway.ts'
 import { timeOf } from '../messages/time.ts'
 import type { Draft, Message } from '../messages/types.ts'
@@ -224,7 +224,7 @@ export class Schemas {
 
   #revision({ name }: StoredSchema, revisionId: string) {
     const revision = this.#gateway.store.revisions.get(`${name}@${revisionId}`)
-    if (revision === undefined) throw notFound(`${name}@${shortened(revisionId)}`)
+    if (revision === undefined) throw notFound(`${name}@${shortenText(revisionId)}`)
     return revision
   }
 

@@ -1,5 +1,5 @@
 import type { PubSubRow } from '../../../services/listings.ts'
-import { type List, listing } from '../../../services/offers.ts'
+import { type List, listPage } from '../../../services/offers.ts'
 import { ifKnown, lagOf } from '../../../services/webhooks/description.ts'
 import type { Delivery } from '../delivery/delivery.ts'
 import { groupIdOf } from '../delivery/terms.ts'
@@ -23,7 +23,7 @@ export function allSubscriptions(
           may(user, 'DESCRIBE', 'GROUP', names.inAcls('subscriptions', name)) &&
           may(user, 'DESCRIBE', 'TOPIC', kafkaTopic),
       )
-    return listing(chosen, selection, async (subscription) => {
+    return listPage(chosen, selection, async (subscription) => {
       const { name, push, filter, isDetached } = subscription
       const [groupId, topic] = [groupIdOf(subscription), subscription.topic.kafkaTopic]
       const hasTopic = await ifKnown(client, directory.exists(subscription.topic))

@@ -7,7 +7,7 @@ import {
   mapOf,
   outOfRange,
   retentionOf,
-  shortened,
+  shortenText,
 } from '../checks.ts'
 import { timeOf } from '../messages/time.ts'
 import { type Message, messageOf } from '../messages/types.ts'
@@ -129,7 +129,7 @@ function pushOf(config: Message<'PushConfig'>): PushSettings | undefined {
   for (const [key, value] of attributes) {
     if (key === VERSION_ATTRIBUTE && VERSIONS.includes(value)) continue
     throw invalid(
-      `The attribute ${shortened(key)} of the push_config is not valid. The only one is ` +
+      `The attribute ${shortenText(key)} of the push_config is not valid. The only one is ` +
         `${VERSION_ATTRIBUTE}, with one of ${VERSIONS.join(', ')}.`,
     )
   }

@@ -2,7 +2,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { describeOwnership, editorsAfter, keepsOwner } from '../../../services/owners.ts'
 import type { KeyAndValue } from '../../../services/state/state-topic.ts'
-import { masked } from '../checks.ts'
+import { applyFieldMask } from '../checks.ts'
 import { checkFilter, checkPushEndpoint } from '../delivery/checks.ts'
 import type { Delivery } from '../delivery/delivery.ts'
 import { identityOf } from '../directory.ts'
@@ -160,7 +160,13 @@ export class Subscriptions {
       const before = this.#stored(given.name)
       authorize(caller.user, 'READ', 'TOPIC', before.topic.kafkaTopic)
       const current = subscriptionMessageOf(before)
-      const { merged, fields } = masked('Subscription', current, given, mask, MUTABLE_FIELDS)
+      const { merged, fields } = applyFieldMask(
+        'Subscription',
+        current,
+        given,
+        mask,
+        MUTABLE_FIELDS,
+      )
       const settings = settingsOf(keepingVersion(merged, before))
       if (fields.has('pushConfig') && settings.push)
         checkPushEndpoint(context.config, settings.push.endpoint)

@@ -1,4 +1,4 @@
-import { shortened } from '../checks.ts'
+import { shortenText } from '../checks.ts'
 import type { Message } from '../messages/types.ts'
 import { invalid, StatusError } from '../status.ts'
 
@@ -50,7 +50,7 @@ function checkAttributes(attributes: ReadonlyMap<string, string>): number {
   for (const [key, value] of attributes) {
     if (key === '' || RESERVED_KEY.test(key)) {
       throw invalid(
-        `The request contains an attribute key that is not valid (key=${shortened(key)}). Attribute ` +
+        `The request contains an attribute key that is not valid (key=${shortenText(key)}). Attribute ` +
           "keys must be non-empty and must not begin with 'goog' (case-insensitive).",
       )
     }

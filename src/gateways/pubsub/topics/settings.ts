@@ -1,4 +1,4 @@
-import { labelsOf, mapOf, retentionOf, shortened } from '../checks.ts'
+import { labelsOf, mapOf, retentionOf, shortenText } from '../checks.ts'
 import { timeOf } from '../messages/time.ts'
 import { type Message, messageOf } from '../messages/types.ts'
 import { DELETED_SCHEMA, parseName } from '../names.ts'
@@ -55,7 +55,7 @@ export function bindingOf(
   }
   const [first = -1, last = -1] = [firstRevisionId, lastRevisionId].map((id) => {
     const index = schema.revisionIds.indexOf(id)
-    if (index < 0 && id !== '') throw notFound(`${name}@${shortened(id)}`)
+    if (index < 0 && id !== '') throw notFound(`${name}@${shortenText(id)}`)
     return index
   })
   if (last >= 0 && first > last) {

@@ -1,6 +1,6 @@
 import { listTopics } from '../../../client/topics.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
-import { masked } from '../checks.ts'
+import { applyFieldMask } from '../checks.ts'
 import { plainTopic } from '../directory.ts'
 import type { Gateway } from '../gateway.ts'
 import type { Message } from '../messages/types.ts'
@@ -98,7 +98,7 @@ export class Topics {
       const stored = store.topics.get(found.name)
       const before = stored?.topicId === found.topicId ? stored : found
       const current = topicMessageOf(store, before)
-      const { merged, fields } = masked('Topic', current, given, updateMask, MUTABLE_FIELDS)
+      const { merged, fields } = applyFieldMask('Topic', current, given, updateMask, MUTABLE_FIELDS)
       const schema = fields.has('schemaSettings') ? this.#binding(merged, user) : before.schema
       const topic: StoredTopic = { ...before, ...settingsOf(merged), schema }
       if (fields.has('messageRetentionDuration') && topic.retentionMs !== undefined) {

@@ -21,7 +21,7 @@ const MAX_KEPT_CHARACTERS = 2_000
 const NEEDS_ESCAPE = /[^ !#-[\]-\ud7ff\ue000-\uffff]/
 const TO_ESCAPE = new RegExp(NEEDS_ESCAPE, 'g')
 
-export function quoted(text: string): string {
+export function quoteJson(text: string): string {
   return NEEDS_ESCAPE.test(text) ? `"${text.replace(TO_ESCAPE, escaped)}"` : `"${text}"`
 }
 
@@ -32,13 +32,13 @@ function escaped(character: string): string {
 }
 
 export function schemalessText(json: ExactJson): string {
-  if (typeof json === 'string') return quoted(json)
+  if (typeof json === 'string') return quoteJson(json)
   if (json === null || typeof json === 'boolean') return String(json)
   if (json instanceof JsonNumber) return json.text
   if (isList(json)) return `[${json.map(schemalessText).join()}]`
   let members = ''
   for (const key of Object.keys(json)) {
-    members += `${members === '' ? '' : ','}${quoted(key)}:${schemalessText(json[key] ?? null)}`
+    members += `${members === '' ? '' : ','}${quoteJson(key)}:${schemalessText(json[key] ?? null)}`
   }
   return `{${members}}`
 }
@@ -62,7 +62,7 @@ function presentWriter(schema: Schema, style: JsonStyle): JsonWriter {
     case 'boolean':
       return (value) => (value ? 'true' : 'false')
     case 'string':
-      return (value) => quoted(stringOf(value))
+      return (value) => quoteJson(stringOf(value))
     case 'float32':
       return (value) => floatText(numberOf(value), javaFloat)
     case 'float64':
@@ -119,7 +119,7 @@ function hasBytes(schema: Schema): boolean {
 function structWriter(schema: StructSchema, style: JsonStyle): JsonWriter {
   const fields = schema.fields.map(({ name, schema }, index) => ({
     name,
-    label: `${index === 0 ? '{' : ','}${quoted(name)}:`,
+    label: `${index === 0 ? '{' : ','}${quoteJson(name)}:`,
     write: jsonWriter(schema, style),
     maxKept: hasBytes(schema) ? 0 : MAX_KEPT_CHARACTERS,
   }))

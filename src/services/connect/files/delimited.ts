@@ -1,7 +1,7 @@
 /** Writes the formats that put one record after another: JSON Lines and raw values. */
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { quoted } from '../data/json-text.ts'
+import { quoteJson } from '../data/json-text.ts'
 import { memberOf } from '../data/members.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { DataError } from '../errors.ts'
@@ -66,7 +66,7 @@ function lineWriter(
     hasNumericDecimals: config['json.decimal.format'] === 'NUMERIC',
     replacesNullWithDefault: false,
   })
-  const added = columns.map((each) => ({ label: `${quoted(each.name)}:`, ...each }))
+  const added = columns.map((each) => ({ label: `${quoteJson(each.name)}:`, ...each }))
   if (added.length === 0) return (record) => write(record.value)
   return (record) => {
     const value = write(record.value)
@@ -74,7 +74,7 @@ function lineWriter(
     let members = isObject ? value.slice(1, -1) : `"value":${value}`
     for (const { label, name, key, of } of added) {
       if (isObject ? memberOf(record.value, name) !== undefined : name === 'value') {
-        throw new DataError(`the value has a field ${quoted(name)}: give ${key} another name`)
+        throw new DataError(`the value has a field ${quoteJson(name)}: give ${key} another name`)
       }
       members += `${members === '' ? '' : ','}${label}${write(of(record))}`
     }

@@ -15,7 +15,7 @@ export function isInsideFolder(path: string): boolean {
 }
 
 /** Joins paths with slashes, and leaves out empty segments. */
-export function joined(...paths: readonly string[]): string {
+export function joinPaths(...paths: readonly string[]): string {
   return paths.flatMap((path) => path.split('/').filter((part) => part !== '')).join('/')
 }
 
@@ -36,7 +36,7 @@ export function objectsOf(
   const width = Number(config['filename.offset.zero.pad.width'] ?? 10)
   const words = [origin.topic, origin.partition, String(origin.offset).padStart(width, '0')]
   const name = words.join(config['file.delim'] ?? '+')
-  const path = joined(config['topics.dir'] ?? '', topic, folder, name)
+  const path = joinPaths(config['topics.dir'] ?? '', topic, folder, name)
   const parts = partsOf(config).filter((part) => part !== 'values' || value.value !== null)
   return parts.map((part) => {
     const [format, extension] = formatOf(config, part)

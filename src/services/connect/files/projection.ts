@@ -20,7 +20,7 @@ const WIDER: Partial<Record<Schema['type'], readonly Schema['type'][]>> = {
 const projections = new WeakMap<Schema, WeakMap<Schema, Project | null>>()
 
 /** Converts data to the target schema, or returns undefined if that could lose something. */
-export function projected(data: Data, target: Schema): Data | undefined {
+export function projectData(data: Data, target: Schema): Data | undefined {
   if (data.schema === target) return data
   if (data.schema === null) return undefined
   const known = getOrMake(projections, target, () => new WeakMap())

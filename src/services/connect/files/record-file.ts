@@ -2,7 +2,7 @@ import type { SinkRecord } from '../data/record.ts'
 import type { Schema } from '../data/schema.ts'
 import type { Content } from './content.ts'
 import type { Plan, PlannedObject } from './plan.ts'
-import { projected, schemaText } from './projection.ts'
+import { projectData, schemaText } from './projection.ts'
 
 /** An estimate of what an object takes in the heap, so that many small files count too. */
 const OBJECT_BYTES = 4 * 1024
@@ -60,7 +60,7 @@ export class RecordFile {
    * changed. `isAfterOthers` says that the previous record did not go into this file.
    */
   add(given: SinkRecord, mayRefuse = false, isAfterOthers = false): boolean {
-    const value = this.schema === null ? given.value : projected(given.value, this.schema)
+    const value = this.schema === null ? given.value : projectData(given.value, this.schema)
     if (value === undefined) return false
     const record = value === given.value ? given : { ...given, value }
     const steps = this.contents.map((each) => each[1].prepare(record, mayRefuse))

@@ -1,8 +1,8 @@
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import type { SinkContext } from '../plugins/task.ts'
-import { shortened } from '../plugins/values.ts'
-import { joined } from './paths.ts'
+import { shortenText } from '../plugins/values.ts'
+import { joinPaths } from './paths.ts'
 import { unknownVersion } from './plan.ts'
 
 /** Adds a warning, in which `text` completes "the field … of TOPIC". */
@@ -40,7 +40,7 @@ export class SharedState {
   }
 
   readonly warn: Warn = (topic, field, text) =>
-    this.#add(`the field ${JSON.stringify(shortened(field))} of ${topic} ${text}`)
+    this.#add(`the field ${JSON.stringify(shortenText(field))} of ${topic} ${text}`)
 
   read(name: string): JsonObject | undefined {
     const stored = this.#context.state.read(this.#placeOf(name))
@@ -84,6 +84,9 @@ export class SharedState {
   }
 
   #placeOf(name: string): TopicPartition {
-    return { topic: `${joined(this.#context.config['topics.dir'] ?? '')}/${name}`, partition: -1 }
+    return {
+      topic: `${joinPaths(this.#context.config['topics.dir'] ?? '')}/${name}`,
+      partition: -1,
+    }
   }
 }

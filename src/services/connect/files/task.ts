@@ -27,7 +27,7 @@ import {
   PartitionFiles,
 } from './partition-files.ts'
 import { partitionerOf } from './partitioner.ts'
-import { joined, objectsOf } from './paths.ts'
+import { joinPaths, objectsOf } from './paths.ts'
 import { isUploaded, type Plan, plansIn, stateOf } from './plan.ts'
 import type { RecordFile } from './record-file.ts'
 import { Recovery } from './recovery.ts'
@@ -58,7 +58,7 @@ export function startFileSink(context: SinkContext, maxWaitingBytes: number): Pr
     context.signal.addEventListener('abort', close, { once: true })
     try {
       // Listing the store reveals wrong settings at the start, before the first file is full.
-      await store.list(joined(context.config['topics.dir'] ?? '', '-'), { isShallow: true })
+      await store.list(joinPaths(context.config['topics.dir'] ?? '', '-'), { isShallow: true })
     } catch (error) {
       close()
       throw error

@@ -20,7 +20,7 @@ export function listIn(text: string | undefined): string[] {
 }
 
 /** Cuts a long text so that a message can quote it. */
-export function shortened(text: string): string {
+export function shortenText(text: string): string {
   return text.length > MAX_QUOTED ? `${text.slice(0, MAX_QUOTED)}…` : text
 }
 

@@ -3,7 +3,7 @@ import { NetworkError } from '../../../env/env.ts'
 import { driverSocket } from '../../../env/node/driver-socket.ts'
 import { ConnectError, RetriableError } from '../errors.ts'
 import type { TaskContext } from '../plugins/task.ts'
-import { explained, NO_TLS, sqlStateOf } from './failures.ts'
+import { explainError, NO_TLS, sqlStateOf } from './failures.ts'
 import type { Server } from './server.ts'
 import { type TlsOptions, tlsOptionsOf } from './tls-options.ts'
 
@@ -80,7 +80,7 @@ export class Connection {
   }
 
   explain(error: unknown): ConnectError {
-    return explained(this.#failure ?? error, this.server)
+    return explainError(this.#failure ?? error, this.server)
   }
 
   /** Ends the session. It never rejects, and does not wait for a server that hangs. */
@@ -182,7 +182,7 @@ async function socketFor(context: ConnectionContext, server: Server) {
     if (error instanceof NetworkError && error.code === 'EACCES') {
       throw new ConnectError(`${keys.host}: ${error.message}`)
     }
-    throw explained(error, server)
+    throw explainError(error, server)
   }
 }
 

@@ -13,7 +13,7 @@ const BAD_CERTIFICATE = /CERT|SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|^ERR_(SSL|OSSL)
 export const NO_TLS = 'The server does not support SSL connections'
 const NOT_POSTGRES = 'There was an error establishing an SSL connection'
 
-/** Returns the SQLSTATE of an error of the server, also of one that `explained` has made. */
+/** Returns the SQLSTATE of an error of the server, also of one that `explainError` has made. */
 export function sqlStateOf(error: unknown): string | undefined {
   return serverErrorOf(error)?.code
 }
@@ -24,7 +24,7 @@ export function serverErrorOf(error: unknown): pg.DatabaseError | undefined {
 }
 
 /** Turns an error of the driver into one that says what to do. Its `cause` is the original. */
-export function explained(error: unknown, server: Server): ConnectError {
+export function explainError(error: unknown, server: Server): ConnectError {
   if (error instanceof ConnectError) return error
   const text = errorText(error)
   const where = `PostgreSQL at ${server.host}:${server.port}`

@@ -1,7 +1,7 @@
 /** Reads a connector's config from the JSON of a request or a file. */
 import { type ExactJson, isExactObject, JsonNumber } from '../../../base/json/exact-json.ts'
 import type { Config } from '../plugins/definition.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 
 /** Thrown for JSON that is not a config. The message quotes no value, as it may be secret. */
 export class ConfigShapeError extends Error {
@@ -24,7 +24,7 @@ export function configIn(json: ExactJson | undefined): Config {
   const entries = Object.entries(patchIn(json)).map(([key, value]) => {
     if (value !== null) return [key, value] as const
     throw new ConfigShapeError(
-      `Null value can not be supplied as the configuration value: leave ${shortened(key)} out`,
+      `Null value can not be supplied as the configuration value: leave ${shortenText(key)} out`,
     )
   })
   return Object.fromEntries(entries)
@@ -40,6 +40,6 @@ function textOf(key: string, value: ExactJson): string | null {
     )
   }
   throw new ConfigShapeError(
-    `the value of ${shortened(key)} must be a string; separate the items of a list with commas`,
+    `the value of ${shortenText(key)} must be a string; separate the items of a list with commas`,
   )
 }

@@ -3,7 +3,7 @@
 import { type ExactJson, isExactObject, member } from '../../../base/json/exact-json.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { Config } from '../plugins/definition.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 import type { InitialState } from '../runtime/connectors.ts'
 import type { ConnectorDescription } from '../runtime/description.ts'
 import { configIn, patchIn } from './config-json.ts'
@@ -35,15 +35,15 @@ const create: RouteHandler = async (request) => {
   const other = Object.keys(json).find((field) => !FIELDS.includes(field))
   if (other !== undefined) {
     const known = FIELDS.join(', ')
-    throw new HttpError(400, `Unrecognized field "${shortened(other)}"; there are ${known}`)
+    throw new HttpError(400, `Unrecognized field "${shortenText(other)}"; there are ${known}`)
   }
   const given = member(json, 'name')
   if (typeof given !== 'string' || given.trim() === '') {
     throw new HttpError(400, 'The body needs a "name", as a string beside "config"')
   }
   const name = given.trim()
-  request.note({ name: shortened(name) })
-  const config = named(name, configIn(member(json, 'config')))
+  request.note({ name: shortenText(name) })
+  const config = addName(name, configIn(member(json, 'config')))
   const state = initialState(member(json, 'initial_state'))
   return created(await request.connectors.create(request.caller, name, config, state))
 }
@@ -53,14 +53,14 @@ const put: RouteHandler = async (request) => {
   const { isNew, connector } = await connectors.put(
     caller,
     name,
-    named(name, configIn(jsonIn(request))),
+    addName(name, configIn(jsonIn(request))),
   )
   return isNew ? created(connector) : ok(infoData(connector))
 }
 
 const patch: RouteHandler = async (request) => {
   const { connectors, caller, name } = request
-  return ok(infoData(await connectors.patch(caller, name, named(name, patchIn(jsonIn(request))))))
+  return ok(infoData(await connectors.patch(caller, name, addName(name, patchIn(jsonIn(request))))))
 }
 
 const remove: RouteHandler = async ({ connectors, caller, name }) => {
@@ -93,13 +93,13 @@ function created(connector: ConnectorDescription): Answer {
   return { status: 201, json: infoData(connector), location }
 }
 
-export function named<Given extends Readonly<Record<string, string | null>>>(
+export function addName<Given extends Readonly<Record<string, string | null>>>(
   name: string,
   config: Given,
 ) {
   const inside = config['name']?.trim() ?? name
   if (inside === name) return config
-  const [one, other] = [shortened(inside), shortened(name)]
+  const [one, other] = [shortenText(inside), shortenText(name)]
   throw new HttpError(
     400,
     `Connector name configuration (${one}) doesn't match connector name in the URL (${other})`,

@@ -10,7 +10,7 @@ import { JobError } from '../../jobs/messages.ts'
 import { refusalFor } from '../../refusals.ts'
 import type { LocalCall } from '../../service.ts'
 import { ConnectError } from '../errors.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 import { ConfigShapeError } from './config-json.ts'
 import { CONFIG_ROUTES } from './config-routes.ts'
 import type { Answer, ApiContext, Request, Route, RouteHandler } from './request.ts'
@@ -32,7 +32,7 @@ export function connectApi(
       const user = await logIn(security, request, 'KafkaConnect')
       const { query, remoteAddress: address } = request
       const body = method === 'GET' ? '' : await readText(request)
-      const fields = { name: shortened(name), user: printPrincipal(user.principal), address }
+      const fields = { name: shortenText(name), user: printPrincipal(user.principal), address }
       const note = (more: object) => void Object.assign(fields, more)
       const caller = { user, address }
       const answer = await answered(handle, { caller, name, task, query, body, note, ...worker })

@@ -2,12 +2,12 @@ import { HIDDEN } from '../../../base/secrets.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { Offers, Order } from '../../offers.ts'
 import type { Config } from '../plugins/definition.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 import type { Connectors } from '../runtime/connectors.ts'
-import { redacting } from '../runtime/limits/redact.ts'
+import { makeRedactor } from '../runtime/limits/redact.ts'
 import { shownConfig } from '../validation/shown-config.ts'
 import { configIn } from './config-json.ts'
-import { named } from './config-routes.ts'
+import { addName } from './config-routes.ts'
 import { connectRefusalFor } from './http-api.ts'
 import { jsonIn } from './request.ts'
 
@@ -35,9 +35,9 @@ export function connectOffer(
         // A message may quote a whole secret, or only the beginning of a long one.
         const shown = shownConfig(stored, defaults)
         const secrets = Object.entries(stored).flatMap(([key, value]) =>
-          shown[key] === value ? [] : [value, shortened(value.trim())],
+          shown[key] === value ? [] : [value, shortenText(value.trim())],
         )
-        const redact = redacting(secrets.map((value) => [HIDDEN, value]))
+        const redact = makeRedactor(secrets.map((value) => [HIDDEN, value]))
         throw new HttpError(refusal.status, redact(refusal.message))
       }
     },
@@ -50,7 +50,7 @@ function configOf({ name, json: { config: body } }: Order, stored: Config): Conf
   const entries = Object.entries(configIn(jsonIn({ body }))).map(([key, value]) => {
     if (!value.includes(HIDDEN)) return [key, value]
     if (value === HIDDEN && Object.hasOwn(stored, key)) return [key, stored[key]]
-    throw new HttpError(400, `${shortened(key)} needs its whole value in place of ${HIDDEN}`)
+    throw new HttpError(400, `${shortenText(key)} needs its whole value in place of ${HIDDEN}`)
   })
-  return named(name.trim(), Object.fromEntries(entries))
+  return addName(name.trim(), Object.fromEntries(entries))
 }

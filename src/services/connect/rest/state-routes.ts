@@ -2,7 +2,7 @@
 
 import { isObject, type Json, parsedJson } from '../../../base/json/json.ts'
 import { HttpError } from '../../../http/http-error.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 import type { OffsetChange } from '../runtime/offsets.ts'
 import type { StateData } from '../runtime/states.ts'
 import { statusData } from './connector-data.ts'
@@ -82,7 +82,7 @@ export const STATE_ROUTES: readonly Route[] = [
 async function taskOf({ connectors, caller, name, task }: Request) {
   const { tasks } = statusData(await connectors.describe(caller, name))
   const found = tasks.find(({ id }) => String(id) === task)
-  if (found === undefined) throw new HttpError(404, `Unknown task: ${name}-${shortened(task)}`)
+  if (found === undefined) throw new HttpError(404, `Unknown task: ${name}-${shortenText(task)}`)
   return found
 }
 

@@ -4,7 +4,7 @@ import { isExactObject, member } from '../../../base/json/exact-json.ts'
 import { version } from '../../../base/version.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { refusalFor } from '../../refusals.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 import { findPlugin, unknownConnector } from '../validation/find-plugin.ts'
 import { PLUGINS } from '../validation/table.ts'
 import { configIn } from './config-json.ts'
@@ -58,7 +58,7 @@ const plugins: RouteHandler = (request) => {
 
 const keys: RouteHandler = ({ name }) => {
   const plugin = findPlugin(ALL_PLUGINS, name)
-  if (plugin === undefined) throw new HttpError(404, `Unknown plugin ${shortened(name)}.`)
+  if (plugin === undefined) throw new HttpError(404, `Unknown plugin ${shortenText(name)}.`)
   return ok(keysData(plugin))
 }
 
@@ -69,7 +69,7 @@ const validate: RouteHandler = (request) => {
   const plugin = findPlugin(PLUGINS.connectors, included)
   const isLastPart = plugin?.className.endsWith(`.${name}`) ?? included.endsWith(name)
   if (!isLastPart && (plugin === undefined || plugin !== findPlugin(PLUGINS.connectors, name))) {
-    const [one, other] = [shortened(included), shortened(name)]
+    const [one, other] = [shortenText(included), shortenText(name)]
     throw new HttpError(400, `Included connector type ${one} does not match request type ${other}`)
   }
   if (plugin === undefined) throw new HttpError(400, unknownConnector(PLUGINS.connectors, included))
@@ -78,7 +78,7 @@ const validate: RouteHandler = (request) => {
 
 const logger: RouteHandler = ({ connectors, name }) => {
   const all = connectors.loggers()
-  if (!Object.hasOwn(all, name)) throw new HttpError(404, `Logger ${shortened(name)} not found.`)
+  if (!Object.hasOwn(all, name)) throw new HttpError(404, `Logger ${shortenText(name)} not found.`)
   return ok(all[name])
 }
 

@@ -9,7 +9,7 @@ import type { JobKind, ProgressListener, RunningWorker } from '../../jobs/runner
 import { Worker } from '../../jobs/worker.ts'
 import type { ServiceContext } from '../../service.ts'
 import { countsIn, warningsIn } from './description.ts'
-import { redacting } from './limits/redact.ts'
+import { makeRedactor } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
 import { type PrepareContext, type Prepared, prepare, taskSettingsOf } from './prepare.ts'
@@ -104,7 +104,7 @@ export class ConnectorKind implements JobKind {
       memoryKey: MEMORY_KEY,
       variables: variablesFor(limits.lendsAwsCredentials),
       isLean: true,
-      redact: redacting(secrets),
+      redact: makeRedactor(secrets),
       reported: (report) =>
         'line' in report
           ? this.#log(job, report.line)

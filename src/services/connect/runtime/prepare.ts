@@ -12,7 +12,7 @@ import { type Validation, validate } from '../validation/validate.ts'
 import { refusePath } from './limits/folders.ts'
 import { AllowedHosts } from './limits/hosts.ts'
 import type { Limits } from './limits/limits.ts'
-import { redacting, type Secrets } from './limits/redact.ts'
+import { makeRedactor, type Secrets } from './limits/redact.ts'
 import { resolve } from './limits/references.ts'
 import { groupOf } from './names.ts'
 import type { Plugin, TaskSettings } from './task.ts'
@@ -53,7 +53,7 @@ export function prepare(
   const resolved = unresolved.length === 0 ? values : undefined
   const validation = validate(config, { defaults, plugins, resolved, budget })
   const secrets = [...writtenSecrets(config, validation), ...referred]
-  const redact = redacting(secrets)
+  const redact = makeRedactor(secrets)
   const locations = resolved && validation.settings ? locationsOf(validation.settings) : []
   const refusals = locations.flatMap((location): Problem[] => {
     const [name, refusal] =

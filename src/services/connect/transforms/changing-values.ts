@@ -7,11 +7,11 @@ import type { Transform } from '../plugins/task.ts'
 import { followingColumns } from './columns-header.ts'
 import {
   asJson,
-  assembling,
   basicsOf,
   type Change,
   checkingFields,
   type Member,
+  makeAssembler,
   membersOf,
   type Part,
   type Warn,
@@ -55,7 +55,10 @@ function ofWhole(change: Change): Change {
 /** As in Kafka, a field missing from a schema is skipped, and one missing from JSON is null. */
 function ofFields(config: Config, changes: ReadonlyMap<string, Change>, warn: Warn): Change {
   const checkFields = checkingFields(changes.keys(), warn)
-  const assemble = assembling((schema) => ({ ...basicsOf(schema), isOptional: schema.isOptional }))
+  const assemble = makeAssembler((schema) => ({
+    ...basicsOf(schema),
+    isOptional: schema.isOptional,
+  }))
   return (data, record) => {
     if (data.schema === null && data.value === null) return data
     const members = membersOf(data, config).map(([name, field]): Member => {

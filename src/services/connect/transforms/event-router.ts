@@ -17,7 +17,7 @@ import { withoutColumns } from './columns-header.ts'
 import { EVENT_ROUTER_KEYS, PLACEMENT_KEY } from './definitions.ts'
 import { columnOf, operationOf, warnOfOther } from './envelope.ts'
 import { JsonExpansion } from './expanded-json.ts'
-import { matching, renaming } from './renaming.ts'
+import { makeMatcher, makeRenamer } from './renaming.ts'
 import { type Member, objectOf, structOf, type Warn } from './structs.ts'
 
 const MAX_ENVELOPES = 1_000
@@ -27,8 +27,8 @@ const UNMATCHED =
 const UPDATED = 'a row of the outbox table was updated, and only inserted rows are events'
 
 export function eventRouter(config: Config, warn: Warn, logger: Logger): Transform {
-  const rename = renaming(config, EVENT_ROUTER_KEYS)
-  const matches = matching(config, 'route.topic.regex')
+  const rename = makeRenamer(config, EVENT_ROUTER_KEYS)
+  const matches = makeMatcher(config, 'route.topic.regex')
   const placements = listIn(config[PLACEMENT_KEY]).map((entry) => {
     const [column = '', place = '', name = column] = entry.split(':')
     return { column, place: place.toLowerCase(), name }

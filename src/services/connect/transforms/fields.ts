@@ -9,17 +9,17 @@ import { listIn } from '../plugins/values.ts'
 import { followingColumns, withoutColumns } from './columns-header.ts'
 import { fieldReader } from './field-path.ts'
 import {
-  assembling,
   type Change,
-  changing,
   checkingFields,
   type Member,
+  makeAssembler,
+  makeTransform,
   membersOf,
+  noAnnotations,
   notNull,
   type Part,
   TEXT,
   unlessNull,
-  unnamed,
   type Warn,
 } from './structs.ts'
 
@@ -44,7 +44,7 @@ export function insertField(config: Config, part: Part, warn: Warn): Transform {
     const isOptional = !given.endsWith('!')
     return { name: given.replace(/[!?]$/, ''), schema: { ...schema, isOptional }, read }
   })
-  const assemble = assembling()
+  const assemble = makeAssembler()
   const insert: Change = (data, record) => {
     const own = membersOf(data, config)
     const added = insertions.map(
@@ -54,7 +54,7 @@ export function insertField(config: Config, part: Part, warn: Warn): Transform {
     // In JSON without a schema, an inserted field replaces an existing one of the same name.
     return assemble(data, [...new Map([...own, ...added.filter(([, it]) => it.value !== null)])])
   }
-  return unlessNull(part, changing(part, insert))
+  return unlessNull(part, makeTransform(part, insert))
 }
 
 function offsetOf({ origin }: ConnectRecord): number {
@@ -78,7 +78,7 @@ export function replaceField(config: Config, part: Part, warn: Warn): Transform 
       ? undefined
       : (renames.get(name) ?? name)
   const checkFields = checkingFields([...included, ...excluded, ...renames.keys()], warn)
-  const [assemble, headersOf] = [assembling(), followingColumns({ rename })]
+  const [assemble, headersOf] = [makeAssembler(), followingColumns({ rename })]
   return unlessNull(part, (record) => {
     const members: Member[] = []
     for (const [name, data] of membersOf(record[part], config)) {
@@ -98,20 +98,20 @@ export function pairIn(entry: string): [string, string] {
 
 export function extractField(config: Config, part: Part, warn: Warn): Transform {
   const read = fieldReader(config['field'] ?? '', config, warn)
-  if (part === 'key' || config['field'] === 'after') return changing(part, read)
+  if (part === 'key' || config['field'] === 'after') return makeTransform(part, read)
   return (record) => ({ ...record, value: read(record.value), headers: withoutColumns(record) })
 }
 
 export function hoistField({ field = '' }: Config, part: Part): Transform {
-  const assemble = assembling(unnamed)
-  return changing(part, (data) => assemble(data, [[field, data]]))
+  const assemble = makeAssembler(noAnnotations)
+  return makeTransform(part, (data) => assemble(data, [[field, data]]))
 }
 
 export function valueToKey(config: Config, warn: Warn): Transform {
   const names = [...new Set(listIn(config['fields']))]
   const fields = names.map((name) => ({ name, read: fieldReader(name, config, warn) }))
-  const assemble = assembling(unnamed)
-  return changing('key', (_, { value }) =>
+  const assemble = makeAssembler(noAnnotations)
+  return makeTransform('key', (_, { value }) =>
     assemble(
       notNull(value),
       fields.map(({ name, read }) => [name, read(value)]),
@@ -121,12 +121,12 @@ export function valueToKey(config: Config, warn: Warn): Transform {
 
 export function setSchemaMetadata(config: Config, part: Part): Transform {
   const { 'schema.name': name, 'schema.version': version } = config
-  const assemble = assembling((schema) => ({
+  const assemble = makeAssembler((schema) => ({
     ...schema,
     name: name ?? schema.name,
     version: version === undefined ? schema.version : Number(version),
   }))
-  return changing(part, (data) => {
+  return makeTransform(part, (data) => {
     if (data.schema === null && data.value === null) return data
     if (data.schema === null) throw new DataError(`SetSchemaMetadata needs a ${part} with a schema`)
     const named = assemble(data, membersOf(data, config))

@@ -7,7 +7,7 @@ import type {
   WithoutEffect,
 } from '../plugins/definition.ts'
 import { choice, flag, textKey as key, optional, required } from '../plugins/key.ts'
-import { listIn, shortened } from '../plugins/values.ts'
+import { listIn, shortenText } from '../plugins/values.ts'
 import { dateFormatOf } from './date-format.ts'
 import { pathOf } from './field-path.ts'
 import { checkRenaming, type RenamingKeys } from './renaming.ts'
@@ -253,5 +253,5 @@ function isCastSpec(text: string): boolean {
 export function checkList(config: Config, name: string, pattern: RegExp, form: string): Problem[] {
   const wrong = listIn(config[name]).find((entry) => !pattern.test(entry))
   if (wrong === undefined) return []
-  return [{ key: name, message: `Expected ${form}, not ${JSON.stringify(shortened(wrong))}.` }]
+  return [{ key: name, message: `Expected ${form}, not ${JSON.stringify(shortenText(wrong))}.` }]
 }

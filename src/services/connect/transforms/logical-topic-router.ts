@@ -3,14 +3,14 @@ import { NO_DATA, type Schema } from '../data/schema.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
 import { KEY_FIELD_KEYS, LOGICAL_TOPIC_KEYS } from './definitions.ts'
-import { matching, remembering, renaming } from './renaming.ts'
-import { assembling, basicsOf, type Member, membersOf, perSchema, TEXT } from './structs.ts'
+import { makeMatcher, makeRenamer, memoizeByName } from './renaming.ts'
+import { basicsOf, type Member, makeAssembler, membersOf, perSchema, TEXT } from './structs.ts'
 
 export function logicalTopicRouter(config: Config): Transform {
-  const matches = matching(config, 'topic.regex')
-  const rename = renaming(config, LOGICAL_TOPIC_KEYS)
-  const tableOf = config['key.field.regex'] ? renaming(config, KEY_FIELD_KEYS) : String
-  const routeOf = remembering((from): Transform => {
+  const matches = makeMatcher(config, 'topic.regex')
+  const rename = makeRenamer(config, LOGICAL_TOPIC_KEYS)
+  const tableOf = config['key.field.regex'] ? makeRenamer(config, KEY_FIELD_KEYS) : String
+  const routeOf = memoizeByName((from): Transform => {
     const topic = matches(from) ? rename(from) : ''
     if (topic === '') return (record) => record
     const prefix =
@@ -19,7 +19,7 @@ export function logicalTopicRouter(config: Config): Transform {
         : topic
     const table: Member = [config['key.field.name'] ?? '', { schema: TEXT, value: tableOf(from) }]
     const added = config['key.enforce.uniqueness'] === 'false' ? [] : [table]
-    const assemble = assembling((schema) => ({
+    const assemble = makeAssembler((schema) => ({
       ...basicsOf(schema),
       isOptional: schema.isOptional,
       name: `${prefix}.Key`,

@@ -4,7 +4,7 @@ import { ConnectError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import { simpleName } from '../plugins/names.ts'
 import type { Transform } from '../plugins/task.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 import { cast } from './cast.ts'
 import { eventRouter } from './event-router.ts'
 import { extractNewRecordState } from './extract-new-record-state.ts'
@@ -21,7 +21,7 @@ import { dropHeaders, headerFrom, insertHeader } from './headers.ts'
 import { REGEX_ROUTER_KEYS } from './kafka-definitions.ts'
 import { logicalTopicRouter } from './logical-topic-router.ts'
 import { maskField } from './mask-field.ts'
-import { matching, renaming } from './renaming.ts'
+import { makeMatcher, makeRenamer } from './renaming.ts'
 import type { Part, Warn } from './structs.ts'
 import { timestampConverter, timestampRouter } from './timestamps.ts'
 
@@ -43,7 +43,7 @@ const TRANSFORMS: Readonly<Record<string, Open>> = {
   InsertHeader: insertHeader,
   MaskField: maskField,
   RegexRouter(config) {
-    const rename = renaming(config, REGEX_ROUTER_KEYS)
+    const rename = makeRenamer(config, REGEX_ROUTER_KEYS)
     return (record) => ({ ...record, topic: rename(record.topic) })
   },
   ReplaceField: replaceField,
@@ -69,7 +69,7 @@ export function openTransform(
   let topic = ''
   const warn: Warn = (text) => {
     if (warned.size === warned.add(text).size) return
-    logger.warn({}, `${simpleName(className)}, first in the topic ${shortened(topic)}: ${text}`)
+    logger.warn({}, `${simpleName(className)}, first in the topic ${shortenText(topic)}: ${text}`)
   }
   const apply = TRANSFORMS[name]?.(config, part === 'Key' ? 'key' : 'value', warn, logger)
   if (apply === undefined) throw new ConnectError(`there is no transform ${className}`)
@@ -91,7 +91,7 @@ function openPredicate({ className, config }: Predicate): (record: ConnectRecord
     case 'RecordIsTombstone':
       return ({ value }) => value.value === null
     case 'TopicNameMatches': {
-      const matches = matching(config, 'pattern')
+      const matches = makeMatcher(config, 'pattern')
       return ({ topic }) => matches(topic)
     }
     default:

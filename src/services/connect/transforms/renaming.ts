@@ -24,7 +24,7 @@ class InvalidRenaming extends ConnectError {
 
 export function checkRenaming(config: Config, keys: RenamingKeys): Problem[] {
   try {
-    renaming(config, keys)
+    makeRenamer(config, keys)
     return []
   } catch (error) {
     if (error instanceof InvalidRenaming) return [{ key: error.key, message: error.message }]
@@ -33,7 +33,7 @@ export function checkRenaming(config: Config, keys: RenamingKeys): Problem[] {
 }
 
 /** Returns a function that renames what the pattern matches whole, and keeps other names. */
-export function renaming(config: Config, keys: RenamingKeys): (name: string) => string {
+export function makeRenamer(config: Config, keys: RenamingKeys): (name: string) => string {
   const [regexKey, replacementKey] = keys
   const pattern = compiled(regexKey, config[regexKey] ?? '')
   const named: Readonly<Record<string, number>> = pattern.namedGroups()
@@ -53,7 +53,7 @@ export function renaming(config: Config, keys: RenamingKeys): (name: string) => 
       return [Number(digits.slice(0, length)), digits.slice(length)]
     },
   )
-  return remembering((name) => {
+  return memoizeByName((name) => {
     const match = pattern.matcher(name)
     // Java replaces the first match, which may be shorter than the whole one.
     if (!pattern.matches(name) || !match.find()) return name
@@ -63,13 +63,13 @@ export function renaming(config: Config, keys: RenamingKeys): (name: string) => 
 }
 
 /** Returns a function that tests whether the pattern in this key matches a whole name. */
-export function matching(config: Config, key: string): (name: string) => boolean {
+export function makeMatcher(config: Config, key: string): (name: string) => boolean {
   const pattern = compiled(key, config[key] ?? '')
-  return remembering((name) => pattern.matches(name))
+  return memoizeByName((name) => pattern.matches(name))
 }
 
 /** Caches the results of a function for recent topic names. */
-export function remembering<Result>(derive: (name: string) => Result): (name: string) => Result {
+export function memoizeByName<Result>(derive: (name: string) => Result): (name: string) => Result {
   const known = new Map<string, Result>()
   return (name) => {
     if (name.length > MAX_KEPT_LENGTH) return derive(name)

@@ -10,7 +10,7 @@ import { itemsOf } from '../data/values.ts'
 import { DataError } from '../errors.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Transform } from '../plugins/task.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 
 export type Part = 'key' | 'value'
 export type Member = readonly [name: string, data: Data]
@@ -21,7 +21,7 @@ type Annotations = Omit<StructSchema, 'type' | 'fields'>
 
 export const TEXT: Schema = { type: 'string', isOptional: false }
 
-export function changing(part: Part, change: Change): Transform {
+export function makeTransform(part: Part, change: Change): Transform {
   return (record) => ({ ...record, [part]: change(record[part], record) })
 }
 
@@ -72,7 +72,7 @@ export function checkingFields(names: Iterable<string>, warn: Warn): (data: Data
 }
 
 export function noField(name: string): string {
-  return `there is no field ${JSON.stringify(shortened(name))}. If only some topics have it, give the transform the predicate TopicNameMatches`
+  return `there is no field ${JSON.stringify(shortenText(name))}. If only some topics have it, give the transform the predicate TopicNameMatches`
 }
 
 export function notNull(data: Data): Data {
@@ -93,13 +93,13 @@ export function basicsOf({ name, version, doc, parameters }: Schema): Annotation
   return { isOptional: false, name, version, doc, parameters }
 }
 
-export const unnamed = (): Annotations => ({ isOptional: false })
+export const noAnnotations = (): Annotations => ({ isOptional: false })
 
 /**
  * Returns a function that builds a struct from members, or a JSON object if `from` has no schema.
  * The names and schemas of the members must depend only on the schema of `from`.
  */
-export function assembling(annotationsOf: (from: Schema) => Annotations = basicsOf) {
+export function makeAssembler(annotationsOf: (from: Schema) => Annotations = basicsOf) {
   const schemas = new WeakMap<Schema, Schema>()
   return ({ schema: from }: Data, members: readonly Member[]): Data => {
     if (from === null) return objectOf(members)
@@ -137,5 +137,5 @@ function refuseRepeats(names: readonly string[]): void {
   const seen = new Set<string>()
   const name = names.find((each) => seen.size === seen.add(each).size)
   if (name === undefined) return
-  throw new DataError(`two fields would have the name ${JSON.stringify(shortened(name))}`)
+  throw new DataError(`two fields would have the name ${JSON.stringify(shortenText(name))}`)
 }

@@ -1,7 +1,7 @@
 import { didYouMean } from '../../../base/nearest.ts'
 import type { PluginDefinition } from '../plugins/definition.ts'
 import { simpleName } from '../plugins/names.ts'
-import { shortened } from '../plugins/values.ts'
+import { shortenText } from '../plugins/values.ts'
 
 const APICURIO =
   "Ottla does not have Apicurio's converters. Use io.confluent.connect.avro.AvroConverter, with Apicurio's API for Confluent's clients as its schema.registry.url: http://HOST:8080/apis/ccompat/v7. Other clients of the topic must use Confluent's wire format too."
@@ -25,7 +25,7 @@ export function whatThereIs(definitions: readonly PluginDefinition[], name: stri
   const isOfParts = findPlugin(definitions, `${name}$Value`) !== undefined
   if (isOfParts)
     return 'Add $Key or $Value to it. A shell removes them unless they are in single quotes.'
-  const hint = didYouMean(shortened(name), definitions.flatMap(namesOf), '.')
+  const hint = didYouMean(shortenText(name), definitions.flatMap(namesOf), '.')
   const all = definitions.map(({ className, type }) =>
     type === 'transformation' ? simpleName(className) : className,
   )
@@ -34,8 +34,8 @@ export function whatThereIs(definitions: readonly PluginDefinition[], name: stri
 
 /** Returns the error for an unknown class. Clients recognize Connect's first words in it. */
 export function unknownConnector(definitions: readonly PluginDefinition[], name: string): string {
-  const what = `Failed to find any class that implements Connector and which name matches ${shortened(name)}`
-  const webhooks = [/http/i, /sink/i].every((word) => word.test(shortened(name)))
+  const what = `Failed to find any class that implements Connector and which name matches ${shortenText(name)}`
+  const webhooks = [/http/i, /sink/i].every((word) => word.test(shortenText(name)))
     ? ' To send records to a URL, use a webhook: ottla subscription create --help'
     : ''
   return `${what}: ${whatThereIs(definitions, name)}${webhooks}`

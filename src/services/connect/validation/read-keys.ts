@@ -9,7 +9,7 @@ import type {
   Unsupported,
 } from '../plugins/definition.ts'
 import { simpleName } from '../plugins/names.ts'
-import { hasPlaceholder, matchesWildcard, readValue, shortened } from '../plugins/values.ts'
+import { hasPlaceholder, matchesWildcard, readValue, shortenText } from '../plugins/values.ts'
 import type { KeySet } from './common-keys.ts'
 
 /** The keys of one plugin in the config of a connector. */
@@ -103,7 +103,7 @@ export function readKeys(section: Section): ParsedKeys {
 
 /** Returns the problem of an invalid value, worded as in Kafka. */
 export function invalid(key: string, value: string, reason: string): Problem {
-  const shown = shortened(withoutPasswords(value))
+  const shown = shortenText(withoutPasswords(value))
   return { key, message: `Invalid value ${shown} for configuration ${key}: ${reason}` }
 }
 
@@ -116,7 +116,7 @@ function refusalOf(
 ): string | undefined {
   // JSON has no comments, so people write them as keys.
   if (definition === undefined || name.startsWith('_comment')) return undefined
-  const full = shortened(prefix + name)
+  const full = shortenText(prefix + name)
   for (const { ignored = [], unsupported = {} } of [definition, common]) {
     if (ignored.some((pattern) => matchesWildcard(pattern, name))) return undefined
     const rule = ruleFor(name, unsupported)

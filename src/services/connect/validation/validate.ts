@@ -8,7 +8,7 @@ import type {
   PluginDefinition,
   Problem,
 } from '../plugins/definition.ts'
-import { hasPlaceholder, listIn, placeholdersIn, shortened } from '../plugins/values.ts'
+import { hasPlaceholder, listIn, placeholdersIn, shortenText } from '../plugins/values.ts'
 import { COMMON_KEYS, type KeySet, OF_CONVERTERS, OF_TRANSFORMS } from './common-keys.ts'
 import { commonProblems, commonSettings } from './common-rules.ts'
 import { findPlugin, unknownConnector, whatThereIs } from './find-plugin.ts'
@@ -231,7 +231,7 @@ function asShown(
     const value = resolved[name]?.trim()
     if (!value) continue
     const hidden = pieces.flatMap((piece, index) =>
-      index % 2 === 0 ? replacingWords(piece, value, shortened(written)) : piece,
+      index % 2 === 0 ? replacingWords(piece, value, shortenText(written)) : piece,
     )
     // The message may quote just a part of the secret, so it is replaced as a whole.
     if (name === key && hidden.length === pieces.length && !whole.includes(' supported')) {

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useState } from 'preact/hooks'
 import { Problem } from './loading.ts'
-import { ask, changed } from './place.ts'
+import { ask, changeQuery } from './place.ts'
 
 export type State<Value = string> = readonly [Value, (value: Value) => void]
 
@@ -171,14 +171,14 @@ export function Finder({
       aria-label={label}
       value={query.get('search') ?? ''}
       onInput={({ currentTarget }) =>
-        ask(changed(query, { search: currentTarget.value }), 'replaceState')
+        ask(changeQuery(query, { search: currentTarget.value }), 'replaceState')
       }
     />
   )
 }
 
 /** Returns a function that tests a text against what was typed into the `Finder`. */
-export function finding(query: URLSearchParams): (text: string) => boolean {
+export function makeTextFilter(query: URLSearchParams): (text: string) => boolean {
   const wanted = (query.get('search') ?? '').trim().toLowerCase()
   return (text) => text.toLowerCase().includes(wanted)
 }

@@ -37,7 +37,7 @@ export function placeOf(...parts: readonly (string | number)[]): string {
 }
 
 /** Returns a copy with other values. An empty text removes a parameter. */
-export function changed(
+export function changeQuery(
   query: URLSearchParams,
   changes: Readonly<Record<string, string>>,
 ): URLSearchParams {

@@ -7,7 +7,7 @@ import {
   isExactObject,
   isList,
   JsonNumber,
-  sorted,
+  sortKeys,
 } from '../../../base/json/exact-json.ts'
 import { MAX_NESTED } from '../../../base/json/json.ts'
 import { DefaultCheck } from './avro-defaults.ts'
@@ -303,7 +303,7 @@ const meanings = new WeakMap<NamedType, string>()
 
 /** What two definitions of a name must agree in. As in Java, docs and aliases may differ. */
 function meaningOf(type: NamedType): string {
-  return getOrMake(meanings, type, () => exactText(sorted([propertiesIn(type), contentOf(type)])))
+  return getOrMake(meanings, type, () => exactText(sortKeys([propertiesIn(type), contentOf(type)])))
 }
 
 function contentOf(type: NamedType): ExactJson {

@@ -2,7 +2,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, JsonNumber } from '../../../base/json/exact-json.ts'
 import { type DecimalType, decimalTypeOf, logicalTypeOf, timeTypeOf } from './avro-logical-types.ts'
 import { type AvroEnum, type AvroType, fullName } from './avro-types.ts'
-import { magnitude, parseDecimal, scaled, wholeOf } from './decimal.ts'
+import { magnitude, parseDecimal, scaleDecimal, wholeOf } from './decimal.ts'
 
 /**
  * How JSON is read for an Avro type. `complete`: only as `avroToJson` writes it. `exact`: fields
@@ -133,7 +133,7 @@ function unscaled(
   const decimal = parseDecimal(text ?? '')
   if (decimal === undefined || decimal.exponent < -scale) return wanted
   if (decimal.digits !== 0n && magnitude(decimal) + scale > precision) return wanted
-  const value = scaled(decimal, scale)
+  const value = scaleDecimal(decimal, scale)
   const needed = ((value < 0n ? ~value : value).toString(2).length >> 3) + 1
   const length = sizeBytes ?? needed
   if (length < needed || length > MAX_PADDED_BYTES) return `a decimal of ${length} bytes`

@@ -4,7 +4,7 @@ import {
   exactText,
   isExactObject,
   JsonNumber,
-  sorted,
+  sortKeys,
 } from '../../../base/json/exact-json.ts'
 import {
   type AvroField,
@@ -105,7 +105,7 @@ class Writer {
   }
 
   #value(json: ExactJson): ExactJson {
-    return this.#isNormalizing ? sorted(json) : json
+    return this.#isNormalizing ? sortKeys(json) : json
   }
 
   #aliases({ aliases }: Pick<AvroField, 'aliases'>): readonly string[] {
@@ -117,7 +117,7 @@ class Writer {
     const given = Object.fromEntries(properties)
     if (!this.#isNormalizing) return given
     const first = LOGICAL_ATTRIBUTES.filter((key) => key in given).map((key) => [key, null])
-    const ordered = sorted(given)
+    const ordered = sortKeys(given)
     return { ...Object.fromEntries(first), ...(isExactObject(ordered) ? ordered : {}) }
   }
 }

@@ -40,7 +40,7 @@ export function decimalText({ digits, exponent }: Decimal): string {
 
 /** Formats a decimal for a message, without an exponent where that is short. */
 export function shortText(decimal: Decimal): string {
-  if (isInteger(decimal) && decimal.exponent <= 20) return String(scaled(decimal, 0))
+  if (isInteger(decimal) && decimal.exponent <= 20) return String(scaleDecimal(decimal, 0))
   const usual = String(Number(decimalText(decimal)))
   const again = parseDecimal(usual)
   return again && compareDecimals(again, decimal) === 0 ? usual : decimalText(decimal)
@@ -58,7 +58,7 @@ export function isInteger({ exponent }: Decimal): boolean {
 /** Converts a decimal to a bigint. Undefined unless it is an integer of at most `maxDigits`. */
 export function wholeOf(decimal: Decimal | undefined, maxDigits: number): bigint | undefined {
   const isWhole = decimal && isInteger(decimal) && magnitude(decimal) <= maxDigits
-  return isWhole ? scaled(decimal, 0) : undefined
+  return isWhole ? scaleDecimal(decimal, 0) : undefined
 }
 
 export function compareDecimals(left: Decimal, right: Decimal): number {
@@ -67,7 +67,7 @@ export function compareDecimals(left: Decimal, right: Decimal): number {
   const longer = magnitude(left) - magnitude(right)
   if (longer !== 0) return sign * longer
   const exponent = Math.min(left.exponent, right.exponent)
-  return signOf(scaled(left, -exponent) - scaled(right, -exponent))
+  return signOf(scaleDecimal(left, -exponent) - scaleDecimal(right, -exponent))
 }
 
 export function isMultiple(value: Decimal, divisor: Decimal): boolean {
@@ -77,7 +77,7 @@ export function isMultiple(value: Decimal, divisor: Decimal): boolean {
 }
 
 /** The number times 10^`scale`, rounded towards zero. The caller limits the exponent. */
-export function scaled({ digits, exponent }: Decimal, scale: number): bigint {
+export function scaleDecimal({ digits, exponent }: Decimal, scale: number): bigint {
   const zeros = exponent + scale
   return zeros >= 0 ? digits * 10n ** BigInt(zeros) : digits / 10n ** BigInt(-zeros)
 }

@@ -1,6 +1,6 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { ExactJson } from '../../../base/json/exact-json.ts'
-import { type Constraint, flattened, type Schema } from './json-schema-constraints.ts'
+import { type Constraint, flattenConstraints, type Schema } from './json-schema-constraints.ts'
 import type { Steps } from './json-schema-steps.ts'
 
 /** The name of a property whose value tells alternatives apart, or null for the value itself. */
@@ -50,12 +50,12 @@ export function listedValues(
   steps: Steps,
 ): ReadonlyMap<Discriminator, ReadonlyMap<string, ExactJson>> {
   const listed = new Map<Discriminator, ReadonlyMap<string, ExactJson>>()
-  for (const each of flattened(constraints, steps)) {
+  for (const each of flattenConstraints(constraints, steps)) {
     if (each.kind === 'enum') listed.set(null, each.values)
     if (each.kind !== 'properties') continue
     steps.take(each.named.size)
     for (const [name, schema] of each.named) {
-      for (const inner of flattened(schema.constraints, steps))
+      for (const inner of flattenConstraints(schema.constraints, steps))
         if (inner.kind === 'enum') listed.set(name, inner.values)
     }
   }

@@ -2,7 +2,7 @@ import { type ExactJson, excerpt } from '../../../base/json/exact-json.ts'
 import { decimalOf, isMultiple, shortText } from './decimal.ts'
 import {
   type Constraint,
-  flattened,
+  flattenConstraints,
   NUMBERS,
   type Of,
   type Schema,
@@ -55,13 +55,13 @@ class Comparison {
   }
 
   problems(reader: Schema, writer: Values): Problems {
-    return collected(flattened(reader.constraints, this.#sets.steps), (each) =>
+    return collected(flattenConstraints(reader.constraints, this.#sets.steps), (each) =>
       this.#check(each, writer),
     )
   }
 
   #accepts(reader: Schema, writer: Values): boolean {
-    return flattened(reader.constraints, this.#sets.steps).every(
+    return flattenConstraints(reader.constraints, this.#sets.steps).every(
       (each) => this.#check(each, writer).length === 0,
     )
   }

@@ -86,7 +86,7 @@ export type Of<Kind extends Constraint['kind']> = Extract<Constraint, { readonly
 export const ANYTHING: Schema = { constraints: [] }
 
 /** Builds a constraint that follows from others, and stands in no document. */
-export function derived<Given extends Demand>(demand: Given, about: number = ALL_TYPES) {
+export function deriveConstraint<Given extends Demand>(demand: Given, about: number = ALL_TYPES) {
   return { ...demand, about, at: '#', keyword: demand.kind }
 }
 
@@ -141,7 +141,10 @@ export function schemasIn(constraint: Constraint): readonly Schema[] {
 }
 
 /** The constraints with those of `allOf` and `$ref` in their place, each once. */
-export function flattened(constraints: readonly Constraint[], steps: Steps): readonly Constraint[] {
+export function flattenConstraints(
+  constraints: readonly Constraint[],
+  steps: Steps,
+): readonly Constraint[] {
   const all = new Set(constraints)
   for (const each of all) {
     steps.take(1)

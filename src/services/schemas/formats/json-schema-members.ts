@@ -2,7 +2,7 @@ import { compareDecimals, decimalOf } from './decimal.ts'
 import { type Of, type Schema, TYPE } from './json-schema-constraints.ts'
 import { pointer } from './json-schema-document.ts'
 import { areDisjoint } from './json-schema-patterns.ts'
-import { applying, isFalse, type ValueSets, type Values } from './json-schema-values.ts'
+import { isFalse, schemasForProperty, type ValueSets, type Values } from './json-schema-values.ts'
 
 /** A reader's schema for properties or items, and the writer's schemas that apply to them. */
 export interface MemberCheck {
@@ -68,7 +68,7 @@ function* namedChecks(
   sets: ValueSets,
 ): Generator<MemberCheck> {
   const written = writer.schemasOf(name)
-  const { certain, possible } = applying(reader, name, sets)
+  const { certain, possible } = schemasForProperty(reader, name, sets)
   const place = pointer(`${reader.at}/properties`, name)
   const isAdded =
     written.length === 0 &&

@@ -1,7 +1,7 @@
 import {
   ANYTHING,
   type Constraint,
-  flattened,
+  flattenConstraints,
   type Of,
   type Schema,
   schemasIn,
@@ -14,7 +14,9 @@ const CONDITIONAL = ['anyOf', 'oneOf', 'if', 'dependency', 'contains', 'unknown'
 
 /** Returns the sibling constraints on whose outcome it depends which members are evaluated. */
 export function conditionsOf({ owner }: Of<'unevaluated'>, steps: Steps): readonly Constraint[] {
-  return flattened(owner.constraints, steps).filter(({ kind }) => CONDITIONAL.includes(kind))
+  return flattenConstraints(owner.constraints, steps).filter(({ kind }) =>
+    CONDITIONAL.includes(kind),
+  )
 }
 
 /**

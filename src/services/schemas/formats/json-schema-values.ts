@@ -1,13 +1,13 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { ExactJson } from '../../../base/json/exact-json.ts'
-import { compareDecimals, decimalOf, isInteger, magnitude, scaled, ZERO } from './decimal.ts'
+import { compareDecimals, decimalOf, isInteger, magnitude, scaleDecimal, ZERO } from './decimal.ts'
 import { Alternatives, type Discriminator, listedValues } from './json-schema-alternatives.ts'
 import {
   ALL_TYPES,
   type Bound,
   type Constraint,
-  derived,
-  flattened,
+  deriveConstraint,
+  flattenConstraints,
   NUMBERS,
   type Of,
   type Schema,
@@ -59,7 +59,7 @@ export class ValueSets {
    * cases.
    */
   meeting(constraints: readonly Constraint[], settled: readonly Constraint[]): Values {
-    const all = flattened(constraints, this.steps)
+    const all = flattenConstraints(constraints, this.steps)
     const key = [all, settled]
       .map((list) =>
         list
@@ -79,19 +79,21 @@ export class ValueSets {
   }
 
   typed(types: number): Constraint {
-    return getOrMake(this.#derived, `type ${types}`, () => derived({ kind: 'type', types }))
+    return getOrMake(this.#derived, `type ${types}`, () =>
+      deriveConstraint({ kind: 'type', types }),
+    )
   }
 
   having(name: string): Constraint {
     return getOrMake(this.#derived, `required ${name}`, () =>
-      derived({ kind: 'required', names: [name], withDefault: new Set() }, TYPE.object),
+      deriveConstraint({ kind: 'required', names: [name], withDefault: new Set() }, TYPE.object),
     )
   }
 
   /** Returns a constraint that excludes all `schemas` of `source`, but the one at `except`. */
   noneOf(source: Constraint, schemas: readonly Schema[], except = -1): Constraint {
     return getOrMake(this.#derived, `not ${this.idOf(source)} ${except}`, () =>
-      derived({ kind: 'not', schemas, except }),
+      deriveConstraint({ kind: 'not', schemas, except }),
     )
   }
 }
@@ -189,7 +191,7 @@ export class Values {
   /** The schemas that certainly apply to a property. */
   schemasOf(name: string): readonly Schema[] {
     return this.all('properties').flatMap((each) => {
-      const { certain, possible } = applying(each, name, this.#sets)
+      const { certain, possible } = schemasForProperty(each, name, this.#sets)
       const isAdditional = certain.length === 0 && possible.length === 0
       return isAdditional && each.additional ? [each.additional] : certain
     })
@@ -292,7 +294,11 @@ export class Values {
  * Returns the schemas that apply to a property by its name or by a pattern. Those in `possible`
  * have patterns that RE2 cannot run.
  */
-export function applying({ named, patterns }: Of<'properties'>, name: string, sets: ValueSets) {
+export function schemasForProperty(
+  { named, patterns }: Of<'properties'>,
+  name: string,
+  sets: ValueSets,
+) {
   const own = named.get(name)
   const certain = own ? [own] : []
   const possible: (readonly [pattern: string, schema: Schema])[] = []
@@ -325,5 +331,8 @@ function rounded(bound: Bound, isUpper: boolean): Bound {
   if (Math.abs(magnitude(limit)) > MAX_ROUNDED_DIGITS) return bound
   const isOutside = isInteger(limit) ? isExclusive : limit.digits < 0n === isUpper
   const inwards = isUpper ? -1n : 1n
-  return { limit: decimalOf(scaled(limit, 0) + (isOutside ? inwards : 0n)), isExclusive: false }
+  return {
+    limit: decimalOf(scaleDecimal(limit, 0) + (isOutside ? inwards : 0n)),
+    isExclusive: false,
+  }
 }

@@ -3,7 +3,7 @@ import {
   exactText,
   isExactObject,
   parseExactJson,
-  sorted,
+  sortKeys,
 } from '../../../base/json/exact-json.ts'
 import { withoutLayout } from '../../../base/json/json.ts'
 import {
@@ -63,7 +63,7 @@ class JsonSchema implements ParsedSchema {
   }
 
   get normalized(): string {
-    return exactText(sorted(this.#json))
+    return exactText(sortKeys(this.#json))
   }
 
   get missing(): string | undefined {

@@ -10,7 +10,7 @@ import {
   mapOf,
   messagesIn,
   type ProtoFile,
-  quoted,
+  quoteForError,
   SCALARS,
   wordOf,
 } from './proto-file.ts'
@@ -42,21 +42,21 @@ class Checks {
     const file = this.#file
     const part = file.packageName.split('.').find((each) => !isName(each))
     if (file.packageName !== '' && part !== undefined) {
-      const cause = `has the invalid part ${quoted(part)}: ${NAME_RULE}`
-      this.#refuse(file, `the package ${quoted(file.packageName)} ${cause}`)
+      const cause = `has the invalid part ${quoteForError(part)}: ${NAME_RULE}`
+      this.#refuse(file, `the package ${quoteForError(file.packageName)} ${cause}`)
     }
     this.#container(file, 'the file', file.services)
     for (const message of messagesIn(file)) {
-      const where = quoted(message.fullName)
+      const where = quoteForError(message.fullName)
       this.#container(message, where, message.fields)
       for (const oneof of message.oneofs) this.#names([oneof], where)
       this.#numbers(message, message.fields)
       for (const field of message.fields) this.#field(field, where)
     }
     for (const { name, methods } of file.services) {
-      this.#names(methods, quoted(name))
+      this.#names(methods, quoteForError(name))
       for (const method of methods) {
-        const what = `the method ${quoted(method.name)} of ${quoted(name)}`
+        const what = `the method ${quoteForError(method.name)} of ${quoteForError(name)}`
         for (const { type, typeName } of [method.input, method.output]) {
           if (type?.kind !== 'message') this.#unknown(method, `${what} has the message`, typeName)
         }
@@ -69,7 +69,7 @@ class Checks {
     this.#names([...members, ...extensions, ...messages, ...enums], where)
     for (const field of extensions) this.#field(field, where)
     for (const type of enums) {
-      this.#names(type.values, quoted(type.fullName))
+      this.#names(type.values, quoteForError(type.fullName))
       if (wordOf(type.options, 'allow_alias') !== 'true') this.#numbers(type, type.values)
     }
   }
@@ -79,8 +79,9 @@ class Checks {
     for (const element of elements) {
       const { name } = element
       if (!isName(name))
-        this.#refuse(element, `${where} has the invalid name ${quoted(name)}: ${NAME_RULE}`)
-      if (seen.has(name)) this.#refuse(element, `${where} has the name ${quoted(name)} twice`)
+        this.#refuse(element, `${where} has the invalid name ${quoteForError(name)}: ${NAME_RULE}`)
+      if (seen.has(name))
+        this.#refuse(element, `${where} has the name ${quoteForError(name)} twice`)
       seen.add(name)
     }
   }
@@ -91,8 +92,8 @@ class Checks {
       const { name, number } = member
       const other = names.get(number)
       if (other !== undefined) {
-        const cause = `has the number ${number}, like ${quoted(other)}`
-        this.#refuse(member, `${quoted(name)} of ${quoted(type.fullName)} ${cause}`)
+        const cause = `has the number ${number}, like ${quoteForError(other)}`
+        this.#refuse(member, `${quoteForError(name)} of ${quoteForError(type.fullName)} ${cause}`)
       }
       names.set(number, name)
     }
@@ -100,7 +101,7 @@ class Checks {
 
   #field(field: Field, where: string): void {
     const { name, number, typeName, extendeeName } = field
-    const what = `the field ${quoted(name)} of ${where}`
+    const what = `the field ${quoteForError(name)} of ${where}`
     if (number < 1 || number > MAX_FIELD_NUMBER) {
       this.#refuse(field, `${what} has the number ${number}, not one from 1 to ${MAX_FIELD_NUMBER}`)
     }
@@ -112,15 +113,15 @@ class Checks {
     }
     const key = mapOf(field)?.key.typeName
     if (key !== undefined && (!SCALARS.has(key) || NO_KEYS.has(key))) {
-      const cause = `has keys of the type ${quoted(key)}, not integers, booleans or strings`
+      const cause = `has keys of the type ${quoteForError(key)}, not integers, booleans or strings`
       this.#refuse(field, `${what} ${cause}`)
     }
   }
 
   #unknown(element: Element, what: string, name: string): never {
     const absent = this.#file.imports.find(({ path }) => this.#symbols.file(path) === undefined)
-    const hint = absent === undefined ? '' : `; no reference is named ${quoted(absent.path)}`
-    this.#refuse(element, `${what} ${quoted(name)}, which is not defined${hint}`)
+    const hint = absent === undefined ? '' : `; no reference is named ${quoteForError(absent.path)}`
+    this.#refuse(element, `${what} ${quoteForError(name)}, which is not defined${hint}`)
   }
 
   #refuse({ at }: Element, cause: string): never {

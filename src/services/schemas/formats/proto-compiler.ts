@@ -2,7 +2,7 @@ import { InvalidSchema, type ReferencedSchema } from './format.ts'
 import { checkFile } from './proto-checks.ts'
 import { isDescriptor, parseDescriptor } from './proto-descriptor-reader.ts'
 import { applyFeatures } from './proto-features.ts'
-import { fieldsIn, messagesIn, type ProtoFile, quoted } from './proto-file.ts'
+import { fieldsIn, messagesIn, type ProtoFile, quoteForError } from './proto-file.ts'
 import { Options } from './proto-options.ts'
 import { parseProto } from './proto-parser.ts'
 import { Symbols } from './proto-symbols.ts'
@@ -55,7 +55,7 @@ function readReference({ name, schema }: ReferencedSchema): ProtoFile {
     return read(name, schema, true)
   } catch (error) {
     if (!(error instanceof InvalidSchema)) throw error
-    throw new InvalidSchema(`the reference ${quoted(name)}: ${error.message}`)
+    throw new InvalidSchema(`the reference ${quoteForError(name)}: ${error.message}`)
   }
 }
 

@@ -19,11 +19,11 @@ import {
   type Label,
   type Message,
   type ProtoFile,
-  quoted,
+  quoteForError,
   SCALARS,
   type Service,
 } from './proto-file.ts'
-import { unescaped } from './proto-literals.ts'
+import { unescapeLiteral } from './proto-literals.ts'
 
 const SCALAR_NAMES = new Map([...SCALARS].map(([name, number]) => [number, name]))
 const VISIBILITIES = [undefined, 'local', 'export'] as const
@@ -68,7 +68,8 @@ function syntaxOf({ syntax, edition }: wkt.FileDescriptorProto): string {
   if (syntax === 'proto2' || syntax === 'proto3') return syntax
   const [year] = [...EDITIONS].find(([, number]) => number === edition) ?? []
   if (syntax === 'editions' && year !== undefined) return year
-  const what = syntax === 'editions' ? `edition number ${edition}` : `syntax ${quoted(syntax)}`
+  const what =
+    syntax === 'editions' ? `edition number ${edition}` : `syntax ${quoteForError(syntax)}`
   throw new InvalidSchema(`the descriptor has the unknown ${what}`)
 }
 
@@ -125,7 +126,7 @@ function markGroups({ messages }: Container, fields: readonly Field[]): void {
     const type = unused.get(name)
     if (type === undefined || name.toLowerCase() !== field.name) {
       throw new InvalidSchema(
-        `the group ${quoted(field.name)} has no message of its name beside it`,
+        `the group ${quoteForError(field.name)} has no message of its name beside it`,
       )
     }
     unused.delete(name)
@@ -145,7 +146,9 @@ function fieldOf(
   const isInOneof = has('oneofIndex') && !proto.proto3Optional
   const oneof = isInOneof ? oneofs[proto.oneofIndex] : undefined
   if (isInOneof && oneof === undefined) {
-    throw new InvalidSchema(`the field ${quoted(proto.name)} is in a oneof that does not exist`)
+    throw new InvalidSchema(
+      `the field ${quoteForError(proto.name)} is in a oneof that does not exist`,
+    )
   }
   const typeName = (has('type') ? SCALAR_NAMES.get(proto.type) : undefined) ?? proto.typeName
   return {
@@ -169,10 +172,10 @@ function labelOf(proto: wkt.FieldDescriptorProto, syntax: string): Label | undef
 
 function defaultOf({ name, defaultValue }: wkt.FieldDescriptorProto, typeName: string): Constant {
   if (typeName === 'string') return { kind: 'string', bytes: Buffer.from(defaultValue) }
-  if (typeName === 'bytes') return { kind: 'string', bytes: unescaped(defaultValue) }
+  if (typeName === 'bytes') return { kind: 'string', bytes: unescapeLiteral(defaultValue) }
   if (/^-?[\w.][\w.+-]*$/.test(defaultValue)) return { kind: 'word', text: defaultValue }
   throw new InvalidSchema(
-    `the field ${quoted(name)} has the invalid default ${quoted(defaultValue)}`,
+    `the field ${quoteForError(name)} has the invalid default ${quoteForError(defaultValue)}`,
   )
 }
 

@@ -204,7 +204,7 @@ export function byNumber(left: { number: number }, right: { number: number }): n
   return left.number - right.number
 }
 
-export function compared(left: string, right: string): number {
+export function compareNames(left: string, right: string): number {
   return left < right ? -1 : Number(left > right)
 }
 
@@ -220,7 +220,7 @@ export function wordOf(options: readonly Option[], name: string): string | undef
 }
 
 /** Quotes a name or a value from a client for an error message, and cuts it if it is long. */
-export function quoted(text: string): string {
+export function quoteForError(text: string): string {
   return JSON.stringify(text.length > 200 ? `${text.slice(0, 200)}…` : text)
 }
 

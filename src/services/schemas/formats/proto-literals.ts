@@ -47,7 +47,7 @@ const ESCAPE =
   /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|(u[\da-fA-F]{4}(?:\\u[\da-fA-F]{4})?)|U(00(?:0[\da-fA-F]|10)[\da-fA-F]{4})|(.))/gs
 
 /** Returns the bytes of a string literal's content. An unknown escape stands for its character. */
-export function unescaped(text: string): Buffer {
+export function unescapeLiteral(text: string): Buffer {
   if (!text.includes('\\')) return Buffer.from(text)
   const asBytes = (characters: string) => Buffer.from(characters).toString('latin1')
   const bytes = asBytes(text).replace(

@@ -3,7 +3,7 @@ import { InvalidSchema } from './format.ts'
 import {
   type Constant,
   type Container,
-  compared,
+  compareNames,
   type Element,
   type Enum,
   type Field,
@@ -12,21 +12,21 @@ import {
   messagesIn,
   type Option,
   type ProtoFile,
-  quoted,
+  quoteForError,
 } from './proto-file.ts'
 import { floatOf, floatText, integerOf, shortestFloat } from './proto-literals.ts'
 import type { Scope, Symbols } from './proto-symbols.ts'
 import {
-  decoded,
-  encoded,
+  decodeMessage,
+  encodeMessage,
   enumValueOf,
+  fieldsToWrite,
   hasType,
   holds,
   membersOf,
   type Scalar,
   type Value,
   type Values,
-  written,
 } from './proto-wire.ts'
 
 /** The kinds of elements with options. Each has its options message, such as `FileOptions`. */
@@ -84,7 +84,7 @@ export class Options {
   /** The options message of an element, if it has options. */
   encoded(element: Element): Uint8Array | undefined {
     const values = this.#values.get(element)
-    return values === undefined || values.size === 0 ? undefined : encoded(values)
+    return values === undefined || values.size === 0 ? undefined : encodeMessage(values)
   }
 
   #interpretAll(elements: readonly Element[], kind: Kind, container: Container): void {
@@ -115,7 +115,7 @@ export class Options {
     if (bytes === undefined) return new Map()
     element.encodedOptions = undefined
     try {
-      return decoded(type, bytes, this.#symbols, () => {
+      return decodeMessage(type, bytes, this.#symbols, () => {
         element.encodedOptions = bytes
       })
     } catch (error) {
@@ -161,7 +161,7 @@ export class Options {
     if (held === undefined) return undefined
     return new Map([
       [urlField, [Buffer.from(url)]],
-      [valueField, [encoded(held)]],
+      [valueField, [encodeMessage(held)]],
     ])
   }
 
@@ -177,7 +177,7 @@ export class Options {
   }
 
   #optionsOf(values: Values): Option[] {
-    return written(values).flatMap(([field, list]) => {
+    return fieldsToWrite(values).flatMap(([field, list]) => {
       const { fullName, isGroup, type } = field
       if (fullName !== undefined) this.#extensions.add(field)
       const plainName = isGroup && type !== undefined ? type.name : field.name
@@ -204,7 +204,7 @@ export class Options {
   #count(name: string): void {
     this.#size += name.length + 8
     if (this.#size > MAX_WRITTEN) {
-      throw new InvalidSchema(`its options are too many or too long, at ${quoted(name)}`)
+      throw new InvalidSchema(`its options are too many or too long, at ${quoteForError(name)}`)
     }
   }
 }
@@ -254,12 +254,12 @@ function constantOf({ type, typeName }: Field, value: Scalar): Constant {
 
 /** Sorts options like Confluent's registry, ignoring the brackets around a custom one's name. */
 export function byName(left: Option, right: Option): number {
-  return compared(bare(left.name), bare(right.name))
+  return compareNames(bare(left.name), bare(right.name))
 }
 
 /** Sorts the fields in an option's value by name, including the brackets around an extension. */
 function byKey(left: Option, right: Option): number {
-  return compared(left.name, right.name)
+  return compareNames(left.name, right.name)
 }
 
 function bare(name: string): string {

@@ -15,7 +15,7 @@ import {
   type MethodType,
   type Option,
   type ProtoFile,
-  quoted,
+  quoteForError,
   type Range,
   type Service,
   wordOf,
@@ -87,7 +87,7 @@ class Parser {
     this.#syntax = textOf(tokens.string(`the ${keyword} in quotes`))
     const known = keyword === 'syntax' ? ['proto2', 'proto3'] : [...EDITIONS.keys()]
     if (!known.includes(this.#syntax) && !this.#isLenient) {
-      const cause = `the ${keyword} is ${quoted(this.#syntax)}, not ${known.join(' or ')}`
+      const cause = `the ${keyword} is ${quoteForError(this.#syntax)}, not ${known.join(' or ')}`
       throw tokens.invalid(cause, at)
     }
     tokens.expect(';')
@@ -184,7 +184,7 @@ class Parser {
     const options = this.#fieldOptions()
     const problem = this.#labelProblem(label, entryFields !== undefined, place)
     if (problem !== undefined && !this.#isLenient) {
-      throw tokens.invalid(`the field ${quoted(name)} ${problem}`, at)
+      throw tokens.invalid(`the field ${quoteForError(name)} ${problem}`, at)
     }
     const rest = { at, number, ...options, ...place }
     if (typeName === 'group' && tokens.token === '{') {

@@ -4,7 +4,7 @@ import {
   byNumber,
   type Container,
   camelCase,
-  compared,
+  compareNames,
   type Element,
   type Enum,
   type Field,
@@ -119,7 +119,7 @@ class Printer {
   #reserved({ reservedRanges, reservedNames }: Message | Enum, max: number): void {
     const ranges = this.#inOrder(reservedRanges, byStart).map((range) => rangeText(range, max))
     const isEdition = !this.#file.syntax.startsWith('proto')
-    const names = this.#inOrder(reservedNames, compared).map((name) =>
+    const names = this.#inOrder(reservedNames, compareNames).map((name) =>
       isEdition && /^[A-Za-z_]\w*$/.test(name) ? name : literal(name),
     )
     this.#section(ranges.concat(names), (each) => this.#line(`reserved ${each};`))
@@ -165,7 +165,8 @@ class Printer {
     const rank = (number: number) => (number === 0 ? -(2 ** 32) : number)
     const values = this.#inOrder(
       type.values,
-      (left, right) => rank(left.number) - rank(right.number) || compared(left.name, right.name),
+      (left, right) =>
+        rank(left.number) - rank(right.number) || compareNames(left.name, right.name),
     )
     for (const value of values) {
       this.#start(`${value.name} = ${value.number}`)

@@ -1,6 +1,6 @@
 import type { InvalidSchema } from './format.ts'
-import { invalidAt, MAX_DEPTH, quoted } from './proto-file.ts'
-import { integerOf, unescaped } from './proto-literals.ts'
+import { invalidAt, MAX_DEPTH, quoteForError } from './proto-file.ts'
+import { integerOf, unescapeLiteral } from './proto-literals.ts'
 
 /** Matches a dotted name or a number. A hyphen is included, so that an error can quote it all. */
 const WORD = /[\w.][\w.+-]*/y
@@ -82,7 +82,7 @@ export class Tokenizer {
     if (value === undefined) throw this.unexpected(what)
     const int32 = BigInt.asIntN(32, value)
     if (int32 !== value && !this.#isLenient) {
-      throw this.invalid(`${quoted(sign + this.token)} is too large for ${what}`)
+      throw this.invalid(`${quoteForError(sign + this.token)} is too large for ${what}`)
     }
     this.next()
     return Number(int32)
@@ -92,7 +92,7 @@ export class Tokenizer {
   string(what: string): Buffer {
     if (!this.isAtString) throw this.unexpected(what)
     const parts: Buffer[] = []
-    while (this.isAtString) parts.push(unescaped(this.next().slice(1, -1)))
+    while (this.isAtString) parts.push(unescapeLiteral(this.next().slice(1, -1)))
     return Buffer.concat(parts)
   }
 
@@ -115,7 +115,7 @@ export class Tokenizer {
   #described(): string {
     const code = this.#text.codePointAt(this.at)
     if (code === undefined) return 'the end of the file'
-    if (code > 0x20 && code < 0x7f) return quoted(this.token)
+    if (code > 0x20 && code < 0x7f) return quoteForError(this.token)
     return `the character U+${code.toString(16).toUpperCase().padStart(4, '0')}`
   }
 

@@ -87,21 +87,21 @@ export function holds(field: Field, value: bigint): boolean {
 }
 
 /** Returns the fields to write, by number. A zero is left out if its field has no presence. */
-export function written(values: Values): (readonly [Field, readonly Value[]])[] {
+export function fieldsToWrite(values: Values): (readonly [Field, readonly Value[]])[] {
   const set = [...values].filter(
     ([field, [first]]) => first !== undefined && (field.hasPresence !== false || !isZero(first)),
   )
   return set.sort(([left], [right]) => byNumber(left, right))
 }
 
-export function encoded(values: Values): Uint8Array {
+export function encodeMessage(values: Values): Uint8Array {
   const writer = new BinaryWriter()
   writeFields(writer, values)
   return writer.finish()
 }
 
 /** Decodes a message, or throws if the bytes are none. Calls `onUnknown` for each skipped field. */
-export function decoded(
+export function decodeMessage(
   type: Message,
   bytes: Uint8Array,
   symbols: Symbols,
@@ -229,7 +229,7 @@ function readScalar(reader: BinaryReader, field: Field): Scalar {
 }
 
 function writeFields(writer: BinaryWriter, values: Values): void {
-  for (const [field, list] of written(values)) {
+  for (const [field, list] of fieldsToWrite(values)) {
     if (field.isPacked) writer.tag(field.number, WireType.LengthDelimited).fork()
     for (const value of list) {
       if (!field.isPacked) writer.tag(field.number, wireTypeOf(field))

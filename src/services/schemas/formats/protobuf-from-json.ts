@@ -11,11 +11,18 @@ import {
   parseExactJson,
 } from '../../../base/json/exact-json.ts'
 import { parseDecimal, wholeOf } from './decimal.ts'
-import { type Enum, type Field, MAX_DEPTH, type Message, mapOf, quoted } from './proto-file.ts'
+import {
+  type Enum,
+  type Field,
+  MAX_DEPTH,
+  type Message,
+  mapOf,
+  quoteForError,
+} from './proto-file.ts'
 import type { Symbols } from './proto-symbols.ts'
 import {
-  decoded,
-  encoded,
+  decodeMessage,
+  encodeMessage,
   enumValueOf,
   hasType,
   holds,
@@ -62,7 +69,7 @@ class JsonReader {
         const why = values.has(field)
           ? 'is the same field'
           : `is in the oneof ${field.oneof?.name} too`
-        throw refusal(at, `cannot be set beside ${quoted(other)}, which ${why}`)
+        throw refusal(at, `cannot be set beside ${quoteForError(other)}, which ${why}`)
       }
       keys.set(field.oneof ?? field, key)
       values.set(field, this.#field(field, value, at, depth))
@@ -146,7 +153,11 @@ class JsonReader {
     const schema = ofString ?? (isSpelledOut(fullName, json) ? undefined : AS_JSON.get(fullName))
     if (schema === undefined) return undefined
     try {
-      return decoded(type, toBinary(schema, fromJsonString(schema, exactText(json))), this.#symbols)
+      return decodeMessage(
+        type,
+        toBinary(schema, fromJsonString(schema, exactText(json))),
+        this.#symbols,
+      )
     } catch (error) {
       if (!(error instanceof Error)) throw error
       throw example ? mismatch(path, json, example) : refusal(path, `is invalid: ${error.message}`)
@@ -163,7 +174,7 @@ class JsonReader {
     const { fullName } = type
     const isInValue = AS_STRING.has(fullName) || AS_JSON.has(fullName) || WRAPPER.test(fullName)
     const held = this.message(type, isInValue ? (rest['value'] ?? null) : rest, path, depth + 1)
-    const parts = [Buffer.from(text), encoded(held)]
+    const parts = [Buffer.from(text), encodeMessage(held)]
     return new Map(fields.slice(0, 2).map((field, index) => [field, parts.slice(index, index + 1)]))
   }
 }
@@ -230,5 +241,5 @@ function mismatch(path: string, json: ExactJson, expected: string): Error {
 }
 
 function refusal(path: string, cause: string): Error {
-  return new Error(`${path === '' ? 'the value' : `the field ${quoted(path)}`} ${cause}`)
+  return new Error(`${path === '' ? 'the value' : `the field ${quoteForError(path)}`} ${cause}`)
 }

@@ -4,7 +4,13 @@ import { packedIndexes } from '../../../records/schema-ids.ts'
 import type { RecordType } from './format.ts'
 import { MismatchError } from './mismatch.ts'
 import type { CompiledFile } from './proto-compiler.ts'
-import { type Container, type Message, messagesIn, type ProtoFile, quoted } from './proto-file.ts'
+import {
+  type Container,
+  type Message,
+  messagesIn,
+  type ProtoFile,
+  quoteForError,
+} from './proto-file.ts'
 import { protobufMismatch } from './protobuf-validation.ts'
 
 // In Confluent's wire format, a record begins with its message indexes: the number of its message
@@ -109,7 +115,7 @@ function noMessage(file: ProtoFile, name: string | undefined): string {
   if (name === undefined || all.length === 0) return 'the schema has no message'
   const names = all.slice(0, 10).map(({ fullName }) => fullName)
   const more = all.length > names.length ? ', …' : ''
-  return `the schema has no message ${quoted(name)}, only ${names.join(', ')}${more}`
+  return `the schema has no message ${quoteForError(name)}, only ${names.join(', ')}${more}`
 }
 
 const countedMessages = new WeakMap<Container, readonly Message[]>()

@@ -2,13 +2,13 @@ import { fromBinary, toJsonString } from '@bufbuild/protobuf'
 import { byNumber, camelCase, type Field, type Message, mapOf } from './proto-file.ts'
 import { shortestFloat, textOf } from './proto-literals.ts'
 import {
-  encoded,
+  encodeMessage,
   enumValueOf,
+  fieldsToWrite,
   membersOf,
   type Scalar,
   type Value,
   type Values,
-  written,
 } from './proto-wire.ts'
 import { AS_JSON, AS_STRING, WRAPPER } from './protobuf-json-types.ts'
 
@@ -44,17 +44,18 @@ class JsonWriter {
   }
 
   message(values: Values): void {
-    this.#fields(written(values))
+    this.#fields(fieldsToWrite(values))
   }
 
   standardMessage(type: Message, values: Values): void {
     const { fullName, fields } = type
     const wellKnown = AS_STRING.get(fullName)?.[0] ?? AS_JSON.get(fullName)
     const wrapped = WRAPPER.test(fullName) ? fields[0] : undefined
-    if (wellKnown) this.#write(toJsonString(wellKnown, fromBinary(wellKnown, encoded(values))))
+    if (wellKnown)
+      this.#write(toJsonString(wellKnown, fromBinary(wellKnown, encodeMessage(values))))
     else if (wrapped) this.#value(wrapped, values.get(wrapped)?.[0])
     else {
-      const all = new Map(written(values))
+      const all = new Map(fieldsToWrite(values))
       for (const field of membersOf(type).byNumber.values()) {
         const isAlways = field.label === 'repeated' || field.hasPresence === false
         if (isAlways && !all.has(field)) all.set(field, [])

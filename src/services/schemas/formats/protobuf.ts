@@ -4,7 +4,7 @@ import { type CompiledFile, compile, withoutByteOrderMark } from './proto-compil
 import { descriptorOf } from './proto-descriptor-writer.ts'
 import type { Message } from './proto-file.ts'
 import { printProto } from './proto-printer.ts'
-import { decoded, encoded } from './proto-wire.ts'
+import { decodeMessage, encodeMessage } from './proto-wire.ts'
 import { problemsReading } from './protobuf-compatibility.ts'
 import { valuesOfJson } from './protobuf-from-json.ts'
 import { indexedMessages, indexesOf, readIndexes } from './protobuf-indexes.ts'
@@ -56,13 +56,13 @@ class ProtobufSchema implements ParsedSchema {
 
   toJson(data: Buffer, form?: JsonForm): string {
     const [type, bytes] = readIndexes(this.#compiled, data)
-    const values = decoded(type, bytes, this.#compiled.symbols)
+    const values = decodeMessage(type, bytes, this.#compiled.symbols)
     return form === 'standard' ? standardJsonOf(type, values) : jsonOf(values)
   }
 
   fromJson(json: string, messageName?: string): Buffer {
     const [type, indexes] = indexesOf(this.#compiled, messageName)
-    return Buffer.concat([indexes, encoded(valuesOfJson(type, json, this.#compiled.symbols))])
+    return Buffer.concat([indexes, encodeMessage(valuesOfJson(type, json, this.#compiled.symbols))])
   }
 
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {

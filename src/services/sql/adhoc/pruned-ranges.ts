@@ -11,7 +11,7 @@ type RangeAtTime = Range & OffsetQuestion
 const CLOCK_SKEW_MS = 60_000
 
 /** Cuts the ranges, which are of one topic, down to the offsets that may have wanted records. */
-export async function pruned(
+export async function pruneRanges(
   client: KafkaClient,
   ranges: readonly Range[],
   pruning: Pruning,

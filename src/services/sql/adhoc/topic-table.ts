@@ -6,7 +6,7 @@ import { UNKNOWN } from '../topics/json-schema-values.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 import { TopicDecoder } from '../topics/topic-decoder.ts'
 import { EVERYTHING, type Pruning } from './bounds.ts'
-import { pruned } from './pruned-ranges.ts'
+import { pruneRanges } from './pruned-ranges.ts'
 import { TempTables } from './temp-tables.ts'
 import { TopicColumns } from './topic-columns.ts'
 import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
@@ -98,7 +98,7 @@ export class TopicTable {
   async load(): Promise<void> {
     const { client, signal } = this.#context
     const { ranges, pruning, isEnough, isOnlyDescribed } = this.#plan
-    const wanted = await pruned(client, ranges, pruning, signal)
+    const wanted = await pruneRanges(client, ranges, pruning, signal)
     this.isPruned = pruning !== EVERYTHING
     await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, pruning, isEnough)
     if (this.#rows.count === 0 && this.isPruned) {

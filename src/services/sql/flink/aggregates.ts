@@ -1,6 +1,6 @@
 import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
 import { BIGINT, DOUBLE, INT, SOME_DECIMAL, STRING } from './types.ts'
-import { called, cast } from './value.ts'
+import { cast, makeCall } from './value.ts'
 
 const HALF = { sql: '0.5', type: DOUBLE }
 
@@ -8,24 +8,24 @@ const ofDoubles =
   (flinkName?: string): Rule =>
   ({ name, first, warn }) => {
     const kind = first.type?.kind
-    if (kind === 'float') return called(flinkName ?? name, [first], DOUBLE)
+    if (kind === 'float') return makeCall(flinkName ?? name, [first], DOUBLE)
     const result = kind === 'decimal' ? 'a DECIMAL is a DECIMAL' : 'integers is an integer'
     warn(`${name} of ${result} in Flink, so the value is cast to DOUBLE`)
-    return called(flinkName ?? name, [cast(first, DOUBLE)], DOUBLE)
+    return makeCall(flinkName ?? name, [cast(first, DOUBLE)], DOUBLE)
   }
 
 const percentile: Rule = ({ first, parameters }) =>
-  called('PERCENTILE', [first, parameters[1] ?? HALF], DOUBLE)
+  makeCall('PERCENTILE', [first, parameters[1] ?? HALF], DOUBLE)
 
 export const AGGREGATES = rulesOf({
   count: ({ parameters }) => ({ sql: `COUNT(${parameters[0]?.sql ?? '*'})`, type: BIGINT }),
-  'count_if countif': ({ first }) => called('SUM', [cast(first, BIGINT)], BIGINT),
+  'count_if countif': ({ first }) => makeCall('SUM', [cast(first, BIGINT)], BIGINT),
   // Narrow types are widened, since Flink's sum has the type of its values and overflows silently.
   sum: ({ first }) => {
     const { kind, sql } = first.type ?? {}
     const isNarrow = kind === 'boolean' || (kind === 'integer' && sql !== 'BIGINT')
     const value = isNarrow ? cast(first, BIGINT) : sql === 'FLOAT' ? cast(first, DOUBLE) : first
-    return called('SUM', [value], kind === 'decimal' ? SOME_DECIMAL : value.type)
+    return makeCall('SUM', [value], kind === 'decimal' ? SOME_DECIMAL : value.type)
   },
   'min max first_value last_value': same('first'),
   bool_and: same('first', 'MIN'),
@@ -36,7 +36,7 @@ export const AGGREGATES = rulesOf({
   'string_agg listagg': same(STRING, 'LISTAGG'),
   'array_agg list': ({ first }) => {
     const element = first.type
-    return called('ARRAY_AGG', [first], element && { kind: 'array', element, sql: '' })
+    return makeCall('ARRAY_AGG', [first], element && { kind: 'array', element, sql: '' })
   },
   any_value: same('first', 'FIRST_VALUE'),
   first: withWarning(

@@ -2,7 +2,7 @@ import type { ColumnType } from '../script/column-type.ts'
 import { msFromUtc } from './columns.ts'
 import { flinkText } from './printing.ts'
 import { flinkType, isFraction, STRING, TIMESTAMP } from './types.ts'
-import { called, cast, operand, Precedence, type Value, type Warn } from './value.ts'
+import { cast, makeCall, operand, Precedence, type Value, type Warn } from './value.ts'
 
 const TIME_LITERAL = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?Z?)?$/
 
@@ -23,7 +23,7 @@ export function castAsDuckDb(value: Value, type: ColumnType, warn: Warn, isTry =
   }
   if (type.kind === 'integer' && isFraction(value.type)) {
     warn('Flink cuts off the fraction in a cast to an integer, so the value is rounded first')
-    return plain(from === 'float' ? roundedToEven(value) : called('ROUND', [value], value.type))
+    return plain(from === 'float' ? roundedToEven(value) : makeCall('ROUND', [value], value.type))
   }
   if (type.kind === 'string') return asText(value, warn)
   if (from === 'string' && value.literal === undefined && type.kind === 'integer') {
@@ -40,14 +40,14 @@ export function castAsDuckDb(value: Value, type: ColumnType, warn: Warn, isTry =
 export function asText(value: Value, warn: Warn): Value {
   const kind = value.type?.kind
   if (kind === 'string') return value
-  if (kind === 'boolean') return called('LOWER', [cast(value, STRING)], STRING)
+  if (kind === 'boolean') return makeCall('LOWER', [cast(value, STRING)], STRING)
   if (kind === 'float') warn('Flink writes large and small numbers as text in the form 2.5E10')
   if (kind === 'timestamp') warn('Flink writes a time as text with all digits of its fraction')
   return cast(value, STRING)
 }
 
 /** Converts the values that DuckDB converts when it compares them or chooses among them. */
-export function coerced(values: readonly Value[], warn: Warn): Value[] {
+export function coerceValues(values: readonly Value[], warn: Warn): Value[] {
   const types = values.flatMap(({ type }) => (type && type.kind !== 'string' ? [type] : []))
   const wanted = types.find(({ kind }) => kind === 'timestamp') ?? types[0]
   return values.map((value) => {

@@ -3,7 +3,7 @@ import type { SqlText } from '../engine/sql-text.ts'
 import { durationMs } from '../script/durations.ts'
 import type { Name } from '../script/script.ts'
 import { AGGREGATES, OTHER_AGGREGATES, RANKINGS } from './aggregates.ts'
-import { castAsDuckDb, coerced } from './casts.ts'
+import { castAsDuckDb, coerceValues } from './casts.ts'
 import { FUNCTIONS } from './functions.ts'
 import { operation } from './operators.ts'
 import { flinkInterval, flinkName, flinkText } from './printing.ts'
@@ -164,7 +164,7 @@ export class ExpressionWriter {
       compared ? operation('=', [compared, this.write(when)], warn) : this.write(when),
     )
     const written = [...branches.map(([, result]) => result), ...(otherwise ? [otherwise] : [])]
-    const results = coerced(written.map(this.write), warn)
+    const results = coerceValues(written.map(this.write), warn)
     const parts = results.map(({ sql }, index) =>
       tests[index] ? `WHEN ${tests[index].sql} THEN ${sql}` : `ELSE ${sql}`,
     )

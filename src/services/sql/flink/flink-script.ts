@@ -17,7 +17,7 @@ import {
 import { insertStatements } from './insert.ts'
 import { flinkName, flinkText, freeName } from './printing.ts'
 import { flinkQuery } from './queries.ts'
-import { named, type Relation } from './scope.ts'
+import { findByName, type Relation } from './scope.ts'
 import { type SourceRequest, SourceTable } from './source-table.ts'
 import { declarable } from './types.ts'
 
@@ -117,7 +117,7 @@ class ScriptWriter {
     const { columns, watermark, primaryKey } = table
     const isRead = tokensOf(sql.text.slice(table.at))
       .slice(1)
-      .some(({ text }) => named([table], text))
+      .some(({ text }) => findByName([table], text))
     if (!isRead && columns.length + primaryKey.length === 0 && watermark === undefined) {
       return { ...table, primaryKey: [], topic: topicOf(table) }
     }
@@ -135,18 +135,18 @@ class ScriptWriter {
       warn: (at, reason) => this.#warn(sql, at, reason),
       relation: (name) => this.#relation(name, sql),
       keyOf: (name) => {
-        const key = named(tables, name)?.primaryKey
+        const key = findByName(tables, name)?.primaryKey
         return key?.length ? key : undefined
       },
       versionsOf: ({ name }, isAtEventTime, hasZone) => {
-        const table = named(tables, name)!
+        const table = findByName(tables, name)!
         return isAtEventTime && table.watermark
           ? this.#source(table, 'declared')
           : this.#source(table, 'constant', hasZone)
       },
       declareAll: () => {
         const words = tokensOf(sql.text).filter(({ kind }) => kind === 'word' || kind === 'name')
-        const isDeclared = (name: string) => named([...tables, ...this.#script.views], name)
+        const isDeclared = (name: string) => findByName([...tables, ...this.#script.views], name)
         for (const { text: name, start: at } of words)
           if (isDeclared(name)) this.#relation({ name, at }, sql)
       },
@@ -155,7 +155,7 @@ class ScriptWriter {
 
   #relation({ name, at }: Name, sql: SqlText): Relation {
     const [tables, views] = [this.#tables, this.#script.views]
-    const [table, view] = [named(tables, name), named(views, name)]
+    const [table, view] = [findByName(tables, name), findByName(views, name)]
     if (view !== undefined) return this.#once(view, 'view', () => this.#view(view))
     if (table === undefined) {
       const advice = didYouMean(
@@ -231,7 +231,7 @@ class ScriptWriter {
       primaryKey: [],
       options: [],
     }
-    const table = named(this.#tables, target.name) ?? { ...target, ...undeclared }
+    const table = findByName(this.#tables, target.name) ?? { ...target, ...undeclared }
     const options = topicOptions(table, this.#connection, this.#warnAt)
     return insertStatements({
       statement,

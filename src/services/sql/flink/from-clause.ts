@@ -2,9 +2,9 @@ import { foldName } from '../engine/quoting.ts'
 import type { Name } from '../script/script.ts'
 import type { ExpressionWriter } from './expressions.ts'
 import { operation } from './operators.ts'
-import { block, flinkInterval, flinkName, freeName, indented } from './printing.ts'
+import { block, flinkInterval, flinkName, freeName, indentSql } from './printing.ts'
 import type { QueryContext } from './query-context.ts'
-import { type Column, type Member, named, type Relation, type Scope } from './scope.ts'
+import { type Column, findByName, type Member, type Relation, type Scope } from './scope.ts'
 import { conjuncts, type Expression, type Join, type Source, type SourceBody } from './tree.ts'
 import { hasZone, TIMESTAMP } from './types.ts'
 import { isTimeAttribute, operand, Precedence, type Value } from './value.ts'
@@ -62,7 +62,7 @@ export class FromClause {
       if (/^(RIGHT|FULL)/.test(operator)) this.#makeOptional(lefts)
     }
     const all = [...conditions, ...(missing ?? [])].map((each) => operand(each, Precedence.not))
-    const on = all.length === 0 ? '' : indented(`\nON ${all.join('\nAND ')}`)
+    const on = all.length === 0 ? '' : indentSql(`\nON ${all.join('\nAND ')}`)
     this.lines.push(`${operator} ${joined}${on}`)
   }
 
@@ -128,12 +128,12 @@ export class FromClause {
   #using({ using }: Join, lefts: readonly Member[], right: Member): Value[] {
     return using.map(({ name, at }) => {
       const sides = [lefts, [right]].map((members) => {
-        const member = members.find(({ columns }) => named(columns, name))
-        const column = named(member?.columns, name)
+        const member = members.find(({ columns }) => findByName(columns, name))
+        const column = findByName(member?.columns, name)
         if (member && column) return this.#scope.valueOf(member, column)
         throw this.#context.sql.errorAt(at, `both sides of the join must have a column ${name}`)
       })
-      const shared = named(right.columns, name)
+      const shared = findByName(right.columns, name)
       right.columns = right.columns?.map((each) =>
         each === shared ? { isHidden: true, ...each } : each,
       )
@@ -235,7 +235,7 @@ export class FromClause {
     const input =
       'name' in table ? this.#context.relation(table) : this.#context.subquery(table, undefined)
     const spelled = (column: Name) =>
-      flinkName(named(input.columns, column.name)?.name ?? column.name)
+      flinkName(findByName(input.columns, column.name)?.name ?? column.name)
     const [slideMs = 1, sizeMs = 0] = intervalsMs
     if (name === 'HOP' && sizeMs % slideMs !== 0) {
       this.#context.warn(
@@ -251,11 +251,12 @@ export class FromClause {
       `DESCRIPTOR(${spelled(window.time)})`,
       ...intervalsMs.map(flinkInterval),
     ]
-    const isNew = (column: Column) => !named(WINDOW_COLUMNS, foldName(column.name))
+    const isNew = (column: Column) => !findByName(WINDOW_COLUMNS, foldName(column.name))
     const own = input.columns
       ?.filter(isNew)
       .map((column) => ({ ...column, role: column.role === 'clock' ? column.role : undefined }))
-    const { type = TIMESTAMP, role = 'event_time' } = named(input.columns, window.time.name) ?? {}
+    const { type = TIMESTAMP, role = 'event_time' } =
+      findByName(input.columns, window.time.name) ?? {}
     const added = WINDOW_COLUMNS.map((each) =>
       each.name === 'window_time' ? { ...each, type, role } : each,
     )

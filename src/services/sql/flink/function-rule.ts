@@ -1,5 +1,5 @@
 import { commonType, type Type } from './types.ts'
-import { called, type Value, type Warn } from './value.ts'
+import { makeCall, type Value, type Warn } from './value.ts'
 
 export interface RuleCall {
   /** The name of the function, in capitals. */
@@ -27,7 +27,7 @@ export function same(type: Type | 'first' | 'common', flinkName?: string): Rule 
   return ({ name, parameters, first }) => {
     const common = commonType(parameters.map((each) => each.type))
     const result = type === 'first' ? first.type : type === 'common' ? common : type
-    return called(flinkName ?? name, parameters, result)
+    return makeCall(flinkName ?? name, parameters, result)
   }
 }
 

@@ -1,9 +1,9 @@
 import { typeNamed } from '../script/column-type.ts'
-import { asText, coerced } from './casts.ts'
+import { asText, coerceValues } from './casts.ts'
 import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
-import { truncated } from './time-functions.ts'
+import { truncateTime } from './time-functions.ts'
 import { BIGINT, BOOLEAN, commonType, DOUBLE, INT, STRING } from './types.ts'
-import { called, operand, Precedence, type Value } from './value.ts'
+import { makeCall, operand, Precedence, type Value } from './value.ts'
 
 const TEXTS = typeNamed('ARRAY<STRING>')
 
@@ -14,18 +14,18 @@ function position(needle: Value | undefined, text: Value | undefined): Value | u
 const choice =
   (flinkName?: string): Rule =>
   (use) =>
-    same('common', flinkName)({ ...use, parameters: coerced(use.parameters, use.warn) })
+    same('common', flinkName)({ ...use, parameters: coerceValues(use.parameters, use.warn) })
 
 /** GREATEST and LEAST skip NULL in DuckDB, so for Flink a NULL is replaced by another value. */
 const extreme: Rule = ({ name, parameters, warn }) => {
   warn(`${name} is NULL in Flink if any value is, so each is put in COALESCE`)
-  const values = coerced(parameters, warn)
+  const values = coerceValues(parameters, warn)
   const type = commonType(values.map((each) => each.type))
   const orOthers = (value: Value) =>
     value.literal === undefined && values.length > 1
-      ? called('COALESCE', [value, ...values.filter((other) => other !== value)], type)
+      ? makeCall('COALESCE', [value, ...values.filter((other) => other !== value)], type)
       : value
-  return called(name, values.map(orOthers), type)
+  return makeCall(name, values.map(orOthers), type)
 }
 
 /** Returns a rule that warns unless the second parameter is a literal of at least `least`. */
@@ -49,7 +49,7 @@ export const FUNCTIONS = rulesOf({
   'floor ceil ceiling': (use) => {
     const unit = use.parameters[1]?.sql
     if (unit === undefined) return same('first')(use)
-    return use.name === 'FLOOR' ? truncated(use.first, unit) : undefined
+    return use.name === 'FLOOR' ? truncateTime(use.first, unit) : undefined
   },
   trunc: same('first', 'TRUNCATE'),
   mod: same('common'),
@@ -62,7 +62,7 @@ export const FUNCTIONS = rulesOf({
   ifnull: choice('COALESCE'),
   // IF becomes CASE, since Flink's own IF takes only some types.
   if: ({ first, parameters, warn }) => {
-    const [yes, no] = coerced(parameters.slice(1), warn)
+    const [yes, no] = coerceValues(parameters.slice(1), warn)
     const sql = `CASE WHEN ${first.sql} THEN ${yes?.sql} ELSE ${no?.sql} END`
     return yes && no && { sql, type: commonType([yes.type, no.type]) }
   },
@@ -71,7 +71,7 @@ export const FUNCTIONS = rulesOf({
   'md5 sha1 sha256 hex split_index regexp_extract json_value': same(STRING),
   'char_length character_length instr ascii': same(INT),
   'concat concat_ws': ({ name, parameters, warn }) =>
-    called(
+    makeCall(
       name,
       parameters.map((each) => asText(each, warn)),
       STRING,
@@ -80,7 +80,7 @@ export const FUNCTIONS = rulesOf({
     same(INT, use.first.type?.kind === 'array' ? 'CARDINALITY' : 'CHAR_LENGTH')(use),
   'trim ltrim rtrim': ({ name, parameters, separators }) => {
     const inOrder = separators[0] === 'FROM' ? parameters.toReversed() : parameters
-    return called(name === 'TRIM' && parameters.length > 1 ? 'BTRIM' : name, inOrder, STRING)
+    return makeCall(name === 'TRIM' && parameters.length > 1 ? 'BTRIM' : name, inOrder, STRING)
   },
   'substring substr': fromAtLeast(
     1,
@@ -99,7 +99,7 @@ export const FUNCTIONS = rulesOf({
   ends_with: same(BOOLEAN, 'ENDSWITH'),
   regexp_replace: ({ name, parameters }) =>
     (parameters[3]?.literal ?? 'g') === 'g'
-      ? called(name, parameters.slice(0, 3), STRING)
+      ? makeCall(name, parameters.slice(0, 3), STRING)
       : undefined,
   'regexp regexp_matches': (use) =>
     use.parameters.length === 2 ? same(BOOLEAN, 'REGEXP')(use) : undefined,

@@ -5,7 +5,7 @@ import { castAsDuckDb } from './casts.ts'
 import { declaration, keyDeclaration } from './columns.ts'
 import { formatOf, type Options, type WarnAt, withClause, without } from './connector.ts'
 import { block, clause, flinkName } from './printing.ts'
-import { type Column, named, type Relation } from './scope.ts'
+import { type Column, findByName, type Relation } from './scope.ts'
 import { flinkType, type Type } from './types.ts'
 import { cast, type Value } from './value.ts'
 
@@ -45,7 +45,7 @@ export function insertStatements(request: InsertRequest): string[] {
   const written = writtenColumns(table)
   const definitions = written.map((column) => declaration(column, column.type))
   const find = ({ name: wanted, at }: Name) => {
-    const column = named(written, wanted)
+    const column = findByName(written, wanted)
     if (column === undefined)
       throw request.script.errorAt(at, `${table.name} has no column ${wanted}`)
     return column

@@ -1,6 +1,6 @@
-import { asText, coerced } from './casts.ts'
+import { asText, coerceValues } from './casts.ts'
 import { BOOLEAN, commonType, DOUBLE, isFraction, STRING, TIMESTAMP } from './types.ts'
-import { called, cast, operand, Precedence, type Value, type Warn } from './value.ts'
+import { cast, makeCall, operand, Precedence, type Value, type Warn } from './value.ts'
 
 const SPELLINGS: Readonly<Record<string, string>> = { '==': '=', '!=': '<>', '//': '/' }
 const COMPARISON = /^([<>=]+|IS (NOT )?DISTINCT FROM)$/
@@ -14,16 +14,16 @@ export function operation(written: string, operands: readonly Value[], warn: War
     const sql = `ARRAY[${operands.map((each) => each.sql).join(', ')}]`
     return { sql, type: element && { kind: 'array', element, sql: `${element.sql}[]` } }
   }
-  if (name === 'ROW') return called('ROW', operands, undefined)
+  if (name === 'ROW') return makeCall('ROW', operands, undefined)
   if (right === undefined && !name.endsWith('IN')) return unary(name, left)
   if (name === 'AND' || name === 'OR') {
     return infix(name, operands, name === 'OR' ? Precedence.or : Precedence.and, BOOLEAN)
   }
-  if (COMPARISON.test(name)) return comparison(name, coerced(operands, warn))
-  if (/(BETWEEN|IN)$/.test(name)) return range(name, coerced(operands, warn))
+  if (COMPARISON.test(name)) return comparison(name, coerceValues(operands, warn))
+  if (/(BETWEEN|IN)$/.test(name)) return range(name, coerceValues(operands, warn))
   if (/(LIKE|SIMILAR TO)$/.test(name)) return pattern(name, operands, warn)
   if (/^[-+*/%]$/.test(name)) return arithmetic(name, left, right!, warn)
-  if (name === '**' || name === '^') return called('POWER', operands, DOUBLE)
+  if (name === '**' || name === '^') return makeCall('POWER', operands, DOUBLE)
   if (name === '||') {
     const texts = operands.map((each) => (each.type ? asText(each, warn) : each))
     return {
@@ -82,7 +82,7 @@ function pattern(name: string, values: readonly Value[], warn: Warn): Value {
   const [text, wanted, mark] = values as readonly [Value, Value, Value?]
   if (name.endsWith('SIMILAR TO')) warn('SIMILAR TO takes % and _ for wildcards only in Flink')
   const sides = [text, wanted].map((side) =>
-    name.endsWith('ILIKE') ? called('LOWER', [side], STRING) : side,
+    name.endsWith('ILIKE') ? makeCall('LOWER', [side], STRING) : side,
   )
   const compared = comparison(name.replace('ILIKE', 'LIKE'), sides)
   return mark === undefined ? compared : { ...compared, sql: `${compared.sql} ESCAPE ${mark.sql}` }

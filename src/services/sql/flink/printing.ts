@@ -10,20 +10,20 @@ export function flinkText(text: string): string {
 }
 
 /** Indents each line but the first by two columns, except inside quotes. */
-export function indented(sql: string): string {
+export function indentSql(sql: string): string {
   return sql.replace(/'[^']*'|`[^`]*`|\n/g, (found) => (found === '\n' ? '\n  ' : found))
 }
 
 /** Puts each item on a line of its own. */
 export function block(items: readonly string[]): string {
-  return `(\n  ${indented(items.join(',\n'))}\n)`
+  return `(\n  ${indentSql(items.join(',\n'))}\n)`
 }
 
 /** Puts the items after the keyword if they fit, else below it. */
 export function clause(keyword: string, items: readonly string[]): string {
   const line = `${keyword} ${items.join(', ')}`
   const fits = items.length === 1 || (line.length <= 96 && !line.includes('\n'))
-  return fits ? line : `${keyword}\n  ${indented(items.join(',\n'))}`
+  return fits ? line : `${keyword}\n  ${indentSql(items.join(',\n'))}`
 }
 
 const UNITS: readonly (readonly [name: string, ms: number])[] = [

@@ -3,7 +3,7 @@ import { tokensOf } from '../engine/tokens.ts'
 import { parseQuery } from './parse-query.ts'
 import { block, flinkName } from './printing.ts'
 import type { Catalog, QueryContext } from './query-context.ts'
-import { named, type Relation, type Scope } from './scope.ts'
+import { findByName, type Relation, type Scope } from './scope.ts'
 import { SelectWriter } from './select.ts'
 import type { Query, Select } from './tree.ts'
 
@@ -33,8 +33,8 @@ function writeQuery(query: Query, catalog: Catalog, outer: Scope | undefined): R
   const views: (Relation & { readonly name: string })[] = []
   const context: QueryContext = {
     ...catalog,
-    relation: (name) => named(views, name.name) ?? catalog.relation(name),
-    keyOf: (name) => (named(views, name) ? undefined : catalog.keyOf(name)),
+    relation: (name) => findByName(views, name.name) ?? catalog.relation(name),
+    keyOf: (name) => (findByName(views, name) ? undefined : catalog.keyOf(name)),
     subquery: (inner, scope) => writeQuery(inner, context, scope),
   }
   const definitions = query.with.map(({ name, query: inner }) => {

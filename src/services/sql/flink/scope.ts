@@ -34,7 +34,7 @@ const OTHER_BOUNDS: Partial<Record<Role, Role>> = {
   window_end: 'window_start',
 }
 
-export function named<Named extends { readonly name: string }>(
+export function findByName<Named extends { readonly name: string }>(
   all: readonly Named[] | undefined,
   name: string,
 ): Named | undefined {
@@ -63,10 +63,10 @@ export class Scope {
   find(path: readonly Name[], isQualified = this.#isQualifying): Value | undefined {
     const [first = '', second] = path.map(({ name }) => name)
     const owner = second === undefined ? undefined : this.member(first)
-    const isOwn = named(owner?.columns, second ?? '') !== undefined
+    const isOwn = findByName(owner?.columns, second ?? '') !== undefined
     const name = isOwn ? (second ?? '') : first
-    const member = isOwn ? owner : this.members.find(({ columns }) => named(columns, name))
-    const column = named(member?.columns, name)
+    const member = isOwn ? owner : this.members.find(({ columns }) => findByName(columns, name))
+    const column = findByName(member?.columns, name)
     if (member === undefined || column === undefined) return this.#outer?.find(path, true)
     const fields = path.slice(isOwn ? 2 : 1)
     const value = this.valueOf(member, column, isQualified)

@@ -4,7 +4,7 @@ import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { FromClause } from './from-clause.ts'
 import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
 import type { QueryContext } from './query-context.ts'
-import { type Column, named, type Relation, Scope } from './scope.ts'
+import { type Column, findByName, type Relation, Scope } from './scope.ts'
 import { conjuncts, type Expression, type Item, type Ordering, type Select } from './tree.ts'
 import { hasBothBounds, type Value, withBothBounds } from './value.ts'
 
@@ -190,7 +190,7 @@ export class SelectWriter {
 
   #column(path: readonly Name[], isInAggregate: boolean): Value {
     const [first, ...fields] = path as readonly [Name, ...Name[]]
-    const output = fields.length === 0 ? named(this.#outputs, first.name) : undefined
+    const output = fields.length === 0 ? findByName(this.#outputs, first.name) : undefined
     const own = this.#scope.find(path)
     if (output !== undefined && (own === undefined || (this.#prefersAliases && !isInAggregate))) {
       if (output.isAggregate) this.#expressions.aggregates++

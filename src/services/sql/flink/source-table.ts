@@ -7,7 +7,7 @@ import { fill, formatOf, isChangelog, isTextFormat, type Options, withClause } f
 import { ExpressionWriter, fieldOf } from './expressions.ts'
 import { parseExpression } from './parse-query.ts'
 import { block, clause, flinkInterval, flinkName, freeName } from './printing.ts'
-import { type Column, named, type Relation } from './scope.ts'
+import { type Column, findByName, type Relation } from './scope.ts'
 import {
   flinkType,
   hasTimestamp,
@@ -64,7 +64,7 @@ export class SourceTable {
     const options = new Map(request.options)
     this.#addWatermark(options)
     const columns = [
-      ...table.columns.map((column) => named(this.#columns, column.name)!),
+      ...table.columns.map((column) => findByName(this.#columns, column.name)!),
       ...this.#columns.filter(({ isHidden }) => isHidden),
     ]
     const isKeyed = table.primaryKey.length > 0
@@ -147,7 +147,7 @@ export class SourceTable {
       sql,
       warn: (at, reason) => warn(sql, at, reason),
       column: ([first, ...fields]) => {
-        const value: Value | undefined = named(this.#values, first?.name ?? '')
+        const value: Value | undefined = findByName(this.#values, first?.name ?? '')
         if (value === undefined)
           throw sql.errorAt(first?.at ?? 0, `${table.name} has no column ${first?.name}`)
         return fields.reduce((row, field) => fieldOf(row, field.name), value)

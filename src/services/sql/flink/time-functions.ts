@@ -2,7 +2,7 @@ import { msFromUtc, timeFromText, utcFromMs } from './columns.ts'
 import { type Rule, type RuleCall, rulesOf, same } from './function-rule.ts'
 import { flinkText } from './printing.ts'
 import { BIGINT, DATE, DOUBLE, hasZone, STRING, TIMESTAMP, TIMESTAMP_LTZ } from './types.ts'
-import { called, cast, operand, Precedence, type Value } from './value.ts'
+import { cast, makeCall, operand, Precedence, type Value } from './value.ts'
 
 const WHOLE_UNITS = ['YEAR', 'QUARTER', 'MONTH', 'DAY', 'HOUR', 'MINUTE', 'SECOND']
 const PARTS: Readonly<Record<string, string>> = {
@@ -29,7 +29,7 @@ function unitOf({ literal, sql }: Value): string {
 function epochMs(time: Value): Value {
   const { sql, type } = time
   // Flink's EPOCH of a TIMESTAMP_LTZ is that of its local time.
-  const minutes = `TIMESTAMPDIFF(MINUTE, TO_TIMESTAMP_LTZ(0, 3), ${truncated(time, 'MINUTE')?.sql})`
+  const minutes = `TIMESTAMPDIFF(MINUTE, TO_TIMESTAMP_LTZ(0, 3), ${truncateTime(time, 'MINUTE')?.sql})`
   const rest = `EXTRACT(SECOND FROM ${sql}) * 1000 + EXTRACT(MILLISECOND FROM ${sql})`
   const sum = hasZone(type) ? `CAST(${minutes} AS BIGINT) * 60000 + ${rest}` : msFromUtc(sql)
   return { sql: sum, type: BIGINT, level: Precedence.sum }
@@ -67,7 +67,7 @@ function partOf(written: string, time: Value | undefined, { warn }: RuleCall): V
   }
 }
 
-export function truncated(time: Value, unit: string): Value | undefined {
+export function truncateTime(time: Value, unit: string): Value | undefined {
   if (!WHOLE_UNITS.includes(unit)) return undefined
   // The time is cast, or Flink would take the result for an event time.
   const whole =
@@ -96,13 +96,14 @@ export const TIME_FUNCTIONS = rulesOf({
     partOf(use.name, use.first, use),
   'millisecond epoch': (use) => partOf(use.name, use.first, use),
   'extract date_part': (use) => partOf(unitOf(use.first), use.parameters[1], use),
-  date_trunc: ({ first, parameters: [, time] }) => time && truncated(time, unitOf(first)),
+  date_trunc: ({ first, parameters: [, time] }) => time && truncateTime(time, unitOf(first)),
   date_sub: ({ first, parameters: [, from, to] }) => difference(unitOf(first), from, to),
   // DuckDB's date_diff counts the boundaries that are crossed, so both times are truncated.
   'date_diff datediff': ({ first, parameters: [, from, to] }) => {
     const unit = unitOf(first)
     if (from === undefined || to === undefined) return undefined
-    if (unit !== 'MILLISECOND') return difference(unit, truncated(from, unit), truncated(to, unit))
+    if (unit !== 'MILLISECOND')
+      return difference(unit, truncateTime(from, unit), truncateTime(to, unit))
     const sql = `${epochMs(to).sql} - ${operand(epochMs(from))}`
     return { sql, type: BIGINT, level: Precedence.sum }
   },
@@ -122,7 +123,7 @@ export const TIME_FUNCTIONS = rulesOf({
   to_date: same(DATE),
   'date_format from_unixtime convert_tz': same(STRING),
   'unix_timestamp timestampdiff': same(BIGINT),
-  timestampadd: ({ parameters }) => called('TIMESTAMPADD', parameters, parameters[2]?.type),
+  timestampadd: ({ parameters }) => makeCall('TIMESTAMPADD', parameters, parameters[2]?.type),
   now: same(TIMESTAMP_LTZ),
   proctime: () => ({ sql: 'PROCTIME()', type: TIMESTAMP_LTZ, role: 'clock' }),
   current_watermark: same('first'),
@@ -131,14 +132,14 @@ export const TIME_FUNCTIONS = rulesOf({
 /** The rules for Flink's older windows in GROUP BY, such as `TUMBLE(ts, …)`. */
 export const GROUP_WINDOWS = rulesOf({
   'tumble hop session': ({ name, parameters }) => ({
-    ...called(name, parameters, undefined),
+    ...makeCall(name, parameters, undefined),
     role: 'group_window',
   }),
   'tumble_start tumble_end hop_start hop_end session_start session_end': same(TIMESTAMP),
   'tumble_rowtime hop_rowtime session_rowtime tumble_proctime hop_proctime session_proctime': (
     use,
   ) => ({
-    ...called(use.name, use.parameters, use.first.type),
+    ...makeCall(use.name, use.parameters, use.first.type),
     role: use.first.role,
   }),
 })

@@ -59,7 +59,7 @@ export function cast(value: Value, type: ColumnType): Value {
   return { sql: `CAST(${value.sql} AS ${flinkType(type)})`, type }
 }
 
-export function called(name: string, parameters: readonly Value[], type: Type): Value {
+export function makeCall(name: string, parameters: readonly Value[], type: Type): Value {
   return { sql: `${name}(${parameters.map(({ sql }) => sql).join(', ')})`, type }
 }
 

@@ -2,7 +2,12 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import type { CompiledFile } from '../../schemas/formats/proto-compiler.ts'
 import { type Field, type Message, mapOf } from '../../schemas/formats/proto-file.ts'
 import { textOf } from '../../schemas/formats/proto-literals.ts'
-import { decoded, membersOf, type Value, type Values } from '../../schemas/formats/proto-wire.ts'
+import {
+  decodeMessage,
+  membersOf,
+  type Value,
+  type Values,
+} from '../../schemas/formats/proto-wire.ts'
 import { readIndexes } from '../../schemas/formats/protobuf-indexes.ts'
 import { AS_JSON, WRAPPER } from '../../schemas/formats/protobuf-json-types.ts'
 import { scalarJson, standardJsonOf, zeroOf } from '../../schemas/formats/protobuf-to-json.ts'
@@ -44,7 +49,7 @@ export function protobufValues(compiled: CompiledFile): ValueSchema {
     type: only === undefined || another !== undefined ? undefined : typeOf(only),
     decode(data) {
       const [message, bytes] = readIndexes(compiled, data)
-      const json = messageJson(message, decoded(message, bytes, compiled.symbols))
+      const json = messageJson(message, decodeMessage(message, bytes, compiled.symbols))
       return { json, type: typeOf(message) }
     },
   }

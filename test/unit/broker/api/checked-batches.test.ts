@@ -5,7 +5,7 @@ import { MAX_CONNECTION_BYTES } from '../../../../src/broker/log/checker/check-p
 import { codecOf, maxTimestampOf } from '../../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS as limits } from '../../../../src/records/codecs/codec.ts'
-import { codecWork, recompressed } from '../../../../src/records/decompress.ts'
+import { codecWork, recompress } from '../../../../src/records/decompress.ts'
 import { BrokerClient } from '../../../broker-client.ts'
 import { RawClient, requestFrame } from '../../../raw-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
@@ -42,7 +42,7 @@ const ZSTD = 4
 
 function batchWith(value: Buffer, options: Partial<BatchToBuild> = {}, codec = ZSTD): Buffer {
   const batch = buildBatch({ records: [{ key: null, value }], timestampMs: Date.now(), ...options })
-  return recompressed(batch, codec, 1, limits)
+  return recompress(batch, codec, 1, limits)
 }
 
 const large = (options?: Partial<BatchToBuild>) => batchWith(randomBytes(40_000), options)

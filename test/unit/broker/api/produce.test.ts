@@ -3,7 +3,7 @@ import { ErrorCode, type ProduceRequestDraft } from '#protocol'
 import { produce } from '../../../../src/broker/api/handlers/produce.ts'
 import { CLOSE_CONNECTION, NO_RESPONSE } from '../../../../src/broker/api/request-context.ts'
 import { stampCrc } from '../../../../src/records/batch.ts'
-import { recompressed } from '../../../../src/records/decompress.ts'
+import { recompress } from '../../../../src/records/decompress.ts'
 import { SettlingClock, turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'
 import { GatedDisk, syncingWorld } from '../replica/gated-disk.ts'
@@ -253,7 +253,7 @@ describe('Produce', () => {
     it('zstd requires v7', async () => {
       const world = await World.with({ a: 1 })
       const limits = { maxBytes: 1_000_000, maxRatio: 1000 }
-      const zstd = () => recompressed(batchOf(['x'.repeat(500)]), 4, 3, limits)
+      const zstd = () => recompress(batchOf(['x'.repeat(500)]), 4, 3, limits)
       expect(await sendOne(world, { records: zstd() }, {}, 6)).toMatchObject({
         errorCode: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
       })
@@ -692,7 +692,7 @@ describe('Produce', () => {
     const large = batchOf(['x'.repeat(20_000_000)])
     const limits = { maxBytes: large.length, maxRatio: 10_000 }
     const context = world.call(9)
-    const parts = [0, 1, 2].map((index) => ({ index, records: recompressed(large, 1, 6, limits) }))
+    const parts = [0, 1, 2].map((index) => ({ index, records: recompress(large, 1, 6, limits) }))
     const sent = received('Produce', 9, request(parts))
     const response = produce(context, sent)
     const ends = () => [0, 1, 2].map((index) => world.partition('a', index).log.logEndOffset)
@@ -715,7 +715,7 @@ describe('Produce', () => {
       [1_000, false],
       [20_000_000, true],
     ] as const) {
-      const records = recompressed(batchOf(['x'.repeat(length)]), 4, 1, {
+      const records = recompress(batchOf(['x'.repeat(length)]), 4, 1, {
         maxBytes: 1,
         maxRatio: 1,
       })
@@ -732,7 +732,7 @@ describe('Produce', () => {
     const world = await World.with({}, { clock: new SharedTurns() })
     await world.create('a', 4, { 'compression.type': 'lz4' })
     const large = batchOf(['x'.repeat(20_000_000)])
-    const records = recompressed(large, 1, 1, { maxBytes: large.length, maxRatio: 10_000 })
+    const records = recompress(large, 1, 1, { maxBytes: large.length, maxRatio: 10_000 })
     const replies = [0, 2].map((first) =>
       send(world.call(9), request([first, first + 1].map((index) => ({ index, records })))),
     )

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, errorCodeOf } from '#protocol'
 import { produce } from '../../../../src/broker/api/handlers/produce.ts'
-import { appended } from '../../../../src/broker/replica/pending-appends.ts'
+import { awaitAppend } from '../../../../src/broker/replica/pending-appends.ts'
 import type { Coordinators } from '../../../../src/broker/txn/add-partitions.ts'
 import { turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'
@@ -77,7 +77,7 @@ class Leader {
   async mark(producerEpoch: number, transactionVersion: number): Promise<void> {
     const marker = { producerId: PRODUCER_ID, producerEpoch, committed: true, coordinatorEpoch: 0 }
     const partition = this.#world.partition('a')
-    await appended((pending) =>
+    await awaitAppend((pending) =>
       partition.appendMarker({ ...marker, transactionVersion }, 1_000_000, 0, pending),
     )
   }

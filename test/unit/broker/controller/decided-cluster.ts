@@ -8,7 +8,7 @@ import type { Decision } from '../../../../src/broker/controller/decision.ts'
 import { decideRegistration } from '../../../../src/broker/controller/registration.ts'
 import type { PartitionImage } from '../../../../src/broker/metadata/image.ts'
 import { emptyImage, type MetadataImage } from '../../../../src/broker/metadata/metadata-image.ts'
-import { applied } from '../../../../src/broker/metadata/metadata-store.ts'
+import { applyRecords } from '../../../../src/broker/metadata/metadata-store.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { registration } from './fixtures.ts'
 
@@ -27,7 +27,7 @@ export class DecidedCluster {
   }
 
   apply<Response>({ records, response }: Decision<Response>): Response {
-    if (records.length > 0) this.image = applied(this.image, records, this.image.offset).image
+    if (records.length > 0) this.image = applyRecords(this.image, records, this.image.offset).image
     return response
   }
 

@@ -17,7 +17,7 @@ import {
 } from '../../../../src/broker/controller/registration.ts'
 import type { PartitionImage, TopicImage } from '../../../../src/broker/metadata/image.ts'
 import type { MetadataImage } from '../../../../src/broker/metadata/metadata-image.ts'
-import { applied } from '../../../../src/broker/metadata/metadata-store.ts'
+import { applyRecords } from '../../../../src/broker/metadata/metadata-store.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { DecidedCluster } from './decided-cluster.ts'
 import { registration, topic } from './fixtures.ts'
@@ -281,7 +281,7 @@ describe('the checks fail', () => {
     const [topicId] = [...cluster.image.topicsById.keys()]
     const base = { type: 'PartitionChangeRecord', topicId, partitionIndex: 0 }
     const record = { ...base, ...change } as MetadataRecord
-    return applied(cluster.image, [record], cluster.image.offset).image
+    return applyRecords(cluster.image, [record], cluster.image.offset).image
   }
 
   it('for a leader outside the ISR', () => {

@@ -12,7 +12,7 @@ import {
   stampMaxTimestamp,
 } from '../../../../src/records/batch.ts'
 import { codecByName } from '../../../../src/records/codecs/codecs.ts'
-import { recompressed, recordsOf } from '../../../../src/records/decompress.ts'
+import { recompress, recordsOf } from '../../../../src/records/decompress.ts'
 import { NOW_MS } from '../../manual-clock.ts'
 import { batchesIn, batchOf, memoryLog, openLog, readAll, testEnv, turn } from './harness.ts'
 
@@ -81,7 +81,7 @@ describe('append', () => {
     const log = await memoryLog()
     const batch = batchOf(['a'.repeat(16 << 20)])
     for (const codec of CODEC_IDS) {
-      const { errorCode } = log.append(recompressed(batch, codec, 1, limits), 'client', 0)
+      const { errorCode } = log.append(recompress(batch, codec, 1, limits), 'client', 0)
       expect(errorCode).toBe(ErrorCode.NONE)
     }
   })
@@ -155,7 +155,7 @@ describe('append refuses', () => {
     const log = await memoryLog({
       overrides: { 'compression.type': 'uncompressed', 'max.message.bytes': '1000' },
     })
-    const packed = recompressed(batchOf(['x'.repeat(1_000)]), 1, -1, limits)
+    const packed = recompress(batchOf(['x'.repeat(1_000)]), 1, -1, limits)
     expect(packed.length).toBeLessThan(1_000)
     expect(log.append(packed, 'client', 0).errorCode).toBe(ErrorCode.MESSAGE_TOO_LARGE)
     expect(log.logEndOffset).toBe(0)
@@ -182,7 +182,7 @@ describe('append refuses', () => {
         { key: null, value: Buffer.from('w') },
       ],
     })
-    const packed = recompressed(Buffer.from(batch), codecByName('gzip')!.id, -1, limits)
+    const packed = recompress(Buffer.from(batch), codecByName('gzip')!.id, -1, limits)
     for (const candidate of [batch, packed]) {
       const result = log.append(candidate, 'client', 0)
       expect(result.errorCode).toBe(ErrorCode.INVALID_RECORD)
@@ -194,7 +194,7 @@ describe('append refuses', () => {
   })
 
   it('invalid compressed data; without validation, only where the records must be read', async () => {
-    const packed = recompressed(batchOf(['a'.repeat(100)]), codecByName('lz4')!.id, 9, limits)
+    const packed = recompress(batchOf(['a'.repeat(100)]), codecByName('lz4')!.id, 9, limits)
     packed[packed.length - 20] = 0
     packed[packed.length - 19] = 0
     packed[65] = 0
@@ -216,7 +216,7 @@ describe('append refuses', () => {
     const context = makeContext(env, { decompression: { maxBytes: 5_000, maxRatio: 1_000 } })
     const log = await openLog(env, { context })
     for (const codec of CODEC_IDS) {
-      const packed = recompressed(batchOf(['a'.repeat(5_000)]), codec, 1, limits)
+      const packed = recompress(batchOf(['a'.repeat(5_000)]), codec, 1, limits)
       expect(log.append(packed, 'client', 0).message).toMatch(
         /more than 5000 bytes after decompression \(ottla.decompression.max.bytes/,
       )
@@ -230,7 +230,7 @@ describe('append refuses', () => {
     expect(log.append(batchAt([NOW_MS, -1]), 'client', 0).errorCode).toBe(ErrorCode.NONE)
     const ordinary = await memoryLog()
     for (const codec of CODEC_IDS) {
-      const late = recompressed(batchAt([NOW_MS, NOW_MS + 7_200_000]), codec, 1, limits)
+      const late = recompress(batchAt([NOW_MS, NOW_MS + 7_200_000]), codec, 1, limits)
       stampMaxTimestamp(late, NOW_MS)
       stampCrc(late)
       expect(ordinary.append(late, 'client', 0).errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)
@@ -240,10 +240,10 @@ describe('append refuses', () => {
   it('a record that is too large after decompression', async () => {
     const log = await memoryLog({ overrides: { 'max.decompressed.message.bytes': '1000' } })
     const batch = batchOf(['small', 'a'.repeat(1_000)])
-    const result = log.append(recompressed(batch, 1, -1, limits), 'client', 0)
+    const result = log.append(recompress(batch, 1, -1, limits), 'client', 0)
     expect(result.errorCode).toBe(ErrorCode.INVALID_RECORD)
     expect(result.recordErrors?.map(({ batchIndex }) => batchIndex)).toEqual([1])
-    const several = recompressed(batchOf(Array(10).fill('a'.repeat(900))), 1, -1, limits)
+    const several = recompress(batchOf(Array(10).fill('a'.repeat(900))), 1, -1, limits)
     expect(log.append(several, 'client', 0).errorCode).toBe(ErrorCode.NONE)
     // Uncompressed records are limited by max.message.bytes only.
     expect(log.append(batch, 'client', 0).errorCode).toBe(ErrorCode.NONE)
@@ -262,7 +262,7 @@ describe('append refuses', () => {
     }
     // The first timestamp is the base of the batch. A later record that is too old is only found by
     // decompression.
-    const packed = recompressed(batchAt([NOW_MS, NOW_MS - 1_001, NOW_MS]), 1, -1, limits)
+    const packed = recompress(batchAt([NOW_MS, NOW_MS - 1_001, NOW_MS]), 1, -1, limits)
     const result = log.append(packed, 'client', 0)
     expect(result.errorCode).toBe(ErrorCode.INVALID_TIMESTAMP)
     expect(result.recordErrors?.[0]?.batchIndex).toBe(1)
@@ -293,7 +293,7 @@ describe('append changes', () => {
     'nothing but the header of a batch of codec %i whose maximum timestamp is %i',
     async (codec, maxTimestampMs) => {
       const log = await memoryLog()
-      const packed = recompressed(batchAt([NOW_MS - 5, NOW_MS, NOW_MS - 1]), codec, 1, limits)
+      const packed = recompress(batchAt([NOW_MS - 5, NOW_MS, NOW_MS - 1]), codec, 1, limits)
       stampMaxTimestamp(packed, maxTimestampMs)
       stampCrc(packed)
       log.append(Buffer.from(packed), 'client', 0)
@@ -323,7 +323,7 @@ describe('append changes', () => {
       const log = await memoryLog({ overrides: { 'compression.type': name } })
       const values = Array.from({ length: 50 }, (_, i) => `value ${i}`)
       const plain = batchOf(values)
-      const gzipped = recompressed(batchOf(values), 1, -1, limits)
+      const gzipped = recompress(batchOf(values), 1, -1, limits)
       for (const batch of [plain, gzipped]) {
         expect(log.append(batch, 'client', 0).errorCode).toBe(ErrorCode.NONE)
       }

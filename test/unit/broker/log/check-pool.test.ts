@@ -16,7 +16,7 @@ import type { StartThread } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { stampCrc, stampMaxTimestamp } from '../../../../src/records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS as limits } from '../../../../src/records/codecs/codec.ts'
-import { recompressed } from '../../../../src/records/decompress.ts'
+import { recompress } from '../../../../src/records/decompress.ts'
 import { expectedOffsetHeader } from '../../../../src/records/expected-offset.ts'
 import { NOW_MS } from '../../manual-clock.ts'
 import { batchOf, testEnv, topicConfig } from './harness.ts'
@@ -50,7 +50,7 @@ function rulesWith(overrides: Record<string, string> = {}): AppendRules {
   return { config: topicConfig(overrides), nowMs: NOW_MS, limits, validatesCompressed: true }
 }
 
-const packed = (values: string[], codec = 4) => recompressed(batchOf(values), codec, 3, limits)
+const packed = (values: string[], codec = 4) => recompress(batchOf(values), codec, 3, limits)
 const cheap = packed(['cheap'])
 const expensive = packed(['x'.repeat(1 << 20)])
 
@@ -58,7 +58,7 @@ it('a thread passes on the records for a key index, and a condition without one'
   const { threads, connect } = openPool()
   threads.passAll()
   const records = [{ key: Buffer.from('k'), value: null, headers: [expectedOffsetHeader(1)] }]
-  const batch = () => recompressed(batchOf([], { records }), 4, 3, limits)
+  const batch = () => recompress(batchOf([], { records }), 4, 3, limits)
   const findings = async (overrides: Record<string, string>) =>
     findingsOf((await connect().check(batch(), rulesWith(overrides))) as Buffer)
   expect(await findings({})).toEqual({ records: undefined, isConditional: true })

@@ -4,7 +4,7 @@ import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { Disk } from '../../../../src/env/env.ts'
 import { baseOffsetOf, baseTimestampOf, isControl } from '../../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../../src/records/build.ts'
-import { recompressed, recordsOf } from '../../../../src/records/decompress.ts'
+import { recompress, recordsOf } from '../../../../src/records/decompress.ts'
 import type { SeededRandom } from '../../../sim/seeded-random.ts'
 import { readAll, type TestEnv, TOPIC_ID, topicConfig } from './harness.ts'
 
@@ -83,7 +83,7 @@ export class CompactedLog<D extends Disk> {
 
   append(batch: BatchToBuild, codecId = 0): number {
     const built = buildBatch(batch)
-    const bytes = codecId === 0 ? built : recompressed(built, codecId, -1, limits)
+    const bytes = codecId === 0 ? built : recompress(built, codecId, -1, limits)
     const result = this.log.append(bytes, 'client', 0)
     if (result.errorCode !== 0) throw new Error(`append answers ${result.errorCode}`)
     for (const [index, { key, value, timestampMs }] of batch.records.entries()) {

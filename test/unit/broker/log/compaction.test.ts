@@ -15,7 +15,7 @@ import {
 import { buildBatch } from '../../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../src/records/codecs/codec.ts'
 import { recordsOf } from '../../../../src/records/decompress.ts'
-import { emptied } from '../../../../src/records/filter-batch.ts'
+import { stripRecords } from '../../../../src/records/filter-batch.ts'
 import { damageOf } from '../../../../src/records/validate.ts'
 import { batchOf as rawBatch, recordOf } from '../../../hostile/batches.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
@@ -611,7 +611,7 @@ describe('compaction', () => {
   it('leaves records readable after tens of thousands of empty batches', async () => {
     const log = await memoryLog()
     for (let offset = 0; offset < 50_000; offset++) {
-      const header = emptied(batchOf(['a'], { baseOffset: offset, leaderEpoch: 0 }), 0)
+      const header = stripRecords(batchOf(['a'], { baseOffset: offset, leaderEpoch: 0 }), 0)
       log.append(header, 'replication', 0)
     }
     const records = batchOf(['b'])

@@ -11,8 +11,8 @@ import type { Disk, DiskFile } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { codecByName } from '../../../../src/records/codecs/codecs.ts'
-import { recompressed } from '../../../../src/records/decompress.ts'
-import { emptied } from '../../../../src/records/filter-batch.ts'
+import { recompress } from '../../../../src/records/decompress.ts'
+import { stripRecords } from '../../../../src/records/filter-batch.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { codeOf } from '../../code-of.ts'
@@ -161,7 +161,7 @@ describe('locating batches for a socket that sends files', () => {
 
   it('leaves empty batches to a read, which adds the records after them', async () => {
     const log = await openLog(testEnv(new SimulatedDisk({ seed: 1 })))
-    const header = emptied(batchOf(['a'], { baseOffset: 0, leaderEpoch: 0 }), 0)
+    const header = stripRecords(batchOf(['a'], { baseOffset: 0, leaderEpoch: 0 }), 0)
     log.append(header, 'replication', 0)
     for (let count = 0; count < 3; count++) log.append(batchOf(['x'.repeat(90_000)]), 'client', 0)
     await log.flush()
@@ -556,7 +556,7 @@ describe('lookups by timestamp', () => {
         timestampMs: BASE + time,
       })),
     })
-    return codec === undefined ? batch : recompressed(batch, codecByName(codec)!.id, 3, limits)
+    return codec === undefined ? batch : recompress(batch, codecByName(codec)!.id, 3, limits)
   }
 
   it('return the first record at or after a time, like a scan of all records', async () => {

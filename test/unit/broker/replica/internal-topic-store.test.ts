@@ -3,7 +3,7 @@ import { ErrorCode } from '#protocol'
 import { InternalTopicStore } from '../../../../src/broker/replica/internal-topic-store.ts'
 import { PendingAppend } from '../../../../src/broker/replica/pending-appends.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
-import { recompressed } from '../../../../src/records/decompress.ts'
+import { recompress } from '../../../../src/records/decompress.ts'
 import { codeOf } from '../../code-of.ts'
 import { turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'
@@ -154,7 +154,7 @@ describe('InternalTopicStore', () => {
   it('reads compressed batches and skips control batches', async () => {
     const { world, store } = await opened()
     const partition = world.partition(TOPIC)
-    const packed = recompressed(
+    const packed = recompress(
       buildBatch({ records: [record('a', 'x'.repeat(100))], timestampMs: 7 }),
       1,
       6,

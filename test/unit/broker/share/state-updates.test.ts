@@ -5,10 +5,10 @@ import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts
 import { Delivery } from '../../../../src/broker/share/delivery.ts'
 import { ShareCoordinatorShard } from '../../../../src/broker/share/share-coordinator-shard.ts'
 import {
+  applyUpdate,
   type ShareStateRecord,
   type StoredShareState,
   shareStateCodec,
-  updated,
 } from '../../../../src/broker/share/state-records.ts'
 import { ManualClock } from '../../manual-clock.ts'
 
@@ -72,7 +72,7 @@ test('an update replaces the batches that it overlaps, and keeps the others', ()
   }
   const change = [batch(15, 16, Delivery.acknowledged)]
   const unchanged = { ...state, leaderEpoch: -1, startOffset: -1, stateEpoch: 0 }
-  expect(updated(state, { ...unchanged, batches: change, completeCount: 2 })).toEqual({
+  expect(applyUpdate(state, { ...unchanged, batches: change, completeCount: 2 })).toEqual({
     ...state,
     completeCount: 2,
     batches: [
@@ -82,6 +82,6 @@ test('an update replaces the batches that it overlaps, and keeps the others', ()
       batch(20, 29, Delivery.archived),
     ],
   })
-  const advanced = updated(state, { ...unchanged, batches: [], startOffset: 25 })
+  const advanced = applyUpdate(state, { ...unchanged, batches: [], startOffset: 25 })
   expect(advanced.batches).toEqual([batch(25, 29, Delivery.archived)])
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { trimmed } from '../../../../src/broker/share/trimmed.ts'
+import { trimToAcquired } from '../../../../src/broker/share/trimmed.ts'
 import { recordsFrom } from '../../../../src/client/received-records.ts'
 import { stampOffset } from '../../../../src/records/batch.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
@@ -18,7 +18,11 @@ function batchAt(baseOffset: number, valueBytes = 1_000): Buffer {
 it('cuts large batches down to the span of their acquired records, if that is small', () => {
   const chunks = [Buffer.concat([batchAt(0), batchAt(10, 2), batchAt(20)]), batchAt(30)]
   const acquired = [3, 5, 19, 21, 29, 39].map((it) => ({ firstOffset: it, lastOffset: it }))
-  const fetched = { partitionIndex: 0, records: trimmed(chunks, acquired), abortedTransactions: [] }
+  const fetched = {
+    partitionIndex: 0,
+    records: trimToAcquired(chunks, acquired),
+    abortedTransactions: [],
+  }
   const { records } = recordsFrom('topic', fetched, 0)
   const whole = Array.from({ length: 20 }, (_, index) => 10 + index)
   expect(records.map(({ offset }) => offset)).toEqual([3, 4, 5, ...whole, 39])

@@ -7,7 +7,12 @@ import { EMULATOR_LOGIN } from '../../../../src/config/event-hubs.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { encode } from '../../../../src/gateways/event-hubs/amqp/encoder.ts'
-import { described, mapOf, symbol, uint } from '../../../../src/gateways/event-hubs/amqp/values.ts'
+import {
+  describeValue,
+  mapOf,
+  symbol,
+  uint,
+} from '../../../../src/gateways/event-hubs/amqp/values.ts'
 import { BATCH_FORMAT } from '../../../../src/gateways/event-hubs/events/to-records.ts'
 import { HOST } from '../../../host.ts'
 import { freePort } from '../../../start-node.ts'
@@ -37,7 +42,7 @@ const stored = async (hub: string) => (await gateway.broker.records(hub)).map((e
 const batchOf = (events: Buffer[]) => Buffer.concat(events.map(event))
 const keyed = (key: string, rest = event('x')) => {
   const annotations = mapOf({ 'x-opt-partition-key': key }, symbol)
-  return Buffer.concat([encode(described('message-annotations', annotations)), rest])
+  return Buffer.concat([encode(describeValue('message-annotations', annotations)), rest])
 }
 const numbers = (length: number) => Array.from({ length }, (_, at) => String(at))
 
@@ -78,7 +83,7 @@ describe('a sender', () => {
 
   it('has a full batch that cannot be compressed stored in order, and whole or not at all', async () => {
     const { hub, link } = await sender({ 'cleanup.policy': 'compact' })
-    const properties = encode(described('properties', ['', Buffer.of(), '', '', '', '']))
+    const properties = encode(describeValue('properties', ['', Buffer.of(), '', '', '', '']))
     const large = () => Buffer.concat([properties, event(randomBytes(104_774))])
     const events = Array.from({ length: 9 }, () => keyed('k', large()))
     await expect(link.send(batchOf([...events, large()]), BATCH_FORMAT)).rejects.toThrow('key')
@@ -112,8 +117,8 @@ describe('a sender', () => {
     const { hub, client, link } = await sender()
     for (const attempt of [
       () => client.attach(false, hub, { desires: 'com.microsoft:idempotent-producer' }),
-      () => client.attach(false, hub, { terminus: described('coordinator', []) }),
-      () => client.attach(false, hub, { terminus: described('target', []) }),
+      () => client.attach(false, hub, { terminus: describeValue('coordinator', []) }),
+      () => client.attach(false, hub, { terminus: describeValue('target', []) }),
       () => client.request('$management', { operation: 'DELETE', name: hub }),
       () => link.send(event('x'), 7),
     ]) {

@@ -9,7 +9,7 @@ import { decodeMessage } from '../../../../src/gateways/event-hubs/amqp/message.
 import {
   compositeOf,
   type DescriptorName,
-  described,
+  describeValue,
   entryOf,
   long,
   mapOf,
@@ -33,12 +33,12 @@ export interface Frame {
 
 export function frame(channel: number, name: DescriptorName, fields: Value[], payload?: Buffer) {
   const head = Buffer.of(0, 0, 0, 0, 2, Number(name.startsWith('sasl')), channel >> 8, channel)
-  const bytes = Buffer.concat([head, encode(described(name, fields)), payload ?? Buffer.of()])
+  const bytes = Buffer.concat([head, encode(describeValue(name, fields)), payload ?? Buffer.of()])
   bytes.writeUInt32BE(bytes.length)
   return bytes
 }
 
-export const event = (body: string | Buffer) => encode(described('data', Buffer.from(body)))
+export const event = (body: string | Buffer) => encode(describeValue('data', Buffer.from(body)))
 export const partitionOf = (hub: string, group = '$Default') =>
   `${hub}/ConsumerGroups/${group}/Partitions/0`
 
@@ -66,10 +66,10 @@ export function attachFields(receives: boolean, address: string, options: LinkOp
   const { ownerLevel, filter, desires, terminus } = options
   const selector = { type: 'described', descriptor: symbol('s'), value: filter ?? '' } as const
   const filters = filter === undefined ? null : mapOf({ selector }, symbol)
-  const source = described('source', [address, ...Array(6).fill(null), filters])
+  const source = describeValue('source', [address, ...Array(6).fill(null), filters])
   const ends = receives
     ? [terminus ?? source, null]
-    : [null, terminus ?? described('target', [address])]
+    : [null, terminus ?? describeValue('target', [address])]
   const properties =
     ownerLevel === undefined ? null : mapOf({ 'com.microsoft:epoch': long(ownerLevel) }, symbol)
   const last = [desires ? symbol(desires) : null, properties]
@@ -160,8 +160,8 @@ export class WireClient {
     this.send(link.channel, 'attach', replies)
     await this.next(link.channel, 'attach')
     link.flow(1, { handle: 1 })
-    const sections = [described('application-properties', mapOf(properties))]
-    await link.send(encode(...sections, described('amqp-value', body)))
+    const sections = [describeValue('application-properties', mapOf(properties))]
+    await link.send(encode(...sections, describeValue('amqp-value', body)))
     const reply = await link.message()
     this.send(link.channel, 'end', [])
     const told = (key: string) => textOf(entryOf(reply['application-properties'], key))

@@ -9,7 +9,7 @@ import {
   numberOf,
   widthOf,
 } from '../../../../src/gateways/kinesis/streams/hash-keys.ts'
-import { Plan, resharded } from '../../../../src/gateways/kinesis/streams/plan.ts'
+import { applyResharding, Plan } from '../../../../src/gateways/kinesis/streams/plan.ts'
 import {
   newStream,
   openShardsOf,
@@ -192,7 +192,7 @@ it('each count of shards gives equal ranges without gaps, and a partition for ea
     const before = openShardsOf(stream).length
     const children = plan.children()
     if (count === 2 * before || 2 * count === before) expect(children).toHaveLength(count)
-    stream = resharded(stream, children, new Map(), { nowMs: 0, horizonMs: 0 })
+    stream = applyResharding(stream, children, new Map(), { nowMs: 0, horizonMs: 0 })
     most = Math.max(most, count)
     const open = openShardsOf(stream)
     const starts = open.map(({ firstHash }) => numberOf(firstHash))
@@ -215,7 +215,7 @@ it('added partitions halve the widest shards', () => {
   const plan = new Plan(stream)
   plan.serve([1, 2, 3, 4, 5])
   const open = openShardsOf(
-    resharded(stream, plan.children(), new Map(), { nowMs: 0, horizonMs: 0 }),
+    applyResharding(stream, plan.children(), new Map(), { nowMs: 0, horizonMs: 0 }),
   )
   expect(open.map((each) => 2n ** 128n / widthOf(each))).toEqual([8n, 8n, 8n, 8n, 4n, 4n])
   expect(open.map(({ partition }) => partition).sort()).toEqual([0, 1, 2, 3, 4, 5])

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { withoutPasswords, withoutSecretOptions } from '../../../../src/base/secrets.ts'
 import { validationData } from '../../../../src/services/connect/rest/plugin-data.ts'
-import { redacting } from '../../../../src/services/connect/runtime/limits/redact.ts'
+import { makeRedactor } from '../../../../src/services/connect/runtime/limits/redact.ts'
 import { prepare } from '../../../../src/services/connect/runtime/prepare.ts'
 import { shownConfig } from '../../../../src/services/connect/validation/shown-config.ts'
 import { PLUGINS } from '../../../../src/services/connect/validation/table.ts'
@@ -48,7 +48,9 @@ it('every declared password is hidden in a config, a validation and a message', 
       defaults: {},
     })
     const shown = [shownConfig(config), validationData('', config, validate(config))]
-    expect(JSON.stringify([shown, redacting(secrets)('hunter2 is wrong')])).not.toContain('hunter')
+    expect(JSON.stringify([shown, makeRedactor(secrets)('hunter2 is wrong')])).not.toContain(
+      'hunter',
+    )
   }
 })
 

@@ -3,7 +3,7 @@ import { jsonResponse } from '../../../../http/responses.ts'
 import { inUtf8 } from '../../media-type.ts'
 import { checkMayPublish } from '../../publish.ts'
 import { Fields } from '../fields.ts'
-import { MAX_RECORDS, stored } from './records.ts'
+import { MAX_RECORDS, storeRecords } from './records.ts'
 import type { ClusterCall } from './resources.ts'
 
 const MAX_ID_LENGTH = 80
@@ -17,7 +17,7 @@ export function produceBatch(call: ClusterCall): Promise<HttpResponse> {
     const entries = [...body.objects('entries', MAX_RECORDS)]
     if (entries.length === 0) body.refuse('entries', 'must be a list of at least one record')
     const ids = idsOf(entries)
-    const reports = (await stored(call, entries, ['id'])).map((report, at) => ({
+    const reports = (await storeRecords(call, entries, ['id'])).map((report, at) => ({
       id: ids[at],
       ...report,
     }))

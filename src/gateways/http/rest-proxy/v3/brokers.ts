@@ -7,13 +7,13 @@ import {
   link,
   list,
   notFound,
-  reading,
+  readRoute,
   resource,
 } from './resources.ts'
 
 export const brokerRoutes: readonly ClusterRoute[] = [
-  reading('', clusterData),
-  reading('/brokers', async (call) => {
+  readRoute('', clusterData),
+  readRoute('/brokers', async (call) => {
     const brokers = await call.gateway.client.nodes()
     return list(
       call,
@@ -21,7 +21,7 @@ export const brokerRoutes: readonly ClusterRoute[] = [
       brokers.map((each) => brokerData(call, each)),
     )
   }),
-  reading('/brokers/:broker', async (call) => brokerData(call, await brokerOf(call))),
+  readRoute('/brokers/:broker', async (call) => brokerData(call, await brokerOf(call))),
 ]
 
 export async function clusterData(call: ClusterCall) {

@@ -18,7 +18,7 @@ import {
   change,
   list,
   notFound,
-  reading,
+  readRoute,
   resource,
   type Segments,
 } from './resources.ts'
@@ -89,8 +89,8 @@ function routesOf(path: string, kind: string, ownerOf: OwnerOf): ClusterRoute[] 
       return NO_CONTENT
     }
   return [
-    reading(path, async (call) => list(call, kind, await described(call))),
-    reading(`${path}/:name`, async (call) => {
+    readRoute(path, async (call) => list(call, kind, await described(call))),
+    readRoute(`${path}/:name`, async (call) => {
       const { name } = call.path
       return (
         (await described(call)).find((each) => each.name === name) ?? notFound(`config ${name}`)

@@ -17,7 +17,7 @@ import {
   link,
   list,
   notFound,
-  reading,
+  readRoute,
   resource,
 } from './resources.ts'
 
@@ -26,7 +26,7 @@ const CONSUMER = `${GROUP}/consumers/:consumer`
 const PARTITION = ':topic/partitions/:partition'
 
 export const groupRoutes: readonly ClusterRoute[] = [
-  reading('/consumer-groups', async (call) => {
+  readRoute('/consumer-groups', async (call) => {
     const groups = await visibleGroups(call)
     return list(
       call,
@@ -34,8 +34,8 @@ export const groupRoutes: readonly ClusterRoute[] = [
       groups.map((each) => groupData(call, each)),
     )
   }),
-  reading(GROUP, async (call) => groupData(call, await groupOf(call))),
-  reading(`${GROUP}/consumers`, async (call) => {
+  readRoute(GROUP, async (call) => groupData(call, await groupOf(call))),
+  readRoute(`${GROUP}/consumers`, async (call) => {
     const { members } = await groupOf(call)
     return list(
       call,
@@ -43,8 +43,8 @@ export const groupRoutes: readonly ClusterRoute[] = [
       members.map((each) => consumerData(call, each)),
     )
   }),
-  reading(CONSUMER, async (call) => consumerData(call, await memberOf(call))),
-  reading(`${CONSUMER}/assignments`, async (call) => {
+  readRoute(CONSUMER, async (call) => consumerData(call, await memberOf(call))),
+  readRoute(`${CONSUMER}/assignments`, async (call) => {
     const partitions = await assignmentOf(call)
     return list(
       call,
@@ -52,20 +52,20 @@ export const groupRoutes: readonly ClusterRoute[] = [
       partitions.map((each) => assignmentData(call, each)),
     )
   }),
-  reading(`${CONSUMER}/assignments/${PARTITION}`, async (call) =>
+  readRoute(`${CONSUMER}/assignments/${PARTITION}`, async (call) =>
     assignmentData(call, inPath(call, await assignmentOf(call))),
   ),
-  reading(`${GROUP}/lags`, async (call) =>
+  readRoute(`${GROUP}/lags`, async (call) =>
     list(
       call,
       'KafkaConsumerLag',
       (await lagsOf(call)).map((each) => lagData(call, each)),
     ),
   ),
-  reading(`${GROUP}/lags/${PARTITION}`, async (call) =>
+  readRoute(`${GROUP}/lags/${PARTITION}`, async (call) =>
     lagData(call, inPath(call, await lagsOf(call))),
   ),
-  reading(`${GROUP}/lag-summary`, lagSummary),
+  readRoute(`${GROUP}/lag-summary`, lagSummary),
 ]
 
 async function visibleGroups({ gateway: { client }, user }: ClusterCall) {

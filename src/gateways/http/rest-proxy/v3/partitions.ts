@@ -7,14 +7,14 @@ import {
   link,
   list,
   notFound,
-  reading,
+  readRoute,
   resource,
 } from './resources.ts'
 
 const PARTITION = '/topics/:topic/partitions/:partition'
 
 export const partitionRoutes: readonly ClusterRoute[] = [
-  reading('/topics/:topic/partitions', async (call) => {
+  readRoute('/topics/:topic/partitions', async (call) => {
     const { partitions } = await topicOf(call)
     return list(
       call,
@@ -22,18 +22,18 @@ export const partitionRoutes: readonly ClusterRoute[] = [
       partitions.map((each) => partitionData(call, each)),
     )
   }),
-  reading(PARTITION, async (call) => partitionData(call, await partitionOf(call))),
-  reading(`${PARTITION}/offset`, async (call) => {
+  readRoute(PARTITION, async (call) => partitionData(call, await partitionOf(call))),
+  readRoute(`${PARTITION}/offset`, async (call) => {
     const found = await partitionOf(call)
     const { beginning, end } = await boundsOf(call, found)
     const { path, names } = placeOf(call, found)
     const data = { ...names, earliest_offset: beginning, latest_offset: end }
     return resource(call, 'KafkaPartitionWithOffsets', [...path, 'offset'], data)
   }),
-  reading(`${PARTITION}/replicas`, async (call) =>
+  readRoute(`${PARTITION}/replicas`, async (call) =>
     list(call, 'KafkaReplica', await replicasOf(call)),
   ),
-  reading(`${PARTITION}/replicas/:broker`, async (call) => {
+  readRoute(`${PARTITION}/replicas/:broker`, async (call) => {
     const { broker } = call.path
     const found = (await replicasOf(call)).find((each) => each.broker_id === numberIn(broker))
     return found ?? notFound(`replica on the broker ${broker}`)

@@ -104,11 +104,11 @@ async function reported(call: ClusterCall, pieces: readonly Piece[]): Promise<st
     )
     if (budget.isOver()) await budget.pause()
   }
-  return (await stored(call, given)).map((report) => `${JSON.stringify(report)}\r\n`).join('')
+  return (await storeRecords(call, given)).map((report) => `${JSON.stringify(report)}\r\n`).join('')
 }
 
 /** Stores the records that are well-formed, and resolves to a report for each. */
-export async function stored(
+export async function storeRecords(
   call: ClusterCall,
   given: readonly (Fields | HttpError)[],
   otherFields: readonly string[] = [],

@@ -52,7 +52,10 @@ export function list(call: Call, kind: string, data: readonly unknown[]) {
   return { kind: `${kind}List`, metadata: { self, next: null }, data }
 }
 
-export function reading(path: string, read: (call: ClusterCall) => Promise<unknown>): ClusterRoute {
+export function readRoute(
+  path: string,
+  read: (call: ClusterCall) => Promise<unknown>,
+): ClusterRoute {
   return ['GET', path, async (call) => jsonResponse(200, await read(call))]
 }
 

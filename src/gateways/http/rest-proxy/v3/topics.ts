@@ -1,4 +1,4 @@
-import { accepted } from '../../../../client/broker-error.ts'
+import { throwIfError } from '../../../../client/broker-error.ts'
 import { createPartitions, deleteTopics, type TopicListing } from '../../../../client/topics.ts'
 import { isInternalTopic } from '../../../../config/internal-topics.ts'
 import type { HttpResponse } from '../../../../env/env.ts'
@@ -16,7 +16,7 @@ import {
   change,
   link,
   list,
-  reading,
+  readRoute,
   resource,
 } from './resources.ts'
 
@@ -32,7 +32,7 @@ const MAX_SHORT = 2 ** 15 - 1
 const DEFAULT = -1
 
 export const topicRoutes: readonly ClusterRoute[] = [
-  reading('/topics', async (call) => {
+  readRoute('/topics', async (call) => {
     const topics = await visibleTopics(call)
     return list(
       call,
@@ -41,7 +41,7 @@ export const topicRoutes: readonly ClusterRoute[] = [
     )
   }),
   ['POST', '/topics', create],
-  reading('/topics/:topic', async (call) => topicData(call, await summaryOf(call))),
+  readRoute('/topics/:topic', async (call) => topicData(call, await summaryOf(call))),
   ['PATCH', '/topics/:topic', addPartitions],
   ['DELETE', '/topics/:topic', remove],
 ]
@@ -67,7 +67,7 @@ async function create(call: ClusterCall): Promise<HttpResponse> {
   const created = await change(call, (client) =>
     client.withRetries(async () => {
       const [result] = (await client.send('CreateTopics', request)).topics
-      if (result !== undefined) accepted(result)
+      if (result !== undefined) throwIfError(result)
       return result
     }),
   )

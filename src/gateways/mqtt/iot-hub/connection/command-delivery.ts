@@ -1,4 +1,4 @@
-import { coalesced } from '../../../../base/coalesced.ts'
+import { coalesceCalls } from '../../../../base/coalesced.ts'
 import type { Timer } from '../../../../env/env.ts'
 import type { Cursor } from '../../../../services/state/follower.ts'
 import { Reason } from '../../model/reasons.ts'
@@ -127,7 +127,7 @@ export class CommandDelivery {
   #drop(count: number, reason: 'removed' | 'too_large'): void {
     this.#hub.commands.drop(count, { deviceId: this.#deviceId, reason })
     this.#dropped += count
-    this.#storeDropped ??= coalesced(async () => {
+    this.#storeDropped ??= coalesceCalls(async () => {
       const dropped = this.#dropped
       await this.#state.storeDropped(dropped)
       this.#dropped -= dropped

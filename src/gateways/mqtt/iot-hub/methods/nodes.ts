@@ -6,7 +6,7 @@ import type { Logger } from '../../../../env/env.ts'
 import { within } from '../../../../env/pause.ts'
 import { Follower } from '../../../../services/state/follower.ts'
 import type { ErrorName } from '../hub-error.ts'
-import { decoded, encoded, type Holder } from '../state/stored.ts'
+import { decodeStored, encodeStored, type Holder } from '../state/stored.ts'
 
 export interface MethodCall {
   readonly deviceId: string
@@ -64,7 +64,7 @@ export class Nodes {
       apply: (records) => {
         for (const { key, value } of records) {
           if (key?.toString() !== holder.incarnation) continue
-          const message = decoded<NodeMessage & { readonly from: string }>(value)
+          const message = decodeStored<NodeMessage & { readonly from: string }>(value)
           if (message === undefined) continue
           const { from } = message
           if (message.kind === 'call' || message.kind === 'result') received(message, from)
@@ -78,7 +78,7 @@ export class Nodes {
 
   async send(incarnation: string, message: NodeMessage): Promise<void> {
     await this.listen()
-    const value = encoded({ from: this.#own.incarnation, ...message })
+    const value = encodeStored({ from: this.#own.incarnation, ...message })
     const record = { key: Buffer.from(incarnation), value }
     const [outcome] = await this.#publisher.publish(CALLS_TOPIC, [record], {
       mayCreate: () => false,

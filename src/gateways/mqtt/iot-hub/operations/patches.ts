@@ -44,23 +44,27 @@ function isInRange(number: number): boolean {
 }
 
 /** Applies a patch: null removes a member, objects are merged, and other values replace. */
-export function merged(values: Json | undefined, patch: JsonObject): JsonObject {
+export function applyPatch(values: Json | undefined, patch: JsonObject): JsonObject {
   // The members are kept in a map, because a key may be `__proto__`.
   const members = new Map(isObject(values) ? Object.entries(values) : [])
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) members.delete(key)
-    else members.set(key, isObject(value) ? merged(members.get(key), value) : value)
+    else members.set(key, isObject(value) ? applyPatch(members.get(key), value) : value)
   }
   return Object.fromEntries(members)
 }
 
 /** Returns the metadata after a patch, with `stamp` on each member that it sets and its parents. */
-export function stamped(metadata: Json | undefined, patch: Json, stamp: JsonObject): JsonObject {
+export function stampMetadata(
+  metadata: Json | undefined,
+  patch: Json,
+  stamp: JsonObject,
+): JsonObject {
   if (!isObject(patch)) return stamp
   const members = new Map(Object.entries({ ...(isObject(metadata) && metadata), ...stamp }))
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) members.delete(key)
-    else members.set(key, stamped(members.get(key), value, stamp))
+    else members.set(key, stampMetadata(members.get(key), value, stamp))
   }
   return Object.fromEntries(members)
 }

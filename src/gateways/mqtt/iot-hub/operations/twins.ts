@@ -4,7 +4,7 @@ import type { Hub } from '../hub.ts'
 import { checkEtag, HubError, invalid, noSuchDevice } from '../hub-error.ts'
 import type { Device, Twin, TwinSection } from '../state/stored.ts'
 import { isoTime } from '../times.ts'
-import { checkSize, merged, stamped } from './patches.ts'
+import { applyPatch, checkSize, stampMetadata } from './patches.ts'
 
 /** A back end's change of a twin. `tags` and `desired` are results of `checkedPatch`. */
 export interface TwinChange {
@@ -37,7 +37,7 @@ export function changeTwin(
     const next = {
       ...twin,
       etag: twin.etag + 1,
-      tags: tags === undefined ? twin.tags : merged(replaces ? {} : twin.tags, tags),
+      tags: tags === undefined ? twin.tags : applyPatch(replaces ? {} : twin.tags, tags),
       desired: desired === undefined ? twin.desired : patched(before, desired, stamp),
       notification: desired ?? null,
     }
@@ -94,8 +94,8 @@ async function change(
 
 function patched(section: TwinSection, patch: JsonObject, stamp: JsonObject): TwinSection {
   return {
-    values: merged(section.values, patch),
-    metadata: stamped(section.metadata, patch, stamp),
+    values: applyPatch(section.values, patch),
+    metadata: stampMetadata(section.metadata, patch, stamp),
     version: section.version + 1,
   }
 }

@@ -10,8 +10,8 @@ import { HubError } from '../hub-error.ts'
 import {
   type Device,
   type DeviceSession,
-  decoded,
-  encoded,
+  decodeStored,
+  encodeStored,
   type StoredValues,
   type Twin,
 } from './stored.ts'
@@ -88,7 +88,7 @@ export class Store {
   /** Reads the current value of a key from the partition's leader, not from memory. */
   async read<Of extends Kind>(kind: Of, id: string): Promise<StoredValues[Of] | undefined> {
     const { records } = await this.#topic.latest(Buffer.from(`${kind}/${id}`))
-    return decoded(records[0]?.value)
+    return decodeStored(records[0]?.value)
   }
 
   /**
@@ -123,13 +123,13 @@ export class Store {
     const key = Buffer.from(name)
     for (let attempt = 1; attempt <= MAX_ATTEMPTS; attempt++) {
       const { records, expectedOffset } = await this.#topic.latest(key)
-      const current = decoded<Value>(records[0]?.value)
+      const current = decodeStored<Value>(records[0]?.value)
       const next = decide(current)
       if (next === undefined) return current
       const result = await this.#topic.replace({
         key,
         expectedOffset,
-        value: next && encoded(next),
+        value: next && encodeStored(next),
       })
       if (result !== 'conflict') return next ?? undefined
       await pause(clock, random.below(4 * attempt))
@@ -141,14 +141,14 @@ export class Store {
     const [kind, id = ''] = key?.toString().split('/') ?? []
     // A device must not get its last change of desired properties again.
     const isChange = !headers.some((header) => header.key === REWRITTEN)
-    if (kind === 'twin' && isChange) this.#listener.twinChanged(id, () => decoded(value))
+    if (kind === 'twin' && isChange) this.#listener.twinChanged(id, () => decodeStored(value))
     if (kind === 'session') {
-      setOrDelete(this.#sessions, id, decoded(value))
+      setOrDelete(this.#sessions, id, decodeStored(value))
       this.#listener.sessionChanged(id)
     }
     if (kind === 'device') {
       this.#sortedIds = undefined
-      setOrDelete(this.#devices, id, decoded(value))
+      setOrDelete(this.#devices, id, decodeStored(value))
       this.#listener.deviceChanged(id)
     }
   }

@@ -81,12 +81,12 @@ export interface StoredValues {
   readonly authority: Authority
 }
 
-export function encoded(value: object): Buffer {
+export function encodeStored(value: object): Buffer {
   return Buffer.from(JSON.stringify({ formatVersion: FORMAT_VERSION, ...value }))
 }
 
 /** Parses a stored value. Returns undefined for a tombstone, and for another format version. */
-export function decoded<Value>(bytes: Buffer | null | undefined): Value | undefined {
+export function decodeStored<Value>(bytes: Buffer | null | undefined): Value | undefined {
   if (!bytes) return undefined
   try {
     const { formatVersion, ...value } = JSON.parse(bytes.toString())

@@ -5,7 +5,7 @@ export const MAP_ENTRY = `${NAMESPACE}.MapEntry`
 export const UNION = `${NAMESPACE}.Union`
 
 /** Makes a name valid in Avro, as Confluent's `scrub.invalid.names` does. */
-export function scrubbed(name: string): string {
+export function scrubName(name: string): string {
   const hex = (text: string) => Buffer.from(text).toString('hex').toUpperCase()
   const encoded = name.replace(/[^\w .*-]+/g, (text) => hex(text).replace(/../g, '%$&'))
   return `${/^\D/.test(encoded) ? '' : 'x'}${encoded.replace(/\W/g, '_')}`

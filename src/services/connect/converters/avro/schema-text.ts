@@ -5,7 +5,7 @@ import { DATE, logicalTypeOf, TIME, TIMESTAMP } from '../../data/logical-types.t
 import type { Field, Schema, Value } from '../../data/schema.ts'
 import { itemsOf } from '../../data/values.ts'
 import { ConnectError } from '../../errors.ts'
-import { MAP_ENTRY, scrubbed, UNNAMED } from './names.ts'
+import { MAP_ENTRY, scrubName, UNNAMED } from './names.ts'
 
 /** Avro needs a precision, and Confluent gives this one to a decimal that has none. */
 export const UNKNOWN_PRECISION = 64
@@ -42,7 +42,7 @@ export function avroSchemaText(schema: Schema, style: SchemaStyle): string {
 
 /** Returns a record name that is valid in Avro. `connect.name` keeps the original name. */
 export function recordName({ name = UNNAMED }: Schema): string {
-  return name.split('.').map(scrubbed).join('.')
+  return name.split('.').map(scrubName).join('.')
 }
 
 class Translation {
@@ -119,7 +119,7 @@ class Translation {
 
   #field({ name, schema }: Field, taken: Set<string>): ExactJson {
     const { scrubsNames, setting } = this.#style
-    const allowed = scrubbed(name)
+    const allowed = scrubName(name)
     if (allowed !== name && !scrubsNames) {
       throw new ConnectError(
         `Avro does not allow the name of the field ${JSON.stringify(name)}. Set ${setting}.scrub.invalid.names=true to call it ${allowed}.`,
@@ -178,7 +178,7 @@ function jsonOf(schema: Schema, value: Value): ExactJson | undefined {
   for (const [index, field] of schema.fields.entries()) {
     const member = jsonOf(field.schema, itemsOf(value)[index] ?? null)
     if (member === undefined) return undefined
-    members.push([scrubbed(field.name), member])
+    members.push([scrubName(field.name), member])
   }
   return Object.fromEntries(members)
 }

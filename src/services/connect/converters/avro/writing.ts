@@ -10,7 +10,7 @@ import type { Field, Schema, Value } from '../../data/schema.ts'
 import { bytesOf, inField, integerOf, itemsOf, stringOf } from '../../data/values.ts'
 import { DataError } from '../../errors.ts'
 import type { Output } from './binary.ts'
-import { scrubbed } from './names.ts'
+import { scrubName } from './names.ts'
 
 export type AvroWriter = (output: Output, value: Value) => void
 
@@ -141,7 +141,7 @@ function blockWriter(write: AvroWriter): AvroWriter {
 }
 
 function recordWriter(fields: readonly Field[], type: AvroRecord, keepsNull: boolean): AvroWriter {
-  const places = new Map(fields.map(({ name }, index) => [scrubbed(name), index]))
+  const places = new Map(fields.map(({ name }, index) => [scrubName(name), index]))
   const writers = type.fields.map(({ name, type, defaultValue }) => {
     const index = places.get(name) ?? -1
     const given = fields[index]

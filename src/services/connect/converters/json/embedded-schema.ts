@@ -8,7 +8,7 @@ import {
   JsonNumber,
 } from '../../../../base/json/exact-json.ts'
 import { JsonScanner } from '../../data/json-scanner.ts'
-import { type JsonStyle, jsonWriter, quoted, schemalessText } from '../../data/json-text.ts'
+import { type JsonStyle, jsonWriter, quoteJson, schemalessText } from '../../data/json-text.ts'
 import type { Field, PrimitiveType, Schema } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
 import { valueReader } from './value-reader.ts'
@@ -34,12 +34,12 @@ export function embeddedText(schema: Schema, style: JsonStyle, field?: string): 
     text += `,"fields":[${fields.join()}]`
   }
   text += `,"optional":${schema.isOptional}`
-  if (name !== undefined) text += `,"name":${quoted(name)}`
+  if (name !== undefined) text += `,"name":${quoteJson(name)}`
   if (version !== undefined) text += `,"version":${version}`
-  if (doc !== undefined) text += `,"doc":${quoted(doc)}`
+  if (doc !== undefined) text += `,"doc":${quoteJson(doc)}`
   if (parameters !== undefined) text += `,"parameters":${schemalessText(parameters)}`
   if (defaultValue !== null) text += `,"default":${jsonWriter(schema, style)(defaultValue)}`
-  return field === undefined ? `${text}}` : `${text},"field":${quoted(field)}}`
+  return field === undefined ? `${text}}` : `${text},"field":${quoteJson(field)}}`
 }
 
 export function parseEmbedded(json: ExactJson | undefined): Schema {

@@ -11,7 +11,7 @@ import {
   OPEN_OBJECT,
   QUOTE,
 } from '../../data/json-scanner.ts'
-import { quoted } from '../../data/json-text.ts'
+import { quoteJson } from '../../data/json-text.ts'
 import { logicalTypeOf } from '../../data/logical-types.ts'
 import type { MapSchema, Schema, StructSchema, Value } from '../../data/schema.ts'
 import { inField, int64Of } from '../../data/values.ts'
@@ -149,7 +149,7 @@ function structReader(schema: StructSchema, style: ReadStyle): ValueReader {
     name,
     schema,
     index,
-    label: `${quoted(name)}:`,
+    label: `${quoteJson(name)}:`,
     read: valueReader(schema, style),
   }))
   const byName = new Map(fields.map((field) => [field.name, field]))

@@ -5,7 +5,7 @@ import { compile } from '../../../schemas/formats/proto-compiler.ts'
 import { type Field, type Message, mapOf } from '../../../schemas/formats/proto-file.ts'
 import { textOf } from '../../../schemas/formats/proto-literals.ts'
 import {
-  decoded,
+  decodeMessage,
   enumValueOf,
   membersOf,
   type Value as ProtoValue,
@@ -57,7 +57,7 @@ export function protobufConverter(
         const reader = getOrMake(readers, message, () =>
           new Translation(warnOfCut).message(message),
         )
-        const value = reader.read(decoded(message, bytes, compiled.symbols))
+        const value = reader.read(decodeMessage(message, bytes, compiled.symbols))
         return { schema: reader.schema, value }
       }
     }),

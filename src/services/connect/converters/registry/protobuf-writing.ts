@@ -13,7 +13,7 @@ import { ConnectError, DataError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import { simpleName } from '../../plugins/names.ts'
 import type { Converter } from '../../plugins/task.ts'
-import { scrubbed } from '../avro/names.ts'
+import { scrubName } from '../avro/names.ts'
 import { framedWriter, registeredId } from './framed-writer.ts'
 import { NULL_OF, optionText, type Params, paramsOf, schemaText } from './protobuf-meta.ts'
 import {
@@ -70,7 +70,7 @@ export function protobufWriter(
 }
 
 function recordName({ name = `${UNNAMED}1` }: Schema): string {
-  return name.split('.').map(scrubbed).join('.')
+  return name.split('.').map(scrubName).join('.')
 }
 
 class MessageBuilder {
@@ -184,7 +184,7 @@ class MessageBuilder {
   }
 
   #message(schema: StructSchema | MapSchema): ProtoType {
-    const given = scrubbed(simpleName(schema.name ?? `${UNNAMED}${++this.#file.unnamed}`))
+    const given = scrubName(simpleName(schema.name ?? `${UNNAMED}${++this.#file.unnamed}`))
     const name = this.#unique(schema.type === 'map' ? `${given}Entry` : given, 'Message')
     const previous = this.#previous?.messages.find((each) => each.name === name)
     const inner = new MessageBuilder(this.#file, previous)
@@ -215,7 +215,7 @@ class MessageBuilder {
   #fieldName(given: string): string {
     const { config, setting } = this.#file
     const name =
-      config['scrub.invalid.names'] === 'true' ? scrubbed(given).replace(/^_/, 'x_') : given
+      config['scrub.invalid.names'] === 'true' ? scrubName(given).replace(/^_/, 'x_') : given
     if (/^[A-Za-z_]\w*$/.test(name) && !this.#names.has(name)) return this.#unique(name)
     throw new ConnectError(
       `Protobuf cannot name the field ${JSON.stringify(given)}. Rename it, or set ${setting}.scrub.invalid.names=true.`,

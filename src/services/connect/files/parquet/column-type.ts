@@ -61,7 +61,7 @@ export function leavesOf(type: ColumnType): number {
 }
 
 /** Returns a type that holds both, `old` itself if possible, or else asks `conflict`. */
-export function merged(
+export function mergeTypes(
   old: ColumnType,
   next: ColumnType,
   conflict: (next: ColumnType) => ColumnType,
@@ -69,19 +69,19 @@ export function merged(
   if (old === next || next.kind === 'null' || old.kind === 'mixed') return old
   if (old.kind === 'null') return next
   if (old.kind === 'list' && next.kind === 'list') {
-    const items = merged(old.items, next.items, conflict)
+    const items = mergeTypes(old.items, next.items, conflict)
     return items === old.items ? old : listOf(items)
   }
   if (old.kind === 'map' && next.kind === 'map') {
     if (!isSameScalar(old.keys, next.keys)) return conflict(next)
-    const values = merged(old.values, next.values, conflict)
+    const values = mergeTypes(old.values, next.values, conflict)
     return values === old.values ? old : { ...old, values }
   }
   if (old.kind === 'struct' && next.kind === 'struct') {
     let fields: Map<string, ColumnType> | undefined
     for (const [name, type] of next.fields) {
       const known = old.fields.get(name)
-      const both = known === undefined ? type : merged(known, type, conflict)
+      const both = known === undefined ? type : mergeTypes(known, type, conflict)
       if (both === known) continue
       fields ??= new Map(old.fields)
       fields.set(name, both)

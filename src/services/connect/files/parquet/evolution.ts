@@ -1,6 +1,6 @@
 /** Compares a file's columns with those of earlier files, since readers combine the files. */
-import { shortened } from '../../plugins/values.ts'
-import { type ColumnType, MIXED, merged, NULL, type StructType } from './column-type.ts'
+import { shortenText } from '../../plugins/values.ts'
+import { type ColumnType, MIXED, mergeTypes, NULL, type StructType } from './column-type.ts'
 
 type Warn = (path: readonly string[], text: string) => void
 
@@ -10,7 +10,7 @@ const AS_TEXT = 'strings as they are, and other values as JSON'
  * Returns `next` with the names of its columns, and warns of each new reason why a reader may not
  * get a field as it was. No field at the top gets one of the `reserved` names.
  */
-export function evolved(
+export function evolveColumns(
   old: ColumnType,
   next: ColumnType,
   path: readonly string[],
@@ -21,11 +21,11 @@ export function evolved(
   const change = changeOf(old, next)
   if (change !== undefined) warn(path, change)
   if (next.kind === 'list') {
-    const items = evolved(old.kind === 'list' ? old.items : NULL, next.items, path, warn)
+    const items = evolveColumns(old.kind === 'list' ? old.items : NULL, next.items, path, warn)
     return { ...next, items }
   }
   if (next.kind === 'map') {
-    const values = evolved(old.kind === 'map' ? old.values : NULL, next.values, path, warn)
+    const values = evolveColumns(old.kind === 'map' ? old.values : NULL, next.values, path, warn)
     return { ...next, values }
   }
   if (next.kind !== 'struct') return next
@@ -36,10 +36,10 @@ export function evolved(
   const renamed = renamedIn(next.fields, reserved, before)
   const fields = new Map<string, ColumnType>()
   for (const [name, type] of next.fields) {
-    fields.set(name, evolved(before?.fields.get(name) ?? NULL, type, [...path, name], warn))
+    fields.set(name, evolveColumns(before?.fields.get(name) ?? NULL, type, [...path, name], warn))
   }
   for (const [name, column] of renamed) {
-    const quoted = JSON.stringify(shortened(column))
+    const quoted = JSON.stringify(shortenText(column))
     warn([...path, name], `is the column ${quoted}, since its own name is taken or not allowed`)
   }
   return { ...next, fields, renamed }
@@ -77,7 +77,8 @@ function changeOf(old: ColumnType, next: ColumnType): string | undefined {
     return `is text, since no other type holds all its values: ${AS_TEXT}${earlier}`
   }
   const isNested = old.kind === next.kind && (old.kind === 'list' || old.kind === 'struct')
-  if (isNested || old.kind === 'mixed' || merged(old, next, () => MIXED) !== MIXED) return undefined
+  if (isNested || old.kind === 'mixed' || mergeTypes(old, next, () => MIXED) !== MIXED)
+    return undefined
   const to = old.kind === next.kind ? `another ${next.kind}` : next.kind
   return `has changed its type from ${old.kind} to ${to}, so a reader of all files may alter its values, or fail`
 }

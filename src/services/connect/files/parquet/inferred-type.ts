@@ -6,7 +6,7 @@ import {
   MAX_DEPTH,
   MAX_PRECISION,
   MIXED,
-  merged,
+  mergeTypes,
   NULL,
   STRING,
   structOf,
@@ -37,7 +37,7 @@ export function inferredType(json: ExactJson, depth = 0): ColumnType {
   if (isList(json)) {
     let items = NULL
     for (const item of json) {
-      if (!holds(items, item)) items = merged(items, inferredType(item, depth + 1), () => MIXED)
+      if (!holds(items, item)) items = mergeTypes(items, inferredType(item, depth + 1), () => MIXED)
     }
     return listOf(items)
   }
@@ -45,7 +45,7 @@ export function inferredType(json: ExactJson, depth = 0): ColumnType {
   return structOf(new Map(entries.map(([name, each]) => [name, inferredType(each, depth + 1)])))
 }
 
-/** Quickly tests that a value fits a type as it is. After false, `merged` must decide. */
+/** Quickly tests that a value fits a type as it is. After false, `mergeTypes` must decide. */
 export function holds(type: ColumnType, json: ExactJson): boolean {
   if (json === null || type.kind === 'mixed') return true
   if (type.kind === 'string') return isUnicode(json)

@@ -9,7 +9,7 @@ import { rowWriter } from '../row-writer.ts'
 import type { AddedColumn } from '../settings.ts'
 import type { SharedState, Warn } from '../shared-state.ts'
 import { fullnessOf } from './cells.ts'
-import { type ColumnType, MIXED, merged, NULL } from './column-type.ts'
+import { type ColumnType, MIXED, mergeTypes, NULL } from './column-type.ts'
 import { declaredType, rowStyle } from './declared-type.ts'
 import { encodeParquet } from './encode.ts'
 import { holds, inferredType } from './inferred-type.ts'
@@ -166,8 +166,8 @@ class ParquetContent implements Content {
     const types = parts.map(({ schema, value }, index) => {
       const old = this.#types[index] ?? NULL
       return schema === null
-        ? merged(old, inferredType(value), () => MIXED)
-        : merged(old, declaredType(schema), conflict)
+        ? mergeTypes(old, inferredType(value), () => MIXED)
+        : mergeTypes(old, declaredType(schema), conflict)
     })
     return hasConflict && mayRefuse ? undefined : types
   }

@@ -3,8 +3,8 @@ import { isObject, type Json } from '../../../../base/json/json.ts'
 import { keepNewest } from '../../../../base/keep-newest.ts'
 import { unknownVersion } from '../plan.ts'
 import type { SharedState } from '../shared-state.ts'
-import { type ColumnType, MIXED, merged, NULL, structOf } from './column-type.ts'
-import { evolved } from './evolution.ts'
+import { type ColumnType, MIXED, mergeTypes, NULL, structOf } from './column-type.ts'
+import { evolveColumns } from './evolution.ts'
 
 const MAX_TOPICS = 10_000
 /** The name under which the value's type is stored beside those of the added columns. */
@@ -41,7 +41,7 @@ export class TopicColumns {
     const before = this.of(topic)
     const columns = this.#names.map((name, at) => {
       const old = before[at] ?? NULL
-      const both = merged(old, own[at] ?? NULL, (next) => (areDeclared[at] ? next : MIXED))
+      const both = mergeTypes(old, own[at] ?? NULL, (next) => (areDeclared[at] ? next : MIXED))
       return [name, both === old ? old : this.#evolved(topic, name, old, both)] as const
     })
     const types = columns.map(([, type]) => type)
@@ -56,8 +56,8 @@ export class TopicColumns {
     const warn = (path: readonly string[], text: string) =>
       this.#state.warn(topic, path.length === 0 ? 'value' : path.join('.'), text)
     return name === VALUE
-      ? evolved(old, next, [], warn, this.#names)
-      : evolved(old, next, [name], warn)
+      ? evolveColumns(old, next, [], warn, this.#names)
+      : evolveColumns(old, next, [name], warn)
   }
 }
 

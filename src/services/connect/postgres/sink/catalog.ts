@@ -1,6 +1,6 @@
 import { ConnectError, DataError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
-import { qualified, refuseReserved, shown, type TableName } from './names.ts'
+import { qualifyTable, refuseReserved, shown, type TableName } from './names.ts'
 import type { Column, Table } from './table.ts'
 
 type Texts<Name extends string> = Readonly<Record<Name, string>>
@@ -86,12 +86,12 @@ export async function readTable(connection: Connection, name: TableName): Promis
       `The table ${shown(`${name.database}.${name.schema}.${name.table}`)} is not in the database ${database}. Set table.name.format, or rename the topic with RegexRouter.`,
     )
   }
-  const [found] = await connection.query<TableRow>(TABLE, [qualified(name)])
+  const [found] = await connection.query<TableRow>(TABLE, [qualifyTable(name)])
   if (found === undefined) return null
   // A name without a schema may find a system table, as the search path begins with pg_catalog.
   refuseReserved(found)
   if (!WRITABLE_KINDS.includes(found.kind)) {
-    throw new DataError(`${qualified(found)} is not a table. Send the record to another name`)
+    throw new DataError(`${qualifyTable(found)} is not a table. Send the record to another name`)
   }
   const rows = await connection.query<ColumnRow>(COLUMNS, [found.oid])
   const columns = rows.map(columnOf)
@@ -100,7 +100,7 @@ export async function readTable(connection: Connection, name: TableName): Promis
   return {
     oid: found.oid,
     name: { schema: found.schema, table: found.table },
-    sql: qualified(found),
+    sql: qualifyTable(found),
     columns,
     byName: new Map(columns.map((column) => [column.name, column])),
     primaryKey: columns.filter(({ index }) => rows[index]?.is_key === 't'),
@@ -113,7 +113,7 @@ export async function readTable(connection: Connection, name: TableName): Promis
 
 function columnOf(row: ColumnRow, index: number): Column {
   const isArray = row.is_array === 't'
-  const sql = qualified({ schema: row.type_schema, table: row.type })
+  const sql = qualifyTable({ schema: row.type_schema, table: row.type })
   // A user's type may have the name of one that is built in.
   const name = row.type_schema === 'pg_catalog' || row.type === 'hstore' ? row.type : 'other'
   return {

@@ -6,7 +6,14 @@ import { serverErrorOf } from '../failures.ts'
 import { readTable } from './catalog.ts'
 import type { Field } from './fields.ts'
 import type { NewColumn } from './initial-values.ts'
-import { folded, problemOfName, qualified, quoted, shown, type TableName } from './names.ts'
+import {
+  foldIdentifier,
+  problemOfName,
+  qualifyTable,
+  quoteName,
+  shown,
+  type TableName,
+} from './names.ts'
 import type { Options } from './options.ts'
 import { inTransaction } from './session.ts'
 import type { Table } from './table.ts'
@@ -42,7 +49,7 @@ export async function createTable(
     return `${names.get(field.name)} ${columnTypeOf(typed, key.includes(field))}`
   })
   if (key.length > 0) parts.push(`primary key (${key.map((field) => names.get(field.name))})`)
-  await runDdl(connection.query(`create table if not exists ${qualified(name)} (${parts})`))
+  await runDdl(connection.query(`create table if not exists ${qualifyTable(name)} (${parts})`))
 }
 
 /** Adds columns. Their initial values stay their defaults, for older records still to come. */
@@ -71,7 +78,7 @@ export async function addColumns(
     await alter(`add column if not exists ${names.get(field.name)} ${type}`)
     const tried = await readTable(connection, table.name)
     await connection.query('rollback to savepoint trial')
-    const column = tried?.columns.find((each) => quoted(each.name) === names.get(field.name))
+    const column = tried?.columns.find((each) => quoteName(each.name) === names.get(field.name))
     return column === undefined ? null : new Encoder(column, options).encode(initial, false)
   }
   await runDdl(
@@ -86,7 +93,7 @@ function columnNamesOf(fields: readonly Field[], { keepsCase, keyNames }: Option
   const names = new Map<string, string>()
   const taken = new Set<string>()
   for (const { name } of fields) {
-    const column = keepsCase ? name : folded(name)
+    const column = keepsCase ? name : foldIdentifier(name)
     const problem = taken.has(column)
       ? 'differs from another by capital letters'
       : problemOfName(column)
@@ -96,7 +103,7 @@ function columnNamesOf(fields: readonly Field[], { keepsCase, keyNames }: Option
       )
     }
     taken.add(column)
-    names.set(name, quoted(column))
+    names.set(name, quoteName(column))
   }
   return names
 }

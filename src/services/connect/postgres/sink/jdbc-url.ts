@@ -2,7 +2,7 @@
 import { withoutBrackets } from '../../../../base/host-port.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
-import { shortened } from '../../plugins/values.ts'
+import { shortenText } from '../../plugins/values.ts'
 import { type Server, SSL_MODES, type SslMode, sslModeOf } from '../server.ts'
 
 export interface Login {
@@ -90,7 +90,7 @@ function parametersOf(query: string): Map<string, string> {
     if (!USED.includes(name) && !IGNORED.includes(name)) {
       // The name is not quoted after a password, as it may be the rest of one with an ampersand.
       const followsSecret = parameters.has('password') || parameters.has('sslpassword')
-      const which = followsSecret ? 'after the password' : shortened(name)
+      const which = followsSecret ? 'after the password' : shortenText(name)
       throw new ConnectError(
         `The parameter ${which} of ${URL_KEY} is not supported. These are: ${USED.join(', ')}`,
       )

@@ -1,6 +1,6 @@
-/** Names of tables and columns. They come from records, so they reach SQL only through `quoted`. */
+/** Names of tables and columns. They come from records, so they reach SQL only through `quoteName`. */
 import { ConnectError, DataError } from '../../errors.ts'
-import { shortened } from '../../plugins/values.ts'
+import { shortenText } from '../../plugins/values.ts'
 
 export const OFFSETS_TABLE = 'ottla_connect_offsets'
 /** PostgreSQL cuts longer names off without an error, so that two could become one. */
@@ -23,22 +23,22 @@ export interface NamePart {
 export const NAME_PLACEHOLDER = /\$\{(topic|source\.\w+)\}/g
 const PART = /^(?:"((?:[^"]|"")+)"|((?:\$\{[^}]*\}|[^."$]|\$(?!\{))+))(?:\.(?!$)|$)/
 
-export function quoted(name: string): string {
+export function quoteName(name: string): string {
   return `"${name.replaceAll('"', '""')}"`
 }
 
-export function qualified({ schema, table }: TableName): string {
-  return schema === undefined ? quoted(table) : `${quoted(schema)}.${quoted(table)}`
+export function qualifyTable({ schema, table }: TableName): string {
+  return schema === undefined ? quoteName(table) : `${quoteName(schema)}.${quoteName(table)}`
 }
 
 /** Returns the name in lower case, as PostgreSQL reads a name without quotes. */
-export function folded(name: string): string {
+export function foldIdentifier(name: string): string {
   return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }
 
 /** Returns the text shortened and in quotes, for a message. */
 export function shown(text: string): string {
-  return JSON.stringify(shortened(text))
+  return JSON.stringify(shortenText(text))
 }
 
 /** Returns why the text cannot name a table or column, or undefined if it can. */

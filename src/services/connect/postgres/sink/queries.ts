@@ -1,5 +1,5 @@
 /** The SQL of a statement. Names are those of the catalog, and each column is one parameter. */
-import { quoted } from './names.ts'
+import { quoteName } from './names.ts'
 import type { Statement } from './plan.ts'
 import type { Column, Row, Table } from './table.ts'
 import { item } from './values/literals.ts'
@@ -26,12 +26,12 @@ export function queryOf(statement: Statement): Query {
 }
 
 function textOf({ kind, table, key, columns }: Statement): string {
-  const names = (list: readonly Column[]) => list.map(({ name }) => quoted(name)).join(', ')
+  const names = (list: readonly Column[]) => list.map(({ name }) => quoteName(name)).join(', ')
   const parameters = kind === 'move' ? [...columns, ...columns] : columns
   const select = `select ${parameters.map((column, at) => `${unnested(column, at)} as c${at}`)}`
   const others = columns.filter((column) => !key.includes(column))
   const assign = (list: readonly Column[], alias: string, from: (column: Column) => string) =>
-    list.map((column) => `${alias}${quoted(column.name)} = ${from(column)}`)
+    list.map((column) => `${alias}${quoteName(column.name)} = ${from(column)}`)
   const given = (column: Column) => `given.c${columns.indexOf(column)}`
   const matches = assign(key, 'target.', given).join(' and ')
   const update = (assignments: readonly string[]) =>
@@ -39,7 +39,7 @@ function textOf({ kind, table, key, columns }: Statement): string {
   const insert = `insert into ${table.sql} (${names(columns)}) overriding system value ${select}`
   switch (kind) {
     case 'upsert': {
-      const assignments = assign(others, '', ({ name }) => `excluded.${quoted(name)}`)
+      const assignments = assign(others, '', ({ name }) => `excluded.${quoteName(name)}`)
       const action = others.length === 0 ? 'nothing' : `update set ${assignments}`
       return `${insert} on conflict (${names(key)}) do ${action}`
     }

@@ -1,7 +1,7 @@
 /** Tells the server's refusal of rows from its other errors. */
 
 import { ConnectError } from '../../errors.ts'
-import { shortened } from '../../plugins/values.ts'
+import { shortenText } from '../../plugins/values.ts'
 import { serverErrorOf } from '../failures.ts'
 import { shown } from './names.ts'
 import type { Statement } from './plan.ts'
@@ -29,7 +29,7 @@ export class Refusal extends ConnectError {
 
 export function rowIsMissing({ table, columns }: Statement): Refusal {
   const lacking = table.columns.filter((column) => !columns.includes(column))
-  const names = shortened(lacking.map(({ name }) => shown(name)).join(', '))
+  const names = shortenText(lacking.map(({ name }) => shown(name)).join(', '))
   return new Refusal(
     `the source did not send an unchanged value (among the columns ${names}), and the table has no row with this key to keep it from. ${FULL_IDENTITY}, and copy the row again`,
   )
@@ -56,14 +56,14 @@ export function classifyError(error: unknown, statement: Statement | undefined):
     : arraysOf(statement, code)
   // Only details that name a key are shown, since those of other errors quote the whole row.
   const hasKey = detail !== undefined && /^23(503|505|P01)/.test(code)
-  const more = hasKey ? ` (${shortened(detail).replace(/\.$/, '')})` : ''
+  const more = hasKey ? ` (${shortenText(detail).replace(/\.$/, '')})` : ''
   const advice = ADVICE[code] ?? 'Change the table, or correct the record'
-  return new Refusal(`${place}${shortened(message)}${more}. ${advice}`)
+  return new Refusal(`${place}${shortenText(message)}${more}. ${advice}`)
 }
 
 /** Names the array columns, since the server does not say which of them has a bad item. */
 function arraysOf(statement: Statement | undefined, code: string): string {
   const arrays = statement?.columns.filter(({ isArray }) => isArray) ?? []
   if (arrays.length === 0 || !code.startsWith('22')) return ''
-  return `column ${shortened(arrays.map(({ name }) => shown(name)).join(' or '))}: `
+  return `column ${shortenText(arrays.map(({ name }) => shown(name)).join(' or '))}: `
 }

@@ -6,7 +6,7 @@ import type { Data } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
 import { type Event, hasType } from './events.ts'
 import type { Field } from './fields.ts'
-import { folded, shown } from './names.ts'
+import { foldIdentifier, shown } from './names.ts'
 import type { Options } from './options.ts'
 import { hasInventedDefault, mayBeNull, mayBeUnchanged } from './stand-ins.ts'
 import type { Column, Row, Table } from './table.ts'
@@ -49,7 +49,9 @@ export class TargetTable {
 
   encoderOf(field: string): Encoder | undefined {
     const exact = this.#encoders.get(field)
-    return exact ?? (this.#options.keepsCase ? undefined : this.#encoders.get(folded(field)))
+    return (
+      exact ?? (this.#options.keepsCase ? undefined : this.#encoders.get(foldIdentifier(field)))
+    )
   }
 
   /** Returns the change that an event makes to the table. Throws `DataError`. */

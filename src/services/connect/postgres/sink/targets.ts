@@ -10,7 +10,14 @@ import { type Event, hasType } from './events.ts'
 import { addColumns, createTable } from './evolution.ts'
 import type { Field } from './fields.ts'
 import { newColumnsOf } from './initial-values.ts'
-import { folded, NAME_PLACEHOLDER, qualified, shown, type TableName, tableNameOf } from './names.ts'
+import {
+  foldIdentifier,
+  NAME_PLACEHOLDER,
+  qualifyTable,
+  shown,
+  type TableName,
+  tableNameOf,
+} from './names.ts'
 import type { Options } from './options.ts'
 import { TargetTable } from './target.ts'
 import { Placeholder } from './values/placeholder.ts'
@@ -65,13 +72,13 @@ export class TargetTables {
     if (createsTables) {
       const fields = this.#typedFields(topic, event)
       await createTable(this.#connection, name, event.key, fields, this.#options)
-      this.#context.logger.info({ table: qualified(name) }, 'created a table')
+      this.#context.logger.info({ table: qualifyTable(name) }, 'created a table')
       target = await this.#readAgain(topic, event)
       if (target !== null) this.#warnIfUntyped(target, fields, event)
     }
     if (target !== null) return target
     throw new ConnectError(
-      `The table ${qualified(name)} for the topic ${shown(topic)} does not exist. Create it, correct ${keyNames.nameFormat}, or set ${keyNames.create}.`,
+      `The table ${qualifyTable(name)} for the topic ${shown(topic)} does not exist. Create it, correct ${keyNames.nameFormat}, or set ${keyNames.create}.`,
     )
   }
 
@@ -122,7 +129,7 @@ export class TargetTables {
   async #read(topic: string, event: Event): Promise<TargetTable | null> {
     const [usual, asWritten] = this.#namesOf(topic, event)
     let table = await readTable(this.#connection, usual)
-    if (qualified(asWritten) !== qualified(usual)) {
+    if (qualifyTable(asWritten) !== qualifyTable(usual)) {
       table ??= await readTable(this.#connection, asWritten)
     }
     const target = table && new TargetTable(table, this.#options, this.#placeholder, this.#warn)
@@ -144,7 +151,7 @@ export class TargetTables {
           if (what !== 'topic') return this.#source(event, what.slice('source.'.length))
           return splitsTopic ? topic : topic.replaceAll('.', '_')
         })
-        const cased = isFolded && !isQuoted ? folded(name) : name
+        const cased = isFolded && !isQuoted ? foldIdentifier(name) : name
         const isSplit = splitsTopic && !isQuoted && nameFormat.length === 1
         return isSplit && this.#sourceFields.length === 0 ? cased.split('.') : cased
       })

@@ -1,6 +1,6 @@
 /** The schemas that all of Debezium's events share. */
 import type { Schema, StructSchema } from '../../data/schema.ts'
-import { named, optional, plain, struct } from './types/column-type.ts'
+import { namedType, optional, plain, struct } from './types/column-type.ts'
 
 /** The release of Debezium whose events these are, as `source.version` says. */
 export const VERSION = '3.7.1.Final'
@@ -17,7 +17,7 @@ const SOURCE = struct(
     name: STRING,
     ts_ms: INT64,
     snapshot: {
-      ...optional(named('string', 'io.debezium.data.Enum', { allowed: MARKERS })),
+      ...optional(namedType('string', 'io.debezium.data.Enum', { allowed: MARKERS })),
       defaultValue: 'false',
     },
     db: STRING,

@@ -50,7 +50,7 @@ export function maskFor(masks: readonly Mask[], names: readonly string[]): Mask 
  * Returns the type with a mask on every value, or undefined if it has no text. `maxLength` is the
  * column's length, to which Debezium cuts a hash.
  */
-export function masked(type: ColumnType, mask: Mask, maxLength: number): ColumnType | undefined {
+export function maskType(type: ColumnType, mask: Mask, maxLength: number): ColumnType | undefined {
   const { schema, read, zero, unchanged = null } = type
   const through = (apply: (value: Value) => Value) => ({
     read: (text: string) => apply(read(text)),

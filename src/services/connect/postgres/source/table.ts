@@ -4,7 +4,7 @@ import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, namesOfColumn, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
-import { masked, maskFor } from './masks.ts'
+import { maskFor, maskType } from './masks.ts'
 import { recordKeyOf } from './patterns.ts'
 import type { Field, Row } from './row.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
@@ -192,7 +192,7 @@ export class Table {
     } = rootOf(column.type, column.modifier)
     const maxLength = /^(var|bp)char$/.test(name) && modifier > 0 ? modifier - 4 : Infinity
     const whole = { ...clear, unchanged: placeholderOf(clear, placeholder) }
-    const type = masked(whole, mask, maxLength)
+    const type = maskType(whole, mask, maxLength)
     if (type === whole) return clear
     const subject = `The column ${this.#nameOf(index)}`
     if (type === undefined) {

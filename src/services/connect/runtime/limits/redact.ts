@@ -1,5 +1,5 @@
 import type { Json } from '../../../../base/json/json.ts'
-import { shortened } from '../../plugins/values.ts'
+import { shortenText } from '../../plugins/values.ts'
 
 /** Pairs of what to show, such as `${env:PASSWORD}` or `[hidden]`, and the secret value. */
 export type Secrets = readonly (readonly [reference: string, value: string])[]
@@ -10,10 +10,10 @@ export type Redact = (text: string) => string
 const MIN_CHARACTERS = 3
 
 /** Returns a function that puts the references back in place of their values. */
-export function redacting(secrets: Secrets): Redact {
+export function makeRedactor(secrets: Secrets): Redact {
   const references = new Map(
     secrets.flatMap(([reference, value]) =>
-      spellings(value.trim()).map((each) => [each, shortened(reference)]),
+      spellings(value.trim()).map((each) => [each, shortenText(reference)]),
     ),
   )
   if (references.size === 0) return (text) => text
@@ -23,12 +23,12 @@ export function redacting(secrets: Secrets): Redact {
   return (text) => text.replace(pattern, (found) => references.get(found) ?? '')
 }
 
-export function redacted(json: Json, redact: Redact): Json {
+export function redactJson(json: Json, redact: Redact): Json {
   if (typeof json === 'string') return redact(json)
   if (typeof json !== 'object' || json === null) return json
-  if (Array.isArray(json)) return json.map((each) => redacted(each, redact))
+  if (Array.isArray(json)) return json.map((each) => redactJson(each, redact))
   return Object.fromEntries(
-    Object.entries(json).map(([key, each]) => [key, redacted(each, redact)]),
+    Object.entries(json).map(([key, each]) => [key, redactJson(each, redact)]),
   )
 }
 

@@ -8,7 +8,7 @@ import { realPath } from '../../../../env/node/real-path.ts'
 import { environmentVariables } from '../../../../env/node/variables.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Config, Problem } from '../../plugins/definition.ts'
-import { matchesWildcard, shortened } from '../../plugins/values.ts'
+import { matchesWildcard, shortenText } from '../../plugins/values.ts'
 import { isAmong } from './folders.ts'
 import type { Limits } from './limits.ts'
 import type { Secrets } from './redact.ts'
@@ -49,7 +49,10 @@ export function resolve(config: Config, allowed: Allowed): Resolved {
         secrets.set(reference, value)
         return value
       } catch (error) {
-        problems.push({ key, message: `${key} needs ${shortened(reference)}: ${errorText(error)}` })
+        problems.push({
+          key,
+          message: `${key} needs ${shortenText(reference)}: ${errorText(error)}`,
+        })
         return reference
       }
     }),
@@ -82,6 +85,6 @@ function property(path: string, name: string, { files }: Allowed): string {
   }
   const properties = parseProperties(fileText(readConfigFile(realPath(path))))
   const found = properties.findLast(({ key }) => key === name)
-  if (found === undefined) throw new ConnectError(`the file has no line ${shortened(name)}=…`)
+  if (found === undefined) throw new ConnectError(`the file has no line ${shortenText(name)}=…`)
   return found.value.trim()
 }

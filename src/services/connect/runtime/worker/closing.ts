@@ -5,7 +5,7 @@ import type { RunContext } from './run.ts'
 const CLOSE_MS = 2_000
 
 /** Runs `work`, then aborts the plugin's signal and closes its task, even after a failure. */
-export async function closing(
+export async function runAndClose(
   { context, end }: RunContext,
   task: { close(): Promise<void> },
   work: () => Promise<void>,

@@ -7,11 +7,11 @@ import { HEADER_BYTES } from '../../../../records/batch.ts'
 import { buildBatch, recordBytes } from '../../../../records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.ts'
 import { codecByName } from '../../../../records/codecs/codecs.ts'
-import { recompressed } from '../../../../records/decompress.ts'
+import { recompress } from '../../../../records/decompress.ts'
 import { deny } from '../../../jobs/rights.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import { TOPIC_NAME } from '../../plugins/names.ts'
-import { shortened } from '../../plugins/values.ts'
+import { shortenText } from '../../plugins/values.ts'
 import { COMPRESSION_KEY, REQUEST_SIZE_KEY } from '../../validation/client-overrides.ts'
 import type { RunContext } from './run.ts'
 
@@ -60,7 +60,7 @@ export class OutputTopics {
     const { client, refusal, context } = this.#run
     if (!TOPIC_NAME.pattern.test(topic)) {
       throw new DataError(
-        `${JSON.stringify(shortened(topic))} is not the name of a topic, which has ${TOPIC_NAME.rule}`,
+        `${JSON.stringify(shortenText(topic))} is not the name of a topic, which has ${TOPIC_NAME.rule}`,
       )
     }
     if (this.#maxBytes.size >= MAX_TOPICS) {
@@ -96,7 +96,7 @@ export class OutputTopics {
     const codec = codecByName(this.#run.context.config[COMPRESSION_KEY] ?? 'none')
     if (codec === undefined) return sizeOf(record)
     const batch = buildBatch({ records: [record], timestampMs: record.timestampMs ?? 0 })
-    return recompressed(batch, codec.id, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS).length
+    return recompress(batch, codec.id, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS).length
   }
 }
 

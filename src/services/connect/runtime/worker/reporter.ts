@@ -1,7 +1,7 @@
 import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
 import type { Clock, Logger } from '../../../../env/env.ts'
 import { warningsIn } from '../description.ts'
-import { type Redact, redacted } from '../limits/redact.ts'
+import { type Redact, redactJson } from '../limits/redact.ts'
 import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task } from '../task.ts'
 
 type Send = (report: ConnectorTypes['report']) => void
@@ -134,7 +134,7 @@ export class Reporter {
       return typeof value === 'bigint' ? String(value) : value
     })
     const json = text.length > MAX_CHARACTERS ? undefined : parsedJson(text)
-    const safe = redacted(json ?? { leftOutCharacters: text.length }, this.#redact)
+    const safe = redactJson(json ?? { leftOutCharacters: text.length }, this.#redact)
     return isObject(safe) ? safe : {}
   }
 }

@@ -14,7 +14,7 @@ type Run = Pick<RunContext, 'context' | 'reporter' | 'stopping'>
  * Wraps a converter in retries, if a key `errors.retry.*` is set. After the timeout, the task fails
  * whatever `errors.tolerance` is, because an outage is not the fault of a record.
  */
-export function retrying(converter: Converter, run: Run): Converter {
+export function addRetries(converter: Converter, run: Run): Converter {
   const { 'errors.retry.timeout': timeout, 'errors.retry.delay.max.ms': delay } = run.context.config
   if (timeout === undefined && delay === undefined) return converter
   const timeoutMs = Number(timeout) >= 0 ? Number(timeout) : Infinity

@@ -7,7 +7,7 @@ import { DataError, FencedError } from '../../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../../plugins/task.ts'
 import type { OffsetTopicEntry } from '../entries.ts'
 import { isolationOf } from './client-options.ts'
-import { closing } from './closing.ts'
+import { runAndClose } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { OriginalRecords } from './original-records.ts'
@@ -30,7 +30,7 @@ const NOTHING: SinkBatch = { records: [], positions: [] }
 export async function runSink(run: RunContext, start: StartSink): Promise<void> {
   const sinkRun = new SinkRun(run)
   const sink = await start(sinkRun.context)
-  await closing(run, sink, () => sinkRun.untilStopped(sink))
+  await runAndClose(run, sink, () => sinkRun.untilStopped(sink))
 }
 
 class SinkRun {

@@ -5,7 +5,7 @@ import type { SourceBatch, SourceOffset, SourceTask, StartSource } from '../../p
 import { groupFinder } from '../../validation/topic-groups.ts'
 import type { OffsetTopicEntry } from '../entries.ts'
 import type { Commit, Send } from '../writer.ts'
-import { closing } from './closing.ts'
+import { runAndClose } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
 import type { RunContext } from './run.ts'
@@ -22,7 +22,7 @@ export async function runSource(run: RunContext, start: StartSource): Promise<vo
   const offsets = stored.map(({ id, value }) => ({ partition: id, offset: value }))
   const source = await start(run.context, offsets, run.writer.entries.all('history'))
   run.reporter.start()
-  await closing(run, source, () => new SourceRun(run, source).untilEnd())
+  await runAndClose(run, source, () => new SourceRun(run, source).untilEnd())
 }
 
 /** Thrown to abort a transaction whose last records have no source offset yet. */

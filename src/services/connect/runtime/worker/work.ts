@@ -4,7 +4,7 @@ import { openConverter } from '../../converters/open.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import { openTransform } from '../../transforms/open.ts'
 import { AllowedHosts } from '../limits/hosts.ts'
-import { type Redact, redacting } from '../limits/redact.ts'
+import { makeRedactor, type Redact } from '../limits/redact.ts'
 import type { ConnectorTypes, Plugin, Task, TaskSettings } from '../task.ts'
 import { Writer } from '../writer.ts'
 import { codecOf } from './client-options.ts'
@@ -12,7 +12,7 @@ import { Conversion, type Steps } from './conversion.ts'
 import { failureOf } from './failures.ts'
 import { guardedStores } from './guarded-stores.ts'
 import { Reporter } from './reporter.ts'
-import { retrying } from './retries.ts'
+import { addRetries } from './retries.ts'
 import type { RunContext, WorkerDependencies } from './run.ts'
 import { runSink } from './sink-run.ts'
 import { runSource } from './source-run.ts'
@@ -25,7 +25,7 @@ const STOP_MS = 2_000
 export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes> {
   return async (task, context) => {
     const { client, report } = context
-    const redact = redacting(task.secrets)
+    const redact = makeRedactor(task.secrets)
     const reporter = new Reporter(client.world.clock, task, redact, report)
     try {
       await runConnector({ task, reporter, redact }, context, dependencies)
@@ -81,7 +81,7 @@ async function runConnector(
   if (stopping.aborted) return
   const retried = (step: Steps['key']) => ({
     ...step,
-    converter: retrying(step.converter, { context, reporter, stopping }),
+    converter: addRetries(step.converter, { context, reporter, stopping }),
   })
   const [key, value] = [retried(steps.key), retried(steps.value)]
   const conversion = new Conversion({ ...steps, key, value }, clock)

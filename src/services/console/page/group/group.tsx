@@ -8,7 +8,7 @@ import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { pathOf, placeOf } from '../place.ts'
 import { amount, count, duration } from '../words.ts'
 import { State } from './group-table.tsx'
-import { extended, type History } from './history.ts'
+import { extendHistory, type History } from './history.ts'
 import { ResetOffsets } from './reset.tsx'
 
 export function Group({ id }: { readonly id: string }) {
@@ -56,7 +56,7 @@ export function Group({ id }: { readonly id: string }) {
 
 function Charts({ group }: { readonly group: GroupDetails }) {
   const [history, setHistory] = useState<History>({ lag: [], rate: [] })
-  useEffect(() => setHistory((before) => extended(before, group)), [group])
+  useEffect(() => setHistory((before) => extendHistory(before, group)), [group])
   const waiting = 'Measured while this page is open …'
   return (
     <div class="charts">

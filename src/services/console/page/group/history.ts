@@ -11,7 +11,7 @@ const KEPT_MS = 30 * 60_000
 const RATE_MS = 10_000
 
 /** Adds a group's current figures to its charts. The cluster keeps no history, so the page does. */
-export function extended(history: History, group: GroupDetails): History {
+export function extendHistory(history: History, group: GroupDetails): History {
   const { timeMs, lagSeconds } = group
   const { last } = history
   const recent = (points: readonly Point[]) =>

@@ -6,7 +6,7 @@ import { Choice, type Options, partitionOptions } from '../inputs.tsx'
 import { change, request } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
-import { changed, pathOf } from '../place.ts'
+import { changeQuery, pathOf } from '../place.ts'
 import { count, formatCount, sumOf } from '../words.ts'
 
 const DESTINATIONS: Options = [
@@ -34,7 +34,7 @@ export function ResetOffsets({ group, close }: Closing & { readonly group: Group
     if (plan === undefined) {
       return setPlan(
         await request<OffsetChange[]>(
-          `${path}?${changed(new URLSearchParams(), { to, topic, partition })}`,
+          `${path}?${changeQuery(new URLSearchParams(), { to, topic, partition })}`,
         ),
       )
     }

@@ -3,7 +3,7 @@ import type { AclData, AclsData } from '../../data.ts'
 import { Confirm } from '../confirm.tsx'
 import { MayWrite, Opener } from '../dialog.tsx'
 import { AddAcl, sentenceOf } from '../forms/acl.tsx'
-import { Finder, finding } from '../inputs.tsx'
+import { Finder, makeTextFilter } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, Table, WhenLoaded } from '../parts.tsx'
 import type { PageAddress } from '../place.ts'
@@ -11,7 +11,7 @@ import type { PageAddress } from '../place.ts'
 export function Page({ query }: PageAddress) {
   const loaded = useView<AclsData>('acls')
   const operations = loaded.data?.operations
-  const isFound = finding(query)
+  const isFound = makeTextFilter(query)
   const wanted = query.get('search')?.trim() ?? ''
   // The name of a topic also finds the patterns that cover it.
   const isShown = ({ principal, resourceName, isPrefix }: AclData) =>

@@ -1,7 +1,7 @@
 import type { GroupData } from '../../data.ts'
 import { Group } from '../group/group.tsx'
 import { GroupTable } from '../group/group-table.tsx'
-import { Finder, finding } from '../inputs.tsx'
+import { Finder, makeTextFilter } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, WhenLoaded } from '../parts.tsx'
 import type { PageAddress } from '../place.ts'
@@ -11,7 +11,7 @@ export function Page({ parts: [id], query }: PageAddress) {
 }
 
 function Groups({ query }: Pick<PageAddress, 'query'>) {
-  const isFound = finding(query)
+  const isFound = makeTextFilter(query)
   return (
     <>
       <Heading title="Groups" />

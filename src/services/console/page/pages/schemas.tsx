@@ -1,7 +1,7 @@
 import type { SubjectData } from '../../data.ts'
 import { Opener } from '../dialog.tsx'
 import { RegisterSchema } from '../forms/schema.tsx'
-import { Finder, finding } from '../inputs.tsx'
+import { Finder, makeTextFilter } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, Table, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, placeOf } from '../place.ts'
@@ -15,7 +15,7 @@ export function Page({ parts: [subject], query }: PageAddress) {
 }
 
 function Subjects({ query }: Pick<PageAddress, 'query'>) {
-  const isFound = finding(query)
+  const isFound = makeTextFilter(query)
   const none = (
     <>
       The cluster has no schemas yet. <code>ottla serve --with registry</code> runs a registry for

@@ -1,9 +1,9 @@
 import type { TopicData, TopicSize } from '../../data.ts'
 import { Opener } from '../dialog.tsx'
-import { Check, Finder, finding } from '../inputs.tsx'
+import { Check, Finder, makeTextFilter } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Heading, Table, usePaging, WhenLoaded } from '../parts.tsx'
-import { ask, changed, type PageAddress, placeOf } from '../place.ts'
+import { ask, changeQuery, type PageAddress, placeOf } from '../place.ts'
 import { CreateTopic } from '../topic/changes.tsx'
 import { RecordPage } from '../topic/record.tsx'
 import { Topic } from '../topic/topic.tsx'
@@ -19,10 +19,10 @@ export function Page({ parts: [name, tab = 'records', partition, offset], query 
 
 function Topics({ query }: Pick<PageAddress, 'query'>) {
   const loaded = useView<readonly TopicData[]>('topics?records=false')
-  const isFound = finding(query)
+  const isFound = makeTextFilter(query)
   const showsInternal = query.has('internal')
   const showInternal = (isOn: boolean) =>
-    ask(changed(query, { internal: isOn ? 'true' : '' }), 'replaceState')
+    ask(changeQuery(query, { internal: isOn ? 'true' : '' }), 'replaceState')
   const topics = (loaded.data ?? []).filter(
     ({ name, isInternal }) => isFound(name) && (showsInternal || !isInternal),
   )

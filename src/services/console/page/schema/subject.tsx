@@ -8,7 +8,7 @@ import { Json } from '../json.tsx'
 import { jsonParts } from '../json-parts.ts'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Trouble, WhenLoaded } from '../parts.tsx'
-import { ask, changed, pathOf, placeOf } from '../place.ts'
+import { ask, changeQuery, pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
 import { count, formatCount } from '../words.ts'
 import { lineDiff } from './line-diff.ts'
@@ -49,7 +49,7 @@ function Versions(props: SubjectProps & SubjectDetails & { readonly problem: str
   )
   const options = numbers.toReversed().map((each) => [each, `version ${each}`] as const)
   const choose = (changes: Readonly<Record<string, string>>) =>
-    ask(changed(query, { version, ...changes }))
+    ask(changeQuery(query, { version, ...changes }))
   const [basis, path] = [shown.data, pathOf('schemas', subject)]
   return (
     <>

@@ -7,7 +7,7 @@ import { Choice, type Options, pairsIn, partitionOptions, Text } from '../inputs
 import { change, request } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table } from '../parts.tsx'
-import { changed, pathOf, placeOf } from '../place.ts'
+import { changeQuery, pathOf, placeOf } from '../place.ts'
 import { count, formatCount, sumOf } from '../words.ts'
 import { useShownTopic } from './shown-topic.ts'
 
@@ -135,7 +135,7 @@ export function Trim({
   const total = formatCount(sumOf(plan ?? [], deleted), 'record')
   const submit = async () => {
     if (plan === undefined) {
-      const query = changed(new URLSearchParams(), { to, partition: partition[0] })
+      const query = changeQuery(new URLSearchParams(), { to, partition: partition[0] })
       const changes = await request<OffsetChange[]>(`${path}?${query}`)
       return setPlan(changes.filter((each) => deleted(each) > 0))
     }

@@ -4,7 +4,7 @@ import { type Closing, Dialog } from '../dialog.tsx'
 import { Choice, type Options } from '../inputs.tsx'
 import { request, useView } from '../loading.ts'
 import { WhenLoaded } from '../parts.tsx'
-import { changed, pathOf } from '../place.ts'
+import { changeQuery, pathOf } from '../place.ts'
 import { formatCount } from '../words.ts'
 
 const FORMATS: Options = [
@@ -29,7 +29,7 @@ export function Export({ topic, query, close }: ExportProps) {
     await request(sizePath)
     // The browser writes the stream to a file, and shows how far it is.
     const link = document.createElement('a')
-    link.href = `api/${pathOf('topics', topic, 'export')}?${changed(query, { format })}`
+    link.href = `api/${pathOf('topics', topic, 'export')}?${changeQuery(query, { format })}`
     link.download = `${topic}.${format}`
     link.click()
     close()

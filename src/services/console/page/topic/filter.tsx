@@ -2,7 +2,7 @@ import { useId, useState } from 'preact/hooks'
 import type { RecordData } from '../../data.ts'
 import { type Closing, Dialog } from '../dialog.tsx'
 import { Choice, type Options, Text } from '../inputs.tsx'
-import { ask, changed } from '../place.ts'
+import { ask, changeQuery } from '../place.ts'
 
 type Condition = readonly [field: string, is: string, value: string]
 
@@ -28,7 +28,7 @@ function conditionsIn(query: URLSearchParams): readonly Condition[] {
 }
 
 function filterBy(query: URLSearchParams, conditions: readonly Condition[]): void {
-  const next = changed(query, { field: '', is: '', value: '' })
+  const next = changeQuery(query, { field: '', is: '', value: '' })
   for (const [field, is, value] of conditions) {
     for (const [name, text] of Object.entries({ field, is, value })) next.append(name, text)
   }

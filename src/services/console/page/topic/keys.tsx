@@ -2,7 +2,7 @@ import type { KeyData, TopicDetails } from '../../data.ts'
 import { Committed, type Options, Select } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Facts, WhenLoaded } from '../parts.tsx'
-import { ask, changed, pathOf } from '../place.ts'
+import { ask, changeQuery, pathOf } from '../place.ts'
 import { localTime } from '../words.ts'
 import { RecordTable } from './records.tsx'
 
@@ -35,7 +35,7 @@ export function Keys({ topic, query }: KeysProps) {
     )
   }
   const set = (parameter: string) => (value: string) =>
-    ask(changed(query, { [parameter]: value, before: '' }))
+    ask(changeQuery(query, { [parameter]: value, before: '' }))
   const asOf = query.get('asOf') ?? ''
   const setAsOf = (text: string) => set('asOf')(text && `${Math.max(0, endOfSecond(text))}`)
   return (
@@ -73,7 +73,7 @@ function endOfSecond(text: string): number {
 function History({ topic: { name }, query }: KeysProps) {
   const loaded = useView<KeyData>(`${pathOf('topics', name, 'key')}?${query}`)
   const turn = (label: string, before: string) => (
-    <button type="button" onClick={() => ask(changed(query, { before }))}>
+    <button type="button" onClick={() => ask(changeQuery(query, { before }))}>
       {label}
     </button>
   )

@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import type { Cursor, RecordData, RecordsData } from '../../data.ts'
 import { get } from '../loading.ts'
-import { changed, pathOf } from '../place.ts'
+import { changeQuery, pathOf } from '../place.ts'
 
 export interface Reading {
   readonly records: readonly RecordData[]
@@ -41,7 +41,7 @@ export function useRecords(
   shown.current = reading.records
   const read = useCallback(
     (at: string, signal: AbortSignal) => {
-      const asked = changed(new URLSearchParams(question), { from: at })
+      const asked = changeQuery(new URLSearchParams(question), { from: at })
       return get<RecordsData>(`${pathOf('topics', topic, 'records')}?${asked}`, signal)
     },
     [topic, question],

@@ -3,7 +3,7 @@ import type { FieldData, RecordData } from '../../data.ts'
 import { Opener } from '../dialog.tsx'
 import { Check, Committed, type Options, partitionOptions, Select } from '../inputs.tsx'
 import { Trouble } from '../parts.tsx'
-import { ask, changed } from '../place.ts'
+import { ask, changeQuery } from '../place.ts'
 import { count, formatCount, localTime, time, zone } from '../words.ts'
 import { Export } from './export.tsx'
 import { AddCondition, Conditions } from './filter.tsx'
@@ -32,7 +32,7 @@ const STARTS: Options = [
 export function Records({ topic, partitionCount, query }: RecordsProps) {
   const [follows, setFollows] = useState(true)
   const parameter = (name: string) =>
-    [query.get(name) ?? '', (value: string) => ask(changed(query, { [name]: value }))] as const
+    [query.get(name) ?? '', (value: string) => ask(changeQuery(query, { [name]: value }))] as const
   const isNewest = (query.get('from') ?? 'newest') === 'newest'
   const reading = useRecords(topic, query, follows && isNewest)
   const { records, unreadable, problem } = reading

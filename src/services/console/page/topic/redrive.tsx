@@ -4,7 +4,7 @@ import { type Closing, Dialog } from '../dialog.tsx'
 import { get, send } from '../loading.ts'
 import { notify } from '../notices.tsx'
 import { Table, Trouble } from '../parts.tsx'
-import { changed, pathOf } from '../place.ts'
+import { changeQuery, pathOf } from '../place.ts'
 import { count, formatCount, sumOf } from '../words.ts'
 import { recordPlace } from './sending.tsx'
 import { useShownTopic } from './shown-topic.ts'
@@ -20,7 +20,7 @@ type Done = Pick<RedriveResult, 'sent' | 'failed'> & { readonly step?: RedriveSt
 function goingOn(query: URLSearchParams, step: RedriveStep | undefined): URLSearchParams {
   return step === undefined
     ? query
-    : changed(query, { from: `after:${step.position}`, until: step.end })
+    : changeQuery(query, { from: `after:${step.position}`, until: step.end })
 }
 
 export function Redrive({ topic, query, close }: RedriveProps) {
@@ -38,7 +38,7 @@ export function Redrive({ topic, query, close }: RedriveProps) {
   const total = sumOf(plan?.topics ?? [], ({ letters }) => letters)
   const submit = async () => {
     // Letters that arrive meanwhile are left out, or a record that fails again would loop forever.
-    const chosen = changed(query, { until: plan?.end ?? '' })
+    const chosen = changeQuery(query, { until: plan?.end ?? '' })
     let sum: Done = done ?? { sent: 0, failed: [] }
     setDone(sum)
     while (sum.step?.left !== 0 && !hasLeft.current) {

@@ -7,7 +7,7 @@ import { GroupTable } from '../group/group-table.tsx'
 import { type Options, Select } from '../inputs.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
-import { ask, changed, pathOf, placeOf } from '../place.ts'
+import { ask, changeQuery, pathOf, placeOf } from '../place.ts'
 import { sqlPlaceOf } from '../sql/preview-query.ts'
 import { amount, count, size } from '../words.ts'
 import { Analysis } from './analysis.tsx'
@@ -125,7 +125,7 @@ function Rate({ name, query }: Omit<TopicProps, 'tab'>) {
         <Select
           aria-label="Time span"
           options={SPANS}
-          state={[minutes, (chosen) => ask(changed(query, { minutes: chosen }))]}
+          state={[minutes, (chosen) => ask(changeQuery(query, { minutes: chosen }))]}
         />
         <span class="dim">By the timestamps of the records that the topic still has.</span>
       </div>

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { accepted, BrokerError } from '../../../../client/broker-error.ts'
+import { BrokerError, throwIfError } from '../../../../client/broker-error.ts'
 import { committedOffsets } from '../../../../client/committed-offsets.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
@@ -22,7 +22,7 @@ export function topicMetadata(
     if (found.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
       throw new BrokerError(found.errorCode, `not authorized to use the topic ${topic}`)
     }
-    accepted(found)
+    throwIfError(found)
     return { topicId: found.topicId, partitionCount: found.partitions.length }
   })
 }

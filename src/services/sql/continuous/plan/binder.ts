@@ -14,7 +14,7 @@ import {
 import type { Script } from '../../script/script.ts'
 import type { ResultColumn, Workspace } from '../workspace.ts'
 import { Dialect } from './dialect.ts'
-import { placeOf, undeclared } from './refusals.ts'
+import { placeOf, undeclaredError } from './refusals.ts'
 import { RECORD } from './relation.ts'
 
 /** The allowed table functions. All others read files, or the database itself. */
@@ -76,7 +76,7 @@ export class Binder {
       const { reason = '', name, position } = duckDbFailure(error) ?? {}
       if (name === undefined || !reason.startsWith('Table with name'))
         throw withDialectAdvice(sql.explain(error), sql)
-      throw undeclared(sql, sql.indexOfByte(position) ?? 0, name, this.#names)
+      throw undeclaredError(sql, sql.indexOfByte(position) ?? 0, name, this.#names)
     }
   }
 }

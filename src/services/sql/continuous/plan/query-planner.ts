@@ -8,7 +8,7 @@ import { isGroupWindowInput } from './group-windows.ts'
 import { equatesAll, joinedScope } from './joins.ts'
 import { OperatorPlanner, type QueryPart, RESULT } from './operator-planner.ts'
 import { type OperatorSpec, type PlannedWindow, Reads } from './reads.ts'
-import { placeOf, unboundedState, undeclared } from './refusals.ts'
+import { placeOf, unboundedState, undeclaredError } from './refusals.ts'
 import {
   areSameBound,
   columnIn,
@@ -349,7 +349,8 @@ export class QueryPlanner {
       return { relation, replacement: subquery(query, named.columns) }
     }
     const table = tables.get(key)
-    if (table === undefined) throw undeclared(context.sql, placeOf(context.sql, node), name, [])
+    if (table === undefined)
+      throw undeclaredError(context.sql, placeOf(context.sql, node), name, [])
     const changelog = context.readsChanges ? this.#catalog.changelogs.get(table) : undefined
     if (changelog !== undefined) {
       // Rows with equal values keep their own volatile values, since their keys tell them apart.

@@ -19,7 +19,7 @@ export function placeOf(
   return sql.indexOfByte(Number(location)) ?? 0
 }
 
-export function undeclared(sql: SqlText, at: number, name: string, known: readonly string[]) {
+export function undeclaredError(sql: SqlText, at: number, name: string, known: readonly string[]) {
   const advice =
     '; a continuous query needs CREATE TABLE, with the columns, for each topic it reads'
   return sql.errorAt(at, `the table ${name} is not declared${didYouMean(name, known, advice)}`)

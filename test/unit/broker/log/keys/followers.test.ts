@@ -2,7 +2,7 @@ import { expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { buildBatch } from '../../../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../../src/records/codecs/codec.ts'
-import { recompressed } from '../../../../../src/records/decompress.ts'
+import { recompress } from '../../../../../src/records/decompress.ts'
 import { conflictMessage } from '../../../../../src/records/expected-offset.ts'
 import { INTERVAL_MS, TieredCluster } from '../../tiered/tiered-cluster.ts'
 import { GZIP, record } from './indexed.ts'
@@ -49,7 +49,7 @@ it('a follower decompresses a limited amount for each fetch, and catches up', as
     records: [record('a', 'x'.repeat(1e6))],
     timestampMs: node.clock.now(),
   })
-  const batch = recompressed(plain, GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS)
+  const batch = recompress(plain, GZIP, 1, DEFAULT_DECOMPRESSION_LIMITS)
   for (let left = 20; left > 0; left--) {
     await cluster.finish(node.produceBatch('t', Buffer.from(batch)), 'an append')
   }

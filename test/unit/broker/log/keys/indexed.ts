@@ -9,7 +9,7 @@ import {
   type RecordToBuild,
 } from '../../../../../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../../src/records/codecs/codec.ts'
-import { recompressed } from '../../../../../src/records/decompress.ts'
+import { recompress } from '../../../../../src/records/decompress.ts'
 import { expectedOffsetHeader } from '../../../../../src/records/expected-offset.ts'
 import { buildMarker } from '../../../../../src/records/transaction-marker.ts'
 import { SimClock } from '../../../../sim/clock.ts'
@@ -127,7 +127,7 @@ export class Indexed {
 
   batch(records: readonly RecordToBuild[], { codec = 0, ...options }: Options = {}): Buffer {
     const batch = buildBatch({ records, timestampMs: this.clock.now(), ...options })
-    return codec === 0 ? batch : recompressed(batch, codec, 1, DEFAULT_DECOMPRESSION_LIMITS)
+    return codec === 0 ? batch : recompress(batch, codec, 1, DEFAULT_DECOMPRESSION_LIMITS)
   }
 
   append(records: readonly RecordToBuild[], options: Options = {}): AppendResult {

@@ -3,7 +3,7 @@ import { parseSchemaless } from '../../../../../src/services/connect/data/json-s
 import {
   type ColumnType,
   MIXED,
-  merged,
+  mergeTypes,
 } from '../../../../../src/services/connect/files/parquet/column-type.ts'
 import {
   holds,
@@ -17,7 +17,7 @@ const decimal = (precision: number, scale: number): ColumnType => ({
   precision,
   scale,
 })
-const both = (one: ColumnType, other: ColumnType) => merged(one, other, () => MIXED)
+const both = (one: ColumnType, other: ColumnType) => mergeTypes(one, other, () => MIXED)
 
 const INFERRED: [string, ColumnType][] = [
   ['-1', integer(53)],

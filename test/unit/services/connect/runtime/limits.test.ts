@@ -7,7 +7,7 @@ import { openObjectStore } from '../../../../../src/env/node/stores/open-store.t
 import { refusePath } from '../../../../../src/services/connect/runtime/limits/folders.ts'
 import { AllowedHosts } from '../../../../../src/services/connect/runtime/limits/hosts.ts'
 import { limitsOf } from '../../../../../src/services/connect/runtime/limits/limits.ts'
-import { redacting } from '../../../../../src/services/connect/runtime/limits/redact.ts'
+import { makeRedactor } from '../../../../../src/services/connect/runtime/limits/redact.ts'
 import { resolve } from '../../../../../src/services/connect/runtime/limits/references.ts'
 import { guardedStores } from '../../../../../src/services/connect/runtime/worker/guarded-stores.ts'
 
@@ -124,8 +124,8 @@ describe('references', () => {
     const url = `${reference('env:PG_USER')}:${reference(`file:${file}:password`)}/${reference('topic')}`
     const { config, secrets } = resolve({ url }, allowed)
     expect(config).toEqual({ url: `ann:pä$&ss/${reference('topic')}` })
-    expect(redacting(secrets)(`${config['url']}`)).toBe(url)
-    expect(redacting(secrets)('p%C3%A4%24%26ss')).toBe(reference(`file:${file}:password`))
+    expect(makeRedactor(secrets)(`${config['url']}`)).toBe(url)
+    expect(makeRedactor(secrets)('p%C3%A4%24%26ss')).toBe(reference(`file:${file}:password`))
   })
 
   it.each([

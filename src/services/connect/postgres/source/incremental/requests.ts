@@ -1,4 +1,4 @@
-import { shortened } from '../../../plugins/values.ts'
+import { shortenText } from '../../../plugins/values.ts'
 import type { Connection } from '../../connection.ts'
 import { nameOf } from '../catalog.ts'
 import type { Incremental, RequestedTable } from '../offset.ts'
@@ -46,7 +46,7 @@ export async function afterSignal(
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     warn(
-      `The signal ${JSON.stringify(shortened(`${id}`))} is ignored: ${shortened(error.message)}.`,
+      `The signal ${JSON.stringify(shortenText(`${id}`))} is ignored: ${shortenText(error.message)}.`,
     )
     return state
   }

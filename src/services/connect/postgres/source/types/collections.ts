@@ -4,7 +4,7 @@ import {
   type ColumnType,
   columnType,
   mapOf,
-  named,
+  namedType,
   optional,
   plain,
   struct,
@@ -68,7 +68,7 @@ export function hstore({ hstoreMode, placeholder }: Settings): ColumnType {
   const jsonOf = (entries: readonly (readonly (string | null)[])[]) =>
     `{${entries.map((entry) => entry.map((text) => JSON.stringify(text)).join(':')).join()}}`
   return {
-    schema: named('string', 'io.debezium.data.Json'),
+    schema: namedType('string', 'io.debezium.data.Json'),
     read: (text) => jsonOf(entriesOf(text)),
     zero: '{}',
     unchanged: jsonOf(unchanged),

@@ -23,7 +23,7 @@ export function plain(type: PrimitiveType): Schema {
   return { type, isOptional: false }
 }
 
-export function named(
+export function namedType(
   type: PrimitiveType,
   name: string,
   parameters?: Readonly<Record<string, string>>,

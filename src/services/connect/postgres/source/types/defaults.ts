@@ -1,7 +1,7 @@
 /** The defaults in Debezium's schemas: a constant itself, and a zero for what a function gives. */
 import type { Value } from '../../../data/schema.ts'
 import { type ColumnType, UnconvertibleValue } from './column-type.ts'
-import { padded, precisionOf } from './numbers.ts'
+import { padDecimal, precisionOf } from './numbers.ts'
 import type { SqlType } from './table.ts'
 
 const CALL = /^\(?[\w.]+\(.*\)|^(current_(timestamp|time|date)|localtime(stamp)?)$/is
@@ -56,7 +56,7 @@ export function defaultOf(
   if (text === undefined || !pattern.test(text)) return undefined
   if (type.labels?.includes(text) === false) return undefined
   if (type.name === 'bool') text = text === 'true' ? 't' : 'f'
-  if (type.name === 'numeric') text = padded(text, precisionOf(modifier)?.scale ?? 0)
+  if (type.name === 'numeric') text = padDecimal(text, precisionOf(modifier)?.scale ?? 0)
   try {
     return read(text)
   } catch (error) {

@@ -5,7 +5,7 @@ import {
   type ColumnType,
   columnType,
   lossy,
-  named,
+  namedType,
   plain,
   UnconvertibleValue,
 } from './column-type.ts'
@@ -58,7 +58,7 @@ export function numeric(modifier: number, { decimalMode }: Settings): ColumnType
   const { precision, scale = 0 } = precisionOf(modifier) ?? {}
   if (decimalMode === 'double') return lossy(DOUBLE, DIGITS, isRounded)
   if (decimalMode === 'string') {
-    return columnType(plain('string'), (text) => SPECIAL.get(text) ?? text, padded('0', scale))
+    return columnType(plain('string'), (text) => SPECIAL.get(text) ?? text, padDecimal('0', scale))
   }
   if (precision === undefined) return VARIABLE_SCALE
   const read = (text: string) => bytesOf(unscaled(text, scale))
@@ -88,7 +88,7 @@ export function money(serverScale: number, { decimalMode, moneyScale }: Settings
 }
 
 /** Returns a decimal with at least `scale` digits after its point. */
-export function padded(text: string, scale: number): string {
+export function padDecimal(text: string, scale: number): string {
   const [whole, fraction = ''] = text.split('.')
   return scale <= 0 ? text : `${whole}.${fraction.padEnd(scale, '0')}`
 }
@@ -135,5 +135,5 @@ function bitsUpTo(length: number): ColumnType {
     }
     return bytes
   }
-  return columnType(named('bytes', 'io.debezium.data.Bits', { length: `${length}` }), read, '0')
+  return columnType(namedType('bytes', 'io.debezium.data.Bits', { length: `${length}` }), read, '0')
 }

@@ -4,7 +4,7 @@ import type { Value } from '../../../data/schema.ts'
 import { nameUuid } from '../../name-uuid.ts'
 import type { Settings } from '../settings.ts'
 import { arrayOf, hstore, SPARSE_VECTOR, vector } from './collections.ts'
-import { type ColumnType, columnType, named, plain, textual } from './column-type.ts'
+import { type ColumnType, columnType, namedType, plain, textual } from './column-type.ts'
 import { SHAPES } from './geometry.ts'
 import { bits, INT64, money, numeric } from './numbers.ts'
 import { date, interval, time, timestamp, ZONED_TIME, zonedTimestamp } from './times.ts'
@@ -39,7 +39,7 @@ const NAMED = { json: 'Json', jsonb: 'Json', xml: 'Xml', uuid: 'Uuid', ltree: 'L
 const FIXED = new Map<string, ColumnType>([
   ...[...TEXTS, ...NETWORKS, ...RANGES].map((name) => [name, textual()] as const),
   ...Object.entries({ ...NAMED, tsvector: 'Tsvector' }).map(
-    ([name, logical]) => [name, textual(named('string', DATA + logical))] as const,
+    ([name, logical]) => [name, textual(namedType('string', DATA + logical))] as const,
   ),
   ...Object.entries(SHAPES),
   ['bool', columnType(plain('boolean'), (text) => text === 't', 'f')],
@@ -97,7 +97,7 @@ export function columnTypeOf(
 
 function knownTypeOf(type: SqlType, modifier: number, settings: TypeSettings) {
   if (type.labels !== undefined) {
-    return textual(named('string', `${DATA}Enum`, { allowed: type.labels.join() }))
+    return textual(namedType('string', `${DATA}Enum`, { allowed: type.labels.join() }))
   }
   // Only base types are known by name, since a table's row type may be called `date` too.
   if (!type.isBuiltIn && type.kind !== 'b') return undefined

@@ -2,7 +2,7 @@
 import type { Value } from '../../../data/schema.ts'
 import { dateText, daysSince1970 } from '../../../data/times.ts'
 import type { Settings } from '../settings.ts'
-import { type ColumnType, columnType, lossy, named, UnconvertibleValue } from './column-type.ts'
+import { type ColumnType, columnType, lossy, namedType, UnconvertibleValue } from './column-type.ts'
 
 const DEBEZIUM = 'io.debezium.time.'
 const CONNECT = 'org.apache.kafka.connect.data.'
@@ -97,21 +97,21 @@ function cutIn(timeMode: string, type: ColumnType): ColumnType {
 export function date({ timeMode }: Settings): ColumnType {
   if (timeMode === 'isostring') {
     const read = orInfinite(INFINITE.isoDate, (text) => `${isoDateOf(text)}Z`)
-    return columnType(named('string', `${DEBEZIUM}IsoDate`), read, EPOCH)
+    return columnType(namedType('string', `${DEBEZIUM}IsoDate`), read, EPOCH)
   }
-  const schema = named('int32', nameOf('Date', 3, timeMode))
+  const schema = namedType('int32', nameOf('Date', 3, timeMode))
   return columnType(schema, orInfinite(INFINITE.days, daysOf), EPOCH)
 }
 
 export function time(precision: number, { timeMode }: Settings): ColumnType {
   if (timeMode === 'isostring') {
     const read = (text: string) => `${text.replace(/^24/, '00')}Z`
-    const type = columnType(named('string', `${DEBEZIUM}IsoTime`), read, '00:00:00')
+    const type = columnType(namedType('string', `${DEBEZIUM}IsoTime`), read, '00:00:00')
     const loss = 'the hour 24, which time.precision.mode=adaptive keeps'
     return lossy(type, loss, (text) => text.startsWith('24'))
   }
   const digits = timeMode === 'adaptive_time_microseconds' ? 6 : digitsOf(timeMode, precision)
-  const schema = named(digits === 3 ? 'int32' : 'int64', nameOf('Time', digits, timeMode))
+  const schema = namedType(digits === 3 ? 'int32' : 'int64', nameOf('Time', digits, timeMode))
   const read = (text: string) => secondsAt(text, 0) * 10 ** digits + fractionAt(text, 0, digits)
   return cutIn(timeMode, columnType(schema, read, '00:00:00'))
 }
@@ -119,7 +119,7 @@ export function time(precision: number, { timeMode }: Settings): ColumnType {
 export function timestamp(precision: number, { timeMode }: Settings): ColumnType {
   if (timeMode === 'isostring') {
     const read = orInfinite(INFINITE.isoTimestamp, (text) => isoTimestampOf(text, 0))
-    return columnType(named('string', `${DEBEZIUM}IsoTimestamp`), read, EPOCH)
+    return columnType(namedType('string', `${DEBEZIUM}IsoTimestamp`), read, EPOCH)
   }
   const digits = digitsOf(timeMode, precision)
   const perSecond = 10 ** digits
@@ -130,7 +130,7 @@ export function timestamp(precision: number, { timeMode }: Settings): ColumnType
     if ((Math.abs(seconds) + 1) * perSecond < 2 ** 53) return seconds * perSecond + fraction
     return int64(BigInt(seconds) * BigInt(perSecond) + BigInt(fraction))
   })
-  const schema = named('int64', nameOf('Timestamp', digits, timeMode))
+  const schema = namedType('int64', nameOf('Timestamp', digits, timeMode))
   return cutIn(timeMode, columnType(schema, read, EPOCH))
 }
 
@@ -145,14 +145,14 @@ function isoTimestampOf(text: string, digits: number): string {
 export function zonedTimestamp(precision: number): ColumnType {
   const digits = precision < 0 ? 6 : precision
   return {
-    schema: named('string', `${DEBEZIUM}ZonedTimestamp`),
+    schema: namedType('string', `${DEBEZIUM}ZonedTimestamp`),
     read: orInfinite(INFINITE.text, (text) => isoTimestampOf(text, digits)),
     zero: isoTimestampOf(EPOCH, 0),
   }
 }
 
 const TIME_IN_UTC = columnType(
-  named('string', `${DEBEZIUM}ZonedTime`),
+  namedType('string', `${DEBEZIUM}ZonedTime`),
   (text) => {
     const end = endOfTime(text, 0)
     const offset = secondsAt(`${text.slice(end + 1)}:00:00`, 0) * (text[end] === '-' ? -1 : 1)
@@ -187,14 +187,14 @@ export function interval({ intervalMode }: Settings): ColumnType {
       const [years, months, days, hours, minutes, seconds] = partsOf(text)
       return `P${years}Y${months}M${days}DT${hours}H${minutes}M${seconds}S`
     })
-    return columnType(named('string', `${DEBEZIUM}Interval`), read, 'PT0S')
+    return columnType(namedType('string', `${DEBEZIUM}Interval`), read, 'PT0S')
   }
   const read = orInfinite(INFINITE.finer, (text) => {
     const parts = partsOf(text)
     const seconds = SECONDS_OF_PARTS.reduce((sum, unit, at) => sum + unit * BigInt(parts[at]!), 0n)
     return int64(seconds * 1_000_000n + BigInt(Math.round(Number(parts[5]) * 1e6)))
   })
-  const type = columnType(named('int64', `${DEBEZIUM}MicroDuration`), read, 'PT0S')
+  const type = columnType(namedType('int64', `${DEBEZIUM}MicroDuration`), read, 'PT0S')
   const loss = 'its months, which become 30.4375 days unless interval.handling.mode=string'
   return lossy(type, loss, (text) => /^P-?\d+[YM]/.test(text))
 }
