@@ -142,7 +142,6 @@ describe('conventions', () => {
       'record-parser.ts #insertSql': 75,
       'serve-parent.ts serveParent': 71,
       'sink.ts sinkOf': 79,
-      'snapshots.ts snapshotHandlers': 85,
       'start.ts start': 119,
       'streaming-pull.ts streamingPullOf': 92,
       'subject.tsx Versions': 83,

@@ -44,40 +44,12 @@ export function snapshotHandlers(
   context: DeliveryContext,
   dispatchers: Dispatchers,
 ): SnapshotHandlers {
-  const { store, names, clock, directory, client } = context
+  const { store, names, clock, directory } = context
   const { snapshots } = store
-  const unexpired = () => snapshots.all().filter(({ expireMs }) => expireMs > clock.now())
   const describe = async (snapshot: StoredSnapshot) =>
     messageOf(snapshot, await directory.exists(snapshot.topic))
   return {
-    async CreateSnapshot(request, { user }) {
-      const { project } = parseName('subscriptions', request.subscription)
-      const random = `snapshot-${client.world.random.bytes(8).toString('hex')}`
-      const name = request.name || nameOf(project, 'snapshots', random)
-      authorize(user, 'READ', 'GROUP', names.inAcls('snapshots', name))
-      if (request.tags.size > 0) throw notServed('the tags of Resource Manager (tags)')
-      const labels = labelsOf(request.labels)
-      await store.catchUp()
-      const subscription = await dispatchers.find(request.subscription, user, refuseDetached)
-      const routes = await routesOf(context, subscription)
-      const progress = await progressOf(context, subscription, routes)
-      const oldestMs = await oldestTimestampMs(context, subscription, progress)
-      const sinceMs = Math.min(clock.now(), Math.max(oldestMs, backlogBeganMs(subscription)))
-      const expireMs = sinceMs + LIFETIME_MS
-      if (expireMs < clock.now() + HOUR_MS) {
-        const message = 'The backlog is too old: the snapshot would expire in less than an hour.'
-        throw new StatusError('FAILED_PRECONDITION', message)
-      }
-      const snapshot = { name, topic: subscription.topic, labels, expireMs, progress }
-      const record = snapshots.put(snapshot)
-      await store.write(() => {
-        const others = unexpired()
-        if (others.some((each) => each.name === name)) throw alreadyExists(name)
-        checkRoom([...others, snapshot], record.value?.length ?? 0)
-        return [record]
-      })
-      return messageOf(snapshot, true)
-    },
+    CreateSnapshot: creationHandler(context, dispatchers),
 
     async GetSnapshot({ snapshot: name }, { user }) {
       await store.catchUp()
@@ -87,7 +59,7 @@ export function snapshotHandlers(
     async ListSnapshots(request, { user }) {
       const prefix = nameOf(parseProject(request.project), 'snapshots', '')
       await store.catchUp()
-      const visible = unexpired().filter(
+      const visible = unexpired(context).filter(
         ({ name }) =>
           name.startsWith(prefix) &&
           may(user, 'DESCRIBE', 'GROUP', names.inAcls('snapshots', name)),
@@ -130,6 +102,45 @@ export function snapshotHandlers(
       return {}
     },
   }
+}
+
+function creationHandler(
+  context: DeliveryContext,
+  dispatchers: Dispatchers,
+): SnapshotHandlers['CreateSnapshot'] {
+  const { store, names, clock, client } = context
+  return async (request, { user }) => {
+    const { project } = parseName('subscriptions', request.subscription)
+    const random = `snapshot-${client.world.random.bytes(8).toString('hex')}`
+    const name = request.name || nameOf(project, 'snapshots', random)
+    authorize(user, 'READ', 'GROUP', names.inAcls('snapshots', name))
+    if (request.tags.size > 0) throw notServed('the tags of Resource Manager (tags)')
+    const labels = labelsOf(request.labels)
+    await store.catchUp()
+    const subscription = await dispatchers.find(request.subscription, user, refuseDetached)
+    const routes = await routesOf(context, subscription)
+    const progress = await progressOf(context, subscription, routes)
+    const oldestMs = await oldestTimestampMs(context, subscription, progress)
+    const sinceMs = Math.min(clock.now(), Math.max(oldestMs, backlogBeganMs(subscription)))
+    const expireMs = sinceMs + LIFETIME_MS
+    if (expireMs < clock.now() + HOUR_MS) {
+      const message = 'The backlog is too old: the snapshot would expire in less than an hour.'
+      throw new StatusError('FAILED_PRECONDITION', message)
+    }
+    const snapshot = { name, topic: subscription.topic, labels, expireMs, progress }
+    const record = store.snapshots.put(snapshot)
+    await store.write(() => {
+      const others = unexpired(context)
+      if (others.some((each) => each.name === name)) throw alreadyExists(name)
+      checkRoom([...others, snapshot], record.value?.length ?? 0)
+      return [record]
+    })
+    return messageOf(snapshot, true)
+  }
+}
+
+function unexpired({ store, clock }: DeliveryContext): StoredSnapshot[] {
+  return store.snapshots.all().filter(({ expireMs }) => expireMs > clock.now())
 }
 
 function messageOf(snapshot: StoredSnapshot, hasTopic: boolean): Message<'Snapshot'> {
