@@ -1,6 +1,6 @@
 /**
  * The sets of tests that `npm test` leaves out. A file that none of them names is in the set
- * `quick`. Add it to `system` if it takes more than two seconds, or needs the build in `dist/`.
+ * `quick`. Add it to `system` if it takes more than two seconds.
  */
 export const SETS = {
   /** The packed package, and what earlier releases have promised and stored. */
@@ -54,6 +54,7 @@ export const SETS = {
       'gateways/kinesis': 'fan-out,records,resharding,streams',
       'gateways/mqtt/**': 'access,conformance,metrics,sessions',
       'gateways/pubsub': 'delivery,losses,replay-and-push,resources',
+      'gateways/rest-proxy': 'v2',
       http: 'health',
       launch: 'access-rule,services',
       mirror: 'copying,stopping',
@@ -63,11 +64,12 @@ export const SETS = {
       services: 'new-topics,own-topics,secret-commands,secrets,state-topics',
       'services/connect/files': 'changing-types,exactly-once,options',
       'services/console': 'acting,services',
-      'services/registry': 'lasting-ids,registry',
+      'services/registry': 'lasting-ids,registry,stored-versions',
       'services/schemas': '*-properties,json-schema,record-decoder,schema-workers',
       'services/sql': 'changing-json,other-dialects',
       'services/sql/adhoc': 'columns,pruning',
-      'services/sql/continuous': 'change-events,check,clocks,guarantees,operators,stored-state',
+      'services/sql/continuous':
+        'change-events,check,clocks,csv,exact-results,guarantees,operators,records,stored-state',
     }).flatMap(([folder, names]) =>
       names.split(',').map((name) => `test/unit/${folder}/${name}.test.ts`),
     ),

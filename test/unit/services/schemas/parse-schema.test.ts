@@ -12,7 +12,9 @@ it('parses a schema once, and again when something else is behind its references
   const store = (symbol: string) => {
     const schema = `{"type":"enum","name":"E","symbols":["${symbol}"]}`
     const version = { subject: 'e', version: 1, id: 1, guid: '', deleted: false }
-    stored.apply(schemaRecord({ ...version, schemaType: 'AVRO', schema, references: [] }))
+    stored.apply(schemaRecord({ ...version, schemaType: 'AVRO', schema, references: [] }), {
+      offset: 0,
+    })
   }
   const references = [{ name: 'E', subject: 'e', version: 1 }]
   const schema: Schema = { schemaType: 'AVRO', schema: '{"type":"array","items":"E"}', references }

@@ -89,7 +89,9 @@ describe('files', () => {
     for (const config of [{}, { 'flush.size': '1' }, { 'rotate.schedule.interval.ms': '1' }]) {
       await sinkOf({ ...inFolder, ...config }, { logger: { ...quietLogger, info } })
     }
-    expect(info.mock.calls).toEqual([[{}, expect.stringContaining('until there are 1000')]])
+    expect(info.mock.calls).toEqual([
+      [{ flushSize: 1000 }, expect.stringContaining('until there are flush.size')],
+    ])
   })
 
   it('lie in the folder of their local time', async () => {
