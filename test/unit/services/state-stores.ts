@@ -17,7 +17,6 @@ import { Writer as ConnectWriter } from '../../../src/services/connect/runtime/w
 import { JobStore } from '../../../src/services/jobs/store.ts'
 import { SchemaCache } from '../../../src/services/schemas/schema-cache.ts'
 import { schemaRecord } from '../../../src/services/schemas/schema-records.ts'
-import type { Dataflow } from '../../../src/services/sql/continuous/dataflow.ts'
 import { Writer as QueryWriter } from '../../../src/services/sql/continuous/output/writer.ts'
 import { QueryState } from '../../../src/services/sql/continuous/state/query-state.ts'
 import { IndexedTopic } from '../../../src/services/state/indexed-topic.ts'
@@ -182,13 +181,9 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
 }
 
 function ofQuery(client: KafkaClient): Store {
-  const flow = {
-    plan: { settings: { failsOnDataLoss: false } },
-    windowed: [],
-  } as unknown as Dataflow
   const state = new QueryState(client, 'totals')
   const names = async () => {
-    await state.readCheckpoint(flow)
+    await state.readCheckpoint({ storesRows: false, failsOnDataLoss: false })
     const keys: string[] = []
     for await (const { key } of state.liveRecords()) keys.push(key)
     return keys
