@@ -170,6 +170,7 @@ it('damages every kind of file that the code and the manual name', () => {
   const named = Object.values(FILE_NAMES)
     .flat()
     .filter((name) => typeof name === 'string')
+    .filter((name) => !documented.includes(name))
   const known = [...documented, ...named.map((name) => name.replace(/^\./, '*.')), ...CHECKPOINTS]
   const found = new Set(cases.map(({ kind }) => kind))
   const isFile = (name: string) => !name.endsWith('/') && !(name in PASSING)
