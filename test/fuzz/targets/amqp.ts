@@ -12,12 +12,14 @@ import { Requests } from '../../../src/gateways/event-hubs/amqp/requests.ts'
 import * as amqp from '../../../src/gateways/event-hubs/amqp/values.ts'
 import { messageOf } from '../../../src/gateways/event-hubs/events/to-message.ts'
 import { BATCH_FORMAT, recordsOf } from '../../../src/gateways/event-hubs/events/to-records.ts'
+import type { Hubs } from '../../../src/gateways/event-hubs/hubs.ts'
 import { Tokens } from '../../../src/gateways/event-hubs/tokens.ts'
 import { withoutSecurity } from '../../../src/http/listener-security.ts'
 import * as wire from '../../unit/gateways/event-hubs/wire-client.ts'
 import { oneOf, type Parser } from '../parser.ts'
 
-const { described, mapOf, symbol, uint } = amqp
+const EVERY_HUB = { has: () => true, namesLike: async (name: string) => [name] } as unknown as Hubs
+const { describeValue, mapOf, symbol, uint } = amqp
 const { frame } = wire
 /** It stands still, so that an input always takes the same way. */
 const clock: Clock = {
@@ -33,11 +35,11 @@ const VALUES = mapOf({
   h: { type: 'uuid', value: Buffer.alloc(16) },
 })
 const EVENT = encode(
-  described('header', [true, amqp.ubyte(4)]),
-  described('message-annotations', mapOf({ 'x-opt-partition-key': 'k', a: 'b' }, symbol)),
-  described('properties', [amqp.ulong(1), null, 'to']),
-  described('application-properties', VALUES),
-  described('amqp-sequence', ['a']),
+  describeValue('header', [true, amqp.ubyte(4)]),
+  describeValue('message-annotations', mapOf({ 'x-opt-partition-key': 'k', a: 'b' }, symbol)),
+  describeValue('properties', [amqp.ulong(1), null, 'to']),
+  describeValue('application-properties', VALUES),
+  describeValue('amqp-sequence', ['a']),
 )
 
 const transfer = (more: boolean) => [uint(0), uint(0), Buffer.of(), uint(0), false, more]
@@ -53,7 +55,7 @@ const CONVERSATION = [
   frame(0, 'flow', flow(1)),
   frame(0, 'transfer', transfer(true), EVENT.subarray(0, 9)),
   frame(0, 'transfer', transfer(false), EVENT.subarray(9)),
-  frame(0, 'disposition', [true, uint(0), null, false, described('accepted', [])]),
+  frame(0, 'disposition', [true, uint(0), null, false, describeValue('accepted', [])]),
   frame(0, 'flow', flow(9)),
   frame(0, 'detach', [uint(0), true]),
   frame(0, 'end', []),
@@ -147,6 +149,7 @@ export const parsers: readonly Parser[] = [
     name: 'signatures',
     seeds: [wire.signature('hub')],
     isRefusal,
-    run: (input) => new Tokens(withoutSecurity(''), clock, '').put('sb://a/hub', String(input)),
+    run: (input) =>
+      new Tokens(withoutSecurity(''), EVERY_HUB, clock, '').put('sb://a/hub', String(input)),
   },
 ]

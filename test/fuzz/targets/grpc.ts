@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { gzipSync } from 'node:zlib'
+import { isObject } from '../../../src/base/json/json.ts'
 import type { HttpRequest } from '../../../src/env/env.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { FrameReader } from '../../../src/gateways/pubsub/grpc/frames.ts'
@@ -16,7 +17,7 @@ import {
   typeOf,
 } from '../../../src/gateways/pubsub/messages/types.ts'
 import { parseBody } from '../../../src/gateways/pubsub/rest/json-text.ts'
-import { isObject, readMessage } from '../../../src/gateways/pubsub/rest/read-message.ts'
+import { readMessage } from '../../../src/gateways/pubsub/rest/read-message.ts'
 import { writeMessage } from '../../../src/gateways/pubsub/rest/write-message.ts'
 import { StatusError } from '../../../src/gateways/pubsub/status.ts'
 import { Gunzip } from '../../../src/http/gunzip.ts'

@@ -126,7 +126,7 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
     return {
       async add(name) {
         await now.log.open()
-        const change = { kind: Kind.session, expectedOffset: NO_RECORD, isPatient: true }
+        const change = { kind: Kind.session, expectedOffset: NO_RECORD, keepsTrying: true }
         await now.log.replace({ name, text: '{}', ...change })
       },
       names: () => now.log.catchUp().then(() => [...now.table.rows.keys()]),
