@@ -69,9 +69,11 @@ await broker.close()
 
 const folder = temporaryFolder('connect-formats')
 const inFolder = { 'store.url': pathToFileURL(folder).href }
+let runs = 0
 const sinkLoad = (config: object, values: readonly (Data | string)[]) => {
   const records = values.map((value, offset) => recordAt(offset, value))
-  return () => writeAll({ ...inFolder, ...config }, records)
+  // The sink refuses to overwrite files, so each run has its own folder.
+  return () => writeAll({ ...inFolder, 'topics.dir': `run-${runs++}`, ...config }, records)
 }
 loads.set('Parquet with schemas', sinkLoad({}, events))
 loads.set('Parquet without schemas', sinkLoad({}, plain.map(String)))
