@@ -1,5 +1,6 @@
 import { ConfigError, type Setting } from './config-error.ts'
 import { requireConsistentGroups, requireReachable } from './consistency.ts'
+import { DEV_VALUES } from './dev.ts'
 import type { KeyRow, Value } from './keys/row.ts'
 import {
   type BrokerKey,
@@ -87,6 +88,9 @@ export class BrokerConfig {
     }
     for (const setting of this.#static.values()) {
       if (isBrokerKey(setting.key)) requireValid(setting.key, setting)
+    }
+    for (const [key, value] of this.get('ottla.dev') ? Object.entries(DEV_VALUES) : []) {
+      if (!this.#static.has(key)) this.#static.set(key, { key, value, source: '--dev' })
     }
     for (const setting of this.#listenerKeys.values()) {
       const key = keyOfListenerKey(setting.key)

@@ -228,6 +228,8 @@ export interface StartOptions extends ServiceOptions {
    * broker. They get one on each, which then satisfies their `min.insync.replicas`.
    */
   readonly anyReplicationFactor?: boolean
+  /** Like `--dev`: an idle kafkajs consumer disconnects at once, instead of after 5 s. */
+  readonly dev?: boolean
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   /** A log level, or a logger with the methods of pino. Default: 'silent'. */

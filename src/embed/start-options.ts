@@ -43,6 +43,7 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
   topics: TOPICS,
   groups: listOf('{ groupId, offsets }', GROUP),
   anyReplicationFactor: FLAG,
+  dev: FLAG,
   properties: PROPERTIES,
   logger: either(LOGGER, LOG_LEVEL, 'a log level or a logger'),
   seed: NUMBER,
@@ -50,11 +51,12 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
 }
 
 export function testDefaults(options: StartOptions): Record<string, string> {
-  const { storage = 'memory', anyReplicationFactor } = options
+  const { storage = 'memory', anyReplicationFactor, dev } = options
   return {
     ...TEST_DEFAULTS,
     ...declaredSettings(options),
     'ottla.storage': storage === 'memory' ? 'memory' : 'disk',
     ...(anyReplicationFactor ? { 'ottla.replication.factor.cap.enable': 'true' } : {}),
+    ...(dev ? { 'ottla.dev': 'true' } : {}),
   }
 }

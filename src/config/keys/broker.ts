@@ -121,6 +121,11 @@ export const brokerOnlyKeys = {
     default: true,
     doc: 'Whether clients may change the mode of the Schema Registry, for instance to IMPORT.',
   },
+  'ottla.schema.registry.warm.up': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether the Schema Registry starts the process that checks schemas before it serves, and keeps it. `ottla run` sets this.',
+  },
   'ottla.console.port': {
     type: 'int',
     default: null,

@@ -1,3 +1,4 @@
+import { DEV_VALUES } from '../dev.ts'
 import { parseOffsetReset } from '../offset-reset.ts'
 import { DAY_MS, HOUR_MS, INT_MAX, type KeyRows, KIB, MIB, MINUTE_MS } from './row.ts'
 
@@ -5,6 +6,10 @@ import { DAY_MS, HOUR_MS, INT_MAX, type KeyRows, KIB, MIB, MINUTE_MS } from './r
 const ASSIGNOR_CLASS = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range)Assignor$/
 
 /** The keys for groups of all kinds, their offsets, and transactions. */
+const DEV_KEYS = Object.entries(DEV_VALUES)
+  .map(([key, value]) => `\`${key}=${value}\``)
+  .join(', ')
+
 export const groupKeys = {
   'offsets.topic.num.partitions': {
     type: 'int',
@@ -121,6 +126,11 @@ export const groupKeys = {
     type: 'boolean',
     default: false,
     doc: 'Whether a dynamic member leaves its group as soon as the connection on which it joined closes, instead of when its session times out.',
+  },
+  'ottla.dev': {
+    type: 'boolean',
+    default: false,
+    doc: `Spares the consumers on a laptop their waiting, like \`--dev\`. It sets these keys, unless you do: ${DEV_KEYS}.`,
   },
   'group.max.size': {
     type: 'int',

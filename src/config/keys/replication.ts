@@ -9,6 +9,12 @@ export const replicationKeys = {
     odd: [KIB],
     doc: 'Maximum size of a fetch response, whatever the client requests. The first batch is always returned.',
   },
+  'ottla.fetch.max.wait.ms': {
+    type: 'int',
+    default: INT_MAX,
+    min: 10,
+    doc: "Longest time for which a consumer's fetch waits for records, whatever the client requests. kafkajs awaits its fetch before it disconnects.",
+  },
   'ottla.fetch.memory.max.bytes': {
     type: 'long',
     default: 256 * MIB,

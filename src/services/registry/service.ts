@@ -30,6 +30,12 @@ export const start: StartService = async (context) => {
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
     isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
   })
+  if (config.get('ottla.schema.registry.warm.up')) {
+    // A failure does not stop the start, since each request tries to start a worker again.
+    await schemas.warmUp().catch((error: unknown) => {
+      env.logger.warn({ reason: errorText(error) }, 'the registry could not warm up')
+    })
+  }
   const clusterId = async () => (await client.metadata([])).clusterId ?? ''
   const api = registryApi(registry, { version, clusterId, topic }, security, clock)
   const port = await security.open((tls) =>

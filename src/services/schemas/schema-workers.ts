@@ -31,6 +31,12 @@ const IDLE_MS = 60_000
  */
 const IN_ORDER: ReadonlySet<JobKind> = new Set(['encode', 'decode', 'mismatches'])
 
+const SMALLEST_SCHEMAS = [
+  ['AVRO', '"int"'],
+  ['JSON', '{"type":"object"}'],
+  ['PROTOBUF', 'syntax = "proto3"; message M { int32 n = 1; }'],
+] as const
+
 /** A job needed more time or memory than it may have. */
 export class LimitExceeded extends Error {
   override readonly name = 'LimitExceeded'
@@ -70,6 +76,7 @@ export class SchemaWorkers {
   readonly #queues = new Map<string, Task[]>()
   #waiting = 0
   #isClosed = false
+  #keepsOne = false
 
   constructor(clock: Clock, start: StartWorker, limits: Partial<WorkerLimits> = {}) {
     this.#clock = clock
@@ -108,6 +115,15 @@ export class SchemaWorkers {
       this.#waiting++
       this.#dispatch()
     })
+  }
+
+  /** Resolves when a worker has loaded its parsers. From then on, one stays while it is idle. */
+  async warmUp(): Promise<void> {
+    this.#keepsOne = true
+    for (const [schemaType, schema] of SMALLEST_SCHEMAS) {
+      const source = { key: `warm-up ${schemaType}`, schemaType, schema, references: [] }
+      await this.run('describe', { source, isNormalizing: false }, '')
+    }
   }
 
   close(): void {
@@ -197,7 +213,9 @@ export class SchemaWorkers {
       worker.isUsed = true
       worker.child.keepProcessAlive(false)
       worker.timer?.cancel()
-      worker.timer = this.#clock.after(IDLE_MS, () => this.#end(worker))
+      worker.timer = this.#clock.after(IDLE_MS, () => {
+        if (!this.#keepsOne || this.#workers.size > 1) this.#end(worker)
+      })
       if (message.kind === 'done') task.resolve(message.result)
       else task.reject(new InvalidSchema(message.message))
       this.#next(task)

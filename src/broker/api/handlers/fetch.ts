@@ -18,6 +18,7 @@ import {
   type HandlerResult,
   type RequestContext,
 } from '../request-context.ts'
+import { claimsToBeService } from '../services-of-nodes.ts'
 
 interface TopicFetched {
   readonly topic: string
@@ -72,7 +73,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     context.broker.topicClients.note(context, topics, byId)
   }
   const reading = new Fetch(context.broker.replicas, context.broker.clock, allowed, {
-    maxWaitMs: request.maxWaitMs,
+    maxWaitMs: follower === undefined ? waitMsOf(context, request.maxWaitMs) : request.maxWaitMs,
     minBytes: Math.min(request.minBytes, maxBytes),
     maxBytes,
     readCommitted: request.isolationLevel === READ_COMMITTED,
@@ -88,6 +89,12 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     return fetched.then((late) => respond(context, fetchContext, withRefusals(late, refusals)))
   }
   return respond(context, fetchContext, withRefusals(fetched, refusals))
+}
+
+/** Our services wait as long as they ask, so that idle ones cost no processor time. */
+function waitMsOf({ broker, caller }: RequestContext, askedMs: number): number {
+  if (claimsToBeService(caller)) return askedMs
+  return Math.min(askedMs, broker.config.get('ottla.fetch.max.wait.ms'))
 }
 
 /**

@@ -66,6 +66,16 @@ it('refuses a job at the limit of time, and runs the next one', async () => {
   expect(counts.running, 'an idle worker ends').toBe(0)
 })
 
+it('keeps one worker once it has warmed up', async () => {
+  const { clock, counts, workers, describe } = setUp()
+  await workers.warmUp()
+  expect(counts.running).toBe(1)
+  await Promise.all([describe(avro('"int"'), 'a'), describe(avro('"long"'), 'b')])
+  expect(counts.running).toBe(2)
+  await clock.advance(HOUR_MS)
+  expect(counts.running).toBe(1)
+})
+
 it('refuses a job at the limit of memory, and runs the next one', async () => {
   const { describe } = setUp({ heapMegabytes: 16 })
   const references = Array.from({ length: 200_000 }, (_, at) => ({
