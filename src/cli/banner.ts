@@ -1,4 +1,6 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { DEV_VALUES } from '../config/dev.ts'
+import { isBrokerKey } from '../config/keys.ts'
 import { whoMayUsePorts } from '../launch/access-rule.ts'
 import { shownVariables } from '../launch/client-facts.ts'
 import { SERVICES, type ServiceUrls } from '../launch/table.ts'
@@ -23,6 +25,12 @@ const FLUSH_POLICIES = {
 export const REHEARSAL =
   'the bucket is only read; no mirrors, connectors, webhooks or push subscriptions run'
 
+/** Returns KEY=VALUE for each key that --dev stands for, or nothing without that option. */
+export function devValues(config: BrokerConfig): string[] {
+  const keys = config.get('ottla.dev') ? Object.keys(DEV_VALUES).filter(isBrokerKey) : []
+  return keys.map((key) => `${key}=${config.get(key)}`)
+}
+
 /** Returns the summary that is printed when a broker is ready. */
 export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): string {
   const inMemory = config.get('ottla.storage') === 'memory'
@@ -39,6 +47,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ),
     ['data', inMemory ? 'in memory, lost when the broker stops' : facts.dataDirs.join('  ')],
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
+    ...devValues(config).map((value, index) => [index === 0 ? 'dev' : '', value]),
     ...(config.get('ottla.rehearsal') ? [['rehearsal', REHEARSAL]] : []),
     ...(admin === undefined ? [] : [port('admin', style.accent(admin), who.admin)]),
     ...(metrics === undefined ? [] : [port('metrics', style.accent(metrics), who.metrics)]),

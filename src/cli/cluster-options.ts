@@ -17,6 +17,7 @@ export interface ClusterOptions {
   /** Runs all nodes in one process instead of one process each. */
   readonly inProcess: boolean
   readonly set: readonly string[]
+  readonly initFile?: string | undefined
   /** The names after --with, not yet checked. */
   readonly services: readonly string[]
 }
@@ -60,6 +61,8 @@ export const clusterOptions = {
   rack: { argument: 'A,B,C', doc: 'racks, assigned to the nodes in turn' },
   set: { argument: 'KEY=VALUE', doc: 'set any broker key on all nodes; repeatable' },
   with: serveOptions.with,
+  dev: serveOptions.dev,
+  init: serveOptions.init,
   rehearse: serveOptions.rehearse,
   output: { short: 'o', argument: 'FORMAT', doc: 'with status: table or json (default: table)' },
 } as const satisfies OptionTable
@@ -96,7 +99,12 @@ function optionsOf(parsed: ParsedOptions, dataDir: string): ClusterOptions {
     racks: (parsed.one('rack') ?? '').split(',').filter((rack) => rack !== ''),
     memory: parsed.has('memory'),
     inProcess: parsed.has('in-process'),
-    set: [...parsed.all('set'), ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : [])],
+    set: [
+      ...(parsed.has('dev') ? ['ottla.dev=true'] : []),
+      ...parsed.all('set'),
+      ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : []),
+    ],
+    initFile: parsed.one('init'),
     services: serviceNames(parsed.all('with')),
   }
 }

@@ -60,6 +60,13 @@ export const serveOptions = {
   write: {
     doc: 'with --with console: let the console change the cluster',
   },
+  dev: {
+    doc: 'for a laptop: consumers restart and disconnect without waiting; see the key ottla.dev',
+  },
+  init: {
+    argument: 'FILE',
+    doc: 'fill a new broker with the topics, schemas, users and records of this YAML file',
+  },
   rehearse: {
     doc: 'try a copy of the disks while the original runs: only read the bucket, and run no mirrors, connectors, webhooks or push subscriptions',
   },
@@ -93,7 +100,12 @@ export const runOptions = {
   nodes: {
     short: 'n',
     argument: 'N',
-    doc: 'number of nodes; --port is that of the first (default: 1)',
+    doc: 'number of nodes; with --port P they listen on P, P+1 and so on (default: 1)',
+  },
+  env: {
+    short: 'e',
+    argument: 'NAME',
+    doc: 'give PROGRAM the address in this variable too; repeatable',
   },
 } as const satisfies OptionTable
 
@@ -115,6 +127,7 @@ export interface ServeOptions {
   /** Like `set`, but unknown keys are allowed. */
   readonly overrides: readonly string[]
   readonly topics: readonly TopicToCreate[]
+  readonly initFile: string | undefined
   /** The names after --with, not yet checked. */
   readonly services: readonly string[]
   readonly logLevel: LogLevel | undefined

@@ -22,6 +22,8 @@ export interface Program {
 export interface RunCommand {
   readonly options: ServeOptions
   readonly nodeCount: number
+  /** The variables that get the address besides the usual ones. */
+  readonly addressNames: readonly string[]
   readonly program: Program
 }
 
@@ -65,11 +67,13 @@ function serveOptionsOf(parsed: ParsedOptions): ServeOptions {
     configFiles: parsed.all('config'),
     set: [
       ...(parsed.has('write') ? ['ottla.console.write=true'] : []),
+      ...(parsed.has('dev') ? ['ottla.dev=true'] : []),
       ...parsed.all('set'),
       ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : []),
     ],
     overrides: [],
     topics: parsed.all('topic').map(topicOf),
+    initFile: one('init'),
     services: serviceNames(parsed.all('with')),
     logLevel: parsed.choice('log-level', LOG_LEVELS),
     logFormat: parsed.choice('log-format', LOG_FORMATS),
@@ -123,9 +127,19 @@ export function parseRun(words: readonly string[]): RunCommand {
     ...own,
     port: own.port ?? 0,
     memory: own.memory || own.dataDir === undefined,
+    set: ['ottla.schema.registry.warm.up=true', ...own.set],
     logLevel: own.logLevel ?? 'error',
   }
-  return { options, nodeCount, program: { file, args } }
+  const addressNames = parsed.all('env').map(variableName)
+  return { options, nodeCount, addressNames, program: { file, args } }
+}
+
+/** Checks a value of --env. The error does not repeat the text, which may contain a password. */
+function variableName(text: string): string {
+  if (/^[A-Za-z_][\w.-]*$/.test(text)) return text
+  throw new UsageError(
+    '--env must be the name of one variable, which gets the address; set other variables before the command, as in NAME=1 ottla run',
+  )
 }
 
 function nodeAddress(text: string): string {

@@ -1,6 +1,7 @@
 import { didYouMean } from '../base/nearest.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError, type Setting } from '../config/config-error.ts'
-import { SERVICES, type Service, type ServiceRow } from './table.ts'
+import { enabledServices, SERVICES, type Service, type ServiceRow } from './table.ts'
 
 /** The distance between a service's ports on two local nodes. With 1, services would collide. */
 const NODE_PORT_DISTANCE = 100
@@ -34,6 +35,18 @@ export function usualPortOfNode({ usualPort, clusterPort }: ServiceRow, nodeId: 
 }
 
 const OTHER_PORTS = ['ottla.metrics.port', 'ottla.mqtt.tls.port', 'ottla.eventhubs.amqp.port']
+
+/**
+ * Returns KEY=VALUE for the ports of a further node that has the same settings as the first. Its
+ * services get free ports, and its other ports count up.
+ */
+export function portsOfFurtherNode(config: BrokerConfig, nodeId: number): string[] {
+  const others = config.settings.filter(({ key }) => OTHER_PORTS.includes(key))
+  return [
+    ...serviceSettings(enabledServices(config), () => 0, ''),
+    ...others.map((setting) => settingOfNode(setting, nodeId)),
+  ].map(({ key, value }) => `${key}=${value}`)
+}
 
 /**
  * Adapts a setting to one node of a local cluster. The nodes share an address, so node i gets a

@@ -131,7 +131,7 @@ function requireRoleToFit(
   throw new ConfigError(key, config.get(key).join(','), reason, config.sourceOf(key))
 }
 
-function configuredVoters(config: BrokerConfig): Voter[] {
+export function configuredVoters(config: BrokerConfig): Voter[] {
   const key = 'controller.quorum.voters'
   const voters = config.get(key).map((text): Voter => {
     const match = /^(\d+)@(.+)$/.exec(text)

@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { isatty } from 'node:tty'
 import { reachableHostPort } from '../../base/host-port.ts'
 import { version } from '../../base/version.ts'
+import type { ApiTable } from '../../broker/api/api-row.ts'
 import { Broker } from '../../broker/broker.ts'
 import type { BrokerOptions } from '../../broker/options.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
@@ -33,19 +34,18 @@ import {
   listenerOf,
   warnOfOpenPorts,
   whoMayUse,
-  whoMayUsePorts,
 } from '../../launch/access-rule.ts'
 import { checkPorts } from '../../launch/check-ports.ts'
-import { shownVariables } from '../../launch/client-facts.ts'
 import { startMirroring } from '../../launch/mirroring.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
 import { startSchemaValidator } from '../../launch/schema-validation.ts'
 import { serviceProcessFor, startServices } from '../../launch/services.ts'
-import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
-import { type BannerFacts, banner, REHEARSAL } from '../banner.ts'
-import { ADVERTISED_LINE, READY_LINES, type ServeOptions } from '../options.ts'
+import type { ServiceUrls } from '../../launch/table.ts'
+import { type BannerFacts, REHEARSAL } from '../banner.ts'
+import type { ServeOptions } from '../options.ts'
 import { StartProgress } from '../start-progress.ts'
-import { styleFor, wantsColour } from '../style.ts'
+import { wantsColour } from '../style.ts'
+import { announceReady } from './announce.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
 import { configInImage } from './in-image.ts'
@@ -61,6 +61,8 @@ export interface Started {
   /** Undefined without `--admin-port`. */
   readonly adminUrl: string | undefined
   readonly serviceUrls: ServiceUrls
+  /** Resolves to whether anybody has used a port of the services. */
+  readonly haveServicesHadClient: () => Promise<boolean>
   /** Stops the services, the broker and its HTTP ports. `how` is for `Broker.stop`. */
   readonly stop: (how?: 'in order' | 'alone') => Promise<void>
   readonly readyFile: ReadyFile
@@ -75,6 +77,9 @@ export interface StartOptions {
   readonly wrapNetwork?: ((network: Network) => Network) | undefined
   readonly onWaiting?: OnWaiting | undefined
   readonly mayFail?: BrokerOptions['mayFail']
+  readonly wrapApis?: (table: ApiTable | undefined) => ApiTable | undefined
+  /** The number of brokers that start together, and that the declared topics wait for. */
+  readonly brokerCount?: number
 }
 
 /**
@@ -89,6 +94,8 @@ export async function start(
     wrapNetwork = (network) => network,
     onWaiting,
     mayFail,
+    wrapApis = (table) => table,
+    brokerCount,
   }: StartOptions = {},
 ): Promise<Started> {
   const { options, config: given, logLevel, topics, unused, withMembership } = configuration
@@ -144,13 +151,13 @@ export async function start(
       logLevels: log.levels,
       mayFail,
       connectionClock: instruments?.machineClock,
-      apis: ports.timed(instruments?.apis),
+      apis: wrapApis(ports.timed(instruments?.apis)),
       ...machineFor(config),
     })
     const broker = await keptAlive(starting)
     running = broker
     ports.starting('creating its topics and starting its services')
-    await createStartTopics(broker.context, topics)
+    await createStartTopics(broker.context, topics, brokerCount)
     const connectionClock = instruments?.machineClock
     const node = { env, config, connectionClock, broker: () => broker }
     const services = await startServices(node, supervisor)
@@ -176,29 +183,11 @@ export async function start(
     ...(metricsUrl === undefined ? {} : { metrics: metricsUrl }),
     startMs: performance.now(),
   }
-  const announce = () => {
-    for (const line of options.readyLines === undefined ? [] : READY_LINES[options.readyLines]) {
-      log.print(`${line.replace('%', String(config.get('node.id')))}\n`)
-    }
-    if (options.readyLines === 'kafka') {
-      config.onChange((changed) => {
-        if (changed.has('advertised.listeners')) log.print(`${ADVERTISED_LINE}\n`)
-      })
-    }
-    if (format === 'json') {
-      const urls = urlsBy(({ option }) => option, serviceUrls)
-      const env = shownVariables(serviceUrls, config)
-      const services = Object.keys(env).length === 0 ? {} : { ...urls, env }
-      const access = {
-        ...Object.fromEntries(clients.map(({ address, who }) => [address, who])),
-        ...whoMayUsePorts(config, { admin: adminUrl, metrics: metricsUrl, ...serviceUrls }),
-      }
-      log.logger.info({ ...facts, ...services, access, ...durabilityOf(config) }, 'ready')
-    } else if (log.logger.isLevelEnabled('info')) {
-      log.print(banner(styleFor(hasColour), config, { ...facts, clients, services: serviceUrls }))
-    }
-  }
-  return { broker, log, addresses, adminUrl, serviceUrls, stop, readyFile, announce }
+  const announce = () =>
+    announceReady({ log, format, hasColour, options, config, facts, clients, serviceUrls })
+  const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
+  const handles = { haveServicesHadClient, stop, readyFile, announce }
+  return { broker, log, addresses, adminUrl, serviceUrls, ...handles }
 }
 
 function clientPorts(broker: Broker, config: BrokerConfig): BannerFacts['clients'] {
@@ -262,10 +251,6 @@ function machineFor(config: BrokerConfig) {
 function bundledThreads(file: string): StartThread | undefined {
   const script = join(dirname(realpathSync(process.argv[1] ?? '.')), file)
   return existsSync(script) ? threadsOf(script) : undefined
-}
-
-function durabilityOf(config: BrokerConfig) {
-  return { storage: config.get('ottla.storage'), flushPolicy: config.get('ottla.flush.policy') }
 }
 
 function realEnv(

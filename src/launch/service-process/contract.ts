@@ -60,6 +60,7 @@ export interface ServiceFunctions {
   followClock(state: ClockState): Promise<number>
   /** Opens the port for relayed connections, whose label is a `RelayedClient` in padded JSON. */
   relayAddress(): Promise<PrivateAddress>
+  hasHadClient(): boolean
   metrics(): Promise<readonly Metric[]>
   restored(how: Restoring): Promise<void>
   declared(): Promise<void>

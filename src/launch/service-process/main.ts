@@ -3,6 +3,7 @@ import { assert } from '../../base/assert.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
+import type { Http } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { joinSupervisor, leaveSupervisor, resourceUse } from '../../env/node/guarded-process.ts'
 import { nodeHttp } from '../../env/node/http.ts'
@@ -34,6 +35,20 @@ const network = new ControllableNetwork(new NodeNetwork({ logger }))
 let broker: RemoteBroker | undefined
 let relayPort: Promise<PrivatePort> | undefined
 let services: RunningServices | undefined
+let hasHadClient = false
+
+/** Opens a port for a service, and notes when the first client uses it. */
+const listen: Http['listen'] = (options) => {
+  const noted =
+    <Given, Result>(serve: (given: Given) => Result) =>
+    (given: Given) => {
+      hasHadClient = true
+      return serve(given)
+    }
+  const { respond, otherProtocol } = options
+  const other = otherProtocol && { otherProtocol: noted(otherProtocol) }
+  return nodeHttp.listen({ ...options, respond: noted(respond), ...other })
+}
 
 function update(state: BrokerState): void {
   logLevel = state.logLevel
@@ -51,7 +66,7 @@ async function start({ names, settings, state, clock, ...place }: Start): Promis
     clock: clock === undefined ? machineClock : testClock,
     random: new NodeRandom(),
     network,
-    http: nodeHttp,
+    http: { ...nodeHttp, listen },
     logger,
   }
   services = await startBesideBroker(names, { env, config, clock: machineClock, broker })
@@ -82,6 +97,7 @@ const functions: ServiceFunctions = {
     )
     return (await relayPort).address
   },
+  hasHadClient: () => hasHadClient || relayPort !== undefined,
   metrics: () => running().metrics(),
   restored: (how) => running().restored(how),
   declared: () => running().declared(),

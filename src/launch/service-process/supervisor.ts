@@ -85,6 +85,12 @@ export class ServiceSupervisor {
     return connectPrivately(address, JSON.stringify(client).padEnd(RELAY_LABEL_BYTES))
   }
 
+  /** Resolves to false only if it is certain that nobody has used a port of the services. */
+  async hasHadClient(): Promise<boolean> {
+    if (this.#restarts > 0 || this.#whyNotReady().length > 0) return true
+    return this.#child.calls.call('hasHadClient').catch(() => true)
+  }
+
   get #running(): CallsToServices | undefined {
     return this.#whyDown === undefined ? this.#child.calls : undefined
   }

@@ -37,6 +37,7 @@ const nothing: ServeOptions = {
   set: [],
   overrides: [],
   topics: [],
+  initFile: undefined,
   services: [],
   logLevel: undefined,
   logFormat: undefined,
@@ -48,10 +49,12 @@ const nothing: ServeOptions = {
 function run(program: string, options: Partial<ServeOptions> = {}): object {
   const [file = '', ...args] = program.split(' ')
   const inBackground: Partial<ServeOptions> = { port: 0, memory: true, logLevel: 'error' }
+  const set = ['ottla.schema.registry.warm.up=true', ...(options.set ?? [])]
   return {
     name: 'run',
-    options: { ...nothing, ...inBackground, ...options },
+    options: { ...nothing, ...inBackground, ...options, set },
     nodeCount: 1,
+    addressNames: [],
     program: { file, args },
   }
 }

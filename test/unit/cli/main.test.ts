@@ -378,7 +378,8 @@ describe('serve', () => {
 describe('run', () => {
   const connects = `
     const [host, port] = process.env.KAFKA_BROKERS.split(':')
-    require('node:net').connect(port, host, () => {
+    const apiVersions = Buffer.from('0000000a0012000000000001ffff', 'hex')
+    require('node:net').connect(port, host, function () { this.write(apiVersions) }).on('data', () => {
       console.log(process.env.BOOTSTRAP_SERVERS === process.env.KAFKA_BROKERS, process.argv[1])
       process.exit(7)
     })`
@@ -426,7 +427,8 @@ describe('run', () => {
     const broker = run('--', process.execPath, '-e', program)
     await broker.prints(/up/)
     broker.process.kill(signal)
-    expect(await broker.end()).toEqual({ code, stdout: 'up', stderr: '' })
+    const stderr = expect.stringMatching(/^ottla: warning: no client connected/)
+    expect(await broker.end()).toEqual({ code, stdout: 'up', stderr })
   })
 
   it.each([

@@ -2,11 +2,15 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { HOST } from '../../host.ts'
 import { built, OttlaProcess } from './process.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'ottla-run-'))
 afterAll(() => rmSync(directory, { recursive: true }))
+
+const UNUSED = 'warning: no client connected'
 
 type Variables = Record<string, string>
 
@@ -25,7 +29,8 @@ async function run(variables: Variables, ...options: string[]) {
   ).end()
   expect(code, stderr).toBe(0)
   const got: Variables = JSON.parse(stdout)
-  return { got, notes: stderr.replaceAll('ottla: ', '').trim().split('\n') }
+  const [notes = ''] = stderr.split(`ottla: ${UNUSED}`)
+  return { got, notes: notes.replaceAll('ottla: ', '').trim().split('\n') }
 }
 
 /** Returns what a command of Ottla prints as the program. */
@@ -159,11 +164,58 @@ describe('--nodes', () => {
     expect(await asks(variables, '--nodes 3 -t orders', 'topic list')).toMatch(/^orders +2 +3$/m)
   })
 
-  it('names all nodes, and exits like the program', async () => {
-    const program = 'console.log(process.env.KAFKA_BROKERS); process.exitCode = 7'
-    const argv = ['run', '--nodes', '3', '--', process.execPath, '-e', program]
-    const { code, stdout, stderr } = await started(argv, {}).end()
-    expect([code, stderr]).toEqual([7, ''])
-    expect(stdout).toMatch(/^(127\.0\.0\.1:\d+[,\n]){3}$/)
+  it('listens on consecutive ports, but on a free one where another program has its port', async () => {
+    const network = new NodeNetwork({ logger: quietLogger })
+    const other = await network.listen(HOST, 0, (socket) => socket.destroy())
+    onTestFinished(() => other.close())
+    const port = other.port - 2
+    const { got, notes } = await run(
+      {},
+      ...['--nodes', '3', '--host', HOST, '--port', `${port}`],
+      ...['--set', `ottla.schema.registry.port=${port - 1}`],
+      ...['--set', `ottla.metrics.port=${port - 4}`],
+    )
+    const [first, second, third] = got['KAFKA_BROKERS'].split(',')
+    expect([first, second]).toEqual([`${HOST}:${port}`, `${HOST}:${port + 1}`])
+    expect(got['SCHEMA_REGISTRY_URL']).toBe(`http://${HOST}:${port - 1}`)
+    expect(notes).toEqual([
+      expect.stringMatching(`^warning: node 2 listens on ${third.split(':')[1]}: .*${other.port}`),
+    ])
   })
+
+  it('spreads the declared topics, and has their replicas in sync', async () => {
+    const described = await asks({}, '--nodes 4 -t orders:8', 'topic describe orders')
+    const rows = [...described.matchAll(/^ +\d +(\d) +\d, \d, \d +\d, \d, \d /gm)]
+    expect(rows.map(([, leader]) => leader).sort()).toEqual([...'00112233'])
+  })
+})
+
+describe('a program that has not connected', () => {
+  const ran = (options: string, script: string) =>
+    started(['run', ...options.split(' '), '--', process.execPath, '-e', script], {}).end()
+
+  it('is told so, although nodes and services have connected and it has probed the port', async () => {
+    const script = `
+      console.log(process.env.TEST_KAFKA)
+      const [host, port] = process.env.TEST_KAFKA.split(',')[0].split(':')
+      const probe = require('node:net').connect(port, host, () => probe.destroy())
+      process.exitCode = 7`
+    const { code, stdout, stderr } = await ran('--nodes 3 --with connect --env TEST_KAFKA', script)
+    expect(stdout).toMatch(/^(127\.0\.0\.1:\d+[,\n]){3}$/)
+    expect([code, stderr]).toEqual([7, expect.stringContaining(`${UNUSED} to ${stdout.trim()}`)])
+    expect(stderr).toMatch(/--port 9092.+TEST_KAFKA, add --env NAME/s)
+  })
+
+  it('is not one that has used a broker or only a service', async () => {
+    const listed = await started(['run', '--', process.execPath, built, 'topic', 'list'], {}).end()
+    expect([listed.code, listed.stderr]).toEqual([0, expect.not.stringContaining(UNUSED)])
+    const script = 'fetch(process.env.SCHEMA_REGISTRY_URL + "/subjects")'
+    expect(await ran('--with registry', script)).toMatchObject({ code: 0, stderr: '' })
+  })
+})
+
+it('refuses a value after --env without repeating it', async () => {
+  const { code, stderr } = await started(['run', '--env', 'PASSWORD=s3cret', '--', 'x'], {}).end()
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/^ottla: --env must be the name/)])
+  expect(stderr).not.toContain('s3cret')
 })

@@ -16,7 +16,7 @@ export const command: BrokerCommand = {
   help: [
     { heading: 'Usage', usage: ['ottla run [OPTIONS] -- PROGRAM [ARGUMENTS]'] },
     {
-      text: 'Starts a broker in memory on any free port, without log output, and runs PROGRAM. When PROGRAM ends, the broker stops, and ottla exits with the exit code of PROGRAM. These environment variables tell PROGRAM how to connect:',
+      text: 'Starts a broker in memory on any free port, without log output, and runs PROGRAM. When PROGRAM ends, the broker stops, and ottla exits with the exit code of PROGRAM. It warns if no client has connected. These environment variables tell PROGRAM how to connect:',
     },
     {
       rows: [
@@ -39,14 +39,16 @@ export const command: BrokerCommand = {
     },
     {
       heading: 'Options',
-      text: 'The options of ottla serve, before the two dashes, and one more. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port.',
+      text: 'The options of ottla serve, before the two dashes, and these. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port.',
     },
-    { rows: optionRows({ nodes: runOptions.nodes }) },
+    { rows: optionRows({ nodes: runOptions.nodes, env: runOptions.env }) },
     {
       heading: 'Examples',
       rows: [
         ['ottla run -- npm test', ''],
         ['ottla run -t orders:3 -t payments -- pytest -q', 'with two topics'],
+        ['ottla run --port 9092 -- go test ./...', 'for a fixed address'],
+        ['ottla run --env TEST_KAFKA_BROKER -- pytest', "for the suite's own variable"],
         ['ottla run --nodes 3 -- mvn test', 'topics get three replicas'],
         ['ottla run --log-level info -- ./integration.sh', "with the broker's log"],
       ],
