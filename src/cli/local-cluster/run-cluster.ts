@@ -33,6 +33,7 @@ import {
 } from '../../launch/service-settings.ts'
 import { enabledServices, type Service } from '../../launch/table.ts'
 import { configuredAuthorizer } from '../../security/acls/configured-authorizer.ts'
+import { devValues } from '../banner.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { UsageError } from '../usage-error.ts'
 import { CLUSTER_FILE, type ClusterFile, controlApi } from './control.ts'
@@ -59,7 +60,7 @@ export interface RunningCluster {
   readonly bootstrapServers: string
   /** Lines that say who may use the cluster's ports, and warn of open ones. */
   readonly access: readonly string[]
-  /** Warnings about the existing data in the cluster's folder. */
+  /** Warnings about the existing data in the cluster's folder, and the keys of --dev. */
   readonly notices: readonly string[]
   /** Stops all nodes, then releases the directory. */
   stop(): Promise<void>
@@ -88,7 +89,9 @@ export async function runCluster(
     const plan = await planOf(options, clusterId, world.network)
     if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
     await requireSettings(plan, options, world.network)
-    const access = accessLines(plan.nodes.map((node) => configOf(plan, options, node)))
+    const configs = plan.nodes.map((node) => configOf(plan, options, node))
+    const access = accessLines(configs)
+    notices.push(...devValues(configs[0]!).map((value) => `--dev: ${value}`))
     const supervisor = new ClusterSupervisor({
       clock,
       plan,
@@ -254,6 +257,7 @@ function startNode(
       '--log-format',
       'json',
       ...(options.memory ? ['--memory'] : ['--data-dir', data]),
+      ...(options.initFile === undefined ? [] : ['--init', options.initFile]),
       ...settings.flatMap(({ key, value }) => ['--set', `${key}=${value}`]),
     ],
     // KAFKA_… and OTTLA_… variables are dropped, since they are meant for a single broker.
