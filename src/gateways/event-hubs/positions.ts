@@ -16,11 +16,20 @@ const SELECTOR =
 /** The search for the last event gives up after this many fetches of aborted records. */
 const MAX_FETCHES = 64
 const FETCH_BYTES = 256 * 1024
+/** An event counts as punctual if it is stored within this time after its timestamp. */
+const PUNCTUAL_MS = 1_000
 
 export interface Start {
   readonly offset: number
   /** The starting time, if it is still to come and no event has reached it. */
   readonly awaitedMs?: number
+  /** Reports whether an event is left out. It must be called for each event, in order. */
+  readonly skips?: (event: LastEvent) => boolean
+}
+
+interface StartByTimestamps extends Omit<Start, 'skips'> {
+  /** The highest timestamp before the starting time, if an event has one. */
+  readonly highestMs?: number
   /** The events at `offset` are skipped as long as they have exactly this timestamp. */
   readonly skippedMs?: number
 }
@@ -54,7 +63,7 @@ export async function startOf(
   if (value === '@latest') return { offset: end }
   const first = Math.min(Number(value) + (operator === '>' ? 1 : 0), Number.MAX_SAFE_INTEGER)
   if (first <= 0) return { offset: await offsetAt(caller, place, OffsetTime.earliest) }
-  if (field === 'enqueued-time') return startAtTime(caller, place, first)
+  if (field === 'enqueued-time') return startAtTime(caller, place, first, operator === '>')
   if (first <= end) return { offset: first }
   throw beyondEnd(Number(value), end)
 }
@@ -62,16 +71,27 @@ export async function startOf(
 /**
  * Finds the first event that was stored at `timeMs` or later. The leader knows that of the events
  * that it has stored itself. For others, only the producers' timestamps can tell.
+ *
+ * An event is stored a little later than its enqueued time says. A receiver that resumes after
+ * exactly that time has seen the event and the punctual ones before it, so they are skipped.
  */
 export async function startAtTime(
   caller: Caller,
   place: HubPartition,
   timeMs: number,
+  mayResume = false,
 ): Promise<Start> {
-  const start = await startByTimestamps(caller, place, timeMs)
-  const offset = await storedSince(caller, place, timeMs)
-  if (offset < 0 || offset > start.offset) return start
-  return { offset: Math.max(offset, await offsetAt(caller, place, OffsetTime.earliest)) }
+  const { highestMs, skippedMs, ...start } = await startByTimestamps(caller, place, timeMs)
+  let isSkipping = true
+  const skips = ({ offset, timestampMs }: LastEvent) => {
+    if (offset < start.offset) return timestampMs >= timeMs - PUNCTUAL_MS
+    isSkipping &&= timestampMs === skippedMs
+    return isSkipping
+  }
+  const stored = await storedSince(caller, place, timeMs)
+  if (stored < 0 || stored > start.offset) return { ...start, skips }
+  const offset = Math.max(stored, await offsetAt(caller, place, OffsetTime.earliest))
+  return mayResume && highestMs === timeMs - 1 ? { offset, skips } : { offset }
 }
 
 /** Resolves to the first offset that the leader knows it has stored since `timeMs`, or to -1. */
@@ -107,7 +127,7 @@ async function startByTimestamps(
   caller: Caller,
   place: HubPartition,
   timeMs: number,
-): Promise<Start> {
+): Promise<StartByTimestamps> {
   const end = await offsetAt(caller, place, OffsetTime.latest)
   const found = await offsetAt(caller, place, timeMs)
   if (timeMs > caller.gateway.context.env.clock.now()) {
@@ -116,7 +136,7 @@ async function startByTimestamps(
   const limit = found < 0 ? end : found
   const earliest = await offsetAt(caller, place, OffsetTime.earliest)
   const last = await lastEventIn(caller, place, earliest, limit)
-  let start: Start = { offset: limit }
+  let start: StartByTimestamps = { offset: limit }
   if (last === undefined) return start
   // A binary search finds the highest timestamp. One step suffices if the last event has it.
   let [low, high] = [Math.max(-1, last.timestampMs), timeMs]
@@ -125,7 +145,7 @@ async function startByTimestamps(
     if (offset < 0 || offset >= limit) high = middle
     else [low, start] = [middle, { offset, skippedMs: middle }]
   }
-  return start
+  return { ...start, highestMs: low }
 }
 
 export function beyondEnd(offset: number, endOffset: number): AmqpError {

@@ -23,6 +23,7 @@ import {
   lastEnqueuedFields,
   lastEventIn,
   offsetAt,
+  type Start,
   startAtTime,
   startOf,
 } from './positions.ts'
@@ -62,7 +63,7 @@ class Receiving implements Source, Receiver {
   readonly #tracksLastEvent: boolean
   #last: LastEvent = { offset: -1, timestampMs: 0 }
   #offset = 0
-  #skippedMs: number | undefined
+  #skips: Start['skips']
   /** False once a fetch has reached the end, until the partition grows. */
   #mayHaveMore = true
   #isDetached = false
@@ -89,12 +90,12 @@ class Receiving implements Source, Receiver {
 
   async start({ filters }: Attachment): Promise<void> {
     const [caller, place] = [this.#caller, this.#place]
-    const { offset, awaitedMs, skippedMs } = await startOf(caller, place, filters)
+    const { offset, awaitedMs, skips } = await startOf(caller, place, filters)
     const stableOffset = await offsetAt(caller, place, OffsetTime.latest, 'read_committed')
     // Admission comes last, so that a link which is refused takes the partition from nobody.
     await caller.gateway.owners.admit(this)
     this.#offset = offset
-    this.#skippedMs = skippedMs
+    this.#skips = skips
     this.#unwatch = caller.gateway.hubs.watch(place, stableOffset, () => {
       this.#mayHaveMore = true
       this.wake()
@@ -191,8 +192,7 @@ class Receiving implements Source, Receiver {
     const budget = new TimeBudget(client.world.clock)
     for (const record of this.#recordsOf(page)) {
       if (budget.isOver(record.headers.length > 100)) await budget.pause()
-      if (record.timestampMs === this.#skippedMs) continue
-      this.#skippedMs = undefined
+      if (this.#skips?.(record)) continue
       while (!this.#link.maySend) if (!(await this.#waitWith(pageBytes, record))) return
       this.#link.send(messageOf(record, annotations))
       counts.received++

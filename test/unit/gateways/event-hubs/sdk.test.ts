@@ -112,7 +112,7 @@ it('puts a key where the buffered producer does, and takes turns without one', a
 
 it('starts at an offset, a sequence number or a time', async () => {
   const hub = await gateway.topic()
-  const start = Date.now()
+  const start = Date.now() - 100
   await gateway.broker.produce(
     hub,
     [0, 1, 2, 3].map((n) => ({ value: 'x', timestamp: start + n })),

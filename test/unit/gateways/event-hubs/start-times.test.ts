@@ -55,6 +55,19 @@ it('a receiver gets what is stored from its starting time on, whenever it attach
   await fc.assert(property, { numRuns: RUNS })
 })
 
+it('a receiver that resumes after the enqueued time of an event gets only what it may lack', async () => {
+  const [{ broker }, hub] = [gateway, await gateway.topic()]
+  const time = broker.clock.now() - 5
+  const lags = { earlier: 2, delayed: 60_000, seen: 0, overtaken: 1, next: -1 }
+  for (const [value, lagMs] of Object.entries(lags)) {
+    await broker.produce(hub, [{ value, timestamp: time - lagMs }])
+  }
+  const filter = `amqp.annotation.x-opt-enqueued-time > '${time}'`
+  const link = (await (await loggedIn(broker)).attach(true, partitionOf(hub), { filter })).flow(9)
+  const texts = [await link.text(), await link.text(), await link.text()]
+  expect(texts).toEqual(['delayed', 'overtaken', 'next'])
+})
+
 it('a receiver gets nothing that is stored before a time in the future, but may drain', async () => {
   const [{ broker }, hub] = [gateway, await gateway.topic()]
   const filter = `amqp.annotation.x-opt-enqueued-time > '${broker.clock.now() + 1_000}'`
