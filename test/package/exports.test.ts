@@ -17,6 +17,8 @@ const GROWING = ['EmbeddedBroker', 'EmbeddedCluster', 'StartBroker', 'StartClust
 /** For the types that cannot be named without arguments. */
 const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { CheckedName: "<'Fetch', 'Fetch'>" }
 
+const TOOLS = ['vitest', 'kafkajs', 'testcontainers', '@types']
+
 const USE = `
   const broker = await startBroker({ topics: ['a'] })
   await broker.close()
@@ -24,63 +26,28 @@ const USE = `
 `
 
 describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, ({ flags }) => {
-  const project = new Project(flags, ['vitest', 'kafkajs', 'testcontainers', '@types'])
+  const project = new Project(flags, TOOLS)
   const write = (name: string, text: string) => project.write(name, text)
   const node = (...args: string[]) => project.node(args)
 
-  it.each(RELEASES)('has every export of release %s', async (release) => {
-    const { exports } = recorded<Surface>(release, 'surface')
+  it('has every export of every release', async () => {
+    const released = RELEASES.flatMap((release) =>
+      Object.entries(recorded<Surface>(release, 'surface').exports),
+    )
     write('exports.config.mjs', `export default { test: { include: ['*.exports.mjs'] } }`)
     write(
       'all.exports.mjs',
       `import { expect, test } from 'vitest'
-       ${Object.keys(exports)
-         .map((name, index) => `import * as module${index} from '${name}'`)
-         .join('\n')}
+       ${released.map(([name], index) => `import * as module${index} from '${name}'`).join('\n')}
        test('exports', () => {
-         ${Object.values(exports)
-           .flatMap((names, index) =>
-             names.map((name) => `expect(module${index}.${name}).toBeDefined()`),
+         ${released
+           .flatMap(([, names], index) =>
+             names.map((name) => `expect(module${index}.${name}, '${name}').toBeDefined()`),
            )
            .join('\n')}
        })`,
     )
     expect(await node(vitest, 'run', '--config', 'exports.config.mjs')).toContain('1 passed')
-  })
-
-  it.each(RELEASES)('has the types of release %s', async (release) => {
-    mkdirSync(project.path(release))
-    extract(release, 'types', project.path(release))
-    // Fixtures are both given and taken, so a program has those of `test` with today's broker.
-    const fixtures = readFileSync(project.path(release, 'vitest.d.mts'), 'utf8')
-    write(join(release, 'vitest.d.mts'), fixtures.replace("'./contract.js'", "'ottla'"))
-    // Protected members would make a class differ from every other, even from its own copy.
-    const container = readFileSync(project.path(release, 'testcontainers.d.ts'), 'utf8')
-    write(join(release, 'testcontainers.d.ts'), container.replace(/^ *protected .*$/gm, ''))
-    const { exports } = recorded<Surface>(release, 'surface')
-    const lines = Object.entries(exports).flatMap(([name, values], index) => {
-      const file = name.split('/')[1] ?? 'index'
-      const m = file.startsWith('vitest') ? 'm' : ''
-      const declared = project.path(release, `${file === 'index' ? 'contract' : file}.d.${m}ts`)
-      const types = [
-        ...readFileSync(declared, 'utf8').matchAll(/^export (?:interface|type) (\w+)/gm),
-      ].map(([, name = '']) => [name, name + (TYPE_ARGUMENTS[name] ?? '')] as const)
-      return [
-        `import * as now${index} from '${name}'`,
-        `import * as then${index} from './${release}/${file}.${m}js'`,
-        // Whatever took the value of the release takes today's.
-        ...values.map((value) => `now${index}.${value} satisfies typeof then${index}.${value}`),
-        ...types.map(([name, type]) => `export type ${name}${index} = now${index}.${type}`),
-        // Whatever a program has built to a type of the release still has that type.
-        ...types
-          .filter(([name]) => !GROWING.includes(name))
-          .map(([, type]) => `null! as then${index}.${type} satisfies now${index}.${type}`),
-      ]
-    })
-    write('released.mts', lines.join('\n'))
-    // The two versions declare the same global types.
-    const checking = node(tsc, ...STRICT, '--skipLibCheck', 'released.mts')
-    expect(await checking.catch(({ stdout, message }) => stdout || message)).toBe('')
   })
 
   it('can be imported, and a closed broker does not keep the process alive', async () => {
@@ -96,94 +63,6 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
   it('works in a program that has frozen the objects of the language', async () => {
     const file = write('frozen.mjs', `import { startBroker } from 'ottla'\n${USE}`)
     expect(await node('--frozen-intrinsics', file)).toBe('true 1')
-  })
-
-  it('has declarations that pass the strictest compiler settings', async () => {
-    write(
-      'types.mts',
-      `import { type EmbeddedBroker, type StoredRecord, startBroker } from 'ottla'
-       import { expect } from 'vitest'
-       import { clusterTest, test } from 'ottla/vitest'
-       import setup, { brokerForAllTests } from 'ottla/vitest-setup'
-       import jestSetup from 'ottla/jest'
-       import { matchers } from 'ottla/matchers'
-       import { OttlaContainer } from 'ottla/testcontainers'
-       expect.extend(matchers)
-       const broker: EmbeddedBroker = await startBroker({ topics: [{ name: 'a', partitions: 2 }] })
-       const brokers: string[] = broker.brokers
-       const records: StoredRecord[] = await broker.waitForRecords('a', { count: 2 })
-       const servers: string = (await new OttlaContainer('ottla', { schemaRegistry: true }).start()).schemaRegistryUrl
-       const text: string | null | undefined = records[0]?.text()
-       await broker.createTopics([]).then(broker.reset.bind(broker))
-       const off: () => void = broker.on('topicCreated', ({ topic }) => topic.length)
-       clusterTest('typed', async ({ cluster }) => {
-         await (await cluster.moveLeader('a', 0, await cluster.leaderOf('a'))).kill()
-         await expect(cluster).toReceiveRecord('a', { valueContaining: { n: 1 } })
-       })
-       test('typed', async ({ broker }) => {
-         await broker.clock.advance('7d')
-         await expect(broker).toReceiveRecord('a', { value: { n: 1 } }, { timeoutMs: 5 })
-       })
-       export { brokerForAllTests, brokers, jestSetup, off, servers, setup, text }`,
-    )
-    write(
-      'wrong.mts',
-      `import { startBroker } from 'ottla'
-       const broker = await startBroker({ topics: [{}] })
-       broker.on('nothing', () => {})`,
-    )
-    expect(await node(tsc, ...STRICT, 'types.mts')).toBe('')
-    await expect(node(tsc, ...STRICT, 'wrong.mts')).rejects.toMatchObject({
-      stdout: expect.stringMatching(
-        /wrong\.mts\(2,[\s\S]*TopicSpec'[\s\S]*wrong\.mts\(3,[\s\S]*"nothing"/,
-      ),
-    })
-  })
-
-  it('has the names of APIs and errors as types, and still takes them from a string', async () => {
-    const start = `import { type ApiName, type ErrorName, type FaultRule, startCluster } from 'ottla'
-       const { faults } = await startCluster()
-       declare const name: string, names: string[], suffix: \`\${string}Fetch\`, isOn: boolean\n`
-    write(
-      'names.mts',
-      `${start}
-       faults.add({ api: 'Produce', action: { error: 'NOT_LEADER_OR_FOLLOWER' } })
-       faults.add({ api: ['Fetch', 'ShareFetch'], action: { delayMs: 1 } })
-       faults.add({ api: name, action: { error: name } })
-       faults.add({ api: names, action: { hang: true } })
-       faults.add({ api: ['Fetch', name], action: { drop: 'after' } })
-       faults.add({ api: suffix, action: isOn ? { error: 'NONE' } : { drop: 'before' } })
-       faults.add({ api: isOn ? 'Fetch' : ['Produce', 'Metadata'], action: { hang: true } })
-       faults.add({ api: undefined, action: { hang: true } })
-       const inferred = { api: 'Produce', action: { error: 'CORRUPT_MESSAGE' } }
-       const loose: FaultRule = { api: name, action: { error: name } }
-       const strict: FaultRule<ApiName, ErrorName> = { api: 'Fetch', action: { error: 'NONE' } }
-       for (const rule of [inferred, loose, strict]) faults.add(rule)
-       faults.add(inferred), faults.add(loose), faults.add(strict)
-       export const add: (rule: FaultRule) => unknown = faults.add`,
-    )
-    const misspelt = [
-      "faults.add({ api: 'Prodcue', action: { hang: true } })",
-      "faults.add({ api: ['Fetch', 'Prodcue'], action: { hang: true } })",
-      "faults.add({ api: name, action: { error: 'NOT_LEADER' } })",
-      "faults.add({ api: 'Fetch', tiems: 1, action: { hang: true } })",
-    ]
-    write('misspelt.mts', start + misspelt.join('\n'))
-    const output = await node(tsc, ...STRICT, 'names.mts', 'misspelt.mts').catch(
-      ({ stdout }) => stdout,
-    )
-    expect(output.match(/^\w+\.mts\(\d+/gm), output).toEqual(
-      misspelt.map((_, index) => `misspelt.mts(${index + 4}`),
-    )
-  })
-
-  it('has declarations for compilers that ignore `exports`', () => {
-    const { exports, typesVersions } = JSON.parse(
-      readFileSync(project.path('node_modules/ottla/package.json'), 'utf8'),
-    )
-    for (const [name, [path]] of Object.entries<string[]>(typesVersions['*'])) {
-      expect(path).toBe(exports[`./${name}`].types)
-    }
   })
 
   it('provides Vitest with a broker for the whole run and one for each test', async () => {
@@ -282,5 +161,135 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         console.log('done')
       })()`
     expect(await node(write('jest.cjs', code))).toBe('done')
+  })
+})
+
+// The declarations refer to no optional package, so the smaller installation stands for both.
+describe('the declarations of the package', { timeout: TIMEOUT_MS }, () => {
+  const project = new Project(['--omit=optional'], TOOLS)
+  const write = (name: string, text: string) => project.write(name, text)
+  const node = (...args: string[]) => project.node(args)
+
+  it.each(RELEASES)('has the types of release %s', async (release) => {
+    mkdirSync(project.path(release))
+    extract(release, 'types', project.path(release))
+    // Fixtures are both given and taken, so a program has those of `test` with today's broker.
+    const fixtures = readFileSync(project.path(release, 'vitest.d.mts'), 'utf8')
+    write(join(release, 'vitest.d.mts'), fixtures.replace("'./contract.js'", "'ottla'"))
+    // Protected members would make a class differ from every other, even from its own copy.
+    const container = readFileSync(project.path(release, 'testcontainers.d.ts'), 'utf8')
+    write(join(release, 'testcontainers.d.ts'), container.replace(/^ *protected .*$/gm, ''))
+    const { exports } = recorded<Surface>(release, 'surface')
+    const lines = Object.entries(exports).flatMap(([name, values], index) => {
+      const file = name.split('/')[1] ?? 'index'
+      const m = file.startsWith('vitest') ? 'm' : ''
+      const declared = project.path(release, `${file === 'index' ? 'contract' : file}.d.${m}ts`)
+      const types = [
+        ...readFileSync(declared, 'utf8').matchAll(/^export (?:interface|type) (\w+)/gm),
+      ].map(([, name = '']) => [name, name + (TYPE_ARGUMENTS[name] ?? '')] as const)
+      return [
+        `import * as now${index} from '${name}'`,
+        `import * as then${index} from './${release}/${file}.${m}js'`,
+        // Whatever took the value of the release takes today's.
+        ...values.map((value) => `now${index}.${value} satisfies typeof then${index}.${value}`),
+        ...types.map(([name, type]) => `export type ${name}${index} = now${index}.${type}`),
+        // Whatever a program has built to a type of the release still has that type.
+        ...types
+          .filter(([name]) => !GROWING.includes(name))
+          .map(([, type]) => `null! as then${index}.${type} satisfies now${index}.${type}`),
+      ]
+    })
+    write('released.mts', lines.join('\n'))
+    // The two versions declare the same global types.
+    const checking = node(tsc, ...STRICT, '--skipLibCheck', 'released.mts')
+    expect(await checking.catch(({ stdout, message }) => stdout || message)).toBe('')
+  })
+
+  it('has declarations that pass the strictest compiler settings', async () => {
+    write(
+      'types.mts',
+      `import { type EmbeddedBroker, type StoredRecord, startBroker } from 'ottla'
+       import { expect } from 'vitest'
+       import { clusterTest, test } from 'ottla/vitest'
+       import setup, { brokerForAllTests } from 'ottla/vitest-setup'
+       import jestSetup from 'ottla/jest'
+       import { matchers } from 'ottla/matchers'
+       import { OttlaContainer } from 'ottla/testcontainers'
+       expect.extend(matchers)
+       const broker: EmbeddedBroker = await startBroker({ topics: [{ name: 'a', partitions: 2 }] })
+       const brokers: string[] = broker.brokers
+       const records: StoredRecord[] = await broker.waitForRecords('a', { count: 2 })
+       const servers: string = (await new OttlaContainer('ottla', { schemaRegistry: true }).start()).schemaRegistryUrl
+       const text: string | null | undefined = records[0]?.text()
+       await broker.createTopics([]).then(broker.reset.bind(broker))
+       const off: () => void = broker.on('topicCreated', ({ topic }) => topic.length)
+       clusterTest('typed', async ({ cluster }) => {
+         await (await cluster.moveLeader('a', 0, await cluster.leaderOf('a'))).kill()
+         await expect(cluster).toReceiveRecord('a', { valueContaining: { n: 1 } })
+       })
+       test('typed', async ({ broker }) => {
+         await broker.clock.advance('7d')
+         await expect(broker).toReceiveRecord('a', { value: { n: 1 } }, { timeoutMs: 5 })
+       })
+       export { brokerForAllTests, brokers, jestSetup, off, servers, setup, text }`,
+    )
+    write(
+      'wrong.mts',
+      `import { startBroker } from 'ottla'
+       const broker = await startBroker({ topics: [{}] })
+       broker.on('nothing', () => {})`,
+    )
+    expect(await node(tsc, ...STRICT, 'types.mts')).toBe('')
+    await expect(node(tsc, ...STRICT, 'wrong.mts')).rejects.toMatchObject({
+      stdout: expect.stringMatching(
+        /wrong\.mts\(2,[\s\S]*TopicSpec'[\s\S]*wrong\.mts\(3,[\s\S]*"nothing"/,
+      ),
+    })
+  })
+
+  it('has the names of APIs and errors as types, and still takes them from a string', async () => {
+    const start = `import { type ApiName, type ErrorName, type FaultRule, startCluster } from 'ottla'
+       const { faults } = await startCluster()
+       declare const name: string, names: string[], suffix: \`\${string}Fetch\`, isOn: boolean\n`
+    write(
+      'names.mts',
+      `${start}
+       faults.add({ api: 'Produce', action: { error: 'NOT_LEADER_OR_FOLLOWER' } })
+       faults.add({ api: ['Fetch', 'ShareFetch'], action: { delayMs: 1 } })
+       faults.add({ api: name, action: { error: name } })
+       faults.add({ api: names, action: { hang: true } })
+       faults.add({ api: ['Fetch', name], action: { drop: 'after' } })
+       faults.add({ api: suffix, action: isOn ? { error: 'NONE' } : { drop: 'before' } })
+       faults.add({ api: isOn ? 'Fetch' : ['Produce', 'Metadata'], action: { hang: true } })
+       faults.add({ api: undefined, action: { hang: true } })
+       const inferred = { api: 'Produce', action: { error: 'CORRUPT_MESSAGE' } }
+       const loose: FaultRule = { api: name, action: { error: name } }
+       const strict: FaultRule<ApiName, ErrorName> = { api: 'Fetch', action: { error: 'NONE' } }
+       for (const rule of [inferred, loose, strict]) faults.add(rule)
+       faults.add(inferred), faults.add(loose), faults.add(strict)
+       export const add: (rule: FaultRule) => unknown = faults.add`,
+    )
+    const misspelt = [
+      "faults.add({ api: 'Prodcue', action: { hang: true } })",
+      "faults.add({ api: ['Fetch', 'Prodcue'], action: { hang: true } })",
+      "faults.add({ api: name, action: { error: 'NOT_LEADER' } })",
+      "faults.add({ api: 'Fetch', tiems: 1, action: { hang: true } })",
+    ]
+    write('misspelt.mts', start + misspelt.join('\n'))
+    const output = await node(tsc, ...STRICT, 'names.mts', 'misspelt.mts').catch(
+      ({ stdout }) => stdout,
+    )
+    expect(output.match(/^\w+\.mts\(\d+/gm), output).toEqual(
+      misspelt.map((_, index) => `misspelt.mts(${index + 4}`),
+    )
+  })
+
+  it('has declarations for compilers that ignore `exports`', () => {
+    const { exports, typesVersions } = JSON.parse(
+      readFileSync(project.path('node_modules/ottla/package.json'), 'utf8'),
+    )
+    for (const [name, [path]] of Object.entries<string[]>(typesVersions['*'])) {
+      expect(path).toBe(exports[`./${name}`].types)
+    }
   })
 })
