@@ -55,6 +55,13 @@ export default defineConfig(({ mode }) => {
         patternsOf((name) => chosen.includes(name)),
         [],
       )
+  // `native/register.ts` says why Node loads the sources.
+  if (process.argv.includes('run')) {
+    const folders = ['src', 'protocol'].map((name) => `${root.replaceAll('\\', '/')}${name}/`)
+    const external = folders.map((folder) => new RegExp(`^${folder.replace(/\W/g, '\\$&')}`))
+    Object.assign(all.test, { server: { deps: { external } } })
+    all.test.setupFiles.unshift('test/native/register.ts')
+  }
   const apart = project('services-apart', OF_GATEWAYS, OF_PARTS, 'test/services-apart.ts')
   return {
     root,
