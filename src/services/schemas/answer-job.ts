@@ -20,6 +20,7 @@ import type { SchemaSource } from './schema-source.ts'
 
 // These limits bound the results, which are copied to the parent process with its unlimited heap.
 const MAX_PROBLEMS = 100
+const MAX_LISTED_MESSAGES = 1_000
 const MAX_MESSAGE_CHARACTERS = 2_000
 const MAX_TEXT_CHARACTERS = 16 * 1024 * 1024
 /** A record's JSON may have this many characters, plus the next constant for each of its bytes. */
@@ -67,6 +68,10 @@ function resultOf(job: Job): JobResult<JobKind> {
       return encoded(job)
     case 'mismatches':
       return mismatches(job)
+    case 'sample':
+      return sampled(job)
+    case 'roundTrip':
+      return roundTrip(job)
     case 'recordTypes': {
       const types = parser.parse(job.source, true).recordTypes()
       bounded(types.map(({ name }) => name).join())
@@ -153,6 +158,28 @@ function dataOf(
   } catch (error) {
     return cut(errorText(error))
   }
+}
+
+function sampled({ source, messageName }: JobInput<'sample'>): JobResult<'sample'> {
+  const schema = parser.parse(source, true)
+  const types = source.schemaType === 'PROTOBUF' ? schema.recordTypes() : []
+  const messages = types.slice(0, MAX_LISTED_MESSAGES).map(({ name }) => name)
+  bounded(messages.join())
+  try {
+    const json = schema.sample(messageName)
+    const data = dataOf(schema, { json, messageName })
+    return typeof data === 'string' ? { messages, whyNot: data } : { messages, json }
+  } catch (error) {
+    return { messages, whyNot: cut(errorText(error)) }
+  }
+}
+
+function roundTrip({ source, data, json }: JobInput<'roundTrip'>): JobResult<'roundTrip'> {
+  const schema = parser.parse(source, true)
+  const bytes = Buffer.from(data.buffer, data.byteOffset, data.length)
+  const messageName = source.schemaType === 'PROTOBUF' ? schema.recordNameOf(bytes) : undefined
+  const again = dataOf(schema, { json, messageName })
+  return { messageName, isExact: typeof again !== 'string' && again.equals(bytes) }
 }
 
 function mismatches({

@@ -3,10 +3,10 @@ import { MAX_RECORDS, RecordBatches } from './record-batches.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema } from './schema.ts'
 import type { SchemaCache, SchemaName } from './schema-cache.ts'
-import type { ValueToEncode } from './schema-jobs.ts'
-import { sourceOf } from './schema-source.ts'
+import type { RoundTrip, Sample, ValueToEncode } from './schema-jobs.ts'
+import { type SchemaSource, sourceOf } from './schema-source.ts'
 import { refusal, type SchemaWorkers } from './schema-workers.ts'
-import { withSchemaId } from './wire-format.ts'
+import { DATA_START, withSchemaId } from './wire-format.ts'
 
 /** The limit for one call. The defaults of a schema can make a short value long. */
 const MAX_ENCODED_BYTES = 128 * 1024 * 1024
@@ -35,19 +35,18 @@ export class ValueMismatch extends RegistryError {
  */
 export class SchemaEncoder {
   readonly schemas: SchemaCache
+  readonly #workers: SchemaWorkers
   /** A result that is a string says why the value does not fit. */
   readonly #batches: RecordBatches<ValueToEncode, Uint8Array | string>
 
   constructor(schemas: SchemaCache, workers: SchemaWorkers, form?: JsonForm) {
     this.schemas = schemas
-    this.#batches = new RecordBatches(schemas.clock, async (schema, values, name) => {
-      try {
-        const source = sourceOf(this.schemas.stored, schema.subject, schema)
-        return await workers.run('encode', { source, values, form }, name)
-      } catch (error) {
-        throw refusal(error, `Encoding with the schema ${schema.id}`)
-      }
-    })
+    this.#workers = workers
+    this.#batches = new RecordBatches(schemas.clock, (schema, values, name) =>
+      this.#withSource(schema, 'Encoding', (source) =>
+        workers.run('encode', { source, values, form }, name),
+      ),
+    )
   }
 
   /** The topic that stores the schemas. A user who may read it may read schemas. */
@@ -91,5 +90,35 @@ export class SchemaEncoder {
       }
     }
     return encoded
+  }
+
+  /** Makes a value that `encode` accepts, or says why it cannot. Rejects with `RegistryError`. */
+  sample(schema: StoredSchema, { client = '', messageName }: Encoding = {}): Promise<Sample> {
+    return this.#withSource(schema, 'Making a sample', (source) =>
+      this.#workers.run('sample', { source, messageName }, client),
+    )
+  }
+
+  /**
+   * Finds out how to encode the JSON of a decoded key or value again, and whether that gives its
+   * bytes. Rejects with `RegistryError`.
+   */
+  roundTrip(schema: StoredSchema, bytes: Buffer, json: string, client = ''): Promise<RoundTrip> {
+    const data = bytes.subarray(DATA_START)
+    return this.#withSource(schema, 'Encoding', (source) =>
+      this.#workers.run('roundTrip', { source, data, json }, client),
+    )
+  }
+
+  async #withSource<Result>(
+    schema: StoredSchema,
+    work: string,
+    run: (source: SchemaSource) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      return await run(sourceOf(this.schemas.stored, schema.subject, schema))
+    } catch (error) {
+      throw refusal(error, `${work} with the schema ${schema.id}`)
+    }
   }
 }

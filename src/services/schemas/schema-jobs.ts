@@ -20,6 +20,21 @@ export interface ValueToEncode {
   readonly messageName: string | undefined
 }
 
+export interface Sample {
+  /** A value that the encoder has accepted. Undefined if none can be made. */
+  readonly json?: string
+  readonly whyNot?: string
+  /** The names of the first messages of a Protobuf file. */
+  readonly messages: readonly string[]
+}
+
+export interface RoundTrip {
+  /** The Protobuf message that the data has. */
+  readonly messageName: string | undefined
+  /** Whether encoding the JSON gives the same bytes. */
+  readonly isExact: boolean
+}
+
 interface Jobs {
   describe: {
     given: { readonly source: SchemaSource; readonly isNormalizing: boolean }
@@ -73,6 +88,15 @@ interface Jobs {
       readonly isJson: boolean
     }
     result: readonly (string | undefined)[]
+  }
+  sample: {
+    given: { readonly source: SchemaSource; readonly messageName: string | undefined }
+    result: Sample
+  }
+  /** Encodes `json`, which was decoded from `data`, and compares the bytes. */
+  roundTrip: {
+    given: { readonly source: SchemaSource; readonly data: Uint8Array; readonly json: string }
+    result: RoundTrip
   }
   recordTypes: { given: { readonly source: SchemaSource }; result: readonly RecordType[] }
   /** Finds the produced records that do not fit. A costly job leaves the last ones unchecked. */

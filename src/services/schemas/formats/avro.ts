@@ -3,6 +3,7 @@ import { problemsReading } from './avro-compatibility.ts'
 import { avroToJson } from './avro-decoding.ts'
 import { jsonToAvro } from './avro-encoding.ts'
 import { AvroParser } from './avro-parser.ts'
+import { avroSample } from './avro-sample.ts'
 import { avroText } from './avro-text.ts'
 import { type AvroType, isPrimitive, typeName } from './avro-types.ts'
 import { avroMismatch } from './avro-validation.ts'
@@ -73,6 +74,10 @@ export class AvroSchema implements ParsedSchema {
 
   fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {
     return jsonToAvro(this.type, parseExactJson(json), form)
+  }
+
+  sample(): string {
+    return avroSample(this.type)
   }
 
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {

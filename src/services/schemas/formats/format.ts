@@ -46,6 +46,8 @@ export interface ParsedSchema {
    * `Error` that names the field and the cause if the value does not fit the schema.
    */
   fromJson(json: string, messageName?: string, form?: JsonForm): Buffer
+  /** Returns a sample value as JSON for `fromJson`. Throws an `Error` that says why it cannot. */
+  sample(messageName?: string): string
   /** Checks data in Confluent's wire format, behind the id of the schema. */
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined
   /** The types that records can have, from whose names a strategy makes subjects. */

@@ -1,4 +1,10 @@
-import { type ExactJson, isExactObject, isList, JsonNumber } from '../../../base/json/exact-json.ts'
+import {
+  type ExactJson,
+  type ExactObject,
+  isExactObject,
+  isList,
+  JsonNumber,
+} from '../../../base/json/exact-json.ts'
 import { type Decimal, decimalOf, decimalText, isInteger } from './decimal.ts'
 import type { Steps } from './json-schema-steps.ts'
 
@@ -6,6 +12,8 @@ import type { Steps } from './json-schema-steps.ts'
 export interface Schema {
   /** The constraints are added after the schema is created, since it may contain itself. */
   readonly constraints: Constraint[]
+  /** The schema as it is written, with annotations such as `format` and `examples`. */
+  readonly json?: ExactObject | undefined
 }
 
 /** Bit flags for the types of JSON values. A fraction is a number that is no integer. */

@@ -72,7 +72,7 @@ class Parser {
     const known = this.#found.get(json)?.[1]
     if (known !== undefined) return known
     if (isExactObject(json) && Object.keys(json).length === 0) return ANYTHING
-    const schema: Schema = { constraints: [] }
+    const schema: Schema = { constraints: [], json: isExactObject(json) ? json : undefined }
     this.#found.set(json, [place, schema])
     if (!isExactObject(json)) {
       this.#refuse(place, `${at} must be a schema (an object, true or false), not ${excerpt(json)}`)

@@ -199,7 +199,7 @@ export class Validator {
         )
       case 'properties':
         return this.#members(this.#entries(value), evaluated, (name) =>
-          this.#schemasOf(constraint, name),
+          this.schemasOf(constraint, name),
         )
       case 'unevaluated':
         return this.#members(this.#entries(value), evaluated, (name) =>
@@ -226,7 +226,8 @@ export class Validator {
     return true
   }
 
-  #schemasOf(constraint: Of<'properties'>, name: string): readonly Schema[] {
+  /** Returns the schemas that apply to the property of this name. */
+  schemasOf(constraint: Of<'properties'>, name: string): readonly Schema[] {
     const own = constraint.named.get(name)
     const schemas = own ? [own] : []
     for (const [pattern, schema] of constraint.patterns) {

@@ -18,6 +18,7 @@ import type { Schema } from './json-schema-constraints.ts'
 import { ANY_DRAFT, Documents, declaredDraft } from './json-schema-document.ts'
 import { JsonEncoder } from './json-schema-encoding.ts'
 import { type ParsedDocuments, parseDocuments } from './json-schema-parser.ts'
+import { jsonSchemaSample } from './json-schema-sample.ts'
 import type { SchemaMismatch, StepCounter } from './mismatch.ts'
 
 /** The address of whichever draft is the newest. Confluent's registry takes it for draft 4. */
@@ -92,6 +93,10 @@ class JsonSchema implements ParsedSchema {
   fromJson(json: string, _messageName?: string, form?: JsonForm): Buffer {
     this.#encoder ??= new JsonEncoder(this.#parsed.schema)
     return this.#encoder.encode(json, form)
+  }
+
+  sample(): string {
+    return jsonSchemaSample(this.#parsed.schema)
   }
 
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {

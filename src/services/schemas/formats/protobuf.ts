@@ -8,6 +8,7 @@ import { decodeMessage, encodeMessage } from './proto-wire.ts'
 import { problemsReading } from './protobuf-compatibility.ts'
 import { valuesOfJson } from './protobuf-from-json.ts'
 import { indexedMessages, indexesOf, readIndexes } from './protobuf-indexes.ts'
+import { protobufSample } from './protobuf-sample.ts'
 import { jsonOf, standardJsonOf } from './protobuf-to-json.ts'
 import { protobufMismatch } from './protobuf-validation.ts'
 
@@ -63,6 +64,10 @@ class ProtobufSchema implements ParsedSchema {
   fromJson(json: string, messageName?: string): Buffer {
     const [type, indexes] = indexesOf(this.#compiled, messageName)
     return Buffer.concat([indexes, encodeMessage(valuesOfJson(type, json, this.#compiled.symbols))])
+  }
+
+  sample(messageName?: string): string {
+    return protobufSample(indexesOf(this.#compiled, messageName)[0])
   }
 
   mismatchOf(data: Buffer, counter: StepCounter): SchemaMismatch | undefined {
