@@ -183,6 +183,26 @@ export async function checkActing(browser: Browser, shop: Shop): Promise<void> {
     },
   )
 
+  await scene('groups', 'a group is deleted once its members have left', 'groups', async (page) => {
+    const consumer = shop.kafka.consumer({ groupId: 'retired', maxWaitTimeInMs: 100 })
+    await admin.setOffsets({
+      groupId: 'retired',
+      topic: 'jobs',
+      partitions: [{ partition: 0, offset: '1' }],
+    })
+    await consumer.subscribe({ topic: 'jobs' })
+    await consumer.run({ autoCommit: false, eachMessage: async () => undefined })
+    await page.goto(`${shop.url}/#/groups/retired`)
+    await enter(page, 'Delete')
+    await enter(page, 'Delete')
+    await page.getByRole('alert').getByText('has members; stop them first').waitFor()
+    await consumer.disconnect()
+    await enter(page, 'Delete')
+    await page.getByText('The group retired is deleted.').waitFor()
+    await rowOf(page, 'billing').waitFor()
+    ok((await admin.listGroups()).groups.every(({ groupId }) => groupId !== 'retired'))
+  })
+
   await scene('admin', 'two versions of a schema are compared', 'schemas', async (page) => {
     await page.getByRole('link', { name: 'payments-value' }).click()
     await page.getByLabel('Compare with').selectOption('1')

@@ -4,6 +4,7 @@ import { analysisData } from './analysis.ts'
 import { clusterData } from './brokers.ts'
 import { connectorsData } from './connectors.ts'
 import { exportRecords, exportSize } from './export.ts'
+import { deleteGroup } from './group-deletion.ts'
 import { groupDetails, groupsData, groupsOfTopic } from './groups.ts'
 import { keyHistory } from './key-history.ts'
 import { changeAction, connectorConfig, listView, webhookData } from './offered.ts'
@@ -79,7 +80,10 @@ export const PAGES: readonly PageRow[] = [
       ['groups/:name', groupDetails],
       ['groups/:name/reset', planReset],
     ],
-    actions: [['POST', 'groups/:name/reset', 'reset offsets', resetOffsets]],
+    actions: [
+      ['POST', 'groups/:name/reset', 'reset offsets', resetOffsets],
+      ['DELETE', 'groups/:name', 'delete a group', deleteGroup],
+    ],
   },
   {
     name: 'sql',

@@ -508,6 +508,39 @@ describe('groups', () => {
     expect(await web.get('groups/a%2Fb')).toMatchObject({ lagSeconds: 0 })
   })
 
+  it('are deleted with their offsets, whatever their type, unless they have members', async () => {
+    await filled('left', numbered(1))
+    const offsets = [{ topic: 'left', partition: 0, offset: 1 }]
+    await commitOffsets(cluster, { groupId: 'old/consumers' }, offsets)
+    await moveShareGroup(cluster, 'old/share', offsets)
+    const member = { groupId: 'old/streams', memberId: 'm', endpointInformationEpoch: -1 }
+    const reads = {
+      ...{
+        subtopologyId: '0',
+        sourceTopics: ['left'],
+        sourceTopicRegex: [],
+        copartitionGroups: [],
+      },
+      ...{ repartitionSinkTopics: [], stateChangelogTopics: [], repartitionSourceTopics: [] },
+    }
+    await cluster.sendToCoordinator(member.groupId, 'StreamsGroupHeartbeat', {
+      ...{ ...member, memberEpoch: 0, rebalanceTimeoutMs: 1_000, processId: 'p', clientTags: [] },
+      ...{ activeTasks: [], standbyTasks: [], warmupTasks: [] },
+      topology: { epoch: 0, subtopologies: [reads] },
+    })
+    expect(await web.delete('groups/old%2Fstreams')).toMatch(/^409 .* has members; stop them first/)
+    await cluster.sendToCoordinator(member.groupId, 'StreamsGroupHeartbeat', {
+      ...member,
+      memberEpoch: -1,
+    })
+    for (const type of ['consumers', 'share', 'streams']) {
+      expect(await web.delete(`groups/old%2F${type}`)).toEqual({})
+      expect(await web.delete(`groups/old%2F${type}`)).toBe(`404 there is no group old/${type}`)
+    }
+    expect(await committedOffsets(cluster, 'old/consumers')).toEqual([])
+    expect(await web.get('topics/left/groups')).toEqual([])
+  })
+
   it('are reset if they are share groups, too', async () => {
     await filled('queue', numbered(3))
     await moveShareGroup(cluster, 'sharing', [{ topic: 'queue', partition: 0, offset: 3 }])

@@ -7,6 +7,7 @@ import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
 import { pathOf, placeOf } from '../place.ts'
 import { amount, count, duration } from '../words.ts'
+import { DeleteGroup } from './delete.tsx'
 import { State } from './group-table.tsx'
 import { extendHistory, type History } from './history.ts'
 import { ResetOffsets } from './reset.tsx'
@@ -22,6 +23,7 @@ export function Group({ id }: { readonly id: string }) {
             {(close) => <ResetOffsets group={data} close={close} />}
           </Opener>
         )}
+        {data !== undefined && <DeleteGroup group={data} />}
       </Heading>
       <WhenLoaded loaded={loaded}>
         {(group) => (
