@@ -8,6 +8,7 @@ import { ottlaMain } from '../servers/ottla.ts'
 import { startServer } from '../servers/server.ts'
 import { until } from '../servers/until.ts'
 import { checkActing } from './acting.ts'
+import { checkCopying } from './copying.ts'
 import { checkLooks } from './looks.ts'
 import { checkManaging } from './managing.ts'
 import { checkOrigins } from './origins.ts'
@@ -144,6 +145,7 @@ await checkLooks(browser, shop)
 await checkSql(browser, shop)
 await checkActing(browser, shop)
 await checkManaging(browser, shop)
+await checkCopying(browser, shop)
 await shop.close()
 
 await browser.close()

@@ -108,6 +108,7 @@ export async function startShop() {
     gateways,
     kafka,
     admin,
+    producer,
     as: (username: string) => ({ httpCredentials: { username, password: PASSWORD } }),
     /** The arguments of `ottla` for a command to this broker. */
     ottla: (...words: string[]) => [

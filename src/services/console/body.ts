@@ -33,6 +33,18 @@ export class Body {
     return this.has(name) ? this.text(name) : undefined
   }
 
+  /** Returns the bytes of the text `name`, or else those in `nameBase64`, or else null. */
+  bytes(name: string): Buffer | null {
+    if (this.has(name)) return Buffer.from(this.text(name))
+    const base64 = this.optionalText(`${name}Base64`)?.replace(/\s/g, '')
+    if (base64 === undefined) return null
+    const bytes = Buffer.from(base64, 'base64')
+    // Node skips what is not Base64, so the bytes are converted back and compared.
+    if (bytes.toString('base64') === base64.padEnd(4 * Math.ceil(base64.length / 4), '='))
+      return bytes
+    throw wrong(`the ${name}`, 'valid Base64')
+  }
+
   flag(name: string): boolean {
     const value = this.fields[name]
     if (typeof value !== 'boolean') throw wrong(name, 'true or false')

@@ -215,6 +215,28 @@ export interface FieldData {
   readonly schemaId?: number
 }
 
+/** A whole record, of which nothing is cut. */
+export interface CopyData {
+  /** The record as a line of an export in JSON Lines. */
+  readonly json: string
+  readonly key: WholeField | null
+  readonly value: WholeField | null
+  readonly headers: readonly { readonly name: string; readonly value: WholeField | null }[]
+}
+
+export interface WholeField {
+  readonly base64: string
+  /** The field's text, or its JSON if it has a `schema`. Undefined for binary data. */
+  readonly text?: string
+  readonly schema?: VersionData & {
+    readonly subject: string
+    /** The name of the Protobuf message. */
+    readonly messageName: string | undefined
+    /** Whether encoding `text` gives the bytes of the field. */
+    readonly isExact: boolean
+  }
+}
+
 export interface ExportSize {
   /** How many offsets the export reads. Filters, compaction and transactions lower the count. */
   readonly offsets: number
@@ -324,6 +346,14 @@ export interface SchemaData extends VersionData {
     readonly subject: string
     readonly version: number
   }[]
+}
+
+export interface SampleData {
+  /** A value that fits the schema. If it is undefined, `whyNot` has the reason. */
+  readonly json?: string
+  readonly whyNot?: string
+  /** The names of the messages, if the schema is a Protobuf file. */
+  readonly messages: readonly string[]
 }
 
 export interface AclsData {

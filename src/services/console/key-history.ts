@@ -50,7 +50,7 @@ export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
 async function keyIn(request: ConsoleRequest): Promise<Buffer> {
   const [text, given] = [request.query.get('key') ?? '', request.query.get('encoding') ?? 'text']
   if (given === 'schema') {
-    return encodeWithSchema(request, 'key', `${request.name}-key`, keyAsJson(text))
+    return encodeWithSchema(request, 'key', { subject: `${request.name}-key` }, keyAsJson(text))
   }
   const encoding = KEY_ENCODINGS.find((each) => each === given)
   if (encoding === undefined) throw new HttpError(400, `"${given}" is not an encoding of keys`)

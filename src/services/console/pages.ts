@@ -11,10 +11,11 @@ import { changeAction, connectorConfig, listView, webhookData } from './offered.
 import { planReset, resetOffsets } from './offset-reset.ts'
 import { overviewData } from './overview.ts'
 import { rateData } from './rate.ts'
+import { copyData } from './record-copy.ts'
 import { oneRecord, pageOfRecords } from './records.ts'
 import { planRedrive, redrive } from './redrive.ts'
 import type { Action, View } from './request.ts'
-import { schemaData, subjectDetails, subjectsData } from './schemas.ts'
+import { sampleData, schemaData, subjectDetails, subjectsData } from './schemas.ts'
 import { produce, resend } from './sending.ts'
 import { queriesData, runSql, sqlData } from './sql.ts'
 import { addPartitions, configure, create, planTrim, remove, trim } from './topic-changes.ts'
@@ -51,6 +52,7 @@ export const PAGES: readonly PageRow[] = [
       ['topics/:name', topicDetails],
       ['topics/:name/records', pageOfRecords],
       ['topics/:name/records/:partition/:offset', oneRecord],
+      ['topics/:name/records/:partition/:offset/copy', copyData],
       ['topics/:name/key', keyHistory],
       ['topics/:name/export', exportRecords],
       ['topics/:name/export-size', exportSize],
@@ -122,6 +124,7 @@ export const PAGES: readonly PageRow[] = [
       ['schemas', subjectsData],
       ['schemas/:name', subjectDetails],
       ['schemas/:name/:version', schemaData],
+      ['schemas/:name/:version/sample', sampleData],
     ],
     actions: [
       ['POST', 'schemas', 'register a schema', changeAction('registry', 'register')],

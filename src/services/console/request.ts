@@ -10,6 +10,7 @@ import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import type { Offers } from '../offers.ts'
 import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../schemas/record-decoder.ts'
+import type { SchemaName } from '../schemas/schema-cache.ts'
 import { type SchemaEncoder, ValueMismatch } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
@@ -169,24 +170,22 @@ export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {
   throw new HttpError(403, `you may not read the topic ${topic}, which has the schemas`)
 }
 
-/**
- * Encodes JSON with the latest schema of a subject. Rejects with `HttpError` if it does not fit.
- */
+/** Encodes JSON with a schema. Rejects with `HttpError` if it does not fit. */
 export async function encodeWithSchema(
   request: ConsoleRequest,
   part: 'key' | 'value',
-  subject: string,
+  name: SchemaName & { readonly subject: string },
   json: string,
   messageName?: string,
 ): Promise<Buffer> {
   const { encoder, callerName: client } = request
   await authorizeSchemas(request)
-  const schema = await encoder.schemaOf({ subject })
+  const schema = await encoder.schemaOf(name)
   try {
     return Buffer.concat(await encoder.encode(schema, [json], { client, messageName }))
   } catch (error) {
     if (!(error instanceof ValueMismatch)) throw error
-    throw new HttpError(422, `the ${part} does not fit ${subject}: ${error.message}`)
+    throw new HttpError(422, `the ${part} does not fit ${name.subject}: ${error.message}`)
   }
 }
 

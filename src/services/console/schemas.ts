@@ -1,5 +1,5 @@
 import type { StoredSchema } from '../schemas/schema.ts'
-import type { SchemaData, SubjectData, SubjectDetails } from './data.ts'
+import type { SampleData, SchemaData, SubjectData, SubjectDetails } from './data.ts'
 import { authorizeSchemas, type ConsoleRequest, numberIn } from './request.ts'
 
 export async function subjectsData(request: ConsoleRequest): Promise<SubjectData[]> {
@@ -32,6 +32,15 @@ export async function schemaData(request: ConsoleRequest): Promise<SchemaData> {
   const version = numberIn(request.parameters['version'])
   const found = await request.encoder.schemaOf({ subject: request.name, version })
   return { ...versionData(found), schema: found.schema, references: found.references }
+}
+
+/** Returns a sample value of a version. The query's `message` chooses a Protobuf message. */
+export async function sampleData(request: ConsoleRequest): Promise<SampleData> {
+  await authorizeSchemas(request)
+  const { encoder, name: subject, callerName: client, query } = request
+  const version = numberIn(request.parameters['version'])
+  const messageName = query.get('message') || undefined
+  return encoder.sample(await encoder.schemaOf({ subject, version }), { client, messageName })
 }
 
 function versionData({ version, id, schemaType }: StoredSchema) {

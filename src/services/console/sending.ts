@@ -16,15 +16,15 @@ import { requireShownTopic } from './same-topic.ts'
 /**
  * Stores one record. The body may have `key`, `value`, `headers` with `name` and `value`, and
  * `partition`; and subjects in `keySchema` and `valueSchema`, with a Protobuf message in
- * `keyMessage` and `valueMessage`.
+ * `keyMessage` and `valueMessage`. `keySchemaId` and `valueSchemaId` choose another schema than the
+ * subject's latest. `keyBase64` and `valueBase64` give bytes in place of a text, also in a header.
  */
 export async function produce(request: ActionRequest): Promise<Position> {
   const { name, body } = request
   authorizeWriting(request, name)
-  const headers = body.list('headers').map((each) => {
-    const value = each.optionalText('value')
-    return { key: each.text('name'), value: value === undefined ? null : Buffer.from(value) }
-  })
+  const headers = body
+    .list('headers')
+    .map((each) => ({ key: each.text('name'), value: each.bytes('value') }))
   const [key, value] = [await bytesFor(request, 'key'), await bytesFor(request, 'value')]
   return sendOne(request, name, {
     key,
@@ -92,7 +92,8 @@ async function bytesFor(request: ActionRequest, part: 'key' | 'value'): Promise<
   const { body } = request
   const text = body.optionalText(part)
   const subject = body.optionalText(`${part}Schema`)
-  if (text === undefined) return null
-  if (subject === undefined) return Buffer.from(text)
-  return encodeWithSchema(request, part, subject, text, body.optionalText(`${part}Message`))
+  if (text === undefined || subject === undefined) return body.bytes(part)
+  const id = body.optionalNumber(`${part}SchemaId`)
+  const schema = id === undefined ? { subject } : { subject, id }
+  return encodeWithSchema(request, part, schema, text, body.optionalText(`${part}Message`))
 }

@@ -221,6 +221,7 @@ export const webConsole: Door = {
     ['GET /api/schemas', 'schemas'],
     ['GET /api/schemas/:name', 'schemas'],
     ['GET /api/schemas/:name/:version', 'schemas'],
+    ['GET /api/schemas/:name/:version/sample', 'schemas'],
     [
       'GET /api/topic-sizes?topic=$topic',
       'describe',
@@ -234,6 +235,7 @@ export const webConsole: Door = {
     ['GET /api/topics/:name/trim?to=latest', 'describe'],
     ['GET /api/topics/:name/records', 'read'],
     ['GET /api/topics/:name/records/:partition/:offset', 'read'],
+    ['GET /api/topics/:name/records/:partition/:offset/copy', 'read'],
     ['GET /api/topics/:name/key?key=k', 'read', undefined, NO_INDEX],
     ['GET /api/topics/:name/export', 'read'],
     ['GET /api/topics/:name/export-size', 'read'],

@@ -12,6 +12,7 @@ import { ask, changeQuery, pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
 import { count, formatCount } from '../words.ts'
 import { lineDiff } from './line-diff.ts'
+import { Sample } from './sample.tsx'
 
 interface SubjectProps {
   readonly subject: string
@@ -109,7 +110,7 @@ function Versions(props: SubjectProps & SubjectDetails & { readonly problem: str
       <WhenLoaded loaded={shown}>
         {(schema) =>
           other === '' ? (
-            <Schema schema={schema} />
+            <Schema subject={subject} data={schema} />
           ) : (
             <WhenLoaded loaded={compared}>
               {(before) => <Comparison before={before} after={schema} />}
@@ -121,7 +122,8 @@ function Versions(props: SubjectProps & SubjectDetails & { readonly problem: str
   )
 }
 
-function Schema({ schema: { schema, references } }: { readonly schema: SchemaData }) {
+function Schema(props: { readonly subject: string; readonly data: SchemaData }) {
+  const { schema, references, id, version } = props.data
   return (
     <>
       <pre class="schema">
@@ -136,6 +138,7 @@ function Schema({ schema: { schema, references } }: { readonly schema: SchemaDat
           .
         </p>
       ))}
+      <Sample key={id} subject={props.subject} version={version} />
     </>
   )
 }

@@ -5,6 +5,7 @@ import { useView } from '../loading.ts'
 import { Facts, Heading, WhenLoaded } from '../parts.tsx'
 import { pathOf, placeOf } from '../place.ts'
 import { count, size, time } from '../words.ts'
+import { CopyButtons } from './copy.tsx'
 import { Redrive } from './redrive.tsx'
 import { Resend, recordPlace } from './sending.tsx'
 
@@ -67,6 +68,7 @@ export function RecordButtons({ topic, record }: RecordProps) {
   }
   return (
     <>
+      <CopyButtons topic={topic} record={record} />
       <Opener label="Resend">
         {(close) => <Resend topic={topic} record={record} close={close} />}
       </Opener>
@@ -136,7 +138,7 @@ function Field({ name, field }: { readonly name: string; readonly field: FieldDa
     field !== null && size(field.bytes),
     field?.schemaId !== undefined && `schema ${field.schemaId}`,
     field?.isBinary === true && 'binary',
-    field?.isCut === true && 'only the beginning; an export has all',
+    field?.isCut === true && 'only the beginning; a copy or an export has all',
   ]
   return (
     <section>
