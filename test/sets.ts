@@ -63,9 +63,9 @@ export const SETS = {
       'security/sasl': 'http-login,oauth-bearer',
       services: 'new-topics,own-topics,secret-commands,secrets,state-topics',
       'services/connect/files': 'changing-types,exactly-once,options',
-      'services/console': 'acting,services',
+      'services/console': 'acting,copying,services',
       'services/registry': 'lasting-ids,registry,stored-versions',
-      'services/schemas': '*-properties,json-schema,record-decoder,schema-workers',
+      'services/schemas': '*-properties,json-schema,record-decoder,samples,schema-workers',
       'services/sql': 'changing-json,other-dialects',
       'services/sql/adhoc': 'columns,pruning',
       'services/sql/continuous':
