@@ -156,7 +156,7 @@ export interface Network {
   /**
    * Resolves when the listener accepts connections. Rejects with `NetworkError`. Port 0 selects a
    * free port. With `tls`, sockets are passed to `accept` before their handshake, which `start`
-   * begins.
+   * begins. A listener on 127.0.0.1, 0.0.0.0 or `localhost` takes both addresses of `localhost`.
    */
   listen(
     host: string,
@@ -316,6 +316,8 @@ export interface HttpListenOptions extends HttpPortSharing {
   readonly refuse?: (request: HttpRequest, reason: string) => HttpResponse
   /** Called if `respond` rejects, which gives a 500, or if a streamed body fails. Both are bugs. */
   readonly failed: (error: unknown) => void
+  /** Gets the warning that the port is open on only one address of `localhost`. */
+  readonly logger?: Logger
 }
 
 export interface HttpListener extends Listener {

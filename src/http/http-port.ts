@@ -109,7 +109,7 @@ export async function openHttpPort(
   }
   const refuse = (request: HttpRequest, reason: string) =>
     withHeaders(errorResponse(new HttpError(503, reason), request), { ...RETRY_SOON, ...HEADERS })
-  const options = { respond, refuse, failed, limits: { ...LIMITS, ...limits }, ...place }
+  const options = { respond, refuse, failed, logger, limits: { ...LIMITS, ...limits }, ...place }
   const listener = await http.listen(options)
   guard.listensOn(listener.address)
   const url = `http${tls === undefined ? '' : 's'}://${reachableHostPort(host, listener.port)}`

@@ -102,6 +102,16 @@ describe.skipIf(process.platform !== 'linux').concurrent('the process of the ser
     test.expect(latest.json).toMatchObject({ ...body, ...(json as object) })
   })
 
+  it('shows its warnings on the standard error of the broker', async (test) => {
+    const { node, run } = await startNode(test)
+    let stderr = ''
+    node.process.stderr?.on('data', (chunk) => {
+      stderr += chunk
+    })
+    run("process.emitWarning('a port is taken', 'OttlaWarning')")
+    await test.expect.poll(() => stderr).toContain('OttlaWarning: a port is taken')
+  })
+
   it('holds up no client of the broker while it hangs, and is reported and replaced', async (test) => {
     const { node, ready, client, readiness, metric, run } = await startNode(test)
     test.expect(await metric('ottla_services_up')).toBe(1)

@@ -5,7 +5,7 @@ export const networkKeys = {
   listeners: {
     type: 'string',
     default: 'PLAINTEXT://127.0.0.1:9092',
-    doc: "The addresses on which the broker listens: NAME://HOST:PORT, separated by commas. Without a host it listens on all interfaces; port 0 stands for any free port. The default differs from Kafka's, which is all interfaces, because the broker does not require authentication by default.",
+    doc: "The addresses on which the broker listens: NAME://HOST:PORT, separated by commas. Without a host it listens on all interfaces; port 0 stands for any free port. A port on 127.0.0.1, 0.0.0.0 or localhost is also open on ::1, whose clients count as 127.0.0.1 for ACLs and quotas. The default differs from Kafka's, which is all interfaces, because the broker does not require authentication by default.",
   },
   'ottla.default.host': {
     type: 'string',

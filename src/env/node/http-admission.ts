@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
 import type { HttpLimits, HttpListenOptions, HttpRequest, HttpResponse } from '../env.ts'
 import { plain } from './http-response.ts'
+import { remoteAddressOf } from './localhost.ts'
 
 /** The default idle timeout. It exceeds the minute for which load balancers keep a connection. */
 export const IDLE_MS = 300_000
@@ -58,7 +59,7 @@ export class Admission {
   readonly #limits: HttpLimits
   readonly #refuse: HttpListenOptions['refuse']
   readonly #all: Pool = { count: 0, idle: new Set() }
-  readonly #byAddress = new Map<string | undefined, Pool>()
+  readonly #byAddress = new Map<string, Pool>()
   readonly #admitted = new WeakMap<Socket, Admitted>()
   readonly #refused = new Set<Socket>()
 
@@ -69,7 +70,7 @@ export class Admission {
 
   add(socket: Socket): void {
     const { maxConnections, maxConnectionsPerAddress } = this.#limits
-    const { remoteAddress } = socket
+    const remoteAddress = remoteAddressOf(socket)
     const own = this.#byAddress.get(remoteAddress) ?? { count: 0, idle: new Set() }
     if (!makeRoom(own, maxConnectionsPerAddress) || !makeRoom(this.#all, maxConnections)) {
       this.#keepForRefusal(socket)

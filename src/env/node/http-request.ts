@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { type HttpRequest, NetworkError } from '../env.ts'
-import { printedAddress } from './network.ts'
+import { remoteAddressOf } from './localhost.ts'
 
 export class NodeHttpRequest implements HttpRequest {
   readonly method: string
@@ -35,7 +35,7 @@ export class NodeHttpRequest implements HttpRequest {
     this.path = target.pathname
     this.search = target.search
     this.certificate = certificate
-    this.remoteAddress = printedAddress(incoming.socket.remoteAddress)
+    this.remoteAddress = remoteAddressOf(incoming.socket)
     this.#incoming = incoming
     this.#outgoing = outgoing
   }

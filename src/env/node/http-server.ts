@@ -5,7 +5,7 @@ import {
   type ServerOptions,
   type ServerResponse,
 } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { isLoopback } from '../../base/loopback.ts'
 import {
   type HttpLimits,
@@ -20,6 +20,7 @@ import { NodeHttpRequest } from './http-request.ts'
 import { BAD_TARGET, closeWithConnection, FAILURE, sendResponse } from './http-response.ts'
 import { exemptStreams, receiveStream } from './http-streamed-request.ts'
 import { UpgradableMessage, Upgrades } from './http-upgrades.ts'
+import { hasSecondAddress, listenOnBoth, warnOfMissed } from './localhost.ts'
 import type { Entrance } from './shared-port.ts'
 
 /** How often in the shortest time limit Node looks for requests that take too long. */
@@ -71,36 +72,40 @@ export async function listen(options: HttpListenOptions): Promise<HttpListener> 
   }
   const entrance = await entranceFor(options, upgrades, admission, serveOrFail)
   const { server, renewTls } = entrance
-  server.on('connection', (socket) => admission.add(socket))
   if (options.relayed !== undefined) {
     const { serveRelayed } = await import('./relayed-http.ts')
     serveRelayed(server, options)
     const address = isLoopback(host) ? '127.0.0.1' : host
     return { address, port, renewTls, close: () => close(entrance, upgrades) }
   }
-  return new Promise((resolve, reject) => {
-    const refused = (error: NodeJS.ErrnoException) => {
-      const message = `cannot serve HTTP on ${host}:${port}: ${REASONS.get(error.code) ?? error.message}`
-      reject(new NetworkError(error.code ?? 'UNKNOWN', message, { cause: error }))
-    }
-    server.once('error', refused)
-    server.listen({ port, host, backlog: entrance.backlog }, () => {
-      server.off('error', refused)
-      // This reports a failed accept. Without a listener, the event would end the process.
-      server.on('error', failed)
-      // The address of a server on a TCP port always has this type.
-      const { address, port } = server.address() as AddressInfo
-      resolve({ address, port, renewTls, close: () => close(entrance, upgrades) })
-    })
-  })
+  const bound = await bind(entrance, options)
+  return { ...bound, renewTls, close: () => close(entrance, upgrades) }
 }
 
-function close({ server, closeConnections }: Entrance, upgrades: Upgrades): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve())
-    upgrades.closeAll()
-    closeConnections()
+async function bind(
+  { server, second, backlog }: Entrance,
+  { host, port, failed, logger }: HttpListenOptions,
+): Promise<Pick<HttpListener, 'address' | 'port'>> {
+  const opening = listenOnBoth(server, second, { host, port, backlog })
+  const missed = await opening.catch((error: NodeJS.ErrnoException) => {
+    const message = `cannot serve HTTP on ${host}:${port}: ${REASONS.get(error.code) ?? error.message}`
+    throw new NetworkError(error.code ?? 'UNKNOWN', message, { cause: error })
   })
+  if (missed !== undefined) warnOfMissed(missed, logger)
+  // This reports a failed accept. Without a listener, the event would end the process.
+  for (const each of [server, second]) each?.on('error', failed)
+  // The address of a server on a TCP port always has this type.
+  const bound = server.address() as AddressInfo
+  return { address: bound.address, port: bound.port }
+}
+
+async function close(entrance: Entrance, upgrades: Upgrades): Promise<void> {
+  const closing = [entrance.server, entrance.second].map(
+    (server) => server && new Promise((resolve) => server.close(resolve)),
+  )
+  upgrades.closeAll()
+  entrance.closeConnections()
+  await Promise.all(closing)
 }
 
 type Serve = (incoming: IncomingMessage, outgoing: ServerResponse, certificate?: Buffer) => void
@@ -111,18 +116,37 @@ async function entranceFor(
   admission: Admission,
   serve: Serve,
 ): Promise<Entrance> {
-  const { http2, otherProtocol, optionalTls, limits, tls } = options
-  const isShared = http2 === true || otherProtocol !== undefined || optionalTls !== undefined
-  const shared = isShared ? await import('./shared-port.ts') : undefined
-  const { server, renewTls } = await (shared === undefined
-    ? serverFor(limits, tls, serve)
-    : serverFor(limits, undefined, (incoming, outgoing) =>
-        serve(incoming, outgoing, shared.certificates.get(incoming.socket)),
-      ))
-  exemptStreams(server)
-  upgrades.serveOn(server)
-  if (shared !== undefined) return shared.sharedEntrance(options, server, admission)
-  return { server, renewTls, closeConnections: () => server.closeAllConnections() }
+  const { host, http2, otherProtocol, optionalTls, relayed, limits, tls } = options
+  const prepared = async (settings: TlsServerSettings | undefined, handle: Serve) => {
+    const made = await serverFor(limits, settings, handle)
+    exemptStreams(made.server)
+    upgrades.serveOn(made.server)
+    return made
+  }
+  const admit = (socket: Socket) => admission.add(socket)
+  if (http2 === true || otherProtocol !== undefined || optionalTls !== undefined) {
+    const { certificates, sharedEntrance } = await import('./shared-port.ts')
+    const http1 = await prepared(undefined, (incoming, outgoing) =>
+      serve(incoming, outgoing, certificates.get(incoming.socket)),
+    )
+    const entrance = await sharedEntrance(options, http1.server, admission)
+    entrance.server.on('connection', admit)
+    return entrance
+  }
+  const first = await prepared(tls, serve)
+  const hasSecond = relayed === undefined && hasSecondAddress(host)
+  const all = hasSecond ? [first, await prepared(tls, serve)] : [first]
+  for (const { server } of all) server.on('connection', admit)
+  return {
+    server: first.server,
+    second: all[1]?.server,
+    renewTls: (settings) => {
+      for (const each of all) each.renewTls(settings)
+    },
+    closeConnections: () => {
+      for (const { server } of all) server.closeAllConnections()
+    },
+  }
 }
 
 async function serverFor(

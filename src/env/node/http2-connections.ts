@@ -7,7 +7,7 @@ import { targetOf } from './http-request.ts'
 import { BAD_TARGET, FAILURE } from './http-response.ts'
 import { Http2Request, type Peer } from './http2-request.ts'
 import { Http2Response } from './http2-response.ts'
-import { printedAddress } from './network.ts'
+import { remoteAddressOf } from './localhost.ts'
 
 /** The timer functions are captured here, because test frameworks may replace them later. */
 const { clearInterval, setInterval } = timers
@@ -61,7 +61,7 @@ export class Http2Connections {
 
   /** Serves HTTP/2 on a socket. Bytes already read from it must have been put back. */
   accept(socket: net.Socket, certificate: Buffer | undefined): void {
-    const peer = { remoteAddress: printedAddress(socket.remoteAddress), certificate }
+    const peer = { remoteAddress: remoteAddressOf(socket), certificate }
     // Node would wait for the event `secureConnect`, which only clients have.
     Object.assign(socket, { secureConnecting: false })
     this.#server.emit('connection', socket)

@@ -12,6 +12,7 @@ import {
 } from '../env.ts'
 import type { EarlyPorts } from './early-ports.ts'
 import { HostNames } from './host-names.ts'
+import { localAddressOf, remoteAddressOf, warnOfMissed } from './localhost.ts'
 import { keepFreedMemory } from './network-memory.ts'
 import { detachHandle, NodeSocket, type ReadingWay, type SocketSource } from './network-socket.ts'
 import { KEEP_ALIVE_DELAY_MS, TcpPort } from './tcp-port.ts'
@@ -61,6 +62,7 @@ export class NodeNetwork implements Network {
   ): Promise<Listener> {
     const early = await this.#earlyPorts?.take(host, port)
     const open = early ?? (await TcpPort.open(host, port))
+    if (open.missed !== undefined) warnOfMissed(open.missed, this.#logger)
     keepFreedMemory()
     open.accept(accepted, (error) => {
       this.#logger.warn({ err: error, host, port }, 'a connection could not be accepted')
@@ -136,17 +138,9 @@ class NodeListener implements Listener {
 
 export function addressesOf(socket: net.Socket): SocketAddresses {
   return {
-    remoteAddress: printedAddress(socket.remoteAddress),
+    remoteAddress: remoteAddressOf(socket),
     remotePort: socket.remotePort ?? 0,
-    localAddress: printedAddress(socket.localAddress),
+    localAddress: localAddressOf(socket),
     localPort: socket.localPort ?? 0,
   }
-}
-
-/**
- * Removes the prefix ::ffff: of IPv4 addresses, which listeners on `::` report. Users and ACLs have
- * them without it.
- */
-export function printedAddress(address = ''): string {
-  return address.startsWith('::ffff:') && address.includes('.') ? address.slice(7) : address
 }

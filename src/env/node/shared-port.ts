@@ -1,5 +1,5 @@
 import type { Server as HttpServer } from 'node:http'
-import net from 'node:net'
+import type net from 'node:net'
 import timers from 'node:timers'
 import {
   type HttpListener,
@@ -12,7 +12,7 @@ import type { Http2Connections } from './http2-connections.ts'
 import { addressesOf } from './network.ts'
 import { NodeSocket } from './network-socket.ts'
 import type { SharedTls } from './shared-port-tls.ts'
-import { KEEP_ALIVE_DELAY_MS, LISTEN_BACKLOG } from './tcp-port.ts'
+import { createServers, LISTEN_BACKLOG } from './tcp-port.ts'
 
 /** The timer functions are captured here, because test frameworks may replace them later. */
 const { clearTimeout, setImmediate, setTimeout } = timers
@@ -25,6 +25,8 @@ const BEGINS_REQUEST = /^(?:[A-Za-z-]+$|[\r\n])/
 /** What accepts the connections of a port. */
 export interface Entrance {
   readonly server: net.Server
+  /** The server for the other address of `localhost`. */
+  readonly second: net.Server | undefined
   readonly renewTls: HttpListener['renewTls']
   /** The limit on connections that wait to be accepted. */
   readonly backlog?: number
@@ -52,12 +54,8 @@ export async function sharedEntrance(
 
 /** Gives each connection to the protocol that its first bytes belong to. */
 class SharedPort implements Entrance {
-  readonly server = net.createServer({
-    pauseOnConnect: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
-  })
+  readonly server: net.Server
+  readonly second: net.Server
   readonly backlog = LISTEN_BACKLOG
   readonly #options: HttpListenOptions
   readonly #http1: HttpServer
@@ -74,6 +72,9 @@ class SharedPort implements Entrance {
     http2: Http2Connections | undefined,
     admission: Admission,
   ) {
+    const [server, second] = createServers()
+    this.server = server
+    this.second = second
     this.#options = options
     this.#http1 = http1
     this.#http2 = http2

@@ -1,6 +1,7 @@
 import net from 'node:net'
 import timers from 'node:timers'
 import { NetworkError } from '../env.ts'
+import { listenOnBoth, type MissedAddress } from './localhost.ts'
 
 // With this backlog, 4,000 simultaneous connections were accepted eleven times faster than with
 // Node's default of 511. The kernel limits the value to net.core.somaxconn. `conns-10k` in
@@ -9,25 +10,41 @@ export const LISTEN_BACKLOG = 4096
 // Keep-alive probes detect peers that vanished. By the system's default they begin after two hours.
 export const KEEP_ALIVE_DELAY_MS = 60_000
 
-/** An open TCP port. Connections wait in it until `accept` is called. */
-export class TcpPort {
-  readonly #host: string
-  readonly #port: number
-  readonly #server = net.createServer({
+/**
+ * Creates a server whose sockets begin paused, and a second one for `listenOnBoth`. The first emits
+ * the connections of both.
+ */
+export function createServers(): readonly [net.Server, net.Server] {
+  const options = {
     pauseOnConnect: true,
     noDelay: true,
     keepAlive: true,
     keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
-  })
+  }
+  const first = net.createServer(options)
+  return [first, net.createServer(options, (socket) => first.emit('connection', socket))]
+}
+
+/** An open TCP port. Connections wait in it until `accept` is called. */
+export class TcpPort {
+  /** The other address of `localhost`, if the port could not be opened there. */
+  missed: MissedAddress | undefined
+  readonly #host: string
+  readonly #port: number
+  readonly #server: net.Server
+  readonly #second: net.Server
   readonly #waiting: net.Socket[] = []
   readonly #wait = (socket: net.Socket) => this.#waiting.push(socket)
 
   private constructor(host: string, port: number) {
     this.#host = host
     this.#port = port
-    this.#server.on('connection', this.#wait)
+    const [server, second] = createServers()
+    this.#server = server
+    this.#second = second
+    server.on('connection', this.#wait)
     // Without a listener, an error would end the process.
-    this.#server.on('error', () => undefined)
+    for (const each of [server, second]) each.on('error', () => undefined)
   }
 
   /** Opens a port of `host`, or of all interfaces if that is empty. Rejects with `NetworkError`. */
@@ -43,23 +60,22 @@ export class TcpPort {
 
   /** Refuses new connections until `reopen`. Those that wait stay open. */
   refuse(): void {
+    // The callback is not used, since it also waits for open sockets.
     this.#server.close()
+    this.#second.close()
   }
 
   /** Listens again, unless the port is open. Rejects with `NetworkError`. */
-  reopen(): Promise<void> {
-    if (this.isOpen) return Promise.resolve()
-    const [server, host, port] = [this.#server, this.#host, this.#port]
-    return new Promise((resolve, reject) => {
-      const refused = (error: NodeJS.ErrnoException) => {
-        const code = error.code ?? 'UNKNOWN'
-        reject(new NetworkError(code, whyNot(host, port, error), { cause: error }))
-      }
-      server.once('error', refused)
-      server.listen({ host: host || undefined, port, backlog: LISTEN_BACKLOG }, () => {
-        server.off('error', refused)
-        resolve()
-      })
+  async reopen(): Promise<void> {
+    if (this.isOpen) return
+    const [host, port] = [this.#host, this.#port]
+    const opening = listenOnBoth(this.#server, this.#second, {
+      host,
+      port,
+      backlog: LISTEN_BACKLOG,
+    })
+    this.missed = await opening.catch((error: NodeJS.ErrnoException) => {
+      throw new NetworkError(error.code ?? 'UNKNOWN', whyNot(host, port, error), { cause: error })
     })
   }
 
@@ -78,14 +94,14 @@ export class TcpPort {
     this.#server.off('connection', this.#wait)
     this.#server.on('connection', accepted)
     this.#server.on('error', failed)
+    this.#second.on('error', failed)
     if (this.#waiting.length > 0)
       timers.setImmediate(() => this.#waiting.splice(0).forEach(accepted))
   }
 
   /** Frees the port at once. Accepted connections stay open, and waiting ones are reset. */
   close(): void {
-    // The callback is not used, since it also waits for open sockets.
-    this.#server.close()
+    this.refuse()
     // Reset the waiting connections. A regular close could mean that the broker expects TLS, and
     // franz-go then gives up records instead of trying again.
     for (const socket of this.#waiting.splice(0)) socket.resetAndDestroy()

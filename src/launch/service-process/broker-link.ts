@@ -3,6 +3,7 @@ import type { ClusterImage } from '../../broker/metadata/image.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Clock } from '../../env/env.ts'
+import { warn } from '../../env/node/warning.ts'
 import { AUDIT } from '../../security/audit-log.ts'
 import { brokerInProcess, type LocalBroker } from '../local-broker.ts'
 import type { NodeOfServices } from '../node-of-services.ts'
@@ -53,6 +54,7 @@ export class BrokerLink {
         if (isAudit(fields)) audit[level]({ ...fields, name: undefined }, message)
         else env.logger[level](fields, message)
       },
+      warn,
     }
   }
 

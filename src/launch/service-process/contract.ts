@@ -72,6 +72,8 @@ export interface BrokerFunctions extends ListenerUsers {
   /** Adds what the users of the services have used of their quotas. */
   charge(charges: readonly Charge[]): void
   log(level: LogLevel, fieldsAsJson: string, message: string): void
+  /** Emits a warning of the process in the broker's process, whose standard error users see. */
+  warn(message: string): void
 }
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error'

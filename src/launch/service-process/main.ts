@@ -11,6 +11,7 @@ import { NodeNetwork } from '../../env/node/network.ts'
 import { keepFreedMemory } from '../../env/node/network-memory.ts'
 import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
 import { NodeRandom } from '../../env/node/random.ts'
+import { onWarning } from '../../env/node/warning.ts'
 import { type RunningServices, startBesideBroker } from '../service-host.ts'
 import { type ServiceRow, type ServiceUrls, serviceNamed } from '../table.ts'
 import { Calls } from './calls.ts'
@@ -109,3 +110,4 @@ const calls: Calls<BrokerFunctions, ServiceFunctions> = new Calls(
   joinSupervisor((message) => calls.heard(message)),
   () => functions,
 )
+onWarning((message) => calls.tell('warn', message))
