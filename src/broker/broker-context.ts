@@ -155,6 +155,7 @@ function makeProducerChecks(
   const positions = new GroupPositions({ clock, brokerId, metadata, groups, peer })
   const leaders = new BrokerPeers(brokerAt)
   const checks = new ProducerChecks(
+    clock,
     new BackPressure({ clock, logger, findPosition: (...place) => positions.find(...place) }),
     new SchemaChecks({
       env,

@@ -153,6 +153,8 @@ export interface RequestContext {
   readonly broker: BrokerContext
   /** Charges the request to the client's quotas; undefined if no quota applies. */
   readonly usage?: Usage | undefined
+  /** The earliest time at which the request can have arrived, on the clock of connections. */
+  readonly arrivedMs?: number | undefined
   /** True if another node forwarded the request. That node waits for the created topics itself. */
   readonly isForwarded?: boolean
   /** Set by the node that forwarded the request if it cannot use its new configs. */

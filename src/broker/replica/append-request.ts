@@ -60,8 +60,12 @@ export class PartitionAppend extends PendingAppend {
 export class AppendRequest {
   /** The pause that back-pressure asks of the producer. */
   throttleMs = 0
+  /** When the request arrived, on the clock of connections. Waits for checks count from then. */
+  arrivedMs: number | undefined = undefined
   /** The monotonic time until which back-pressure holds the batches of this request. */
   heldUntilMs: number | undefined = undefined
+  /** True once a batch of this request has gone to the validator of schemas. */
+  isBeingValidated = false
   readonly timeoutMs: number
   readonly #acks: number
   readonly #clock: Clock

@@ -12,6 +12,7 @@ import {
   limitsBacklog,
   PartitionBacklog,
 } from './partition-backlog.ts'
+import { SenderWaits } from './sender-waits.ts'
 
 export interface BackPressureOptions {
   /** The clock that connections use, which keeps running when a test stops the broker's clock. */
@@ -36,7 +37,9 @@ const QUICK_FOR_MS = 2_000
 const USUAL_MS = 1_000
 /** The longest wait for a measurement. After it, the backlog is unknown until the result comes. */
 const MEASURE_MS = 3_000
-/** The share of its timeout that a throttled request waits, so that five in flight fit into it. */
+/** A request that measurements have delayed for this long waits for no further one. */
+const MAX_MEASURING_MS = 2_000
+/** The share of its timeout that a throttled request waits, counted from its arrival. */
 const WAIT_PER_TIMEOUT = 1 / 6
 const MAX_WAIT_MS = 5_000
 /**
@@ -78,13 +81,16 @@ export class BackPressure {
   readonly #options: BackPressureOptions
   readonly #watches = new WeakMap<Partition, Watch>()
   readonly #held = new Set<Watch>()
-  readonly #pausedUntilMs = new WeakMap<Sender, number>()
+  /** The latest throttle time of each sender. It holds the requests that arrive within it. */
+  readonly #pauses = new WeakMap<Sender, { readonly fromMs: number; readonly untilMs: number }>()
+  readonly #measurements: SenderWaits
   #timer: Timer | undefined
   #ticks = 0
   #isStopped = false
 
   constructor(options: BackPressureOptions) {
     this.#options = options
+    this.#measurements = new SenderWaits(options.clock)
   }
 
   /**
@@ -101,7 +107,10 @@ export class BackPressure {
     const mustMeasure = isHeld ? checked.sender.connectionId === NO_CONNECTION : backlog.mayBeOver
     if (mustMeasure && !checked.hasAwaitedBacklog) {
       checked.hasAwaitedBacklog = true
-      return checked.waitFor(this.#measure(watch))
+      const measuring = this.#measure(watch)
+      if (this.#measurements.delayOf(checked) < MAX_MEASURING_MS) {
+        return checked.waitFor(this.#measurements.count(checked, measuring))
+      }
     }
     void this.#refresh(watch, isHeld ? QUICK_MS : USUAL_MS)
     if (!isHeld) checked.isLetThrough = true
@@ -157,12 +166,13 @@ export class BackPressure {
    * clients ignore the throttle time.
    */
   #throttle(checked: CheckedBatch, watch: Watch, hold: Hold): AppendResult | undefined {
-    const { request, sender } = checked
+    const { request, sender, arrivedMs } = checked
     const { clock } = this.#options
     const nowMs = clock.monotonicMs()
     const waitMs = Math.min(MAX_WAIT_MS, Math.max(0, request.timeoutMs) * WAIT_PER_TIMEOUT)
+    const { fromMs = 0, untilMs = 0 } = this.#pauses.get(sender) ?? {}
     // A request waits once, however many of its partitions are held.
-    request.heldUntilMs ??= Math.max(nowMs + waitMs, this.#pausedUntilMs.get(sender) ?? 0)
+    request.heldUntilMs ??= Math.max(arrivedMs + waitMs, arrivedMs >= fromMs ? untilMs : 0)
     if (!checked.wasHeld) watch.heldBatches++
     checked.wasHeld = true
     if (nowMs < request.heldUntilMs) {
@@ -172,7 +182,7 @@ export class BackPressure {
     if (sender.closed && request.isAnswered) return refuseAppend(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     const pauseMs = Math.min(MAX_PAUSE_MS, (nowMs - hold.sinceMs) / 2) - waitMs
     request.throttleMs = Math.round(Math.max(request.throttleMs, MIN_PAUSE_MS, pauseMs))
-    this.#pausedUntilMs.set(sender, nowMs + request.throttleMs)
+    this.#pauses.set(sender, { fromMs: nowMs, untilMs: nowMs + request.throttleMs })
     checked.isLetThrough = true
     return undefined
   }

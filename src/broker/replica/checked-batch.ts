@@ -15,6 +15,8 @@ export interface Sender {
 }
 
 export const NO_CONNECTION = -1
+/** Why a batch that `isOverdue` is refused. */
+export const OVERDUE = 'the checks of earlier batches on this connection have taken too long'
 
 export function senderInProcess(name: string): Sender {
   return {
@@ -30,6 +32,7 @@ export class CheckedBatch {
   readonly request: AppendRequest
   readonly partition: Partition
   readonly sender: Sender
+  readonly arrivedMs: number
   batch: Buffer
   /** The result of `admit`, which must not run twice: it writes into the header. */
   admitted: Admission | undefined
@@ -42,6 +45,8 @@ export class CheckedBatch {
   isLetThrough = false
   /** True once the search for the batch's keys in other partitions has begun. */
   hasSoughtKeys = false
+  /** True if checks have delayed the batch so long that it is refused rather than wait again. */
+  isOverdue = false
   verdict: SchemaVerdict | undefined
   /** The refusal of the batch, which is kept so that it is counted and logged only once. */
   refusal: AppendResult | undefined
@@ -53,12 +58,14 @@ export class CheckedBatch {
     batch: Buffer,
     admitted: Admission | undefined,
     sender: Sender,
+    arrivedMs: number,
   ) {
     this.request = request
     this.partition = partition
     this.batch = batch
     this.admitted = admitted
     this.sender = sender
+    this.arrivedMs = arrivedMs
   }
 
   get isWaiting(): boolean {

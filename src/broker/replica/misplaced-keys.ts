@@ -17,7 +17,7 @@ import { refusalOf } from '../log/keys/conditions.ts'
 import { refuseAppend } from '../log/writing/append-result.ts'
 import { findingsOf } from '../log/writing/plain-records.ts'
 import type { MetadataView, TopicImage } from '../metadata/image.ts'
-import type { CheckedBatch } from './checked-batch.ts'
+import { type CheckedBatch, OVERDUE } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 
 export interface MisplacedKeysOptions {
@@ -78,7 +78,7 @@ export class MisplacedKeys {
 
   /**
    * Searches other partitions for the keys of a batch's conditional records. Returns undefined if
-   * there is nothing to do, else a promise after which `checked.refusal` has the result.
+   * there is nothing to wait for, else a promise. Then `checked.refusal` has the result.
    */
   check(checked: CheckedBatch, admitted: Buffer): Promise<void> | undefined {
     const { partition } = checked
@@ -86,6 +86,10 @@ export class MisplacedKeys {
     if (checked.hasSoughtKeys || !findingsOf(admitted)?.isConditional) return undefined
     if (keyIndex === undefined || this.#isAllClean(partition)) return undefined
     checked.hasSoughtKeys = true
+    if (checked.isOverdue) {
+      checked.refusal = refuseAppend(ErrorCode.KAFKA_STORAGE_ERROR, `${OVERDUE}; try again`)
+      return undefined
+    }
     const keys = keyIndex.batches.conditionalKeysOf(admitted)
     return this.#find(partition, [...keys.values()]).then(
       (reasons) => {

@@ -29,6 +29,7 @@ export interface ProduceContext {
   readonly apiVersion: number
   readonly clientId: string | null
   readonly caller: Sender
+  readonly arrivedMs?: number | undefined
   readonly broker: VerificationHost & {
     readonly clock: Clock
     readonly replicas: ReplicaManager
@@ -60,6 +61,7 @@ export class Produce {
     this.context = context
     this.request = request
     this.appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
+    this.appends.arrivedMs = context.arrivedMs
   }
 
   /** Returns the check that has been started for a queued batch, if any. */

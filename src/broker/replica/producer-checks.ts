@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { validatesSchemas } from '../../config/schema-validation.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
+import type { Clock } from '../../env/env.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
 import { type Admission, admit } from '../log/writing/append-check.ts'
 import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
@@ -11,6 +12,11 @@ import type { MisplacedKeys } from './misplaced-keys.ts'
 import type { Partition } from './partition.ts'
 import { limitsBacklog } from './partition-backlog.ts'
 import type { SchemaChecks } from './schema-checks.ts'
+import { SenderWaits } from './sender-waits.ts'
+
+/** The share of its timeout, and the least time, that a request may spend on schemas and keys. */
+const CHECKS_PER_TIMEOUT = 1 / 3
+const MIN_CHECKS_MS = 3_000
 
 export function hasProducerChecks(config: TopicConfig): boolean {
   return validatesSchemas(config) || limitsBacklog(config) || config['ottla.key.index']
@@ -21,8 +27,18 @@ export class ProducerChecks {
   readonly backPressure: BackPressure
   readonly schemas: SchemaChecks
   readonly misplacedKeys: MisplacedKeys
+  readonly #clock: Clock
+  readonly #waits: SenderWaits
 
-  constructor(backPressure: BackPressure, schemas: SchemaChecks, misplacedKeys: MisplacedKeys) {
+  /** `clock` is the one that connections use. */
+  constructor(
+    clock: Clock,
+    backPressure: BackPressure,
+    schemas: SchemaChecks,
+    misplacedKeys: MisplacedKeys,
+  ) {
+    this.#clock = clock
+    this.#waits = new SenderWaits(clock)
     this.backPressure = backPressure
     this.schemas = schemas
     this.misplacedKeys = misplacedKeys
@@ -37,7 +53,8 @@ export class ProducerChecks {
     sender: Sender,
   ): CheckedBatch | undefined {
     if (!hasProducerChecks(partition.config)) return undefined
-    return new CheckedBatch(request, partition, batch, admitted, sender)
+    request.arrivedMs ??= this.#clock.monotonicMs()
+    return new CheckedBatch(request, partition, batch, admitted, sender, request.arrivedMs)
   }
 
   /**
@@ -45,7 +62,7 @@ export class ProducerChecks {
    * instead, it must be called again after that.
    */
   refusalOf(checked: CheckedBatch): AppendResult | undefined {
-    const { partition, batch } = checked
+    const { partition, batch, request } = checked
     checked.waiting = undefined
     const errorCode = partition.refusal(-1)
     if (errorCode !== ErrorCode.NONE) return refuseAppend(errorCode)
@@ -55,8 +72,12 @@ export class ProducerChecks {
     if (checked.refusal !== undefined) return checked.refusal
     const held = this.backPressure.refusalOf(checked)
     if (checked.isWaiting) return undefined
+    const limitMs = Math.max(MIN_CHECKS_MS, request.timeoutMs * CHECKS_PER_TIMEOUT)
+    // A request with acks=0 has no timeout, and a refusal would lose its records.
+    checked.isOverdue = request.isAnswered && this.#waits.delayOf(checked) >= limitMs
     checked.refusal = held ?? this.schemas.refusalOf(checked)
     if (checked.refusal === undefined && !checked.isWaiting) lookUpKeys(checked, this.misplacedKeys)
+    if (checked.waiting !== undefined) checked.waitFor(this.#waits.count(checked, checked.waiting))
     return checked.refusal
   }
 
@@ -73,9 +94,9 @@ function lookUpKeys(checked: CheckedBatch, misplacedKeys: MisplacedKeys): void {
   if (log.keyIndex === undefined) return
   checked.admitted ??= admit(checked.batch, log.appends.currentRules())
   if (!Buffer.isBuffer(checked.admitted)) return
-  const work =
-    misplacedKeys.check(checked, checked.admitted) ??
-    log.keyIndex.batches.lookAhead(checked.admitted)
+  const search = misplacedKeys.check(checked, checked.admitted)
+  if (checked.refusal !== undefined) return
+  const work = search ?? log.keyIndex.batches.lookAhead(checked.admitted)
   if (work !== undefined) checked.waitFor(work)
 }
 

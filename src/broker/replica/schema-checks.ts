@@ -13,7 +13,7 @@ import type { RecordsToValidate, SchemaVerdict, SenderNames } from '../../record
 import { admit } from '../log/writing/append-check.ts'
 import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts'
 import { admittedRecords } from '../log/writing/plain-records.ts'
-import type { CheckedBatch } from './checked-batch.ts'
+import { type CheckedBatch, OVERDUE } from './checked-batch.ts'
 import type { Partition } from './partition.ts'
 
 /** The parts of a broker that the schema validator uses. */
@@ -107,6 +107,11 @@ export class SchemaChecks {
     this.#noticeNewSchemas()
     if (uses && (uses.length === 0 || this.#validator?.accepts(topic, config, uses)))
       return undefined
+    // A request that has begun is validated to its end, or one of kafkajs might never be stored.
+    if (checked.isOverdue && !checked.request.isBeingValidated) {
+      return this.#refusalFor(checked, { kind: 'unavailable', reason: OVERDUE })
+    }
+    checked.request.isBeingValidated = true
     const isInBatch = bytes === checked.batch
     checked.keep()
     const records = { bytes: isInBatch ? checked.batch : bytes, start, count }

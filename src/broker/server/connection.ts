@@ -6,6 +6,7 @@ import { DiskError, type Socket, type SocketReceiver, TlsError } from '../../env
 import { FrameDecoder } from '../../wire/frame-decoder.ts'
 import { CLOSE_CONNECTION, NO_RESPONSE } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
+import { ArrivalTime } from './arrival-time.ts'
 import type { CloseReason } from './closing-log.ts'
 import type { ConnectedClient } from './connected-client.ts'
 import type { ConnectionHost } from './connection-host.ts'
@@ -76,6 +77,7 @@ export class Connection implements SocketReceiver {
   #memoryPaused = false
   /** Deadline of the incomplete frame at the end of the stream. */
   readonly #receiveDeadline = new ReceiveDeadline()
+  readonly #arrival: ArrivalTime
   #lastActiveAtMs: number
 
   constructor(host: ConnectionHost<Connection>, socket: Socket, client: ConnectedClient) {
@@ -93,6 +95,7 @@ export class Connection implements SocketReceiver {
     const maxFrameBytes =
       this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
     this.#decoder = new FrameDecoder(host.scratch, maxFrameBytes, host.memory)
+    this.#arrival = new ArrivalTime(host.clock)
     this.#lastActiveAtMs = host.nowMs
   }
 
@@ -440,7 +443,8 @@ export class Connection implements SocketReceiver {
       }
     }
     decoder.take()
-    const context = this.#dispatcher.readHeader(entry, bytes, start, end)
+    const arrivedMs = this.#arrival.ofNext(frameBytes)
+    const context = this.#dispatcher.readHeader(entry, bytes, start, end, arrivedMs)
     const response = this.#dispatcher.dispatch(entry, context, bytes, start, end)
     const { usage, nextWaits } = context
     chargedBytes = entry.outlivesFrame ? 0 : chargedBytes * entry.heldPerByte
@@ -513,6 +517,8 @@ export class Connection implements SocketReceiver {
     const lacksMemory = this.#memoryPaused && !this.#decoder.hasRoom && !this.#mayBeginRequest
     if (full || lacksMemory || this.#responsesPileUp()) this.#stopReading()
     else this.#readAgain()
+    if (!this.#reading && this.client.appendQueue?.isBusy) this.#arrival.fallBehind()
+    this.#arrival.update(this.#reading && !this.#frameWaiting && !this.isReceivingFrame)
   }
 
   /**

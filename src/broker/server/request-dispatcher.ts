@@ -79,7 +79,13 @@ export class RequestDispatcher {
   }
 
   /** Reads the rest of the header whose fixed part `host.header` has just read. */
-  readHeader(entry: ApiEntry, bytes: Buffer, start: number, end: number): RequestContext {
+  readHeader(
+    entry: ApiEntry,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    arrivedMs?: number,
+  ): RequestContext {
     const { header, quotas } = this.#host
     const { apiVersion } = header
     header.expectedClientId = this.#clientId
@@ -90,7 +96,7 @@ export class RequestDispatcher {
     }
     const caller = this.#client
     const usage = entry.nodesOnly ? undefined : quotas?.usageOf(caller.principal.name, clientId)
-    const context = { apiVersion, clientId, caller, broker: this.#host.context, usage }
+    const context = { apiVersion, clientId, caller, broker: this.#host.context, usage, arrivedMs }
     return usage !== undefined && isOfService(context) ? { ...context, usage: undefined } : context
   }
 

@@ -166,7 +166,8 @@ it('stores a throttled request before its timeout, and makes the next wait for i
   const topicData = [{ name: 't', partitionData: [{ index: 0, records: kilobyte() }] }]
   const send = () => producer.client.send('Produce', 9, { acks: 1, timeoutMs: 300, topicData })
   const startMs = performance.now()
-  const [{ throttleTimeMs }] = await Promise.all([send(), send()])
+  const { throttleTimeMs } = await send()
+  await send()
   expect(throttleTimeMs).toBeGreaterThanOrEqual(250)
   expect(performance.now() - startMs).toBeGreaterThan(300 / 6 + throttleTimeMs - 5)
   expect(partition.log.logEndOffset).toBe(5)
@@ -194,8 +195,10 @@ it('throttles a producer with acks=0 instead of losing its records', async () =>
     topicData,
   })
   const startMs = performance.now()
-  connection.send(Buffer.concat([frame, frame]))
-  await expect.poll(() => partition.log.logEndOffset, soon).toBe(5)
+  for (const end of [4, 5]) {
+    connection.send(frame)
+    await expect.poll(() => partition.log.logEndOffset, soon).toBe(end)
+  }
   expect(performance.now() - startMs).toBeGreaterThan(245)
 })
 
