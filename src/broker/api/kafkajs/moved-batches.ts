@@ -22,6 +22,7 @@ import { isKafkajsInCluster } from './is-kafkajs.ts'
 const PRODUCE_OF_KAFKAJS = 7
 /** The pause before a batch is sent again, since a new leader needs moments to learn its role. */
 const RETRY_MS = 20
+/** How long that goes on. The wait for earlier requests of the connection counts too. */
 const RETRY_FOR_MS = 5_000
 
 /** Errors of a passed-on request that concern this broker's permissions, not the client's. */
@@ -101,6 +102,7 @@ async function delivered(
 ): Promise<HandlerResult<'Produce'>> {
   const reply = await appended
   if (typeof reply === 'symbol' || !reply.responses.some(canPass)) return reply
+  const endMs = context.broker.clock.monotonicMs() + RETRY_FOR_MS
   // Earlier batches of the same producer may be on their way, too.
   await previous
   const responses = reply.responses.map(async (response, position) => {
@@ -110,7 +112,7 @@ async function delivered(
       if (!RETRIABLE.has(refused.errorCode) || batch === undefined) return refused
       const records = Buffer.concat([batch.header, batch.records])
       const { index } = refused
-      return deliver(context, { topic, index, records, transactionalId, acks }, refused)
+      return deliver(context, { topic, index, records, transactionalId, acks }, refused, endMs)
     })
     return { ...response, partitionResponses: await Promise.all(partitionResponses) }
   })
@@ -129,10 +131,10 @@ async function deliver(
   { caller, broker }: RequestContext,
   batch: BatchToDeliver,
   refused: PartitionResponse,
+  endMs: number,
 ): Promise<PartitionResponse> {
   const { brokerId, clock, metadata, partitionLeaders, replicas } = broker
-  const endMs = clock.monotonicMs() + RETRY_FOR_MS
-  while (!caller.closed && !replicas.isCutOff && clock.monotonicMs() < endMs) {
+  while (!caller.closed && !replicas.isCutOff) {
     const { brokers, topicsByName } = metadata.current
     const leaderId = topicsByName.get(batch.topic)?.partitions[batch.index]?.leaderId ?? -1
     try {
@@ -147,7 +149,7 @@ async function deliver(
       if (error instanceof KafkaError || error instanceof NetworkError) return refused
       throw error
     }
-    if (caller.isEnding) return refused
+    if (caller.isEnding || clock.monotonicMs() >= endMs) return refused
     await pause(clock, RETRY_MS)
   }
   return refused

@@ -36,7 +36,7 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
     if (topic === 'lost') throw new NetworkError('ETIMEDOUT', 'no response')
     return {
       index,
-      errorCode: ErrorCode.NONE,
+      errorCode: topic === 'lacking' ? ErrorCode.NOT_ENOUGH_REPLICAS : ErrorCode.NONE,
       baseOffset: 0,
       logAppendTimeMs: -1,
       logStartOffset: 0,
@@ -73,7 +73,7 @@ async function formerLeader(refusal: ErrorCode = ErrorCode.NOT_LEADER_OR_FOLLOWE
       return responses[0]?.partitionResponses[0]?.errorCode
     }
   }
-  return { connect, passedOn, stored }
+  return { connect, passedOn, stored, clock: node.clock }
 }
 
 it('passes on batches of kafkajs, but not of the Java client 2.3', async () => {
@@ -113,4 +113,15 @@ it('sends batches of kafkajs again that lack replicas, or the coordinator of the
   stored.release()
   expect(await connect({})('a', 0)).toBe(ErrorCode.NONE)
   expect(passedOn).toEqual(['a'])
+})
+
+it('gives up pipelined batches together, each after at least one attempt', async () => {
+  const { connect, passedOn, stored, clock } = await formerLeader(ErrorCode.NOT_ENOUGH_REPLICAS)
+  stored.release()
+  const send = connect({})
+  const sent = Promise.all([send('lacking', 0), send('lacking', 0), send('other', 0)])
+  await turns()
+  clock.advance(5_000)
+  await expect.poll(() => passedOn.at(-1)).toBe('other')
+  expect((await sent).map((code) => code === ErrorCode.NONE)).toEqual([false, false, true])
 })
