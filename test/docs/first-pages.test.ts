@@ -72,6 +72,8 @@ describe('docs/troubleshooting.md', { timeout }, () => {
   const variables = () => withPath(project.path('node_modules/.bin'))
   const WITH_USER = 'ottla run --user ada:secret -- ottla topic list'
   const PRODUCE = 'ottla produce orders --value tea'
+  const BACKLOG =
+    '-c ottla.backlog.groups=g -c ottla.backlog.max.bytes=0 -c ottla.backlog.policy=refuse'
 
   it('has commands and a login that work', () => {
     const login = (content: string): Step[] => [
@@ -100,6 +102,7 @@ describe('docs/troubleshooting.md', { timeout }, () => {
       `ottla run --set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer -- ${PRODUCE}`,
       `ottla run --set message.max.bytes=100 -- ${PRODUCE}${'a'.repeat(100)}`,
       `ottla run --data-dir full --set ottla.log.reserve.bytes=${2 ** 50} -- ${PRODUCE}`,
+      `ottla run -- sh -c 'ottla topic create orders ${BACKLOG} && ${PRODUCE} && ${PRODUCE} -X default.api.timeout.ms=1000'`,
       'ottla run -- ottla sql "select 1"',
       'ottla run -- ottla subscription list',
     ]
