@@ -71,6 +71,7 @@ describe('docs/troubleshooting.md', { timeout }, () => {
   const project = new Project()
   const variables = () => withPath(project.path('node_modules/.bin'))
   const WITH_USER = 'ottla run --user ada:secret -- ottla topic list'
+  const UNUSED = 'ottla run -- false'
   const PRODUCE = 'ottla produce orders --value tea'
   const BACKLOG =
     '-c ottla.backlog.groups=g -c ottla.backlog.max.bytes=0 -c ottla.backlog.policy=refuse'
@@ -91,6 +92,7 @@ describe('docs/troubleshooting.md', { timeout }, () => {
       `ottla run --port ${taken} -- ottla serve --memory --port ${taken}`,
       'ottla run --data-dir taken -- ottla serve --port 0 --data-dir taken',
       'ottla run --set num.partitons=3 -- true',
+      UNUSED,
       `ottla topic list --brokers 127.0.0.1:${closed}`,
       `ottla run --port ${open} --set advertised.listeners=PLAINTEXT://127.0.0.1:${closed} -- ${PRODUCE} --brokers 127.0.0.1:${open}`,
       WITH_USER,
@@ -113,7 +115,9 @@ describe('docs/troubleshooting.md', { timeout }, () => {
     const provoke = async () => {
       for (const [index, line] of left) {
         const shown = await new ShellCommand(`! ${line} 2>&1`, project.folder, variables()).output()
-        const message = shown.slice(shown.lastIndexOf('ottla: '))
+        // The warning that no client has connected follows the message of a failed client.
+        const before = shown.split('ottla: warning: no client')[0]!
+        const message = line === UNUSED ? shown : before.slice(before.lastIndexOf('ottla: '))
         for (const part of headings[index]!.split('…')) expect.soft(message, line).toContain(part)
       }
     }
