@@ -130,7 +130,7 @@ describe('conventions', () => {
       'batch-walk.ts walk': 79,
       'broker-context.ts makeBrokerContext': 100,
       'calls.ts compileCall': 73,
-      'cluster-families.ts partitionFamilies': 127,
+      'cluster-families.ts partitionFamilies': 95,
       'coordinators.ts makeCoordinators': 91,
       'editor.tsx Editor': 79,
       'fan-out.ts startFanOut': 79,

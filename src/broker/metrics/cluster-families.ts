@@ -21,19 +21,25 @@ export function clusterFamilies({ metadata, controller }: BrokerContext): readon
     one(controller.uncleanElections),
   )
   if (!controller.isActive) return [isActive, unclean]
+  const live = [...brokers].filter(([, { fenced }]) => !fenced)
   return [
     isActive,
     unclean,
-    gauge('kafka_brokers', 'Registered brokers.', one(brokers.size)),
+    gauge('kafka_brokers', 'Live brokers, as clients see them.', one(live.length)),
     gauge(
       'kafka_broker_info',
-      'Id and address of each broker.',
-      [...brokers].flatMap(([id, { endpoints }]) =>
+      'Id and address of each live broker.',
+      live.flatMap(([id, { endpoints }]) =>
         [...endpoints.values()].slice(0, 1).map(({ host, port }) => ({
           value: 1,
           labels: { id, address: `${host}:${port}` },
         })),
       ),
+    ),
+    gauge(
+      'kafka_controller_kafkacontroller_fencedbrokercount',
+      'Registered brokers that are not live.',
+      one(brokers.size - live.length),
     ),
     gauge('kafka_controller_kafkacontroller_globaltopiccount', 'Topics.', one(topicsByName.size)),
     gauge(
@@ -68,28 +74,59 @@ interface LedPartition {
   readonly image: PartitionImage
 }
 
-/** Metrics of the partitions that this broker leads. */
-export function partitionFamilies({
-  brokerId,
-  metadata,
-  replicas,
-}: BrokerContext): readonly Family[] {
-  const led: LedPartition[] = []
-  for (const topic of metadata.current.topicsByName.values()) {
-    topic.partitions.forEach((image, index) => {
-      if (image.leaderId === brokerId) led.push({ topic, index, image })
-    })
-  }
-  const labelled = (value: number, { topic, index }: LedPartition): Sample => ({
-    value,
-    labels: { topic: topic.name, partition: index },
-  })
+function partitionsLedBy({ metadata }: BrokerContext, leaderId: number): LedPartition[] {
+  return [...metadata.current.topicsByName.values()].flatMap((topic) =>
+    topic.partitions.flatMap((image, index) =>
+      image.leaderId === leaderId ? { topic, index, image } : [],
+    ),
+  )
+}
+
+function labelled(value: number, { topic, index }: LedPartition): Sample {
+  return { value, labels: { topic: topic.name, partition: index } }
+}
+
+function isShort({ inSyncReplicas, replicas }: PartitionImage): number {
+  return inSyncReplicas.length < replicas.length ? 1 : 0
+}
+
+/**
+ * Metrics of the replicas of the `led` partitions. The active controller adds the partitions
+ * without a leader, which kafka_exporter reports too.
+ */
+function replicaFamilies(broker: BrokerContext, led: readonly LedPartition[]): Family[] {
+  const all = broker.controller.isActive ? [...led, ...partitionsLedBy(broker, -1)] : led
   const ofImage = (name: string, help: string, value: (image: PartitionImage) => number) =>
     gauge(
       `kafka_topic_partition_${name}`,
       help,
-      each(led, (partition) => labelled(value(partition.image), partition)),
+      each(all, (partition) => labelled(value(partition.image), partition)),
     )
+  return [
+    gauge(
+      'kafka_topic_partition_leader',
+      'Id of the leader.',
+      each(led, (partition) => labelled(broker.brokerId, partition)),
+    ),
+    ofImage(
+      'leader_is_preferred',
+      '1 if the preferred replica is the leader.',
+      ({ leaderId, replicas }) => (leaderId === replicas[0] ? 1 : 0),
+    ),
+    ofImage('replicas', 'Replicas of the partition.', ({ replicas }) => replicas.length),
+    ofImage(
+      'in_sync_replica',
+      'In-sync replicas of the partition.',
+      ({ inSyncReplicas }) => inSyncReplicas.length,
+    ),
+    ofImage('under_replicated_partition', '1 if some replicas are not in sync.', isShort),
+  ]
+}
+
+/** Metrics of the partitions that this broker leads. */
+export function partitionFamilies(broker: BrokerContext): readonly Family[] {
+  const { brokerId, replicas } = broker
+  const led = partitionsLedBy(broker, brokerId)
   const open = led.flatMap((partition) => {
     const replica = replicas.find(partition.topic.name, false, partition.index)
     return replica === undefined ? [] : [{ partition, replica }]
@@ -100,8 +137,6 @@ export function partitionFamilies({
     help,
     samples: each(open, ({ partition, replica }) => labelled(value(replica), partition)),
   })
-  const isShort = ({ inSyncReplicas, replicas: all }: PartitionImage) =>
-    inSyncReplicas.length < all.length ? 1 : 0
   const isAtMinimum = ({ inSyncReplicas, replicas: all }: PartitionImage, { config }: Partition) =>
     inSyncReplicas.length === Math.min(config['min.insync.replicas'], all.length) ? 1 : 0
   const isBelowMinimum = ({ hasEnoughInSync }: Partition) => (hasEnoughInSync ? 0 : 1)
@@ -144,24 +179,12 @@ export function partitionFamilies({
       'Answers among them with an error.',
       ({ failedFetchRequests }) => failedFetchRequests,
     ),
-    ofImage('leader', 'Id of the leader.', ({ leaderId }) => leaderId),
-    ofImage(
-      'leader_is_preferred',
-      '1 if the preferred replica is the leader.',
-      ({ leaderId, replicas: all }) => (leaderId === all[0] ? 1 : 0),
-    ),
-    ofImage('replicas', 'Replicas of the partition.', ({ replicas: all }) => all.length),
+    ...replicaFamilies(broker, led),
     gauge(
       'kafka_cluster_partition_replicascount',
       'Replicas of the partition.',
       each(led, (partition) => labelled(partition.image.replicas.length, partition)),
     ),
-    ofImage(
-      'in_sync_replica',
-      'In-sync replicas of the partition.',
-      ({ inSyncReplicas }) => inSyncReplicas.length,
-    ),
-    ofImage('under_replicated_partition', '1 if some replicas are not in sync.', isShort),
     gauge(
       'kafka_server_replicamanager_leadercount',
       'Partitions whose leader is this broker.',

@@ -121,6 +121,19 @@ it('the lag of a group covers partitions of which its coordinator has no replica
   await expect.poll(hours).toEqual([1, 1, 1])
 })
 
+it('a stopped broker is not counted, and its offline partitions are still reported', async () => {
+  const { nodes, admin } = await threeNodes()
+  const replicaAssignment = [{ partition: 0, replicas: [2] }]
+  await admin.createTopics({ topics: [{ topic: 't', replicaAssignment }], timeout: 30_000 })
+  await nodes.pop()?.stop()
+  await expect.poll(() => valuesOf(nodes, 'kafka_brokers')).toEqual([2])
+  expect(await valuesOf(nodes, 'kafka_broker_info')).toEqual([1, 1])
+  expect(await valuesOf(nodes, 'kafka_controller_kafkacontroller_fencedbrokercount')).toEqual([1])
+  expect(await valuesOf(nodes, 'kafka_topic_partition_replicas')).toEqual([1])
+  expect(await valuesOf(nodes, 'kafka_topic_partition_leader_is_preferred')).toEqual([0])
+  expect(await valuesOf(nodes, 'kafka_topic_partition_leader')).toEqual([])
+})
+
 it('the quorum counts its traffic and its records', async () => {
   const { nodes, admin } = await threeNodes()
   await admin.createTopics({ topics: [{ topic: 't' }], timeout: 30_000 })

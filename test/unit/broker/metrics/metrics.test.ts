@@ -212,7 +212,7 @@ describe('metrics', () => {
       { disk, config: { 'ottla.flush.policy': 'sync' } },
     )
     await world.createShorthanded('orders', { 'min.insync.replicas': '2' })
-    const { broker } = world.call(0)
+    const broker = { ...world.call(0).broker, controller: (await measured()).context.controller }
     const families = () => [...partitionFamilies(broker), ...directoryFamilies(broker)]
     const report = () => text(exposition(world.clock, families()))
     const before = await report()
