@@ -114,8 +114,12 @@ export async function checkRolling(): Promise<void> {
     await leaveBehind(kafka)
     const lagOf = async (group: string) =>
       (await prometheus.query(`ottla_consumergroup_lag_seconds{consumergroup="${group}"}`))[0]
-    const [, seconds] = (await until('the lag is scraped', () => lagOf('stuck'))).value
-    equal(Math.floor((Number(seconds) * 1_000) / HOUR_MS), 1)
+    // Between its assignment and its commit, the group has the lag 0.
+    const seconds = await until('the lag is scraped', async () => {
+      const value = Number((await lagOf('stuck'))?.value[1])
+      return value > 0 ? value : undefined
+    })
+    equal(Math.floor((seconds * 1_000) / HOUR_MS), 1)
     equal((await until('the lag is scraped', () => lagOf('done'))).value[1], '0')
     // Whether the disk of this machine is nearly full is not up to the suite.
     const alerts = async () =>

@@ -56,6 +56,7 @@ import { isShareRecord } from './share/share-records.ts'
 import { StreamsOperations } from './streams/streams-operations.ts'
 import { StreamsProtocol } from './streams/streams-protocol.ts'
 import { isStreamsRecord } from './streams/streams-records.ts'
+import { SubscriptionTimes } from './subscription-times.ts'
 
 export interface GroupCoordinatorShardOptions extends ProtocolOptions {
   readonly random: Random
@@ -83,9 +84,16 @@ const GROUP_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
   'streams epoch',
 ])
 
+/** The types of record that end a rebalance of a consumer or streams group. */
+const TARGET_EPOCHS: ReadonlySet<string> = new Set<EpochRecord['type']>([
+  'target epoch',
+  'streams target epoch',
+])
+
 /** All groups of one partition of `__consumer_offsets`, with their committed offsets. */
 export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly offsets: GroupOffsets
+  readonly subscriptionTimes: SubscriptionTimes
   readonly share: ShareOperations
   readonly streams: StreamsOperations
   readonly #host: ShardHost<GroupRecord>
@@ -114,6 +122,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     this.#metadata = options.metadata
     this.#groups = new CountedGroups(options.groupCount)
     this.offsets = new GroupOffsets(options.groupCount)
+    this.subscriptionTimes = new SubscriptionTimes(options.metadata)
     this.#classic = new ClassicProtocol({
       ...options,
       maybeUnused: (group) => this.#forgetUnused(group),
@@ -135,7 +144,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   // Stored state
 
   replay(record: GroupRecord, timestampMs: number, producer?: TransactionalProducer): void {
-    if (record.type === 'group') this.#replayGroup(record)
+    if (record.type === 'group') this.#replayGroup(record, timestampMs)
     else if (record.type === 'offset') this.#replayOffset(record, producer)
     else if (isShareRecord(record)) {
       const group = groupOf(this.#groups, 'share', record.groupId)
@@ -152,6 +161,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   #replayOffset(record: OffsetRecord, producer?: TransactionalProducer): void {
     this.offsets.replay(record, producer)
     if (record.committed !== null) this.#addSimpleGroup(record.groupId)
+    const group = this.#groups.get(record.groupId)
+    if (group) this.subscriptionTimes.offsetChanged(group, record.topic, record.committed)
   }
 
   replayMarker(marker: TransactionMarker): void {
@@ -163,9 +174,10 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     if (!this.#groups.has(groupId)) this.#groups.set(groupId, this.#classic.newGroup(groupId))
   }
 
-  #replayGroup({ groupId, group: stored }: ClassicGroupRecord): void {
+  #replayGroup({ groupId, group: stored }: ClassicGroupRecord, timestampMs: number): void {
     const existing = this.#groups.get(groupId)
     if (stored === null) {
+      this.subscriptionTimes.forget(groupId)
       // A consumer group may have replaced the classic one.
       if (existing?.type !== 'classic') return
       this.#classic.discard(existing)
@@ -180,6 +192,9 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
       this.#classic.restoredMember(group, stored.members[index]!, stored.protocolName),
     )
     this.#groups.set(groupId, group)
+    if (group.members.size === stored.members.length) {
+      this.subscriptionTimes.rebalanced(group, timestampMs)
+    }
     if (wasEmpty && !this.#isLoading) this.#classic.startSessions(group)
   }
 
@@ -188,6 +203,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
    * the order of the tombstones.
    */
   #removeGroup(groupId: string): void {
+    this.subscriptionTimes.forget(groupId)
     if (this.offsets.hasAny(groupId)) this.#groups.set(groupId, this.#classic.newGroup(groupId))
     else this.#groups.delete(groupId)
   }
@@ -206,6 +222,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     if (existing === undefined) this.#groups.set(groupId, group)
     protocol.replay(group, record, this.#isLoading)
     group.kept.replay(record)
+    if (TARGET_EPOCHS.has(record.type)) this.subscriptionTimes.rebalanced(group, timestampMs)
     if (!GROUP_EPOCHS.has(record.type)) return
     group.epochTimestampMs = timestampMs
     if (group.isGone) this.#removeGroup(groupId)
@@ -214,6 +231,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   loaded(): void {
     this.#isLoading = false
     for (const [groupId, group] of this.#groups) {
+      // After a compaction, the records of members may come after that of their rebalance.
+      if (group.type !== 'classic') this.subscriptionTimes.rebalanced(group, group.epochTimestampMs)
       const isGone =
         group.type === 'classic' ? !group.isStored && !this.offsets.hasAny(groupId) : group.isGone
       if (isGone) this.#removeGroup(groupId)

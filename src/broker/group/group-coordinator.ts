@@ -40,6 +40,7 @@ import { type CommitRequest, chunksOf, type OffsetToCommit } from './offsets/off
 import { ShareGroups } from './share/share-groups.ts'
 import type { SharePersister } from './share/share-requests.ts'
 import { StreamsGroups } from './streams/streams-groups.ts'
+import type { SubscribedSince } from './subscription-times.ts'
 
 export interface GroupCoordinatorOptions extends CoordinatorOptions {
   readonly random: Random
@@ -294,6 +295,11 @@ export class GroupCoordinator {
     return this.#topic.read(groupId, ({ offsets }) =>
       offsets.allCommitted(groupId, requireStable, idOf),
     )
+  }
+
+  /** Returns since when a group reads each of its topics. A share group has no such times. */
+  async subscribedSince(groupId: string): Promise<SubscribedSince> {
+    return this.#topic.read(groupId, (shard) => shard.subscriptionTimes.of(groupId))
   }
 
   /** Returns one error code per partition. */

@@ -83,3 +83,9 @@ export const EAGER_HEARTBEAT_MS = 500
  * The Java client never does if it has not yet learned the name of the topic.
  */
 export const UNSUBSCRIBED_ACKNOWLEDGEMENT_MS = 10_000
+
+/**
+ * Maximum number of topics for which an empty group remembers since when it has read them. It has
+ * no members to which that memory could be charged.
+ */
+export const MAX_TOPICS_OF_EMPTY_GROUP = 10

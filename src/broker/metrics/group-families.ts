@@ -3,6 +3,7 @@ import { TimeBudget } from '../../env/time-budget.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { GroupListing } from '../group/group-listing.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
+import { UNCOMMITTED } from '../replica/backlogs.ts'
 import { counter, type Family, gauge, type Sample } from './exposition.ts'
 import { OffsetTable } from './offset-table.ts'
 
@@ -22,17 +23,10 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
     const labels = { consumergroup: groupId }
     const described = await unlessRefused(describe(broker, group))
     if (described !== undefined) members.push({ value: described.members.length, labels })
-    const committed = await unlessRefused(broker.groups.allCommittedOffsets(groupId))
-    for (const { topic, partitions } of committed ?? []) {
-      for (const { partition, committed: position } of partitions) {
-        if (budget.isOver()) await budget.pause()
-        table.add(topic, partition, position.offset)
-      }
-      table.endTopic(groupId, topic)
-    }
+    await addPositions(broker, groupId, table, budget)
   }
   const backlog = await broker.backlogs.of(table.positions)
-  const { offset, lag, seconds } = table.columns(backlog, broker.clock.now())
+  const { offset, lag, records, seconds } = table.columns(backlog, broker.clock.now())
   return [
     gauge(
       'kafka_coordinator_group_groupmetadatamanager_numgroups',
@@ -49,11 +43,43 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
     gauge('kafka_consumergroup_current_offset_sum', 'The same per topic.', table.sums(offset)),
     gauge('kafka_consumergroup_lag_sum', 'The same per topic.', table.sums(lag)),
     gauge(
+      'ottla_consumergroup_lag_records',
+      'Unread records, also in partitions without a committed offset.',
+      table.sums(records),
+    ),
+    gauge(
       'ottla_consumergroup_lag_seconds',
-      'Age of the oldest record behind the committed offsets.',
+      'Age of the oldest unread record.',
       table.maxima(seconds),
     ),
   ]
+}
+
+/** Adds the committed offsets of a group, and the other partitions of the topics that it reads. */
+async function addPositions(
+  { groups, metadata }: BrokerContext,
+  groupId: string,
+  table: OffsetTable,
+  budget: TimeBudget,
+): Promise<void> {
+  const since = await unlessRefused(groups.subscribedSince(groupId))
+  const all = await unlessRefused(groups.allCommittedOffsets(groupId))
+  if (since === undefined || all === undefined) return
+  const byTopic = new Map(all.map(({ topic, partitions }) => [topic, partitions]))
+  for (const topic of new Set([...byTopic.keys(), ...since.keys()])) {
+    const sinceMs = since.get(topic)
+    const image = sinceMs === undefined ? undefined : metadata.current.topicsByName.get(topic)
+    const uncommitted = new Set(image?.partitions.keys())
+    for (const { partition, committed } of byTopic.get(topic) ?? []) {
+      if (budget.isOver()) await budget.pause()
+      // A negative offset stands for none.
+      if (committed.offset < 0) continue
+      table.add(topic, partition, committed.offset)
+      uncommitted.delete(partition)
+    }
+    for (const partition of uncommitted) table.add(topic, partition, UNCOMMITTED, sinceMs)
+    table.endTopic(groupId, topic)
+  }
 }
 
 function describe(

@@ -1,4 +1,4 @@
-import type { Backlog, Positions } from '../replica/backlogs.ts'
+import { type Backlog, type Positions, UNCOMMITTED } from '../replica/backlogs.ts'
 import type { Sample } from './exposition.ts'
 
 /** The partitions of one topic in one group: those before `end`, and after the previous topic's. */
@@ -8,21 +8,22 @@ interface TopicRows {
   readonly end: number
 }
 
-/** Returns the value of a row; NaN if it is unknown. */
-type Column = (row: number) => number
+/** Returns the value of a row: NaN if it is unknown, and undefined if the row does not count. */
+type Column = (row: number) => number | undefined
 
 /**
- * The committed offsets of one scrape. They are kept as lists of numbers, and become samples only
+ * The groups' positions in one scrape. They are kept as lists of numbers, and become samples only
  * as they are sent: a million samples with labels take hundreds of megabytes.
  */
 export class OffsetTable {
-  readonly positions: Positions = { topics: [], partitions: [], offsets: [] }
+  readonly positions: Positions = { topics: [], partitions: [], offsets: [], sinceMs: [] }
   readonly #topics: TopicRows[] = []
 
-  add(topic: string, partition: number, offset: number): void {
+  add(topic: string, partition: number, offset: number, sinceMs = Number.NaN): void {
     this.positions.topics.push(topic)
     this.positions.partitions.push(partition)
     this.positions.offsets.push(offset)
+    this.positions.sinceMs.push(sinceMs)
   }
 
   /** Names the group and topic of the partitions added since the last call. */
@@ -30,11 +31,14 @@ export class OffsetTable {
     this.#topics.push({ consumergroup, topic, end: this.positions.offsets.length })
   }
 
-  columns({ highWatermarks, timestampsMs }: Backlog, nowMs: number) {
-    const { offsets } = this.positions
+  /** `offset` and `lag` have only committed offsets, as in kafka_exporter. */
+  columns({ offsets, highWatermarks, timestampsMs }: Backlog, nowMs: number) {
+    const isCommitted = (row: number) => this.positions.offsets[row] !== UNCOMMITTED
+    const records = (row: number) => Math.max(0, highWatermarks[row]! - offsets[row]!)
     return {
-      offset: (row) => offsets[row]!,
-      lag: (row) => Math.max(0, highWatermarks[row]! - offsets[row]!),
+      offset: (row) => (isCommitted(row) ? offsets[row] : undefined),
+      lag: (row) => (isCommitted(row) ? records(row) : undefined),
+      records,
       seconds: (row) => Math.max(0, nowMs - timestampsMs[row]!) / 1_000,
     } satisfies Record<string, Column>
   }
@@ -45,7 +49,7 @@ export class OffsetTable {
     for (const { consumergroup, topic, end } of this.#topics) {
       for (; row < end; row++) {
         const value = column(row)
-        if (Number.isNaN(value)) continue
+        if (value === undefined || Number.isNaN(value)) continue
         yield { value, labels: { consumergroup, topic, partition: partitions[row]! } }
       }
     }
@@ -56,7 +60,7 @@ export class OffsetTable {
    * sum of a part would look like an improvement.
    */
   sums(column: Column): Generator<Sample> {
-    return this.#perTopic(column, 0, (sum, value) => sum + value)
+    return this.#perTopic(column, (sum, value) => sum + value)
   }
 
   /**
@@ -64,21 +68,21 @@ export class OffsetTable {
    * does not silence an alert.
    */
   maxima(column: Column): Generator<Sample> {
-    return this.#perTopic(column, Number.NaN, (most, value) =>
+    return this.#perTopic(column, (most, value) =>
       Number.isNaN(most) || value > most ? value : most,
     )
   }
 
-  *#perTopic(
-    column: Column,
-    initial: number,
-    join: (joined: number, value: number) => number,
-  ): Generator<Sample> {
+  *#perTopic(column: Column, join: (joined: number, value: number) => number): Generator<Sample> {
     let row = 0
     for (const { consumergroup, topic, end } of this.#topics) {
-      let value = initial
-      for (; row < end; row++) value = join(value, column(row))
-      if (!Number.isNaN(value)) yield { value, labels: { consumergroup, topic } }
+      let value: number | undefined
+      for (; row < end; row++) {
+        const own = column(row)
+        if (own !== undefined) value = value === undefined ? own : join(value, own)
+      }
+      if (value === undefined || Number.isNaN(value)) continue
+      yield { value, labels: { consumergroup, topic } }
     }
   }
 }

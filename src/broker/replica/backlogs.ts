@@ -13,15 +13,22 @@ import type { Partition } from './partition.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 import { NOTHING_UNREAD, Reading, UnreadTimes } from './unread-times.ts'
 
-/** Committed offsets, as columns of the same length. */
+/** The offset of a position that has none, and whose records count from `sinceMs`. */
+export const UNCOMMITTED = Number.POSITIVE_INFINITY
+
+/** Where groups are in partitions, as columns of the same length. */
 export interface Positions {
   readonly topics: string[]
   readonly partitions: number[]
   readonly offsets: number[]
+  /** The time from which records count if the offset is `UNCOMMITTED`, else NaN. */
+  readonly sinceMs: number[]
 }
 
-/** What is unread at each committed offset, as columns. NaN stands for unknown. */
+/** What is unread at each position, as columns. NaN stands for unknown. */
 export interface Backlog {
+  /** The offset from which the records are unread. */
+  readonly offsets: number[]
   readonly highWatermarks: number[]
   /** The timestamp of the next unread record, or `NOTHING_UNREAD` if there is none. */
   readonly timestampsMs: number[]
@@ -65,8 +72,13 @@ export class Backlogs {
   /** Answers other brokers. Returns undefined if the message belongs to another module. */
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
     if (request.request !== 'backlog') return undefined
-    const { topics, partitions, offsets, readMs } = request.backlog
-    const positions = { topics: topics ?? [], partitions: partitions ?? [], offsets: offsets ?? [] }
+    const { topics, partitions, offsets, sinceMs, readMs } = request.backlog
+    const positions = {
+      topics: topics ?? [],
+      partitions: partitions ?? [],
+      offsets: offsets ?? [],
+      sinceMs: sinceMs ?? [],
+    }
     const { length } = positions.topics
     const isWhole = positions.partitions.length === length && positions.offsets.length === length
     if (!isWhole || length > MAX_POSITIONS_PER_REQUEST) {
@@ -80,16 +92,18 @@ export class Backlogs {
     const reading = new Reading(this.#options.clock, readMs)
     const backlog = await this.#ofOwnReplicas(positions, reading)
     await this.#findTimes(positions, backlog, reading)
-    const { highWatermarks, timestampsMs } = backlog
-    return { backlog: { highWatermarks, timestampsMs } }
+    const { offsets, highWatermarks, timestampsMs } = backlog
+    return { backlog: { offsets, highWatermarks, timestampsMs } }
   }
 
   /**
    * Fills in the high watermarks of local replicas, and groups the rows that need more work by
    * local partition (`behind`) or by leader (`elsewhere`).
    */
-  async #ofOwnReplicas({ topics, partitions, offsets }: Positions, { budget }: Reading) {
+  async #ofOwnReplicas(positions: Positions, { budget }: Reading) {
     const { brokerId, metadata, replicas } = this.#options
+    const { topics, partitions } = positions
+    const offsets = positions.offsets.map((each) => (each === UNCOMMITTED ? Number.NaN : each))
     const highWatermarks = offsets.map(() => Number.NaN)
     const timestampsMs = [...highWatermarks]
     const behind = new Map<Partition, number[]>()
@@ -111,15 +125,24 @@ export class Backlogs {
         getOrMake(elsewhere, leaderId, () => []).push(row)
       }
     }
-    return { highWatermarks, timestampsMs, behind, elsewhere }
+    return { offsets, highWatermarks, timestampsMs, behind, elsewhere }
   }
 
   async #findTimes(
-    { offsets }: Positions,
-    { behind, timestampsMs }: Backlog & { readonly behind: ReadonlyMap<Partition, number[]> },
+    { sinceMs }: Positions,
+    backlog: Backlog & { readonly behind: ReadonlyMap<Partition, number[]> },
     reading: Reading,
   ): Promise<void> {
-    for (const [partition, rows] of behind) {
+    const { offsets, behind, timestampsMs } = backlog
+    for (const [partition, all] of behind) {
+      for (const row of all) {
+        const since = sinceMs[row] ?? Number.NaN
+        if (Number.isNaN(since)) continue
+        if (reading.budget.isOver()) await reading.budget.pause()
+        offsets[row] = await this.#times.offsetSince(partition, since, reading)
+      }
+      const rows = all.filter((row) => !Number.isNaN(offsets[row]))
+      if (rows.length === 0) continue
       rows.sort((one, other) => offsets[one]! - offsets[other]!)
       const times = await this.#times.at(partition, pick(offsets, rows), reading)
       for (const [at, row] of rows.entries()) timestampsMs[row] = times[at]!
@@ -130,7 +153,7 @@ export class Backlogs {
   async #ask(
     leaderId: number,
     all: readonly number[],
-    { topics, partitions, offsets }: Positions,
+    { topics, partitions, offsets, sinceMs }: Positions,
     backlog: Backlog,
     { untilMs }: Reading,
   ): Promise<void> {
@@ -143,11 +166,15 @@ export class Backlogs {
           topics: pick(topics, rows),
           partitions: pick(partitions, rows),
           offsets: pick(offsets, rows),
+          sinceMs: pick(sinceMs, rows),
           readMs,
         }
         const response = await peer(leaderId).control({ backlog: request }, readMs + ANSWER_MS)
         requireAccepted(response)
         for (const [at, row] of rows.entries()) {
+          const offset = response.backlog?.offsets?.[at] ?? backlog.offsets[row]!
+          if (Number.isNaN(offset)) continue
+          backlog.offsets[row] = offset
           backlog.highWatermarks[row] = response.backlog?.highWatermarks?.[at] ?? Number.NaN
           backlog.timestampsMs[row] = response.backlog?.timestampsMs?.[at] ?? Number.NaN
         }

@@ -5,7 +5,7 @@ import { within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { Log } from '../log/log.ts'
 import type { BatchTime } from '../log/reading/timestamp-lookup.ts'
-import { readerOf, remotePart } from '../tiered/reading/whole-log.ts'
+import { offsetForTimestamp, readerOf, remotePart } from '../tiered/reading/whole-log.ts'
 import type { Partition } from './partition.ts'
 
 /** The timestamp reported for an offset after which there is no record for a consumer. */
@@ -18,6 +18,7 @@ const MAX_NEW_PER_GENERATION = 200_000
 
 /** The result of a search for an unread record: its timestamp, or the offset to continue at. */
 type Found = { readonly timestampMs: number } | { readonly nextOffset: number }
+type Tier = 'disk' | 'bucket'
 type Generation = WeakMap<Log, { readonly cutCount: number; readonly found: Map<number, Found> }>
 
 /** Limits the reads for one scrape. */
@@ -83,6 +84,30 @@ export class UnreadTimes {
     return times
   }
 
+  /**
+   * Returns the offset of the first record at or after a time: the high watermark if there is none,
+   * and NaN if it is unknown.
+   */
+  async offsetSince(partition: Partition, sinceMs: number, reading: Reading): Promise<number> {
+    const { log, highWatermark } = partition
+    // Negative keys keep these results apart from those for offsets.
+    const key = -1 - sinceMs
+    const known = this.#recall(log, key)
+    if (known && 'nextOffset' in known && known.nextOffset >= log.logStartOffset) {
+      return known.nextOffset
+    }
+    const tier = log.logStartOffset < log.localLogStartOffset ? 'bucket' : 'disk'
+    const nextOffset = await this.#inTime(reading, tier, () =>
+      offsetForTimestamp(partition, sinceMs, highWatermark).then(
+        (found) => found?.offset ?? highWatermark,
+        unknownIfRefused,
+      ),
+    )
+    if (nextOffset === undefined) return Number.NaN
+    if (nextOffset < highWatermark) this.#remember(log, key, { nextOffset })
+    return nextOffset
+  }
+
   async #timeAt(partition: Partition, committed: number, reading: Reading): Promise<number> {
     const { log, highWatermark, lastStableOffset } = partition
     const start = Math.max(committed, log.logStartOffset)
@@ -90,11 +115,9 @@ export class UnreadTimes {
     while ('nextOffset' in found) {
       const { nextOffset } = found
       if (nextOffset >= highWatermark) return NOTHING_UNREAD
-      const leftMs = reading.untilMs - this.#clock.monotonicMs()
       const tier = nextOffset < log.localLogStartOffset ? 'bucket' : 'disk'
-      if (leftMs <= 0 || this.#overdue[tier] > 0) return Number.NaN
-      const step = searchUnread(partition, nextOffset, highWatermark)
-      const next = await within(this.#clock, leftMs, step, () => this.#abandon(step, tier))
+      const search = () => searchUnread(partition, nextOffset, highWatermark)
+      const next = await this.#inTime(reading, tier, search)
       if (next === undefined) return Number.NaN
       found = next.found
       // Only results below the last stable offset are cached: an open transaction may be aborted.
@@ -104,7 +127,15 @@ export class UnreadTimes {
     return found.timestampMs
   }
 
-  #abandon(read: Promise<unknown>, tier: 'disk' | 'bucket'): undefined {
+  /** Runs a read. Resolves to undefined if the scrape has no time for it. */
+  async #inTime<Result>(reading: Reading, tier: Tier, read: () => Promise<Result>) {
+    const leftMs = reading.untilMs - this.#clock.monotonicMs()
+    if (leftMs <= 0 || this.#overdue[tier] > 0) return undefined
+    const step = read()
+    return within(this.#clock, leftMs, step, () => this.#abandon(step, tier))
+  }
+
+  #abandon(read: Promise<unknown>, tier: Tier): undefined {
     const ended = () => this.#overdue[tier]--
     this.#overdue[tier]++
     read.then(ended, ended)
@@ -158,9 +189,13 @@ export async function searchUnread(
     if (await isAborted(log, batch)) return { offset, found: { nextOffset: offset + 1 } }
     return { offset, found: { timestampMs: timestampMs < 0 ? Number.NaN : timestampMs } }
   } catch (error) {
-    if (error instanceof KafkaError) return undefined
-    throw error
+    return unknownIfRefused(error)
   }
+}
+
+function unknownIfRefused(error: unknown): undefined {
+  if (error instanceof KafkaError) return undefined
+  throw error
 }
 
 async function isAborted(log: Log, batch: BatchTime & { isAborted?: boolean }): Promise<boolean> {

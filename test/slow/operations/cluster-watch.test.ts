@@ -121,6 +121,31 @@ it('the lag of a group covers partitions of which its coordinator has no replica
   await expect.poll(hours).toEqual([1, 1, 1])
 })
 
+it('a group without offsets keeps its lag when its coordinator moves', async () => {
+  const { nodes, kafka, admin } = await threeNodes()
+  const coordinatorOf = () => nodes[0]!.context.groups.coordinatorOf('g')
+  await expect.poll(coordinatorOf).not.toBe(-1)
+  const coordinatorId = await coordinatorOf()
+  const others = IDS.filter((id) => id !== coordinatorId)
+  const replicaAssignment = others.map((id, partition) => ({ partition, replicas: [id] }))
+  await admin.createTopics({ topics: [{ topic: 't', replicaAssignment }], timeout: 30_000 })
+  const producer = await connected(kafka.producer())
+  const write = (timeMs: number) => {
+    const messages = [0, 1].map((partition) => ({ partition, value: 'v', timestamp: `${timeMs}` }))
+    return producer.send({ topic: 't', messages })
+  }
+  await write(Date.now() - 3_600_000)
+  const consumer = await connected(kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50 }))
+  await consumer.subscribe({ topic: 't' })
+  await consumer.run({ autoCommit: false, eachBatch: () => Promise.resolve() })
+  await expect.poll(() => valuesOf(nodes, 'ottla_consumergroup_lag_records')).toEqual([0])
+  await write(Date.now())
+  await expect.poll(() => valuesOf(nodes, 'ottla_consumergroup_lag_records')).toEqual([2])
+  await nodes[coordinatorId]!.stop()
+  const rest = others.map((id) => nodes[id]!)
+  await expect.poll(() => valuesOf(rest, 'ottla_consumergroup_lag_records')).toEqual([2])
+})
+
 it('a stopped broker is not counted, and its offline partitions are still reported', async () => {
   const { nodes, admin } = await threeNodes()
   const replicaAssignment = [{ partition: 0, replicas: [2] }]

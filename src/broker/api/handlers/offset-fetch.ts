@@ -41,6 +41,8 @@ interface GroupResponse {
 // v7: requireStable, which returns UNSTABLE_OFFSET_COMMIT while a transaction has uncommitted
 // offsets (KIP-447). v8: several groups (KIP-709), each with its own error. v9: member epochs of
 // consumer groups (KIP-848). v10: topic ids instead of names.
+// With the tagged field 10000, which Kafka lacks, all topics include those that the group reads
+// without having committed, and each tells since when it is read.
 export const offsetFetch: Handler<'OffsetFetch'> = async (context, request) => {
   const { apiVersion } = context
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) {
@@ -93,13 +95,13 @@ export function withoutGroup(
 
 async function fetchGroup(
   context: RequestContext,
-  { requireStable }: OffsetFetchRequest,
+  { requireStable, includeSubscribed }: OffsetFetchRequest,
   groupId: string,
   topics: readonly RequestedTopic[] | null,
 ): Promise<GroupResponse> {
   const fetched =
     topics === null
-      ? await fetchAll(context, groupId, requireStable)
+      ? await fetchAll(context, groupId, requireStable, includeSubscribed)
       : await fetchNamed(context, groupId, topics, requireStable)
   return { groupId, topics: fetched, errorCode: ErrorCode.NONE }
 }
@@ -135,17 +137,22 @@ async function fetchAll(
   context: RequestContext,
   groupId: string,
   requireStable: boolean,
+  includeSubscribed: boolean,
 ): Promise<OffsetFetchResponseTopicsDraft[]> {
   const { groups, metadata } = context.broker
-  const all = await groups.allCommittedOffsets(groupId, requireStable)
+  const offsets = await groups.allCommittedOffsets(groupId, requireStable)
+  const since = includeSubscribed ? await groups.subscribedSince(groupId) : undefined
+  const all = new Map(offsets.map(({ topic, partitions }) => [topic, partitions]))
+  for (const topic of since?.keys() ?? []) if (!all.has(topic)) all.set(topic, [])
   const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
-  return all.flatMap(({ topic: name, partitions }) => {
+  return [...all].flatMap(([name, partitions]) => {
     const topicId = metadata.current.topicsByName.get(name)?.topicId
     if (byId && topicId === undefined) return []
     const responses = partitions.map(({ partition, committed }) =>
       partitionResponse(partition, committed),
     )
-    return [{ name, topicId: topicId ?? ZERO_UUID, partitions: responses }]
+    const subscribedSinceMs = since?.get(name) ?? -1
+    return [{ name, topicId: topicId ?? ZERO_UUID, partitions: responses, subscribedSinceMs }]
   })
 }
 

@@ -5,7 +5,6 @@ import { heldBy, intersection, NOTHING_ASSIGNED } from '../assignment.ts'
 import { EpochGroup, EpochMember } from '../epoch-group.ts'
 import type { GroupCount } from '../group-count.ts'
 import { OwnedPartitions } from '../owned-partitions.ts'
-import type { TopicSet } from '../subscribed-topics.ts'
 import type { ConsumerRecord, MemberFacts, ResolvedPattern } from './consumer-records.ts'
 import type { ConsumerGroupState, TopicFilter } from './consumer-requests.ts'
 import { type CurrentAssignment, NEW_MEMBER } from './reconciliation.ts'
@@ -115,7 +114,7 @@ export class ConsumerGroup extends EpochGroup<MemberFacts, CurrentAssignment, Co
     return matched.length === 0 ? names : [...new Set([...names, ...matched])]
   }
 
-  get topicsRead(): TopicSet {
+  get topicsRead(): ReadonlySet<string> {
     return new Set([...this.subscriptions()].flatMap((each) => this.topicsOf(each)))
   }
 

@@ -23,7 +23,12 @@ async function lagging(configs: Record<string, string> = {}) {
     await turns()
   }
   const backlogAt = (...offsets: number[]) =>
-    backlogs.of({ topics: offsets.map(() => 't'), partitions: offsets.map(() => 0), offsets })
+    backlogs.of({
+      topics: offsets.map(() => 't'),
+      partitions: offsets.map(() => 0),
+      offsets,
+      sinceMs: [],
+    })
   return {
     world,
     log,
@@ -134,7 +139,11 @@ it('the lag in seconds of a topic is the largest that is known, and never negati
     for (const partition of times.keys()) table.add(topic, partition, 0)
     table.endTopic('g', topic)
   }
-  const backlog = { highWatermarks: [], timestampsMs: Object.values(timesByTopic).flat() }
+  const backlog = {
+    offsets: [],
+    highWatermarks: [],
+    timestampsMs: Object.values(timesByTopic).flat(),
+  }
   const samples = [...table.maxima(table.columns(backlog, 100_000).seconds)]
   expect(samples.map(({ labels, value }) => [labels?.['topic'], value])).toEqual([
     ['behind', 60],
