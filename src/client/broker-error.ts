@@ -1,4 +1,5 @@
 import { ErrorCode, errorName, isRetriable } from '#protocol'
+import { NetworkError } from '../env/env.ts'
 
 /** An error code in a broker's response. The message is the broker's own if it sent one. */
 export class BrokerError extends Error {
@@ -72,4 +73,17 @@ export function errorIn({ errorCode, errorMessage }: Response): BrokerError | un
 export function throwIfError(response: Response): void {
   const brokerError = errorIn(response)
   if (brokerError !== undefined) throw brokerError
+}
+
+/**
+ * Returns an empty list in place of a broker's or the network's error. A list of groups is useful
+ * even without their lag, most of all while a node is down.
+ */
+export async function ifAvailable<Item>(reading: Promise<Item[]>): Promise<Item[]> {
+  try {
+    return await reading
+  } catch (error) {
+    if (error instanceof BrokerError || error instanceof NetworkError) return []
+    throw error
+  }
 }

@@ -1,3 +1,4 @@
+import type { OffsetFetchResponseTopics } from '#protocol'
 import { throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, numbersOf, type Position, type TopicPartition } from './topic-partition.ts'
@@ -45,6 +46,24 @@ export async function committedOffsets(
       )
     })
   })
+}
+
+/** Returns since when a group reads each of its topics. Only Ottla's coordinators tell it. */
+export async function subscribedSince(
+  client: KafkaClient,
+  groupId: string,
+): Promise<Map<string, number>> {
+  const request = { groups: [{ groupId, topics: null }], includeSubscribed: true }
+  return client.withRetries(async () => {
+    const { groups } = await client.sendToCoordinator(groupId, 'OffsetFetch', request)
+    for (const group of groups) throwIfError(group)
+    return subscribedIn(groups.flatMap(({ topics }) => topics))
+  })
+}
+
+export function subscribedIn(topics: readonly OffsetFetchResponseTopics[]): Map<string, number> {
+  const known = topics.filter(({ subscribedSinceMs }) => subscribedSinceMs >= 0)
+  return new Map(known.map(({ name, subscribedSinceMs }) => [name, subscribedSinceMs]))
 }
 
 /** Identifies the member that commits. Without a member id, the group must be empty. */

@@ -1,14 +1,16 @@
 import { ErrorCode } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
-import { NetworkError } from '../env/env.ts'
 import type { BrokerConnection } from './broker-connection.ts'
-import { BrokerError } from './broker-error.ts'
+import { ifAvailable } from './broker-error.ts'
+import { subscribedIn } from './committed-offsets.ts'
+import { describeAnyGroups } from './group-descriptions.ts'
 import type { GroupListing } from './groups.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { OffsetTime, offsetsAt } from './offsets.ts'
 import { ledIn } from './partition-sizes.ts'
-import { type Position, partitionKey } from './topic-partition.ts'
+import { type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
+import { totalLag, withUncommittedLag } from './uncommitted-lag.ts'
 
 /** This limit keeps a response small enough not to block the broker's event loop. */
 const GROUPS_PER_REQUEST = 200
@@ -17,26 +19,96 @@ const GROUP = 0
 
 /** A group's offset in a partition. The broker reports `lag` only for share groups. */
 type Progress = Position & { readonly lag?: number }
-type ProgressOfGroup = readonly [groupId: string, partitions: readonly Progress[]]
+
+export interface ProgressOfGroup {
+  readonly groupId: string
+  readonly positions: readonly Progress[]
+  /** The topics that the group reads, and since when if that is known. */
+  readonly subscribed: ReadonlyMap<string, number | undefined>
+}
+
+export interface PartitionLag extends TopicPartition {
+  readonly groupId: string
+  readonly committed?: number
+  readonly endOffset: number | undefined
+  readonly lag: number | undefined
+}
+
+/** The end offsets of a topic's partitions. That of a partition without a leader is undefined. */
+type EndsOf = (topic: string) => readonly (number | undefined)[]
 
 /**
- * Returns how many records each group has yet to read, using a few requests for all groups. A group
- * is left out if it has no offsets, or if its offsets or one of its end offsets are unavailable.
+ * Returns how many records each group has yet to read, or undefined if that is unknown. With Ottla
+ * it takes a few requests for all groups.
  */
 export async function groupLags(
   client: KafkaClient,
   groups: readonly GroupListing[],
-): Promise<ReadonlyMap<string, number>> {
-  const progress = await progressOfGroups(client, groups)
+): Promise<ReadonlyMap<string, number | undefined>> {
+  const progress = await withAssignedTopics(client, groups, await progressOfGroups(client, groups))
   // End offsets are read after the groups' offsets, so that no group seems ahead of the end.
-  const topics = new Set(progress.flatMap(([, partitions]) => partitions.map(({ topic }) => topic)))
+  const topics = new Set(
+    progress.flatMap(({ positions, subscribed }) => [
+      ...positions.map(({ topic }) => topic),
+      ...subscribed.keys(),
+    ]),
+  )
   const ends = new Map(await ifAvailable(endOffsets(client, [...topics])))
+  const lags = await partitionLags(client, progress, (topic) => ends.get(topic) ?? [])
   return new Map(
-    progress.flatMap(([groupId, partitions]) => {
-      const lag = totalLag(partitions, ends)
-      return lag === undefined ? [] : [[groupId, lag]]
+    [...groupBy(lags, ({ groupId }) => groupId)].map(([id, own]) => [id, totalLag(own)]),
+  )
+}
+
+/** Returns the lag of the groups in each partition that exists, and that they read. */
+export async function partitionLags(
+  client: KafkaClient,
+  progress: readonly ProgressOfGroup[],
+  endsOf: EndsOf,
+): Promise<PartitionLag[]> {
+  const committed = progress.flatMap(({ groupId, positions }) =>
+    positions.flatMap(({ topic, partition, offset, lag: reported }) => {
+      const ends = endsOf(topic)
+      if (partition >= ends.length) return []
+      const endOffset = ends[partition]
+      const lag =
+        endOffset === undefined ? undefined : (reported ?? Math.max(0, endOffset - offset))
+      return { groupId, topic, partition, endOffset, lag, committed: offset }
     }),
   )
+  const uncommitted = progress.flatMap(({ groupId, positions, subscribed }) => {
+    const known = new Set(positions.map(partitionKey))
+    return [...subscribed].flatMap(([topic, sinceMs]) =>
+      endsOf(topic)
+        .map((endOffset, partition) => ({ groupId, topic, partition, endOffset, sinceMs }))
+        .filter((each) => !known.has(partitionKey(each))),
+    )
+  })
+  return [...committed, ...(await withUncommittedLag(client, uncommitted))]
+}
+
+/**
+ * Adds the topics of the members' assignments where the coordinator has named none. The committed
+ * offsets alone could make a group look caught up.
+ */
+async function withAssignedTopics(
+  client: KafkaClient,
+  groups: readonly GroupListing[],
+  progress: readonly ProgressOfGroup[],
+): Promise<ProgressOfGroup[]> {
+  const idle = new Set(groups.flatMap((each) => (each.state === 'Empty' ? each.groupId : [])))
+  const complete = async (each: ProgressOfGroup) => {
+    if (each.subscribed.size > 0 || idle.has(each.groupId)) return [each]
+    return (await ifAvailable(describeAnyGroups(client, [each.groupId]))).map(({ members }) => {
+      const assigned = members.flatMap(({ assignment }) => assignment)
+      return { ...each, subscribed: new Map(assigned.map(({ topic }) => [topic, undefined])) }
+    })
+  }
+  const all: ProgressOfGroup[] = []
+  for (const some of inChunks(progress, GROUPS_PER_REQUEST)) {
+    all.push(...(await Promise.all(some.map(complete))).flat())
+  }
+  return all
 }
 
 /** Returns the offsets of the groups. Groups whose coordinator fails to answer are left out. */
@@ -53,32 +125,6 @@ export async function progressOfGroups(
     }
   }
   return progress
-}
-
-function totalLag(
-  partitions: readonly Progress[],
-  ends: ReadonlyMap<string, number | undefined>,
-): number | undefined {
-  let total: number | undefined
-  for (const each of partitions.filter((one) => ends.has(partitionKey(one)))) {
-    const end = ends.get(partitionKey(each))
-    if (end === undefined) return undefined
-    total = (total ?? 0) + (each.lag ?? Math.max(0, end - each.offset))
-  }
-  return total
-}
-
-/**
- * Returns an empty list in place of a broker's or the network's error. A list of groups is useful
- * even without their lag, most of all while a node is down.
- */
-export async function ifAvailable<Item>(reading: Promise<Item[]>): Promise<Item[]> {
-  try {
-    return await reading
-  } catch (error) {
-    if (error instanceof BrokerError || error instanceof NetworkError) return []
-    throw error
-  }
 }
 
 async function fromCoordinators(
@@ -104,6 +150,7 @@ async function committedProgress(coordinator: BrokerConnection, groupIds: readon
   const { groups } = await coordinator.request('OffsetFetch', {
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
     requireStable: false,
+    includeSubscribed: true,
   })
   return groups.filter(isGood).map(({ groupId, topics }): ProgressOfGroup => {
     const positions = topics.flatMap(({ name: topic, partitions }) =>
@@ -111,7 +158,7 @@ async function committedProgress(coordinator: BrokerConnection, groupIds: readon
         .filter((each) => isGood(each) && each.committedOffset >= 0)
         .map((each) => ({ topic, partition: each.partitionIndex, offset: each.committedOffset })),
     )
-    return [groupId, positions]
+    return { groupId, positions, subscribed: subscribedIn(topics) }
   })
 }
 
@@ -127,22 +174,22 @@ async function shareProgress(coordinator: BrokerConnection, groupIds: readonly s
           lag < 0 ? { topic, partition, offset } : { topic, partition, offset, lag },
         ),
     )
-    return [groupId, positions]
+    return { groupId, positions, subscribed: new Map() }
   })
 }
 
-/** Returns the end offset of each partition that exists, or undefined if it has no leader. */
+/** Returns the end offsets of each topic. */
 async function endOffsets(
   client: KafkaClient,
   names: readonly string[],
-): Promise<(readonly [string, number | undefined])[]> {
+): Promise<(readonly [string, ReturnType<EndsOf>])[]> {
   if (names.length === 0) return []
   const { topics } = await client.metadata(names)
   const ends = await offsetsAt(client, ledIn(topics), OffsetTime.latest)
-  const keys = topics.flatMap(({ name, partitions }) =>
-    partitions.map((each) => partitionKey({ topic: name ?? '', partition: each.partitionIndex })),
-  )
-  return keys.map((key) => [key, ends.get(key)])
+  return topics.map(({ name, partitions }) => {
+    const topic = name ?? ''
+    return [topic, partitions.map((_, partition) => ends.get(partitionKey({ topic, partition })))]
+  })
 }
 
 function isGood({ errorCode }: { readonly errorCode: number }): boolean {

@@ -1,5 +1,4 @@
-import { totalOf } from '../base/total.ts'
-import { type CommittedOffset, committedOffsets } from './committed-offsets.ts'
+import { type CommittedOffset, committedOffsets, subscribedSince } from './committed-offsets.ts'
 import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { OffsetTime, offsetsAt } from './offsets.ts'
@@ -7,6 +6,7 @@ import { ledIn } from './partition-sizes.ts'
 import { type ShareProgress, shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
 import { inOrder, type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
+import { withUncommittedLag } from './uncommitted-lag.ts'
 
 export interface GroupPartition extends TopicPartition {
   readonly committed:
@@ -14,7 +14,7 @@ export interface GroupPartition extends TopicPartition {
     | undefined
   /** Undefined if the partition has no leader, or does not exist any more. */
   readonly endOffset: number | undefined
-  /** Undefined without a committed offset or an end offset. */
+  /** Undefined if it is unknown. */
   readonly lag: number | undefined
   /** The members to which the partition is assigned. Only share groups can have several. */
   readonly members: readonly MemberDescription[]
@@ -33,11 +33,7 @@ export function firstProblem(partitions: readonly GroupPartition[]): string | un
   return first && `in ${first.topic}-${first.partition}${more}, ${first.committed?.problem}`
 }
 
-/** Sums the lag of the partitions with a committed offset. Undefined if one lag is unknown. */
-export function totalLag(partitions: readonly GroupPartition[]): number | undefined {
-  return totalOf(partitions.map(({ committed, lag }) => (committed === undefined ? 0 : lag)))
-}
-
+/** Returns the progress of groups as Kafka's tools show it: without a commit there is no lag. */
 export function groupProgress(
   client: KafkaClient,
   groups: readonly GroupDescription[],
@@ -47,9 +43,26 @@ export function groupProgress(
   )
 }
 
+/** Returns the progress of a group, with its lag in partitions where it has committed nothing. */
+export async function wholeProgress(
+  client: KafkaClient,
+  group: GroupDescription,
+): Promise<GroupProgress> {
+  const since = group.kind === 'share' ? undefined : await subscribedSince(client, group.groupId)
+  const all = await progressOf(client, group, [...(since?.keys() ?? [])])
+  const uncommitted = all
+    .filter(({ committed }) => committed === undefined)
+    .map(({ lag: _, ...each }) => ({ sinceMs: since?.get(each.topic), ...each }))
+  const counted = await withUncommittedLag(client, uncommitted)
+  const byPartition = new Map(counted.map((each) => [partitionKey(each), each]))
+  return { group, partitions: all.map((each) => byPartition.get(partitionKey(each)) ?? each) }
+}
+
+/** Lists the partitions that are assigned or have an offset, and all of the `subscribed` topics. */
 async function progressOf(
   client: KafkaClient,
   { groupId, kind, members }: GroupDescription,
+  subscribed: readonly string[] = [],
 ): Promise<GroupPartition[]> {
   const committed: readonly (Omit<CommittedOffset, 'metadata'> & {
     readonly lag?: number | undefined
@@ -67,15 +80,22 @@ async function progressOf(
       else known.members.push(member)
     }
   }
-  const unread = inOrder(committed.filter((each) => !readers.has(partitionKey(each))))
+  const names = [...committed, ...readers.values()].map(({ topic }) => topic)
+  const { topics } = await client.withRetries(() =>
+    client.metadata([...new Set([...names, ...subscribed])]),
+  )
+  const ends = await offsetsAt(client, ledIn(topics), OffsetTime.latest)
+  const isSubscribed = new Set(subscribed)
+  const uncommitted = topics
+    .flatMap(({ name, partitions }) =>
+      partitions.map((each) => ({ topic: name ?? '', partition: each.partitionIndex })),
+    )
+    .filter((each) => isSubscribed.has(each.topic) && !byPartition.has(partitionKey(each)))
+  const unread = [...committed, ...uncommitted].filter((each) => !readers.has(partitionKey(each)))
   const all = [
     ...readers.values(),
-    ...unread.map(({ topic, partition }) => ({ topic, partition, members: [] })),
+    ...inOrder(unread).map(({ topic, partition }) => ({ topic, partition, members: [] })),
   ]
-  const ends = await endsOf(
-    client,
-    all.map(({ topic }) => topic),
-  )
   return all.map((each) => {
     const own = byPartition.get(partitionKey(each))
     const endOffset = ends.get(partitionKey(each))
@@ -83,15 +103,6 @@ async function progressOf(
       own === undefined || endOffset === undefined ? undefined : (own.lag ?? endOffset - own.offset)
     return { ...each, committed: own, endOffset, lag }
   })
-}
-
-/** Returns the end offsets of all partitions of these topics that have a leader. */
-async function endsOf(
-  client: KafkaClient,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, number>> {
-  const { topics } = await client.withRetries(() => client.metadata([...new Set(names)]))
-  return offsetsAt(client, ledIn(topics), OffsetTime.latest)
 }
 
 export type Destination =

@@ -49,7 +49,7 @@ export async function listOffsets(
   })
 }
 
-const PARTITIONS_PER_REQUEST = 10_000
+export const PARTITIONS_PER_REQUEST = 10_000
 
 /** Returns the offsets of any number of partitions at one time, by `partitionKey`. */
 export async function offsetsAt(

@@ -291,6 +291,8 @@ export interface GroupDetails {
   readonly assignor: string
   readonly coordinator: number
   readonly timeMs: number
+  /** The lag in records, or undefined if it is unknown. */
+  readonly lag: number | undefined
   /** The largest lag in seconds among the group's partitions. */
   readonly lagSeconds: number | undefined
   /** Why records of a share group wait for their dead letters. */

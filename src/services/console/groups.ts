@@ -4,13 +4,13 @@ import {
   firstProblem,
   type GroupPartition,
   type GroupProgress,
-  groupProgress,
-  totalLag,
+  wholeProgress,
 } from '../../client/group-offsets.ts'
 import { type GroupListing, listGroups } from '../../client/groups.ts'
 import { shareProgress } from '../../client/share-offsets.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
+import { totalLag } from '../../client/uncommitted-lag.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
@@ -84,6 +84,7 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
     coordinator: group.coordinator.id,
     timeMs,
     problem: firstProblem(partitions),
+    lag: totalLag(partitions),
     lagSeconds: largestOf(ages),
     members: group.members.map(({ memberId, clientId, host, assignment }) => ({
       memberId,
@@ -108,8 +109,9 @@ export async function progressOf(
   { client, user }: ConsoleRequest,
   groupId: string,
 ): Promise<GroupProgress> {
-  const [progress] = await groupProgress(client, await describeAnyGroups(client, [groupId]))
-  if (progress === undefined) throw new HttpError(404, `there is no group ${groupId}`)
+  const [group] = await describeAnyGroups(client, [groupId])
+  if (group === undefined) throw new HttpError(404, `there is no group ${groupId}`)
+  const progress = await wholeProgress(client, group)
   const partitions = progress.partitions.filter(({ topic }) =>
     user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic),
   )
@@ -146,17 +148,15 @@ async function lagsInSeconds(
   maxCount: number,
 ): Promise<ReadonlyMap<string, number | undefined>> {
   const ages = new Map<string, number | undefined>()
-  for (const each of partitions) {
-    if (each.lag !== undefined) ages.set(partitionKey(each), each.lag > 0 ? undefined : 0)
-  }
+  for (const each of partitions) ages.set(partitionKey(each), (each.lag ?? 1) > 0 ? undefined : 0)
   const behind = partitions
     .filter(({ topic, lag = 0 }) => lag > 0 && user.may(Operation.READ, ResourceType.TOPIC, topic))
     .sort((one, other) => (other.lag ?? 0) - (one.lag ?? 0))
     .slice(0, Math.ceil(maxCount))
-    .map(({ topic, partition, committed }) => ({
+    .map(({ topic, partition, committed, endOffset = 0, lag = 0 }) => ({
       topic,
       partition,
-      offset: committed?.offset ?? 0,
+      offset: committed?.offset ?? endOffset - lag,
     }))
   const records = await ifAnswered(recordsAt(client, behind))
   const nowMs = client.world.clock.now()

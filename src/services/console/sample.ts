@@ -1,5 +1,7 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import { groupBy } from '../../base/group-by.ts'
-import { ifAvailable, progressOfGroups } from '../../client/group-lags.ts'
+import { ifAvailable } from '../../client/broker-error.ts'
+import { partitionLags, progressOfGroups } from '../../client/group-lags.ts'
 import { listGroups } from '../../client/groups.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { OffsetTime, offsetsOfLeader } from '../../client/offsets.ts'
@@ -78,21 +80,16 @@ export async function readOffsets(client: KafkaClient, schemasTopic: string): Pr
     ends[partition] = offset
   }
   const empty = new Set(listed.flatMap(({ groupId, state }) => (state === 'Empty' ? groupId : [])))
-  const groups = new Map<string, Reader & { readonly done: Numbers }>()
-  for (const [groupId, positions] of progress) {
-    for (const [topic, own] of groupBy(positions, (each) => each.topic)) {
-      const { topicId, ends = [] } = topics.get(topic) ?? {}
-      const reader = { groupId, topic, hasMembers: !empty.has(groupId), lag: 0 }
-      const done: Numbers = []
-      for (const { partition, offset, lag } of own) {
-        const end = ends[partition]
-        if (end === undefined) continue
-        reader.lag += lag ?? Math.max(0, end - offset)
-        // Prefer the reported lag: a share group may be done with records after its start offset.
-        done[partition] = lag === undefined ? offset : end - lag
-      }
-      if (topicId !== undefined) groups.set(`${topicId} ${topic} ${groupId}`, { done, ...reader })
-    }
+  const groups = new Map<string, Omit<Reader, 'lag'> & { lag: number; readonly done: Numbers }>()
+  const lags = await partitionLags(client, progress, (topic) => topics.get(topic)?.ends ?? [])
+  for (const { groupId, topic, partition, endOffset, lag } of lags) {
+    if (endOffset === undefined || lag === undefined) continue
+    const reader = getOrMake(groups, `${topics.get(topic)?.topicId} ${topic} ${groupId}`, () => {
+      return { groupId, topic, hasMembers: !empty.has(groupId), lag: 0, done: [] }
+    })
+    reader.lag += lag
+    // This is not always the offset: a share group may be done with records after its start offset.
+    reader.done[partition] = endOffset - lag
   }
   const hasEnds = [...topics.values()].every(({ ends }) => !ends.includes(undefined))
   return { timeMs, topics, groups, isWhole: hasEnds && progress.length === listed.length }

@@ -5,14 +5,14 @@ import {
   type Destination,
   firstProblem,
   type GroupProgress,
-  groupProgress,
   plannedOffsets,
-  totalLag,
+  wholeProgress,
 } from '../../../client/group-offsets.ts'
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
+import { totalLag } from '../../../client/uncommitted-lag.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -54,7 +54,7 @@ export const command: ClientCommand = {
       options: {},
       async run(client, options) {
         const groups = await describeAnyGroups(client, options.words)
-        const progress = await groupProgress(client, groups)
+        const progress = await Promise.all(groups.map((group) => wholeProgress(client, group)))
         return all(progress.map(description), 'no groups')
       },
     },

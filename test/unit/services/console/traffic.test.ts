@@ -1,3 +1,4 @@
+import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
@@ -5,6 +6,7 @@ import { ANYBODY } from '../../../../src/http/listener-security.ts'
 import { type Offsets, readOffsets, sampleOf } from '../../../../src/services/console/sample.ts'
 import { trafficOf } from '../../../../src/services/console/traffic.ts'
 import { clusterClient } from '../../../cluster-client.ts'
+import { connected } from '../../../connected.ts'
 import { visitorOf } from './visitor.ts'
 
 it('sums up rates and lag, of what a user may see', async () => {
@@ -63,6 +65,33 @@ it('sums up rates and lag, of what a user may see', async () => {
   await expect
     .poll(async () => (await visitor.get('traffic')).lag[1]?.value, { timeout: 60_000 })
     .toBe(7)
+})
+
+it('shows a group that has never committed as behind', async () => {
+  const broker = await startBroker({ console: true, topics: ['a'] })
+  onTestFinished(() => broker.close())
+  const client = await clusterClient(broker.bootstrapServers)
+  onTestFinished(() => client.close())
+  const visitor = visitorOf(`${broker.consoleUrl}`)
+  const brokers = broker.bootstrapServers.split(',')
+  const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000 })
+  const producer = await connected(kafka.producer())
+  await producer.send({ topic: 'a', messages: [{ value: 'old', timestamp: '1000' }] })
+  const consumer = await connected(kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 50 }))
+  await consumer.subscribe({ topic: 'a' })
+  await consumer.run({ autoCommit: false, eachBatch: () => Promise.resolve() })
+  const unknown = await visitor.get('groups/g')
+  expect([unknown.state, unknown.lag, unknown.lagSeconds]).toEqual(['Stable', undefined, undefined])
+
+  await producer.send({ topic: 'a', messages: [{ value: 'new' }] })
+  const { lag, lagSeconds } = await visitor.get('groups/g')
+  expect(lag).toBe(1)
+  expect(lagSeconds).toBeLessThan(3_600)
+  const now = await readOffsets(client, '_schemas')
+  const samples = [sampleOf({ ...now, timeMs: 0 }), sampleOf({ ...now, timeMs: 100_000 }, now)]
+  expect(trafficOf({ samples }, ANYBODY).alerts).toMatchObject([{ subject: 'The group g' }])
+  await consumer.disconnect()
+  expect(await visitor.get('groups')).toMatchObject([{ state: 'Empty', lag: 1 }])
 })
 
 it('shows a warning and no peak when a leader is back', () => {
