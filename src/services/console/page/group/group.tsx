@@ -1,5 +1,4 @@
 import { useEffect, useState } from 'preact/hooks'
-import { totalOf } from '../../../../base/total.ts'
 import type { GroupDetails, MemberData, ProgressData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { Opener } from '../dialog.tsx'
@@ -32,13 +31,7 @@ export function Group({ id }: { readonly id: string }) {
             <Facts
               of={{
                 State: <State state={group.state} />,
-                Lag: count(
-                  totalOf(
-                    group.partitions.map((each) =>
-                      each.committedOffset === undefined ? 0 : each.lag,
-                    ),
-                  ),
-                ),
+                Lag: count(group.lag),
                 'Behind by': duration(group.lagSeconds),
                 Assignor: group.assignor || '–',
                 Coordinator: group.coordinator,

@@ -76,7 +76,7 @@ export function Page() {
           heads={['Group', 'Lag in records']}
           rows={traffic.data?.groups}
           format={count}
-          empty={lag.length === 0 ? 'Measuring …' : 'No group is behind.'}
+          empty={lag.length === 0 ? 'Measuring …' : 'No group is known to be behind.'}
         />
       </div>
       <p class="dim">
