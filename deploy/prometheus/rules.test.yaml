@@ -247,3 +247,104 @@ tests:
             exp_annotations:
               summary: Producers of t are held until g catches up.
       - { alertname: OttlaProducersHeld, eval_time: 22m, exp_alerts: [] }
+
+  - name: alerts keep firing while the quorum is lost, and resolve soon after it is back
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ottla",instance="a"}', values: 1x14 0x14 1x10 }
+      - { series: 'up{job="ottla",instance="b"}', values: 1x40 }
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="ottla",instance="b"}
+        values: 1x15 0x13 1x10
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla",instance="b"}
+        values: 0x11 4x2 0 stale _x12 0x10
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="ottla",instance="a"}
+        values: 7x14 stale _x13 0x10
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="ottla",instance="b"}
+        values: 0x40
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="ottla",instance="a"}
+        values: 2x14 stale
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="g",topic="t"}
+        values: 400x14 stale
+      - series: ottla_backlog_holding{job="ottla",instance="a",topic="t",partition="0",group="g"}
+        values: 1x14 stale
+      - { series: 'ottla_backup_age_seconds{job="ottla",instance="a"}', values: 1000x14 stale }
+      - { series: 'ottla_log_directory_full{job="ottla",instance="a",directory="/d"}', values: 1x14 stale }
+      - { series: 'ottla_log_directory_hung{job="ottla",instance="a",directory="/d"}', values: 1x14 stale }
+      - { series: 'ottla_log_directory_damaged_logs{job="ottla",instance="a",directory="/d"}', values: 1x14 stale }
+      - series: kafka_log_logmanager_offlinelogdirectorycount{job="ottla",instance="a"}
+        values: 1x14 stale
+      # This node is scraped, so its alert resolves without a quorum too.
+      - { series: 'ottla_log_directory_damaged_logs{job="ottla",instance="b",directory="/d"}', values: 1x19 0x20 }
+    promql_expr_test:
+      - expr: sum by (alertname) (count_over_time(ALERTS{alertstate="firing"}[14m30s])) == 15
+        eval_time: 29m
+        exp_samples:
+          - { labels: '{alertname="OttlaOfflinePartitions"}', value: 15 }
+          - { labels: '{alertname="OttlaUnderReplicated"}', value: 15 }
+          - { labels: '{alertname="OttlaUnderMinIsr"}', value: 15 }
+          - { labels: '{alertname="OttlaConsumerLag"}', value: 15 }
+          - { labels: '{alertname="OttlaProducersHeld"}', value: 15 }
+          - { labels: '{alertname="OttlaBackupBehind"}', value: 15 }
+          - { labels: '{alertname="OttlaDiskFull"}', value: 15 }
+          - { labels: '{alertname="OttlaDiskHung"}', value: 15 }
+          - { labels: '{alertname="OttlaDiskFailed"}', value: 15 }
+      - { expr: ALERTS, eval_time: 33m, exp_samples: [] }
+    alert_rule_test:
+      - alertname: OttlaOfflinePartitions
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: critical }
+            exp_annotations:
+              summary: Some partitions have no leader, and can be neither read nor written.
+      - alertname: OttlaConsumerLag
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { job: ottla, consumergroup: g, topic: t, severity: warning }
+            exp_annotations: { summary: g is still behind on t. }
+      - alertname: OttlaLogDamaged
+        eval_time: 29m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: a, directory: /d, severity: critical }
+            exp_annotations: { summary: 'Some logs in /d on a are damaged, and do not heal. The log names them.' }
+
+  - name: a disk that fills up and uploads that fail keep their alerts while the only node is down
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ottla",instance="a"}', values: 1x19 0x20 }
+      - { series: 'ottla_remote_failing_partitions{job="ottla",instance="a"}', values: 3x19 stale }
+      - { series: 'ottla_log_directory_free_bytes{job="ottla",instance="a",directory="/d"}', values: 60x19 stale }
+      - { series: 'ottla_log_directory_size_bytes{job="ottla",instance="a",directory="/d"}', values: 1000x19 stale }
+      - { series: 'ottla_log_directory_reserve_bytes{job="ottla",instance="a",directory="/d"}', values: 50x19 stale }
+    alert_rule_test:
+      - { alertname: OttlaUploadsBehind, eval_time: 40m, exp_alerts: *uploads }
+      - alertname: OttlaDiskFillingUp
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: a, directory: /d, severity: warning }
+            exp_annotations: { summary: /d on a will be full soon. }
+
+  - name: the alert of a group outlasts gaps of its metric, and ends when the group is deleted
+    interval: 1m
+    input_series:
+      - { series: 'up{job="ottla",instance="a"}', values: 1x50 }
+      # The target of this node is removed at 30m, as that of a deleted pod is.
+      - { series: 'up{job="ottla",instance="b"}', values: 1x29 stale }
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="ottla",instance="a"}
+        values: 1x50
+      # The group's coordinator moves at 8m, and is offline from 12m to 19m.
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla",instance="a"}
+        values: 0x11 1x7 0x30
+      # A node is cut off at 24m, and the controller moves at 27m.
+      - { series: 'kafka_brokers{job="ottla",instance="a"}', values: 3x23 2x26 }
+      - series: kafka_server_raftmetrics_current_leader{job="ottla",instance="c"}
+        values: 1x26 2x23
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="g",topic="t"}
+        values: 400x7 stale 400x2 stale _x7 400x3 0 400x1 0 400x1 0 400x9 stale
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="console-consumer-7",topic="t"}
+        values: 400x50
+    promql_expr_test:
+      - expr: sum by (consumergroup) (count_over_time(ALERTS{alertname="OttlaConsumerLag",alertstate="firing"}[35m30s]))
+        eval_time: 40m
+        exp_samples: [{ labels: '{consumergroup="g"}', value: 36 }]
+    alert_rule_test:
+      - { alertname: OttlaConsumerLag, eval_time: 44m, exp_alerts: [] }

@@ -3,6 +3,25 @@
 groups:
   - name: ottla
     rules:
+      # The firing alerts whose metrics cannot be trusted, each with the value 0. The rules below
+      # keep them firing. The alert of a node is kept while the node is down. That of a cluster is
+      # kept without a controller, while partitions are offline, and for two minutes after a node or
+      # the controller has come or gone.
+      - record: ottla:kept_alerts
+        expr: |
+          0 * max without (alertstate) (
+            ALERTS{job="ottla", alertstate="firing", instance!=""} and on (job, instance) up == 0
+            or ALERTS{job="ottla", alertstate="firing", instance=""} and on (job) (
+              (up{job="ottla"}
+                unless on (job) kafka_controller_kafkacontroller_activecontrollercount == 1)
+              or kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla"} > 0
+              or changes(kafka_server_raftmetrics_current_leader{job="ottla"}[2m]) > 0
+              or changes(kafka_brokers{job="ottla"}[2m]) > 0
+              or changes(up{job="ottla"}[2m]) > 0
+              or (up{job="ottla"} offset 2m unless up)
+            )
+          )
+
       - alert: OttlaNotScraped
         expr: absent(up{job="ottla"})
         for: 5m
@@ -31,33 +50,43 @@ groups:
           summary: '{{ $labels.job }} has no active controller. Bring back a majority of them.'
 
       - alert: OttlaOfflinePartitions
-        expr: max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla"}) > 0
+        expr: |
+          max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="ottla"}) > 0
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaOfflinePartitions"}
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} partitions have no leader, and can be neither read nor written.'
+          summary: >-
+            {{ or $value "Some" }} partitions have no leader, and can be neither read nor written.
 
       # Sums, since a partition is reported by whichever node leads it.
       - alert: OttlaUnderMinIsr
-        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job="ottla"}) > 0
+        expr: |
+          sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job="ottla"}) > 0
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaUnderMinIsr"}
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value }} partitions have too few replicas in sync, and refuse acks=all.'
+          summary: >-
+            {{ or $value "Some" }} partitions have too few replicas in sync, and refuse acks=all.
 
       - alert: OttlaUnderReplicated
-        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job="ottla"}) > 0
+        expr: |
+          sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job="ottla"}) > 0
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaUnderReplicated"}
         for: 10m
         labels:
           severity: warning
         annotations:
-          summary: '{{ $value }} partitions lack a replica. Stop no further node.'
+          summary: '{{ or $value "Some" }} partitions lack a replica. Stop no further node.'
 
       # Also if retention frees a little again and again.
       - alert: OttlaDiskFull
-        expr: max_over_time(ottla_log_directory_full{job="ottla"}[5m]) == 1
+        expr: |
+          max_over_time(ottla_log_directory_full{job="ottla"}[5m]) == 1
+            or on (instance, directory) ottla:kept_alerts{job="ottla", alertname="OttlaDiskFull"}
         labels:
           severity: critical
         annotations:
@@ -73,6 +102,8 @@ groups:
             / ottla_log_directory_size_bytes < 0.4
             and predict_linear(ottla_log_directory_free_bytes{job="ottla"}[1h], 4 * 3600)
               < ottla_log_directory_reserve_bytes
+            or on (instance, directory)
+              ottla:kept_alerts{job="ottla", alertname="OttlaDiskFillingUp"}
         for: 15m
         labels:
           severity: warning
@@ -80,7 +111,9 @@ groups:
           summary: '{{ $labels.directory }} on {{ $labels.instance }} will be full soon.'
 
       - alert: OttlaDiskFailed
-        expr: kafka_log_logmanager_offlinelogdirectorycount{job="ottla"} > 0
+        expr: |
+          kafka_log_logmanager_offlinelogdirectorycount{job="ottla"} > 0
+            or on (instance) ottla:kept_alerts{job="ottla", alertname="OttlaDiskFailed"}
         labels:
           severity: critical
         annotations:
@@ -88,7 +121,9 @@ groups:
 
       # Also if the disk stores a record now and then.
       - alert: OttlaDiskHung
-        expr: max_over_time(ottla_log_directory_hung{job="ottla"}[5m]) == 1
+        expr: |
+          max_over_time(ottla_log_directory_hung{job="ottla"}[5m]) == 1
+            or on (instance, directory) ottla:kept_alerts{job="ottla", alertname="OttlaDiskHung"}
         labels:
           severity: warning
         annotations:
@@ -108,20 +143,23 @@ groups:
 
       # Damage that another replica or the bucket can heal is gone well within this time.
       - alert: OttlaLogDamaged
-        expr: ottla_log_directory_damaged_logs{job="ottla"} > 0
+        expr: |
+          ottla_log_directory_damaged_logs{job="ottla"} > 0
+            or on (instance, directory) ottla:kept_alerts{job="ottla", alertname="OttlaLogDamaged"}
         for: 5m
         labels:
           severity: critical
         annotations:
           summary: >-
-            {{ $value }} logs in {{ $labels.directory }} on {{ $labels.instance }} are damaged, and
-            do not heal. The log names them.
+            {{ or $value "Some" }} logs in {{ $labels.directory }} on {{ $labels.instance }} are
+            damaged, and do not heal. The log names them.
 
       # Two hours are twice the default of ottla.remote.roll.ms.
       - alert: OttlaUploadsBehind
         expr: |
           sum by (job) (ottla_remote_failing_partitions{job="ottla"}) > 0
             or max by (job) (ottla_remote_copy_lag_seconds{job="ottla"}) > 7200
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaUploadsBehind"}
         for: 15m
         labels:
           severity: warning
@@ -130,27 +168,37 @@ groups:
 
       # It also rises while the cluster is fenced or locked out.
       - alert: OttlaBackupBehind
-        expr: max by (job) (ottla_backup_age_seconds{job="ottla"}) > 900
+        expr: |
+          max by (job) (ottla_backup_age_seconds{job="ottla"}) > 900
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaBackupBehind"}
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: The backup of {{ $labels.job }} in its bucket is out of date. The log says why.
 
-      # Without `instance`, since the coordinator of a group moves.
+      # The coordinator of a group moves, and for a scrape or two no node may report the group.
+      # Kafka's console consumer commits nothing in the groups that it names itself.
       - alert: OttlaConsumerLag
         expr: |
-          max by (job, consumergroup, topic) (ottla_consumergroup_lag_seconds{job="ottla"}) > 300
+          max by (job, consumergroup, topic) (last_over_time(ottla_consumergroup_lag_seconds{
+            job="ottla", consumergroup!~"console-consumer-[0-9]+"
+          }[2m])) > 300
+            or on (consumergroup, topic)
+              ottla:kept_alerts{job="ottla", alertname="OttlaConsumerLag"}
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: >-
-            {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on
-            {{ $labels.topic }}.
+            {{ $labels.consumergroup }} is
+            {{ with $value }}{{ humanizeDuration . }}{{ else }}still{{ end }}
+            behind on {{ $labels.topic }}.
 
       - alert: OttlaProducersHeld
-        expr: max by (job, topic, group) (ottla_backlog_holding{job="ottla"}) > 0
+        expr: |
+          max by (job, topic, group) (last_over_time(ottla_backlog_holding{job="ottla"}[2m])) > 0
+            or on (topic, group) ottla:kept_alerts{job="ottla", alertname="OttlaProducersHeld"}
         for: 5m
         labels:
           severity: warning
