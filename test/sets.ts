@@ -32,7 +32,7 @@ export const SETS = {
       'broker/group': 'lost-responses,restart',
       'broker/log': 'check-pool,cleaner-thread,compaction-model,damage-fuzz,inspection-wal',
       'broker/log/**': 'cut-crash,log-manager,model,read,truncation,two-disks',
-      'broker/metrics': 'metrics',
+      'broker/metrics': 'metrics,uncommitted-lag',
       'broker/quorum': 'sole-voter-log',
       'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication',
       'broker/server': 'forwarding,limits,sasl,secure-cluster,tls',
