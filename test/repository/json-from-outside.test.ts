@@ -22,6 +22,9 @@ const UNLIMITED = {
     'src/services/sql/continuous/output/sink-records.ts',
     'src/services/sql/engine/syntax-tree.ts',
   ],
+  'a line of a file that the user of a command or a test has named': [
+    'src/services/input/input-format.ts',
+  ],
   'what a test reads from its own broker': [
     'src/embed/gateway-call.ts',
     'src/embed/records/stored-record.ts',

@@ -3,6 +3,7 @@ import type { KafkaClient } from '../../client/kafka-client.ts'
 import { SCHEMAS_TOPIC } from '../../config/own-topics.ts'
 import { InvalidSchema, type ParsedSchema } from './formats/format.ts'
 import { parseSchema } from './parse-schema.ts'
+import type { StoredSchema } from './schema.ts'
 import { SchemaCache, UnknownSchema } from './schema-cache.ts'
 import { withSchemaId } from './wire-format.ts'
 
@@ -20,7 +21,15 @@ export class RecordEncoder {
   readonly #schema: ParsedSchema
   readonly #messageName: string | undefined
 
-  private constructor(id: number, schema: ParsedSchema, messageName: string | undefined) {
+  /** Throws `EncodingError` for a `messageName` with another format than Protobuf. */
+  constructor(
+    { id, subject, schemaType }: Pick<StoredSchema, 'id' | 'subject' | 'schemaType'>,
+    schema: ParsedSchema,
+    messageName: string | undefined,
+  ) {
+    if (messageName !== undefined && schemaType !== 'PROTOBUF') {
+      throw new EncodingError(`${subject} is not Protobuf, so it has no message ${messageName}`)
+    }
     this.#id = id
     this.#schema = schema
     this.#messageName = messageName
@@ -39,11 +48,8 @@ export class RecordEncoder {
     const latest = await schemas.find({ subject }).catch((error: unknown) => {
       throw error instanceof UnknownSchema ? new EncodingError(error.message) : error
     })
-    if (messageName !== undefined && latest.schemaType !== 'PROTOBUF') {
-      throw new EncodingError(`${subject} is not Protobuf, so it has no message ${messageName}`)
-    }
     try {
-      return new RecordEncoder(latest.id, parseSchema(schemas.stored, latest), messageName)
+      return new RecordEncoder(latest, parseSchema(schemas.stored, latest), messageName)
     } catch (error) {
       if (!(error instanceof InvalidSchema)) throw error
       throw new EncodingError(`the schema of ${subject} cannot be used: ${error.message}`)

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { exactText, parseExactJson } from '../../../src/base/json/exact-json.ts'
 import { JsonSplitter, type Span } from '../../../src/base/json/json-splitter.ts'
 import { JsonFault } from '../../../src/base/json/json-tokenizer.ts'
-import { jsonValues } from '../../../src/cli/tools/input/json-values.ts'
 import {
   JsonSyntaxError,
   parseSchemaless,
 } from '../../../src/services/connect/data/json-scanner.ts'
 import { elementsOf, membersOf } from '../../../src/services/input/json-members.ts'
+import { jsonValues } from '../../../src/services/input/json-values.ts'
 import { ByteList } from '../../../src/services/sql/adhoc/byte-list.ts'
 import { JsonScanner } from '../../../src/services/sql/adhoc/json-scanner.ts'
 

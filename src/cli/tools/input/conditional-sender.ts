@@ -3,8 +3,8 @@ import { requireKeyIndex } from '../../../client/keys.ts'
 import { Producer } from '../../../client/producer.ts'
 import { recordBytes } from '../../../records/build.ts'
 import { expectedOffsetHeader } from '../../../records/expected-offset.ts'
+import type { InputRecord } from '../../../services/input/input-records.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { InputRecord } from './input-records.ts'
 import type { SenderOptions } from './sender.ts'
 
 /** This limit only bounds memory. The broker's `max.message.bytes` is usually far lower. */

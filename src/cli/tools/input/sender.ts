@@ -2,16 +2,10 @@ import { countWithNoun } from '../../../base/plural.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
 import { Producer, type ProducerOptions } from '../../../client/producer.ts'
-import { ToolFailure } from '../tool-failure.ts'
-import type { InputRecord } from './input-records.ts'
+import type { InputRecord } from '../../../services/input/input-records.ts'
+import { type Placement, partitionOf } from '../../../services/input/record-options.ts'
 
-export interface SenderOptions extends Pick<ProducerOptions, 'acks' | 'codec' | 'onHeld'> {
-  readonly topic: string
-  /** The partition for records that name none. */
-  readonly partition: number | undefined
-  /** Whether the partitions that records name are ignored. */
-  readonly repartitions: boolean
-}
+export type SenderOptions = Placement & Pick<ProducerOptions, 'acks' | 'codec' | 'onHeld'>
 
 /** A waiting record takes far more memory than its bytes, so the producer's default is too much. */
 const BUFFER_BYTES = 2 * 1024 * 1024
@@ -76,25 +70,15 @@ export class Sender {
     return `${sent}${last}${isMixed || this.#failedCount > 1 ? `; ${this.#failedCount} failed` : ''}`
   }
 
-  /**
-   * Returns the partition for a record that names one. If it is missing, a copied record goes by
-   * its key (undefined), or without a key to one fixed partition, so that it keeps its order.
-   */
-  async #placed({ key, line, isCopy }: InputRecord, wanted: number): Promise<number | undefined> {
-    const { topic, partition } = this.#options
+  /** Returns the partition for a record that names one. */
+  async #placed(record: InputRecord, wanted: number): Promise<number | undefined> {
+    const { topic } = this.#options
     const client = this.#client
     this.#partitionCount ??= await client.withRetries(
       async () => (await Leaders.of(client, [topic], { creating: true })).partitions.length,
     )
-    const count = this.#partitionCount
-    if (wanted >= 0 && wanted < count) return wanted
-    if (wanted < 0 || isCopy !== true) {
-      throw new ToolFailure(
-        `line ${line} names partition ${wanted}, but ${topic} has only ${count}; ` +
-          '--repartition chooses by the key',
-      )
-    }
-    this.movedCount++
-    return partition ?? (key === null ? wanted % count : undefined)
+    const partition = partitionOf(record, this.#options, this.#partitionCount)
+    if (partition !== wanted) this.movedCount++
+    return partition
   }
 }

@@ -1,9 +1,13 @@
 import { errorText } from '../../../base/error-text.ts'
 import { Producer, type ProducerOptions } from '../../../client/producer.ts'
+import { linesOf } from '../../../services/input/lines.ts'
+import {
+  DEFAULT_LINE_FORMAT,
+  type LineFormat,
+  recordParser,
+} from '../../../services/input/record-line.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
-import { linesOf } from '../lines.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
-import { DEFAULT_LINE_FORMAT, type LineFormat, recordParser } from '../record-line.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
 const WITHOUT_EFFECT = 'accepted, without effect'

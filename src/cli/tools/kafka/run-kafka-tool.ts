@@ -2,6 +2,7 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
+import { UnreadableInput } from '../../../services/input/input-error.ts'
 import { columns, title } from '../../columns.ts'
 import type { CommandRow } from '../../command-table.ts'
 import { optionRows } from '../../help.ts'
@@ -75,7 +76,8 @@ function isExpected(error: Error): boolean {
     error instanceof BrokerError ||
     error instanceof NetworkError ||
     error instanceof ClientSettingsError ||
-    error instanceof ToolFailure
+    error instanceof ToolFailure ||
+    error instanceof UnreadableInput
   )
 }
 

@@ -2,6 +2,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { KeyReader, type KeySelection } from '../../../client/keys.ts'
 import { InputError } from '../../../services/input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf, shownKey } from '../../../services/input/key-encodings.ts'
+import { encodersIn } from '../../../services/input/record-options.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
@@ -110,8 +111,8 @@ async function encoded(client: KafkaClient, key: Buffer, options: ParsedOptions)
     if (messageName !== undefined) throw new UsageError('--key-message needs --key-schema')
     return key
   }
-  const { schemaEncoding } = await import('../input/schema-encoding.ts')
+  const { schemaEncoding } = await import('../../../services/input/schema-encoding.ts')
   const plain = { subject: undefined, messageName: undefined }
-  const encode = await schemaEncoding(client, { subject, messageName }, plain)
+  const encode = await schemaEncoding(encodersIn(client), { subject, messageName }, plain)
   return encode({ key, value: null, line: 1 }).key ?? key
 }

@@ -2,12 +2,18 @@ import { countWithNoun } from '../../../base/plural.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { ConflictError } from '../../../client/refused-records.ts'
 import { expectedOffsetOf } from '../../../records/expected-offset.ts'
+import { UnreadableInput } from '../../../services/input/input-error.ts'
+import { inputOptionsOf, inputOptionTable } from '../../../services/input/input-options.ts'
+import {
+  type InputRecord,
+  inputRecords,
+  singleRecord,
+} from '../../../services/input/input-records.ts'
+import { completerOf, encodersIn } from '../../../services/input/record-options.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { sendExpecting } from '../input/conditional-sender.ts'
-import { inputOptionsOf, inputOptionTable } from '../input/input-options.ts'
-import { type InputRecord, inputRecords, singleRecord } from '../input/input-records.ts'
 import { openInput } from '../input/open-input.ts'
 import { Progress } from '../input/progress.ts'
 import { Sender } from '../input/sender.ts'
@@ -94,7 +100,7 @@ async function produce(
   }
   const expectedOffset = expectedOffsetIn(options, sending.acks)
   const sender = new Sender(client, sending)
-  const complete = await completerOf(client, options)
+  const complete = await completerOf(options, encodersIn(client))
   const value = options.one('value')
   const input = value === undefined ? openInput(terminal, path) : undefined
   const progress = new Progress(terminal, world.clock, input?.sizeBytes)
@@ -172,46 +178,9 @@ async function sendAll(
 function failureOf({ failure, summary, count }: Sender, fault: unknown): unknown {
   const error = failure?.error ?? fault
   const reason = reasonOf(error)
-  const isBeforeAll = failure === undefined && count === 0 && !(error instanceof ToolFailure)
+  const isOfInput = error instanceof ToolFailure || error instanceof UnreadableInput
+  const isBeforeAll = failure === undefined && count === 0 && !isOfInput
   if (reason === undefined || isBeforeAll) return error
   const place = failure === undefined ? '' : `the record in line ${failure.line} failed: `
   return new ToolFailure(`${place}${reason} (${summary})`)
-}
-
-/** Returns a function that adds to a record what the options say of all records. */
-async function completerOf(
-  client: KafkaClient,
-  options: ParsedOptions,
-): Promise<(record: InputRecord) => InputRecord> {
-  const keyText = options.one('key')
-  const key = keyText === undefined ? null : Buffer.from(keyText)
-  const headers = options.all('header').map((word) => {
-    const equals = word.search(/[=:]/)
-    if (equals < 1) throw new UsageError(`--header must be NAME=VALUE, not "${word}"`)
-    return { key: word.slice(0, equals), value: Buffer.from(word.slice(equals + 1)) }
-  })
-  const hasTombstones = options.has('tombstones')
-  const addsNothing = key === null && headers.length === 0 && !hasTombstones
-  const complete = (record: InputRecord): InputRecord =>
-    addsNothing
-      ? record
-      : {
-          ...record,
-          key: record.key ?? key,
-          value: hasTombstones && record.value?.length === 0 ? null : record.value,
-          headers: record.headers === undefined ? headers : [...record.headers, ...headers],
-        }
-  const choiceOf = (prefix: string) => {
-    const subject = options.one(`${prefix}schema`)
-    const messageName = options.one(`${prefix}message`)
-    if (subject === undefined && messageName !== undefined) {
-      throw new UsageError(`--${prefix}message needs --${prefix}schema`)
-    }
-    return { subject, messageName }
-  }
-  const [ofKey, ofValue] = [choiceOf('key-'), choiceOf('')]
-  if (ofKey.subject === undefined && ofValue.subject === undefined) return complete
-  const { schemaEncoding } = await import('../input/schema-encoding.ts')
-  const encode = await schemaEncoding(client, ofKey, ofValue)
-  return (record) => encode(complete(record))
 }

@@ -4,6 +4,7 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import { ClientSettingsError } from '../../../client/client-settings.ts'
 import { ExplainedNetworkError } from '../../../client/dial.ts'
 import { NetworkError, TlsError } from '../../../env/env.ts'
+import { InvalidOption, UnreadableInput } from '../../../services/input/input-error.ts'
 import { type CommandRow, verbsInTable } from '../../command-table.ts'
 import { helpPage, optionRows, type Row } from '../../help.ts'
 import { type ParsedOptions, parseOptions } from '../../parse-options.ts'
@@ -76,7 +77,7 @@ export async function runCommand(
     if (reason === undefined) throw error
     context.complain(`ottla: ${reason}`)
     if (error instanceof FailureWithCode) return error.exitCode
-    return error instanceof UsageError ? MISUSED : FAILED
+    return error instanceof UsageError || error instanceof InvalidOption ? MISUSED : FAILED
   } finally {
     context.close()
   }
@@ -126,6 +127,8 @@ export function reasonOf(error: unknown): string | undefined {
     error instanceof UsageError ||
     error instanceof BrokerError ||
     error instanceof ToolFailure ||
+    error instanceof UnreadableInput ||
+    error instanceof InvalidOption ||
     error instanceof ClientSettingsError ||
     error instanceof TlsError
   return isForPeople ? error.message : undefined

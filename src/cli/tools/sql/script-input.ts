@@ -1,8 +1,8 @@
 import { errorText } from '../../../base/error-text.ts'
 import { fileText } from '../../../config/file-text.ts'
 import type { Terminal } from '../../../env/terminal.ts'
+import { detectEncoding } from '../../../services/input/encoding.ts'
 import { MAX_SQL_CHARACTERS } from '../../../services/sql/engine/normalized-sql.ts'
-import { detectEncoding } from '../input/encoding.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { Script } from './failure.ts'
 

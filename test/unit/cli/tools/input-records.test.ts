@@ -3,9 +3,9 @@ import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { parseOptions } from '../../../../src/cli/parse-options.ts'
-import { inputOptionsOf, inputOptionTable } from '../../../../src/cli/tools/input/input-options.ts'
-import { inputRecords } from '../../../../src/cli/tools/input/input-records.ts'
-import { ToolFailure } from '../../../../src/cli/tools/tool-failure.ts'
+import { UnreadableInput } from '../../../../src/services/input/input-error.ts'
+import { inputOptionsOf, inputOptionTable } from '../../../../src/services/input/input-options.ts'
+import { inputRecords } from '../../../../src/services/input/input-records.ts'
 
 const sample = (name: string) =>
   readFileSync(new URL(`../../../../examples/files/${name}`, import.meta.url), 'utf8')
@@ -29,7 +29,7 @@ async function readChunks(line: string, chunks: Iterable<Buffer>) {
       }
     }
   } catch (error) {
-    if (!(error instanceof ToolFailure)) throw error
+    if (!(error instanceof UnreadableInput)) throw error
     failure = error.message
   }
   return { records, values, notes, failure }
@@ -285,7 +285,7 @@ describe('JSON', () => {
     function* endless() {
       yield Buffer.from('[')
       for (let count = 0; count < 40; count++) yield Buffer.from(`"${'x'.repeat(50_000)}",`)
-      throw new ToolFailure('no end')
+      throw new UnreadableInput('no end')
     }
     const { values, failure } = await readChunks('t.json', endless())
     expect([values.length, failure]).toEqual([40, 'no end'])

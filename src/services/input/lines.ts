@@ -1,4 +1,4 @@
-import { ToolFailure } from './tool-failure.ts'
+import { UnreadableInput } from './input-error.ts'
 
 export const MIB = 1024 * 1024
 /** The limit is above the default of `socket.request.max.bytes`, the largest request. */
@@ -7,7 +7,7 @@ export const MAX_LINE_MIB = 128
 /**
  * Returns the lines of a stream without their line ends. Each character stands for one byte
  * (latin1), so that bytes that are not valid UTF-8 are preserved. With `keepsReturn`, only LF ends
- * a line, and not CRLF. Throws `ToolFailure` for a line beyond the limit.
+ * a line, and not CRLF. Throws `UnreadableInput` for a line beyond the limit.
  */
 export async function* linesOf(
   input: AsyncIterable<Buffer>,
@@ -20,7 +20,7 @@ export async function* linesOf(
     const lines = chunk.toString('latin1').split('\n')
     lines[0] = rest + lines[0]
     if (lines[0].length > MAX_LINE_MIB * MIB) {
-      throw new ToolFailure(`line ${count + 1} is longer than ${MAX_LINE_MIB} MiB`)
+      throw new UnreadableInput(`line ${count + 1} is longer than ${MAX_LINE_MIB} MiB`)
     }
     rest = lines.pop() ?? ''
     count += lines.length

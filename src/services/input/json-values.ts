@@ -1,8 +1,8 @@
-import { withoutLayout } from '../../../base/json/json.ts'
-import { JsonSplitter, type Span } from '../../../base/json/json-splitter.ts'
-import { JsonFault, JsonTokenizer } from '../../../base/json/json-tokenizer.ts'
-import { MAX_LINE_MIB, MIB } from '../lines.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { withoutLayout } from '../../base/json/json.ts'
+import { JsonSplitter, type Span } from '../../base/json/json-splitter.ts'
+import { JsonFault, JsonTokenizer } from '../../base/json/json-tokenizer.ts'
+import { UnreadableInput } from './input-error.ts'
+import { MAX_LINE_MIB, MIB } from './lines.ts'
 
 /** Valid JSON as text, in which numbers have all their digits. */
 export interface JsonValue {
@@ -18,8 +18,8 @@ const PART_ENDS = '\n\r,]}'
 
 /**
  * Returns the values of JSON Lines, or of any other sequence of JSON values. With `splitsArray`, an
- * input that is an array stands for its elements. Holds one value at a time. Throws `ToolFailure`,
- * after the values before the fault.
+ * input that is an array stands for its elements. Holds one value at a time. Throws
+ * `UnreadableInput`, after the values before the fault.
  */
 export async function* jsonValues(
   chunks: AsyncIterable<string>,
@@ -60,7 +60,7 @@ export async function* jsonValues(
   yield valuesIn(last, true)
 }
 
-/** Throws `ToolFailure` unless the text is one JSON value. */
+/** Throws `UnreadableInput` unless the text is one JSON value. */
 export function checkJson(text: string): void {
   const tokens = JsonTokenizer.ofText(text, MAX_LENGTH)
   const fault = faultOf(() => {
@@ -83,11 +83,13 @@ function faultOf(check: () => void): JsonFault | undefined {
   }
 }
 
-function notJson(fault: JsonFault, recordLine = fault.line): ToolFailure {
-  return new ToolFailure(`line ${recordLine} is not JSON: ${fault.inRecordAt(recordLine)}`)
+function notJson(fault: JsonFault, recordLine = fault.line): UnreadableInput {
+  return new UnreadableInput(`line ${recordLine} is not JSON: ${fault.inRecordAt(recordLine)}`)
 }
 
 function checkLength(length: number, line: number): void {
   if (length <= MAX_LENGTH) return
-  throw new ToolFailure(`the value that begins in line ${line} is larger than ${MAX_LINE_MIB} MiB`)
+  throw new UnreadableInput(
+    `the value that begins in line ${line} is larger than ${MAX_LINE_MIB} MiB`,
+  )
 }

@@ -1,9 +1,9 @@
-import { countWithNoun } from '../../../base/plural.ts'
-import { fieldNamed } from '../../../services/input/key-field.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { countWithNoun } from '../../base/plural.ts'
 import { type CsvHints, csvLayout, SAMPLE_LINES, widthOf } from './csv-layout.ts'
 import { type CsvRow, csvRows } from './csv-rows.ts'
+import { UnreadableInput } from './input-error.ts'
 import type { JsonValue } from './json-values.ts'
+import { fieldNamed } from './key-field.ts'
 import { peek } from './peek.ts'
 import { inLine, lineBreaksIn, shown } from './text.ts'
 
@@ -24,7 +24,7 @@ const JSON_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
 const WITH_DECIMAL_COMMA = /^-?(\d+|[1-9]\d{0,2}([. \u00a0\u202f]\d{3})+)(,\d+)?([eE][-+]?\d+)?$/
 const TOTAL = /^\s*((grand |sub)?totals?|sum(me)?|gesamt):?\s*$/i
 
-/** Returns each row below the header as a JSON object. Throws `ToolFailure`. */
+/** Returns each row below the header as a JSON object. Throws `UnreadableInput`. */
 export async function* csvObjects(
   source: AsyncIterable<string>,
   options: CsvOptions,
@@ -117,7 +117,7 @@ class Table {
     const seen = new Set<string>()
     for (const name of names) {
       if (name !== '' && seen.has(name)) {
-        throw new ToolFailure(
+        throw new UnreadableInput(
           `the header in line ${header.line} has ${shown(name)} twice; rename one${this.#hint()}`,
         )
       }
@@ -142,7 +142,7 @@ class Table {
       const fix = isShort
         ? `it begins with ${shown(cells[0] ?? '')}; --pad-rows takes missing fields as empty`
         : 'quote a field that contains the delimiter, or name another with --delimiter'
-      throw new ToolFailure(
+      throw new UnreadableInput(
         `line ${line} has ${countWithNoun(isShort ? cells.length : widthOf(row), 'field')}, but the header ` +
           `in line ${this.#headerLine} has ${columns.length}; ${fix}${this.#hint()}`,
       )
@@ -153,7 +153,7 @@ class Table {
       if (label !== undefined) {
         members.push(label + (isNumber ? this.#numberOf(cell, name, line) : JSON.stringify(cell)))
       } else if (cell.trim() !== '') {
-        throw new ToolFailure(
+        throw new UnreadableInput(
           `line ${line} has ${shown(cell)} in column ${at + 1}, which has no name in the header in ` +
             `line ${this.#headerLine}${this.#hint()}`,
         )
@@ -178,7 +178,7 @@ class Table {
       fitsComma && text.includes(',') && !hasDecimalComma
         ? '; if that is a decimal comma, use --decimal-comma'
         : ''
-    throw new ToolFailure(
+    throw new UnreadableInput(
       `line ${line} has ${shown(cell)} in the column ${shown(name)}, which is not a number like ${example}${hint}`,
     )
   }

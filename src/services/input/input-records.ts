@@ -1,14 +1,6 @@
-import { keyInField } from '../../../services/input/key-field.ts'
-import {
-  isConsumedRecord,
-  type RecordInPartition,
-  recordOfJson,
-} from '../../../services/input/record-json.ts'
-import { linesOf } from '../lines.ts'
-import { DEFAULT_LINE_FORMAT, recordParser } from '../record-line.ts'
-import { ToolFailure } from '../tool-failure.ts'
 import type { CsvOptions } from './csv-objects.ts'
 import { BINARY, detectEncoding, type Encoded, textOf } from './encoding.ts'
+import { UnreadableInput } from './input-error.ts'
 import {
   formatOfText,
   type InputFormat,
@@ -18,7 +10,11 @@ import {
   tellsFormat,
 } from './input-format.ts'
 import { checkJson, type JsonValue, jsonValues } from './json-values.ts'
+import { keyInField } from './key-field.ts'
+import { linesOf } from './lines.ts'
 import { peek } from './peek.ts'
+import { isConsumedRecord, type RecordInPartition, recordOfJson } from './record-json.ts'
+import { DEFAULT_LINE_FORMAT, recordParser } from './record-line.ts'
 import { inLine, shown } from './text.ts'
 
 export interface InputOptions {
@@ -48,7 +44,7 @@ type Records = Iterable<InputRecord>
 const HEAD_LENGTH = 1024 * 1024
 const AS_VALUE = 'without --json, the line becomes the value'
 
-/** Reads records as the input arrives. Throws `ToolFailure`, after the records before the fault. */
+/** Reads records as they arrive. Throws `UnreadableInput`, after the records before the fault. */
 export async function* inputRecords(
   source: AsyncIterable<Buffer>,
   options: InputOptions,
@@ -80,7 +76,7 @@ export async function* inputRecords(
   for await (const some of values) {
     yield mapped(some, (value) => {
       if (!isChecked && isConsumedRecord(value.text)) {
-        throw new ToolFailure(
+        throw new UnreadableInput(
           `line ${value.line} is a record as ottla consume -o json prints it; --json sends its ` +
             `key, value and headers, --format ${format} all of it as a value`,
         )
@@ -98,7 +94,7 @@ export async function* inputRecords(
   }
 }
 
-/** Returns the record for a text from the command line. Throws `ToolFailure`. */
+/** Returns the record for a text from the command line. Throws `UnreadableInput`. */
 export function singleRecord(text: string, options: InputOptions): InputRecord {
   if (!options.hasRecords && options.keyField === undefined) {
     return { ...lineParser(options)(Buffer.from(text).toString('latin1'), 1), line: 1 }

@@ -1,6 +1,6 @@
 import { CsvError, Parser } from 'csv-parse'
-import { MIB } from '../lines.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { UnreadableInput } from './input-error.ts'
+import { MIB } from './lines.ts'
 import { lineBreaksIn } from './text.ts'
 
 export interface CsvRow {
@@ -22,7 +22,7 @@ const MAX_ROW_MIB = 16
 
 /**
  * Returns all rows, also blank ones. A line break in a field is LF, whatever the file has. Throws
- * `ToolFailure`, after the rows before the fault.
+ * `UnreadableInput`, after the rows before the fault.
  */
 export async function* csvRows(
   chunks: AsyncIterable<string> | Iterable<string>,
@@ -85,7 +85,7 @@ class RowParser {
     this.#rows = []
     this.#pendingBytes = rows.length > 0 ? 0 : this.#pendingBytes + Buffer.byteLength(chunk ?? '')
     if (this.#pendingBytes > MAX_ROW_MIB * MIB) {
-      this.failure ??= new ToolFailure(
+      this.failure ??= new UnreadableInput(
         `the row in line ${this.#line} is larger than ${MAX_ROW_MIB} MiB; is a quote not closed?`,
       )
     }
@@ -107,11 +107,11 @@ class RowParser {
   #fail(error: Error): void {
     if (!(error instanceof CsvError)) this.failure ??= error
     else if (error.code === 'CSV_QUOTE_NOT_CLOSED') this.failure ??= this.#unclosed()
-    else this.failure ??= new ToolFailure(`line ${this.#line} is not CSV: ${error.code}`)
+    else this.failure ??= new UnreadableInput(`line ${this.#line} is not CSV: ${error.code}`)
   }
 
-  #unclosed(): ToolFailure {
-    return new ToolFailure(
+  #unclosed(): UnreadableInput {
+    return new UnreadableInput(
       `line ${this.#line} has a quote that is not closed at the end of its field; ` +
         'write a quote inside quotes twice, or use --literal-quotes',
     )

@@ -1,10 +1,12 @@
 import { isUtf8 } from 'node:buffer'
-import { errorText } from '../../../base/error-text.ts'
-import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { keyAsJson } from '../../../services/input/key-field.ts'
-import { EncodingError, RecordEncoder } from '../../../services/schemas/record-encoder.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { errorText } from '../../base/error-text.ts'
+import { EncodingError, type RecordEncoder } from '../schemas/record-encoder.ts'
+import { UnreadableInput } from './input-error.ts'
 import type { InputRecord } from './input-records.ts'
+import { keyAsJson } from './key-field.ts'
+
+/** Returns the encoder for a subject. Rejects with `EncodingError`. */
+export type EncoderOf = (subject: string, messageName?: string) => Promise<RecordEncoder>
 
 export interface SchemaChoice {
   /** The subject of the schema, or undefined to leave the bytes as they are. */
@@ -14,15 +16,15 @@ export interface SchemaChoice {
 
 /**
  * Returns a function that encodes a record's key and value with their schemas, and leaves null as
- * it is. This function and the returned one throw `ToolFailure`.
+ * it is. This function and the returned one throw `UnreadableInput`.
  */
 export async function schemaEncoding(
-  client: KafkaClient,
+  encoderOf: EncoderOf,
   ofKey: SchemaChoice,
   ofValue: SchemaChoice,
 ): Promise<(record: InputRecord) => InputRecord> {
-  const keys = await encoderOf(client, ofKey, 'key')
-  const values = await encoderOf(client, ofValue, 'value')
+  const keys = await encodingOf(encoderOf, ofKey, 'key')
+  const values = await encodingOf(encoderOf, ofValue, 'value')
   return (record) => {
     const { key, keyJson, value, line } = record
     return {
@@ -35,14 +37,14 @@ export async function schemaEncoding(
 
 type Encode = (bytes: Buffer, line: number, toJson: (text: string) => string) => Buffer
 
-async function encoderOf(
-  client: KafkaClient,
+async function encodingOf(
+  encoderOf: EncoderOf,
   { subject, messageName }: SchemaChoice,
   part: string,
 ): Promise<Encode | undefined> {
   if (subject === undefined) return undefined
-  const encoder = await RecordEncoder.of(client, subject, messageName).catch((error: unknown) => {
-    throw error instanceof EncodingError ? new ToolFailure(error.message) : error
+  const encoder = await encoderOf(subject, messageName).catch((error: unknown) => {
+    throw error instanceof EncodingError ? new UnreadableInput(error.message) : error
   })
   return (bytes, line, toJson) => {
     try {
@@ -51,7 +53,7 @@ async function encoderOf(
     } catch (error) {
       if (!(error instanceof EncodingError)) throw error
       const cause = errorText(error)
-      throw new ToolFailure(`the ${part} in line ${line} does not fit ${subject}: ${cause}`)
+      throw new UnreadableInput(`the ${part} in line ${line} does not fit ${subject}: ${cause}`)
     }
   }
 }

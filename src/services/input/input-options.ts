@@ -1,8 +1,16 @@
-import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
-import { UsageError } from '../../usage-error.ts'
 import { BINARY, encodingNamed } from './encoding.ts'
+import { InvalidOption } from './input-error.ts'
 import { formatOfName, INPUT_FORMATS, type InputFormat } from './input-format.ts'
 import type { InputOptions } from './input-records.ts'
+
+/** Options by their names in `ottla produce`, from a command line or from a file. */
+export interface GivenOptions {
+  has(name: string): boolean
+  one(name: string): string | undefined
+  all(name: string): readonly string[]
+  number(name: string): number | undefined
+  choice<Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined
+}
 
 /** The options of `ottla produce` that say how to read the input. */
 export const inputOptionTable = {
@@ -33,13 +41,13 @@ export const inputOptionTable = {
   'decimal-comma': { doc: 'CSV: the columns of --numbers are written like 1.234,5' },
   'literal-quotes': { doc: 'CSV: quotes are part of the text, and enclose nothing' },
   'pad-rows': { doc: 'CSV: fields that are missing at the end of a row are empty' },
-} as const satisfies OptionTable
+} as const
 
 const CSV_OPTIONS = ['delimiter', 'skip-lines', 'numbers', 'literal-quotes', 'pad-rows']
 
-/** Throws `UsageError`, also for an option that would have no effect. */
+/** Throws `InvalidOption`, also for an option that would have no effect. */
 export function inputOptionsOf(
-  options: ParsedOptions,
+  options: GivenOptions,
   path: string | undefined,
   note: (text: string) => void,
 ): InputOptions {
@@ -50,22 +58,22 @@ export function inputOptionsOf(
   const isTable = format === 'csv' || format === 'tsv'
   const refuse = (names: readonly string[], beside: string) => {
     const given = names.find((name) => options.has(name))
-    if (given !== undefined) throw new UsageError(`--${given} cannot be used with ${beside}`)
+    if (given !== undefined) throw new InvalidOption(`--${given} cannot be used with ${beside}`)
   }
   const beside = `the format ${format}`
   if (!isTable) refuse(CSV_OPTIONS, beside)
   if (isTable || format === 'lines') refuse(['json'], beside)
   if (format === 'lines') refuse(['key-field'], beside)
   else if (encoding === BINARY)
-    throw new UsageError(`--encoding binary cannot be used with ${beside}`)
+    throw new InvalidOption(`--encoding binary cannot be used with ${beside}`)
   else if (!options.has('json')) refuse(['key-separator'], beside)
   if (options.has('json')) refuse(['key-field'], '--json')
   if (options.has('decimal-comma') && !options.has('numbers')) {
-    throw new UsageError('--decimal-comma needs --numbers, with the names of the columns')
+    throw new InvalidOption('--decimal-comma needs --numbers, with the names of the columns')
   }
   if (options.has('value')) {
     refuse([...CSV_OPTIONS, 'format', 'encoding'], '--value')
-    if (path !== undefined) throw new UsageError('a file cannot be used with --value')
+    if (path !== undefined) throw new InvalidOption('a file cannot be used with --value')
   }
   return {
     format,
@@ -86,7 +94,7 @@ export function inputOptionsOf(
   }
 }
 
-function impliedFormat(options: ParsedOptions, path = ''): InputFormat | undefined {
+function impliedFormat(options: GivenOptions, path = ''): InputFormat | undefined {
   if (options.has('json')) return 'json'
   if (options.has('key-separator')) return 'lines'
   const byName = formatOfName(path)
@@ -98,5 +106,5 @@ function impliedFormat(options: ParsedOptions, path = ''): InputFormat | undefin
 function delimiterOf(text: string | undefined): string | undefined {
   if (text === 'tab' || text === '\\t') return '\t'
   if (text === undefined || /^[^"\r\n]+$/.test(text)) return text
-  throw new UsageError('--delimiter must be a text without quotes and line breaks, such as ";"')
+  throw new InvalidOption('--delimiter must be a text without quotes and line breaks, such as ";"')
 }

@@ -1,4 +1,4 @@
-import { ToolFailure } from '../tool-failure.ts'
+import { UnreadableInput } from './input-error.ts'
 
 export const INPUT_FORMATS = ['lines', 'json', 'jsonl', 'csv', 'tsv'] as const
 export type InputFormat = (typeof INPUT_FORMATS)[number]
@@ -30,7 +30,7 @@ export function formatOfText(head: string): InputFormat {
 
 /**
  * Reports whether JSON that begins with `head` is one array of records, and not a record in each
- * line. `format` is what the name of the file suggests. Throws `ToolFailure` if it may be both.
+ * line. `format` is what the name of the file suggests. Throws `UnreadableInput` if it may be both.
  */
 export function isArrayOfRecords(head: string, format: 'json' | 'jsonl'): boolean {
   const text = head.trim()
@@ -40,23 +40,23 @@ export function isArrayOfRecords(head: string, format: 'json' | 'jsonl'): boolea
   const isAlone = first.length === text.length
   if (isAlone && format === 'json') return true
   if (!isAlone && format === 'jsonl') return false
-  throw new ToolFailure(
+  throw new UnreadableInput(
     'the first line is a JSON array; --format json sends its elements, --format jsonl each line',
   )
 }
 
-/** Throws `ToolFailure` if the lines are parts of a JSON array, of which none is a record. */
+/** Throws `UnreadableInput` if the lines are parts of a JSON array, of which none is a record. */
 export function refuseArrayAsLines(head: string): void {
   if (!/^\[[ \t]*(\r?\n\s*[{"]|\{([^\n]*,)?\r?\n)/.test(head)) return
-  throw new ToolFailure(
+  throw new UnreadableInput(
     'the input is a JSON array; --format json sends its elements, --format lines each line',
   )
 }
 
-/** Throws `ToolFailure` if input that is taken for CSV looks like JSON. */
+/** Throws `UnreadableInput` if input that is taken for CSV looks like JSON. */
 export function refuseJsonAsTable(head: string): void {
   if (!/^\s*(\[\s*)?\{\s*"/.test(head)) return
-  throw new ToolFailure('the input looks like JSON; name it with --format json or --format csv')
+  throw new UnreadableInput('the input looks like JSON; name it with --format json or --format csv')
 }
 
 function firstLineOf(text: string): string {

@@ -1,5 +1,5 @@
-import { ToolFailure } from '../tool-failure.ts'
 import { type CsvDialect, type CsvRow, csvRows } from './csv-rows.ts'
+import { UnreadableInput } from './input-error.ts'
 import { shown } from './text.ts'
 
 /** What the user has specified about the CSV input. */
@@ -41,7 +41,7 @@ interface Reading {
 }
 
 /**
- * Finds the delimiter and the header from the first lines. Throws `ToolFailure` if there
+ * Finds the delimiter and the header from the first lines. Throws `UnreadableInput` if there
  * are two ways to read them.
  */
 export async function csvLayout(
@@ -85,9 +85,9 @@ export async function csvLayout(
   }
   if (tied.length > 1 && best > 0 && likely === undefined) {
     const names = tied.map((each) => shown(each.delimiter)).join(' or ')
-    throw new ToolFailure(`the delimiter may be ${names}; name it with --delimiter`)
+    throw new UnreadableInput(`the delimiter may be ${names}; name it with --delimiter`)
   }
-  if (reading.doubt !== undefined) throw new ToolFailure(reading.doubt)
+  if (reading.doubt !== undefined) throw new UnreadableInput(reading.doubt)
   const [, ...rest] = lines[reading.header.line - 1]?.split(reading.delimiter) ?? []
   const later = rest.filter((cell) => cell !== '')
   const isSpaced = later.length > 0 && later.every((cell) => cell.startsWith(' '))
@@ -109,7 +109,7 @@ async function rowsIn(sample: string, dialect: CsvDialect, firstLine: number): P
     }
   } catch (error) {
     // The error is ignored: the sample may end inside quotes, or have another delimiter.
-    if (!(error instanceof ToolFailure)) throw error
+    if (!(error instanceof UnreadableInput)) throw error
   }
   return rows
 }

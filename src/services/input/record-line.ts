@@ -1,6 +1,6 @@
 import type { RecordToBuild } from '../../records/build.ts'
+import { UnreadableInput } from './input-error.ts'
 import { asBytes } from './lines.ts'
-import { ToolFailure } from './tool-failure.ts'
 
 export interface LineFormat {
   readonly hasKey: boolean
@@ -29,7 +29,7 @@ export const DEFAULT_LINE_FORMAT: LineFormat = {
 
 /**
  * Returns a function that converts lines such as `h1:v1,h2:v2⇥key⇥value` to records. It throws
- * `ToolFailure` for invalid lines.
+ * `UnreadableInput` for invalid lines.
  */
 export function recordParser(format: LineFormat): (line: string, number: number) => RecordToBuild {
   const keySeparator = asBytes(format.keySeparator)
@@ -40,7 +40,7 @@ export function recordParser(format: LineFormat): (line: string, number: number)
     const separator = asBytes(format.headerKeySeparator)
     const at = text.indexOf(separator)
     if (at === -1 && !format.ignoresErrors) {
-      throw new ToolFailure(
+      throw new UnreadableInput(
         `No header key separator found in pair '${text}' on line number ${number}`,
       )
     }
@@ -55,7 +55,7 @@ export function recordParser(format: LineFormat): (line: string, number: number)
       if (at === -1) {
         if (format.ignoresErrors) return undefined
         const shown = Buffer.from(line, 'latin1').toString('utf8')
-        throw new ToolFailure(`No ${name} found on line number ${number}: '${shown}'`)
+        throw new UnreadableInput(`No ${name} found on line number ${number}: '${shown}'`)
       }
       const part = rest.slice(0, at)
       rest = rest.slice(at + separator.length)

@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { UsageError } from '../../usage-error.ts'
-import { ToolFailure } from '../tool-failure.ts'
+import { InvalidOption, UnreadableInput } from './input-error.ts'
 import { peek } from './peek.ts'
 import { lineBreaksIn } from './text.ts'
 
@@ -28,13 +27,13 @@ const SIGNATURES: readonly (readonly [RegExp, string])[] = [
   [/^(fffe0000..000000|0000feff000000)/, 'is in the encoding UTF-32; save it as UTF-8'],
 ]
 
-/** Returns the standard name of an encoding. Throws `UsageError`. */
+/** Returns the standard name of an encoding. Throws `InvalidOption`. */
 export function encodingNamed(label: string): string {
   if (label === BINARY) return label
   try {
     return new TextDecoder(label).encoding
   } catch {
-    throw new UsageError(
+    throw new InvalidOption(
       `unknown encoding "${label}"; use one such as utf-8, utf-16le, windows-1252 or shift_jis`,
     )
   }
@@ -49,8 +48,8 @@ export interface Encoded {
 
 /**
  * Finds the encoding from the first line, and waits for no more than that. Where the input
- * `mayBeBinary`, a byte order mark counts only in front of text. Throws `ToolFailure` for a file of
- * a known kind that is not text.
+ * `mayBeBinary`, a byte order mark counts only in front of text. Throws `UnreadableInput` for a
+ * file of a known kind that is not text.
  */
 export async function detectEncoding(
   source: AsyncIterable<Buffer>,
@@ -69,7 +68,7 @@ export async function detectEncoding(
   const kind = SIGNATURES.find(([signature]) => signature.test(start))?.[1]
   // Input without a line break may be one compressed or binary value, which is allowed.
   const isOneRecord = mayBeBinary && isWhole && !bytes.includes(LF) && !start.startsWith('504b')
-  if (kind !== undefined && !isOneRecord) throw new ToolFailure(`the input ${kind}${asBytes}`)
+  if (kind !== undefined && !isOneRecord) throw new UnreadableInput(`the input ${kind}${asBytes}`)
   for (const [encoding, mark] of MARKS) {
     if (!bytes.subarray(0, mark.length).equals(mark)) continue
     const isSure = !mayBeBinary || named !== undefined
@@ -79,7 +78,7 @@ export async function detectEncoding(
   }
   const unmarked = named === undefined ? unmarkedUtf16(bytes, mayBeBinary) : undefined
   if (unmarked !== undefined && mayBeBinary) {
-    throw new ToolFailure(
+    throw new UnreadableInput(
       `the input looks like UTF-16 without a byte order mark; --encoding ${unmarked} converts it${asBytes}`,
     )
   }
@@ -117,7 +116,7 @@ async function* skipping(count: number, chunks: AsyncIterable<Buffer>): AsyncGen
   }
 }
 
-/** Decodes the input. Throws `ToolFailure` at invalid bytes, after the lines before them. */
+/** Decodes the input. Throws `UnreadableInput` at invalid bytes, after the lines before them. */
 export async function* textOf({ encoding = 'utf-8', chunks }: Encoded): AsyncGenerator<string> {
   const strict = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
   // A strict decoder does not say where it failed, so suspect chunks are decoded line by line.
@@ -131,7 +130,7 @@ export async function* textOf({ encoding = 'utf-8', chunks }: Encoded): AsyncGen
       if (text !== '') endsInReturn = text.endsWith('\r')
       return text
     } catch {
-      throw new ToolFailure(
+      throw new UnreadableInput(
         `line ${line} is not valid ${encoding.toUpperCase()}; save the file as UTF-8, or name its ` +
           'encoding, such as --encoding windows-1252',
       )
