@@ -61,6 +61,8 @@ WORKDIR /var/lib/kafka
 # Creates the cache of compiled code, which halves the start-up time.
 RUN ottla run -- kafka-topics --list
 EXPOSE 9092
+# This file exists while the broker loads an init file, and fails the health check.
+ENV OTTLA_LOADING_FILE=/dev/shm/ottla.loading
 HEALTHCHECK --interval=2s --timeout=3s --start-period=20s --retries=15 CMD ["healthcheck"]
 ENTRYPOINT ["/entrypoint.sh"]
 

@@ -115,11 +115,11 @@ const schemasApart = {
         : { path: `./${basename(path, '.ts')}.js`, external: true },
     ),
 }
-/** The code of mirrors and that which validates schemas, with the client, load on first use. */
+/** The code of mirrors, of the validation of schemas and of init files loads on first use. */
 const mirrorApart = {
   name: 'mirrors beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: /\/(mirror|validator)-host\.ts$/ }, ({ kind, path }) =>
+    onResolve({ filter: /\/(mirror|validator|init)-host\.ts$/ }, ({ kind, path }) =>
       kind === 'entry-point'
         ? undefined
         : { path: `./${basename(path, '-host.ts')}.js`, external: true },
@@ -262,6 +262,7 @@ const ON_DEMAND = {
   'services-process': 'src/launch/service-process/main.ts',
   mirror: 'src/launch/mirror-host.ts',
   validator: 'src/launch/validator-host.ts',
+  init: 'src/embed/init/init-host.ts',
   'schema-worker': 'src/services/schemas/worker.ts',
   'sql-worker': 'src/launch/sql-worker.ts',
   'connect-worker': 'src/launch/connect-worker.ts',

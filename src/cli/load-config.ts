@@ -8,7 +8,7 @@ import { environmentSettings, type TopicToCreate, type Variables } from '../conf
 import { listenersOf, moveAdvertised, moveListener, usesSasl } from '../config/listeners.ts'
 import { PropertiesError } from '../config/properties.ts'
 import { commandLineSetting, fileSettings, unquote, withOldNames } from '../config/settings.ts'
-import { userSettings } from '../config/users.ts'
+import { type UserPassword, userSettings } from '../config/users.ts'
 import { splitList } from '../config/value.ts'
 import type { UnusedVariables } from '../config/variable-names.ts'
 import { serviceSettings, servicesNamed } from '../launch/service-settings.ts'
@@ -21,6 +21,8 @@ export interface LoadedConfig {
   /** The topics to create, from KAFKA_CREATE_TOPICS and --topic. */
   readonly topics: readonly TopicToCreate[]
   readonly unused: UnusedVariables
+  /** The file of --init or OTTLA_INIT. */
+  readonly initFile: string | undefined
 }
 
 /** PEM texts for --tls. */
@@ -60,8 +62,9 @@ export function loadConfig(
   const fromEnvironment = LOG_LEVELS.find((level) => level === environment.logLevel)
   const logLevel = options.logLevel ?? fromEnvironment ?? 'info'
   const topics = [...environment.topics, ...options.topics]
-  if (options.host === undefined && options.port === undefined)
-    return { config, logLevel, topics, unused }
+  const initFile = options.initFile ?? (unquote(settingVariables['OTTLA_INIT'] ?? '') || undefined)
+  const loaded = { config, logLevel, topics, unused, initFile }
+  if (options.host === undefined && options.port === undefined) return loaded
   const listeners = moveListener(config, options.host, options.port)
   const source = options.host === undefined ? '--port' : '--host'
   const moved: Setting[] = [{ key: 'listeners', value: listeners, source }]
@@ -69,12 +72,21 @@ export function loadConfig(
   if (advertised !== undefined) {
     moved.push({ key: 'advertised.listeners', value: advertised, source: '--port' })
   }
-  return {
-    config: new BrokerConfig(...layers, moved),
-    logLevel,
-    topics,
-    unused,
-  }
+  return { ...loaded, config: new BrokerConfig(...layers, moved) }
+}
+
+/** Returns a configuration with further users, which has the effect of --user. */
+export function withLogins(
+  config: BrokerConfig,
+  users: readonly UserPassword[],
+  source: string,
+): BrokerConfig {
+  const keepsMechanisms = config.sourceOf('sasl.enabled.mechanisms') === '--set'
+  const added = userSettings(users, source).filter(
+    ({ key }) => key !== 'sasl.enabled.mechanisms' || !keepsMechanisms,
+  )
+  const { settings, notices } = config
+  return new BrokerConfig(settings, notices.unknown, added, authenticatedListeners(config, source))
 }
 
 const CLIENT_PORT = 9092
@@ -120,12 +132,12 @@ function joiningSettings({ join, voter, host, port = CLIENT_PORT }: ServeOptions
  * Enables SASL on the client listeners. Internal listeners are excluded, since other nodes are not
  * among the users.
  */
-function authenticatedListeners(config: BrokerConfig): Setting[] {
+function authenticatedListeners(config: BrokerConfig, source = '--user'): Setting[] {
   const protocols = listenersOf(config).map(({ name, securityProtocol, internal }) => {
     const kept = internal || usesSasl(securityProtocol)
     return `${name}:${kept ? securityProtocol : `SASL_${securityProtocol}`}`
   })
-  return [{ key: 'listener.security.protocol.map', value: protocols.join(','), source: '--user' }]
+  return [{ key: 'listener.security.protocol.map', value: protocols.join(','), source }]
 }
 
 function encryptedListeners(config: BrokerConfig, own: OwnCertificate): Setting[] {

@@ -94,6 +94,11 @@ export const OWN_TOPICS = {
     configs: { 'ottla.key.index': true, 'segment.bytes': 16 * MIB, 'max.message.bytes': 4 * MIB },
     secret: { tool: 'ottla device' },
   },
+  init: {
+    name: '_ottla_init',
+    owner: 'init files',
+    configs: { 'ottla.key.index': true, 'segment.bytes': 4 * MIB },
+  },
   deviceCalls: {
     name: '_ottla_device_calls',
     owner: 'devices',

@@ -16,6 +16,7 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { adminApi } from './admin-api.ts'
 import { AdminBrokers } from './admin-brokers.ts'
+import type { Init } from './init/init-host.ts'
 import { Instruments } from './instruments.ts'
 import { ForeignLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
@@ -28,6 +29,7 @@ export interface AdministeredBroker {
   readonly services: RunningServices
   /** The topics that were given at the start. */
   readonly topics: readonly TopicToCreate[]
+  readonly init: Init | undefined
 }
 
 /** An HTTP port with which tests in other processes control the broker. */
@@ -81,7 +83,8 @@ export class AdminPort {
     return this.#brokers
   }
 
-  async serve({ broker, env, dataDirs, services, topics }: AdministeredBroker): Promise<void> {
+  async serve(served: AdministeredBroker): Promise<void> {
+    const { broker, env, dataDirs, services, topics, init } = served
     if (this.#listener !== undefined && this.#http !== undefined) {
       const [http, clock] = [this.#http, this.instruments.machineClock]
       const local = brokerInProcess(() => broker, clock, env.random)
@@ -93,6 +96,7 @@ export class AdminPort {
     const launch = new ForeignLaunch(port, env.disk, dataDirs)
     const { instruments } = this
     const declared = {
+      init,
       topics: topics.map(({ name, partitionCount: partitions, configs: configEntries }) => {
         return { name, partitions, configEntries }
       }),

@@ -220,7 +220,13 @@ export interface StartOptions extends ServiceOptions {
   /** Topics to create at the start. */
   readonly topics?: readonly (string | TopicSpec)[]
   /**
-   * Groups with committed offsets, created at the start. Their topics must be among `topics`.
+   * The path of a YAML file with topics, schemas, users and records, as for `ottla serve --init`.
+   * The start resolves when all are there. Its users are added to `users`.
+   */
+  readonly init?: string
+  /**
+   * Groups with committed offsets, created at the start. Their topics must be among `topics`, or
+   * in `init`.
    */
   readonly groups?: readonly GroupSpec[]
   /**
@@ -290,8 +296,9 @@ export interface ResetOptions {
   readonly faults?: boolean
   readonly recorder?: boolean
   /**
-   * Creates again what was given at the start: `topics`, `groups`, and the webhooks of the key
-   * `ottla.webhooks.subscriptions`. The content of a `snapshot` does not come back.
+   * Creates again what was given at the start: `topics`, `groups`, the topics, schemas and records
+   * of `init`, and the webhooks of the key `ottla.webhooks.subscriptions`. The content of a
+   * `snapshot` does not come back.
    */
   readonly declared?: boolean
 }

@@ -29,6 +29,8 @@ import { Events } from './events.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
 import type { GatewayAccess } from './gateway-call.ts'
 import { caughtUp, createGroup, groupIn } from './groups.ts'
+import type { Init } from './init/init-host.ts'
+import { fill } from './init-option.ts'
 import type { Instruments } from './instruments.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
 import { TopicRecords } from './records/topic-records.ts'
@@ -39,8 +41,10 @@ import { allServed, createTopics } from './topics.ts'
 /** How long a reset or a restore waits for the services. */
 const SERVICES_MS = 10_000
 
-/** The topics and groups that were given at the start. */
-export type Declared = Pick<StartOptions, 'topics' | 'groups'>
+/** The topics, the groups and the init file that were given at the start. */
+export interface Declared extends Pick<StartOptions, 'topics' | 'groups'> {
+  readonly init: Init | undefined
+}
 
 interface ServiceHost extends Pick<EmbeddedNode, 'state'> {
   readonly services: RunningServices | undefined
@@ -123,7 +127,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
   async reset(options: ResetOptions = {}): Promise<void> {
     const view = this.#view
     view.requireOpen()
-    const { topics = [], groups = [] } = options.declared ? this.#declared : {}
+    const { topics = [], groups = [], init } = options.declared ? this.#declared : {}
     if (options.faults) {
       this.faults.reset()
       // Requests held by a fault run first, so that what they store is deleted too.
@@ -137,6 +141,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
     await this.emptied()
     // Topics come before the services, which would create their declared topics with defaults.
     await createTopics(view, topics)
+    await fill(view, this.clock, init)
     await this.restoreServices({ withWebhooks: options.declared === true })
     await this.createGroups(groups)
     if (options.recorder) this.recorder.clear()

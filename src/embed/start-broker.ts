@@ -12,6 +12,7 @@ import { BYTES, COUNT, objectOf } from './checked-options.ts'
 import { type ClientListener, clientListener } from './client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
 import type { StartBroker, StartBrokerOptions } from './contract.ts'
+import { fill, withInit } from './init-option.ts'
 import { Instruments } from './instruments.ts'
 import { OwnLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
@@ -29,7 +30,8 @@ const OPTIONS = objectOf<StartBrokerOptions>({ port: COUNT, snapshot: BYTES, ...
  * immediately.
  */
 export const startBroker: StartBroker = async (...given) => {
-  const [options = {}] = checkedArguments(SOURCE, { options: OPTIONS }, given)
+  const [own = {}] = checkedArguments(SOURCE, { options: OPTIONS }, given)
+  const [options, init] = await withInit(own)
   const host = options.host ?? '127.0.0.1'
   const instruments = new Instruments(new NodeClock(), options)
   const listener = await clientListener(options, host, SOURCE)
@@ -45,6 +47,7 @@ export const startBroker: StartBroker = async (...given) => {
     const node = { id: broker.context.brokerId, state: 'running' as const, broker }
     const view = new ClusterView('broker', [node], instruments.machineClock)
     await createTopics(view, options.topics ?? [])
+    await fill(view, instruments.clock, init)
     services = await launch.startServices()
     const running = new RunningBroker({
       broker,
@@ -53,7 +56,7 @@ export const startBroker: StartBroker = async (...given) => {
       host,
       access: listener.access,
       services,
-      declared: options,
+      declared: { ...options, init },
     })
     await running.prepareGroups()
     await running.createGroups(options.groups ?? [])

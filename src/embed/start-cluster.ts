@@ -21,6 +21,7 @@ import { type ClientListener, clientListener } from './client-listener.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import { RunningNode } from './cluster/running-node.ts'
 import type { StartCluster, StartClusterOptions } from './contract.ts'
+import { withInit } from './init-option.ts'
 import { Instruments } from './instruments.ts'
 import { loggerOf } from './logger.ts'
 import { servicesIn } from './service-options.ts'
@@ -51,7 +52,8 @@ const CLUSTER_DEFAULTS: Readonly<Record<string, string>> = {
 
 /** Starts a cluster in this process. When the promise resolves, all nodes are in service. */
 export const startCluster: StartCluster = async (...given) => {
-  const [options = {}] = checkedArguments(SOURCE, { options: OPTIONS }, given)
+  const [own = {}] = checkedArguments(SOURCE, { options: OPTIONS }, given)
+  const [options, init] = await withInit(own)
   const { brokers: count = 3, host = LOOPBACK, storage = 'memory' } = options
   if (count < 1) throw new RangeError('a cluster needs at least 1 node')
   const defaults = defaultsOf(options, count)
@@ -93,9 +95,10 @@ export const startCluster: StartCluster = async (...given) => {
       mayFail: (id) => nodes[id]?.state !== 'running',
     })
   })
-  const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access, options)
+  const declared = { ...options, init }
+  const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access, declared)
   try {
-    await cluster.start(options.topics ?? [])
+    await cluster.start(declared)
     await cluster.createGroups(options.groups ?? [])
     return cluster
   } catch (error) {

@@ -41,6 +41,7 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
   storage: either(oneOf('memory'), objectOf({ dir: required(TEXT) }), "'memory' or { dir }"),
   ...SERVICE_OPTIONS,
   topics: TOPICS,
+  init: TEXT,
   groups: listOf('{ groupId, offsets }', GROUP),
   anyReplicationFactor: FLAG,
   dev: FLAG,

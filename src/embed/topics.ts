@@ -1,5 +1,6 @@
 import { ErrorCode, type KafkaError } from '#protocol'
 import type { BrokerContext } from '../broker/api/request-context.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import { warn } from '../env/node/warning.ts'
 import type { ClusterView } from './cluster-view.ts'
@@ -52,9 +53,22 @@ function isServed(view: ClusterView, name: string): boolean {
 }
 
 function create(broker: BrokerContext, topics: readonly CompleteTopic[]): Promise<void> {
-  const isCapped = broker.config.get('ottla.replication.factor.cap.enable')
-  const brokerCount = isCapped ? Number.POSITIVE_INFINITY : broker.metadata.current.brokers.size
-  const wanted = topics.map(({ name, partitions, replicationFactor: replicas, configs }) => {
+  const wanted = topicsFor(broker.config, topics, broker.metadata.current.brokers.size, warn)
+  return createMissingTopics(broker, wanted, (name, error) => {
+    return new Error(`topic ${name} cannot be created: ${error.message}`, { cause: error })
+  })
+}
+
+/** Returns topics as the controller takes them, with no more replicas than there are `brokers`. */
+export function topicsFor(
+  config: BrokerConfig,
+  topics: readonly CompleteTopic[],
+  brokers: number,
+  warn: (text: string) => void,
+): (TopicToCreate & { readonly replicationFactor: number })[] {
+  const isCapped = config.get('ottla.replication.factor.cap.enable')
+  const brokerCount = isCapped ? Number.POSITIVE_INFINITY : brokers
+  return topics.map(({ name, partitions, replicationFactor: replicas, configs }) => {
     if (replicas > brokerCount) {
       warn(
         `topic ${name}: replicationFactor is ${brokerCount}, the number of brokers, not ${replicas}`,
@@ -66,8 +80,5 @@ function create(broker: BrokerContext, topics: readonly CompleteTopic[]): Promis
       replicationFactor: Math.min(replicas, brokerCount),
       configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
     }
-  })
-  return createMissingTopics(broker, wanted, (name, error) => {
-    return new Error(`topic ${name} cannot be created: ${error.message}`, { cause: error })
   })
 }

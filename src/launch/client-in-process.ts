@@ -1,5 +1,5 @@
 import type { ClientWorld } from '../client/dial.ts'
-import { KafkaClient } from '../client/kafka-client.ts'
+import { KafkaClient, type KafkaClientOptions } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Socket } from '../env/env.ts'
 import { settingsOf } from './node-client.ts'
@@ -14,10 +14,14 @@ export interface NodesInProcess {
 
 /** A client that needs no listener and no login. It must be closed. */
 export async function clientInProcess(nodes: NodesInProcess): Promise<KafkaClient> {
+  return new KafkaClient(await optionsInProcess(nodes))
+}
+
+export async function optionsInProcess(nodes: NodesInProcess): Promise<KafkaClientOptions> {
   const { world, clientId, connect } = nodes
-  return new KafkaClient({
+  return {
     world,
     settings: { ...(await settingsOf(new Map())), clientId },
     dial: async ({ id }) => ({ socket: connect(id), authenticate: undefined }),
-  })
+  }
 }

@@ -39,6 +39,8 @@ describe('with the installed package', { timeout }, () => {
 
   it('docs/concepts.md works', () => run(stepsOf(readPage('docs/concepts.md'))))
 
+  it('docs/guides/init.md works', () => run(stepsOf(readPage('docs/guides/init.md'))))
+
   // `compat-tests/run manual` has the other languages.
   it('docs/clients.md works in Node', () => {
     const page = readPage('docs/clients.md')

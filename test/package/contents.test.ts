@@ -231,6 +231,16 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       await expect(producing).rejects.toThrow(/the value has no schema id/)
     },
 
+    async 'init.js'() {
+      const schemas = [{ subject: 'id', schema: '"long"' }]
+      const records = [{ topic: 'orders', value: 7, schema: 'id' }]
+      writeFileSync(project.path('init.json'), JSON.stringify({ schemas, records }))
+      const { address } = await serve('--init', project.path('init.json'))
+      expect(await project.ottla(`consume orders --from start --exit --decode -b ${address}`)).toBe(
+        '7\n',
+      )
+    },
+
     async 'file-store.js'() {
       await readsFromBucket([`ottla.remote.storage.url=file:${project.path('bucket')}`])
     },

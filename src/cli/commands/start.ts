@@ -40,16 +40,17 @@ import { startMirroring } from '../../launch/mirroring.ts'
 import { ProbePorts } from '../../launch/probe-ports.ts'
 import { startSchemaValidator } from '../../launch/schema-validation.ts'
 import { serviceProcessFor, startServices } from '../../launch/services.ts'
+import { StartProgress } from '../../launch/start-progress.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
 import { type BannerFacts, REHEARSAL } from '../banner.ts'
 import type { ServeOptions } from '../options.ts'
-import { StartProgress } from '../start-progress.ts'
 import { wantsColour } from '../style.ts'
 import { announceReady } from './announce.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
 import { configInImage } from './in-image.ts'
 import { ReadyFile } from './ready-file.ts'
+import { NodeInit } from './start-init.ts'
 import { createStartTopics } from './start-topics.ts'
 
 const STDOUT = 1
@@ -76,6 +77,8 @@ export interface StartOptions {
   readonly earlyPorts?: EarlyPorts | undefined
   readonly wrapNetwork?: ((network: Network) => Network) | undefined
   readonly onWaiting?: OnWaiting | undefined
+  /** Gets the progress, warnings and errors of an init file, for a user who sees no log. */
+  readonly onNotice?: (text: string) => void
   readonly mayFail?: BrokerOptions['mayFail']
   readonly wrapApis?: (table: ApiTable | undefined) => ApiTable | undefined
   /** The number of brokers that start together, and that the declared topics wait for. */
@@ -83,8 +86,8 @@ export interface StartOptions {
 }
 
 /**
- * Starts a broker. Resolves when it serves clients and the declared topics exist. If that fails,
- * nothing is left running.
+ * Starts a broker. Resolves when it serves clients and has the declared topics and the data of
+ * its init file. If that fails, nothing is left running.
  */
 export async function start(
   configuration: Configuration,
@@ -93,17 +96,16 @@ export async function start(
     earlyPorts,
     wrapNetwork = (network) => network,
     onWaiting,
+    onNotice,
     mayFail,
     wrapApis = (table) => table,
     brokerCount,
   }: StartOptions = {},
 ): Promise<Started> {
-  const { options, config: given, logLevel, topics, unused, withMembership } = configuration
-  const isTerminal = isatty(logTo)
-  const format = options.logFormat ?? (isTerminal ? 'pretty' : 'json')
-  const hasColour = wantsColour(isTerminal, process.env)
-  const log = new ProcessLog({ level: logLevel, format, hasColour, fileDescriptor: logTo })
-  openLogs.add(log)
+  const { options, topics, unused } = configuration
+  const { log, format, hasColour } = openLog(configuration, logTo)
+  const init = await NodeInit.of(configuration, log, onNotice)
+  const given = init?.withUsers(configuration.config) ?? configuration.config
   checkAccessRule(given)
   if (options.adminPort !== undefined) warnOfOpenPorts(checkPort(given, 'admin'), log.logger)
   await checkPorts(given, earlyPorts)
@@ -127,14 +129,9 @@ export async function start(
   }
   const startAll = async () => {
     await ports.open(env, given)
-    let config = given
-    if (options.join.length > 0) {
-      ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
-      config = withMembership(await keptAlive(membershipFor(options, given, env, dataDirs)))
-    } else if (configuration.ofImage !== undefined) {
-      ports.starting('looking for other nodes')
-      config = await keptAlive(configInImage(configuration, env, dataDirs))
-    }
+    await init?.check(ports)
+    const found = await configInCluster(configuration, env, dataDirs, ports)
+    const config = found === undefined ? given : (init?.withUsers(found) ?? found)
     reportNotices(config, unused, log.logger)
     ports.starting('opening its logs')
     const progress = new StartProgress(env.clock, log.logger)
@@ -158,13 +155,14 @@ export async function start(
     running = broker
     ports.starting('creating its topics and starting its services')
     await createStartTopics(broker.context, topics, brokerCount)
+    await init?.fill(broker, env, ports, brokerCount)
     const connectionClock = instruments?.machineClock
     const node = { env, config, connectionClock, broker: () => broker }
     const services = await startServices(node, supervisor)
     const clients = clientPorts(broker, config)
     const addresses = clients.map(({ address }) => address)
     ports.started(broker, services)
-    await admin?.serve({ broker, env, dataDirs, services, topics })
+    await admin?.serve({ broker, env, dataDirs, services, topics, init: init?.init })
     readyFile.write(addresses)
     return { broker, config, clients, addresses, serviceUrls: services.urls }
   }
@@ -188,6 +186,32 @@ export async function start(
   const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
   const handles = { haveServicesHadClient, stop, readyFile, announce }
   return { broker, log, addresses, adminUrl, serviceUrls, ...handles }
+}
+
+function openLog({ options, logLevel: level }: Configuration, fileDescriptor: number) {
+  const isTerminal = isatty(fileDescriptor)
+  const format = options.logFormat ?? (isTerminal ? 'pretty' : 'json')
+  const hasColour = wantsColour(isTerminal, process.env)
+  const log = new ProcessLog({ level, format, hasColour, fileDescriptor })
+  openLogs.add(log)
+  return { log, format, hasColour }
+}
+
+/** Returns the configuration of a node that has to look for its cluster, and else undefined. */
+async function configInCluster(
+  configuration: Configuration,
+  env: Env,
+  dataDirs: readonly string[],
+  ports: ProbePorts,
+): Promise<BrokerConfig | undefined> {
+  const { options, config, withMembership, ofImage } = configuration
+  if (options.join.length > 0) {
+    ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
+    return withMembership(await keptAlive(membershipFor(options, config, env, dataDirs)))
+  }
+  if (ofImage === undefined) return undefined
+  ports.starting('looking for other nodes')
+  return keptAlive(configInImage(configuration, env, dataDirs))
 }
 
 function clientPorts(broker: Broker, config: BrokerConfig): BannerFacts['clients'] {

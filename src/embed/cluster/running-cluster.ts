@@ -1,8 +1,9 @@
 import type { Broker } from '../../broker/broker.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
 import { ClusterView } from '../cluster-view.ts'
-import type { EmbeddedCluster, EmbeddedNode, NewTopic, WaitOptions } from '../contract.ts'
+import type { EmbeddedCluster, EmbeddedNode, WaitOptions } from '../contract.ts'
 import type { GatewayAccess } from '../gateway-call.ts'
+import { fill } from '../init-option.ts'
 import type { Instruments } from '../instruments.ts'
 import { type Declared, RunningKafka } from '../running-kafka.ts'
 import { addressesOf, envOf } from '../service-options.ts'
@@ -44,9 +45,10 @@ export class RunningCluster extends RunningKafka implements EmbeddedCluster {
    * Starts the nodes, then the topics, and last the services, which would otherwise create the
    * topics that they declare with default settings.
    */
-  async start(topics: readonly NewTopic[]): Promise<void> {
+  async start({ topics = [], init }: Declared): Promise<void> {
     const services = await allEnded(this.nodes.map((node) => node.startWithoutServices()))
     await this.createTopics(topics)
+    await fill(this.view, this.clock, init)
     await allEnded(services.map((start) => start()))
     const { config } = this.view.newest
     const urls = this.nodes[0]?.services?.urls ?? {}

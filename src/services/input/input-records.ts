@@ -94,13 +94,13 @@ export async function* inputRecords(
   }
 }
 
-/** Returns the record for a text from the command line. Throws `UnreadableInput`. */
-export function singleRecord(text: string, options: InputOptions): InputRecord {
+/** Returns the record for a single text, as from the command line. Throws `UnreadableInput`. */
+export function singleRecord(text: string, options: InputOptions, line = 1): InputRecord {
   if (!options.hasRecords && options.keyField === undefined) {
-    return { ...lineParser(options)(Buffer.from(text).toString('latin1'), 1), line: 1 }
+    return { ...lineParser(options)(Buffer.from(text).toString('latin1'), line), line }
   }
   checkJson(text)
-  return jsonRecord({ text, line: 1 }, options)
+  return jsonRecord({ text, line }, options)
 }
 
 async function* lineRecords(encoded: Encoded, options: InputOptions): AsyncGenerator<Records> {

@@ -33,6 +33,7 @@ const ROWS: Record<keyof typeof OWN_TOPICS, Omit<EncryptedTopic, 'topic'> | 'has
   // The messages in these two are data, like the records of any topic.
   mqtt: 'has no secrets',
   deviceCalls: 'has no secrets',
+  init: 'has no secrets',
 }
 
 export const ENCRYPTED_TOPICS: readonly EncryptedTopic[] = Object.entries(ROWS).flatMap(

@@ -11,12 +11,12 @@ import { explain } from '../../../src/cli/failure.ts'
 import { helpPage } from '../../../src/cli/help.ts'
 import { serveOptions } from '../../../src/cli/options.ts'
 import { overview } from '../../../src/cli/overview.ts'
-import { StartProgress } from '../../../src/cli/start-progress.ts'
 import { type Style, styleFor, wantsColour } from '../../../src/cli/style.ts'
 import { UsageError } from '../../../src/cli/usage-error.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { ConfigError } from '../../../src/config/config-error.ts'
 import { DirectoryInUse, DiskError, type Logger, NetworkError } from '../../../src/env/env.ts'
+import { StartProgress } from '../../../src/launch/start-progress.ts'
 
 const plain = styleFor(false)
 

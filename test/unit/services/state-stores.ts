@@ -147,7 +147,13 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
   // Messages between nodes, which are deleted after some minutes.
   deviceCalls: null,
   // `OwnerLevels` deletes its claims as their receivers leave, and does not list them.
-  eventHubs(client) {
+  eventHubs: indexed(OWN_TOPICS.eventHubs.name),
+  // `Markers` reads one key at a time.
+  init: indexed(OWN_TOPICS.init.name),
+}
+
+function indexed(topicName: string): Open {
+  return (client) => {
     const open = () => {
       const keys = new Set<string>()
       const topic = new IndexedTopic({
@@ -155,7 +161,7 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
         publisher,
         logger: quietLogger,
         clock: client.world.clock,
-        topic: OWN_TOPICS.eventHubs.name,
+        topic: topicName,
         apply(records) {
           for (const { key } of records) keys.add(String(key))
         },
@@ -177,7 +183,7 @@ const OF_SERVICES: Record<keyof typeof OWN_TOPICS, Open | null> = {
       },
       names: () => now.topic.catchUp().then(() => [...now.keys]),
     }
-  },
+  }
 }
 
 function ofQuery(client: KafkaClient): Store {

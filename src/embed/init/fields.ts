@@ -1,0 +1,110 @@
+// The keys of an init file. Topics and users have those of the library, and records the options of
+// `ottla produce`.
+
+import type { UserPassword } from '../../config/users.ts'
+import { INPUT_FORMATS } from '../../services/input/input-format.ts'
+import { inputOptionTable } from '../../services/input/input-options.ts'
+import {
+  ANYTHING,
+  COUNT,
+  either,
+  FLAG,
+  type Kind,
+  listOf,
+  objectOf,
+  oneOf,
+  required,
+  TEXT,
+} from '../checked-options.ts'
+import type { NewTopic } from '../contract.ts'
+import { TOPICS } from '../topic-fields.ts'
+import { USERS } from '../user-fields.ts'
+import type { Path } from './yaml-file.ts'
+
+export interface SchemaFields {
+  readonly subject: string
+  readonly file?: string
+  readonly schema?: string
+  readonly type?: string
+  readonly encoding?: string
+  readonly references?: readonly {
+    readonly name: string
+    readonly subject: string
+    readonly version?: number
+  }[]
+}
+
+export interface RecordFields {
+  readonly topic: string
+  readonly file?: string
+  readonly value?: string
+  readonly values?: readonly string[]
+  readonly [option: string]: string | number | boolean | readonly string[] | undefined
+}
+
+export interface FileFields {
+  readonly topics?: readonly NewTopic[]
+  readonly schemas?: readonly SchemaFields[]
+  readonly users?: readonly UserPassword[]
+  readonly records?: readonly RecordFields[]
+}
+
+/** An item of a list in an init file. */
+export interface Entry<Fields> {
+  readonly fields: Fields
+  readonly place: string
+  /** The file that the item names. `name` is for messages. */
+  readonly file: { readonly name: string; readonly path: string } | undefined
+  readonly lineOf: (path: Path) => number
+}
+
+export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
+
+const TEXTS = either(TEXT, listOf('strings', TEXT))
+
+const REFERENCE = objectOf({ name: required(TEXT), subject: required(TEXT), version: COUNT })
+
+const SCHEMA = objectOf<SchemaFields>({
+  subject: required(TEXT),
+  file: TEXT,
+  schema: ANYTHING,
+  type: TEXT,
+  encoding: TEXT,
+  references: listOf('{ name, subject, version }', REFERENCE),
+})
+
+const OF_INPUT = Object.entries(inputOptionTable).map(([name, option]) => [
+  name,
+  'argument' in option ? TEXT : FLAG,
+])
+
+export const RECORD_FIELDS: Readonly<Record<string, Kind>> = {
+  topic: required(TEXT),
+  file: TEXT,
+  value: ANYTHING,
+  values: listOf('values', ANYTHING),
+  key: TEXT,
+  header: TEXTS,
+  ...Object.fromEntries(OF_INPUT),
+  format: oneOf(...INPUT_FORMATS),
+  'skip-lines': COUNT,
+  numbers: TEXTS,
+  schema: TEXT,
+  message: TEXT,
+  'key-schema': TEXT,
+  'key-message': TEXT,
+  tombstones: FLAG,
+  partition: COUNT,
+  repartition: FLAG,
+  compression: oneOf(...CODECS),
+}
+
+export const FILE = objectOf<FileFields>({
+  topics: TOPICS,
+  schemas: listOf('{ subject, file }', SCHEMA),
+  users: USERS,
+  records: listOf('{ topic, file }', {
+    ...objectOf(RECORD_FIELDS),
+    is: 'an object with { topic, file } and options of ottla produce',
+  }),
+})

@@ -1,0 +1,74 @@
+import { dirname, isAbsolute, join, resolve } from 'node:path'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { fileText } from '../../config/file-text.ts'
+import { type UserPassword, userSettings } from '../../config/users.ts'
+import { readConfigFileAsync } from '../../env/node/config-file.ts'
+import { type CompleteTopic, completeTopic } from '../topic-fields.ts'
+import { FILE, type FileFields } from './fields.ts'
+import { failingAt } from './init-error.ts'
+import { RecordSource } from './record-source.ts'
+import { type DeclaredSchema, readSchema } from './schemas.ts'
+import { type Path, YamlFile } from './yaml-file.ts'
+
+export interface DeclaredTopic extends CompleteTopic {
+  readonly place: string
+  /** The topic's items of `records`, in their order. */
+  readonly sources: RecordSource[]
+}
+
+export interface InitFile {
+  readonly users: readonly (UserPassword & { readonly place: string })[]
+  /** The items of `topics`, and then the topics that only `records` names. */
+  readonly topics: readonly DeclaredTopic[]
+  readonly schemas: readonly DeclaredSchema[]
+}
+
+/** Reads an init file and its schemas, but not its records. Rejects with `InitError`. */
+export async function readInitFile(name: string): Promise<InitFile> {
+  const folder = resolve(dirname(name))
+  const bytes = await failingAt(`cannot read the init file ${name}`, () =>
+    readConfigFileAsync(name),
+  )
+  const yaml = new YamlFile(name, fileText(bytes))
+  // `FILE` has a kind for each field of the type.
+  const given = (await failingAt(name, () => yaml.checked(FILE))) as FileFields
+  const entryOf = <Fields extends { file?: string }>(fields: Fields, ...path: Path) => {
+    const { file } = fields
+    const shown = file === undefined || isAbsolute(file) ? file : join(dirname(name), file)
+    return {
+      fields,
+      place: yaml.placeOf(path),
+      file: shown === undefined ? undefined : { name: shown, path: resolve(folder, file ?? '') },
+      lineOf: (below: Path) => yaml.lineOf([...path, ...below]),
+    }
+  }
+  const users = (given.users ?? []).map((user, at, all) => {
+    const place = yaml.placeOf(['users', at])
+    // The call throws for a name or a password that a broker cannot have.
+    userSettings([user], place)
+    if (all.findIndex(({ username }) => username === user.username) < at) {
+      yaml.refuse(['users', at], `the user ${user.username} is listed twice`)
+    }
+    return { place, ...user }
+  })
+  const topics = new Map<string, DeclaredTopic>()
+  for (const [at, fields] of (given.topics ?? []).entries()) {
+    const place = yaml.placeOf(['topics', at])
+    const topic = await failingAt(place, () => completeTopic(fields))
+    if (topics.has(topic.name))
+      yaml.refuse(['topics', at], `the topic ${topic.name} is listed twice`)
+    topics.set(topic.name, { place, sources: [], ...topic })
+  }
+  const schemas: DeclaredSchema[] = []
+  for (const [at, fields] of (given.schemas ?? []).entries()) {
+    const entry = entryOf(fields, 'schemas', at)
+    schemas.push(await failingAt(entry.place, () => readSchema(entry, schemas)))
+  }
+  for (const [at, fields] of (given.records ?? []).entries()) {
+    const entry = entryOf(fields, 'records', at)
+    const source = await failingAt(entry.place, () => new RecordSource(entry, schemas))
+    const make = () => ({ place: entry.place, sources: [], ...completeTopic(fields.topic) })
+    getOrMake(topics, fields.topic, make).sources.push(source)
+  }
+  return { users, topics: [...topics.values()], schemas }
+}

@@ -1,0 +1,151 @@
+import { createHash } from 'node:crypto'
+import { didYouMean } from '../../base/nearest.ts'
+import { chunksOfFile, sizeOfFile } from '../../env/node/regular-file.ts'
+import { recordBytes } from '../../records/build.ts'
+import { type GivenOptions, inputOptionsOf } from '../../services/input/input-options.ts'
+import { type InputRecord, inputRecords, singleRecord } from '../../services/input/input-records.ts'
+import { completerOf, type Placement } from '../../services/input/record-options.ts'
+import type { EncoderOf } from '../../services/input/schema-encoding.ts'
+import { RecordEncoder } from '../../services/schemas/record-encoder.ts'
+import { CODECS, type Entry, type RecordFields } from './fields.ts'
+import { failingAt } from './init-error.ts'
+import type { Reporter } from './reporter.ts'
+import type { DeclaredSchema, Registered } from './schemas.ts'
+
+/** Takes a record. If it returns a promise, the next record waits for that. */
+type Take = (record: InputRecord) => Promise<void> | undefined
+
+/** An item of `records`: a file or some inline values, with the options of `ottla produce`. */
+export class RecordSource {
+  /** What messages about a record begin with: the item's line, and the name of its file. */
+  readonly place: string
+  readonly placement: Placement
+  readonly codec: (typeof CODECS)[number]
+  /** A hash of the records and of the options that shape them. `check` sets it. */
+  digest = ''
+  /**
+   * The records that a topic is likeliest to refuse: the largest, one without a key, and those
+   * with the lowest and the highest partition. `check` sets them.
+   */
+  extremes: readonly InputRecord[] = []
+  readonly #entry: Entry<RecordFields>
+  readonly #options: GivenOptions
+  readonly #schemas: readonly DeclaredSchema[]
+
+  constructor(entry: Entry<RecordFields>, schemas: readonly DeclaredSchema[]) {
+    const { fields, file, place } = entry
+    if ([file, fields.value, fields.values].filter((each) => each !== undefined).length !== 1) {
+      throw new Error('records need one of the keys file, value and values')
+    }
+    const options = optionsOf(fields)
+    this.#entry = entry
+    this.#options = options
+    this.#schemas = schemas
+    this.place = file === undefined ? place : `${place}: ${file.name}`
+    this.codec = options.choice('compression', CODECS) ?? 'none'
+    this.placement = {
+      topic: fields.topic,
+      partition: options.number('partition'),
+      repartitions: options.has('repartition'),
+    }
+  }
+
+  /** Reads and encodes all records, and stores none. */
+  async check(reporter: Reporter): Promise<void> {
+    const best = new Map<number, { score: number; record: InputRecord }>()
+    const rank = (contest: number, score: number, record: InputRecord) => {
+      if (score > (best.get(contest)?.score ?? -Infinity)) best.set(contest, { score, record })
+    }
+    this.digest = await this.#read('checking', new Map(), reporter, (record) => {
+      const { key, partition, isCopy } = record
+      rank(0, recordBytes(record, 0, 0), record)
+      if (key === null) rank(1, 0, record)
+      if (partition !== undefined) rank(2, -partition, record)
+      if (partition !== undefined && !isCopy) rank(3, partition, record)
+      return undefined
+    })
+    this.extremes = [...best.values()].map(({ record }) => record)
+  }
+
+  /** Reads the records again, with the ids of their schemas. Rejects if they have changed. */
+  async load(registered: Registered, reporter: Reporter, take: Take): Promise<void> {
+    // The remarks on the input were made by `check`.
+    const digest = await this.#read('loading', registered, { ...reporter, note() {} }, take)
+    if (digest !== this.digest) throw new Error('the file has changed while it was loaded')
+  }
+
+  /** Resolves to the digest. It leaves out how the file is saved, such as its line ends. */
+  async #read(step: string, registered: Registered, reporter: Reporter, take: Take) {
+    const options = this.#options
+    const shaping = ['key', 'header', 'tombstones', 'partition', 'repartition', 'compression']
+    const hash = createHash('sha256').update(JSON.stringify(shaping.map(options.all)))
+    const encoderOf: EncoderOf = async (subject, messageName) => {
+      const schema = this.#schemaOf(subject)
+      hash.update(JSON.stringify([subject, schema.parsed.text, messageName]))
+      const id = registered.get(schema)?.id ?? 0
+      return new RecordEncoder({ ...schema, id }, schema.parsed, messageName)
+    }
+    const complete = await failingAt(this.#entry.place, () => completerOf(options, encoderOf))
+    for await (const records of this.#records(step, reporter)) {
+      for (const record of records) {
+        const { key, value, headers, partition, timestampMs } = record
+        const sizes = `${key?.length},${value?.length},${partition},${timestampMs}`
+        hash.update(headers?.length ? sizes + JSON.stringify(headers) : sizes)
+        if (key !== null) hash.update(key)
+        if (value !== null) hash.update(value)
+        const taking = take(complete(record))
+        if (taking !== undefined) await taking
+      }
+    }
+    return hash.digest('hex')
+  }
+
+  async *#records(step: string, reporter: Reporter): AsyncGenerator<Iterable<InputRecord>> {
+    const { fields, file, place, lineOf } = this.#entry
+    const note = (text: string) => reporter.note(`${this.place}: ${text}`)
+    const reading = await failingAt(place, () => inputOptionsOf(this.#options, file?.name, note))
+    if (file === undefined) {
+      for (const [at, text] of (fields.values ?? [fields.value ?? '']).entries()) {
+        yield [singleRecord(text, reading, lineOf(fields.values ? ['values', at] : ['value']))]
+      }
+      return
+    }
+    const { name, path } = file
+    const total = await failingAt(`${place}: cannot read ${name}`, () => sizeOfFile(path))
+    const chunks = chunksOfFile(path)
+    async function* counted(): AsyncGenerator<Buffer> {
+      let done = 0
+      for await (const chunk of chunks) {
+        done += chunk.length
+        if (done < total) reporter.progress(`${step} ${name}`, Math.floor((100 * done) / total))
+        yield chunk
+      }
+    }
+    try {
+      yield* inputRecords(counted(), reading)
+    } finally {
+      await chunks.return(undefined)
+    }
+  }
+
+  #schemaOf(subject: string): DeclaredSchema {
+    const found = this.#schemas.findLast((each) => each.subject === subject)
+    if (found !== undefined) return found
+    const subjects = this.#schemas.map((each) => each.subject)
+    throw new Error(`schemas has no subject ${subject}${didYouMean(subject, subjects)}`)
+  }
+}
+
+/** Offers the keys of an item as a command line would. Inline values count as `--value`. */
+function optionsOf(fields: RecordFields): GivenOptions {
+  const all = (name: string) => [fields[name] ?? []].flat().map(String)
+  const one = (name: string) => all(name).at(-1)
+  return {
+    all,
+    one,
+    has: (name) =>
+      name === 'value' ? fields.file === undefined : (fields[name] ?? false) !== false,
+    number: (name) => (fields[name] === undefined ? undefined : Number(fields[name])),
+    choice: (name, choices) => choices.find((each) => each === fields[name]),
+  }
+}
