@@ -5,7 +5,13 @@ import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
 import { ConfigError, type Setting } from '../config/config-error.ts'
 import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type TopicToCreate, type Variables } from '../config/environment.ts'
-import { listenersOf, moveAdvertised, moveListener, usesSasl } from '../config/listeners.ts'
+import {
+  listenersOf,
+  moveAdvertised,
+  moveListener,
+  nodeListeners,
+  usesSasl,
+} from '../config/listeners.ts'
 import { PropertiesError } from '../config/properties.ts'
 import { commandLineSetting, fileSettings, unquote, withOldNames } from '../config/settings.ts'
 import { type UserPassword, userSettings } from '../config/users.ts'
@@ -137,6 +143,14 @@ function authenticatedListeners(config: BrokerConfig, source = '--user'): Settin
     const kept = internal || usesSasl(securityProtocol)
     return `${name}:${kept ? securityProtocol : `SASL_${securityProtocol}`}`
   })
+  // A broker has no listener for controllers, but needs the protocol of theirs.
+  const { ofControllers } = nodeListeners(config)
+  if (
+    ofControllers !== undefined &&
+    !listenersOf(config).some(({ isController }) => isController)
+  ) {
+    protocols.push(`${ofControllers.name}:${ofControllers.securityProtocol}`)
+  }
   return [{ key: 'listener.security.protocol.map', value: protocols.join(','), source }]
 }
 

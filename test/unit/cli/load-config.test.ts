@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../../src/cli/load-config.ts'
 import { parseServe } from '../../../src/cli/parse-serve.ts'
-import { listenersOf, printEndpoint } from '../../../src/config/listeners.ts'
+import { listenersOf, nodeListeners, printEndpoint } from '../../../src/config/listeners.ts'
 
 const files: Record<string, string> = {
   'server.properties':
@@ -121,6 +121,15 @@ describe('loadConfig', () => {
 })
 
 describe('--user', () => {
+  it("keeps the protocol of the controllers' listener on a node that is only a broker", () => {
+    const { config } = load('--user ann:a', {
+      KAFKA_PROCESS_ROLES: 'broker',
+      KAFKA_CONTROLLER_LISTENER_NAMES: 'QUORUM',
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'QUORUM:SSL',
+    })
+    expect(nodeListeners(config).ofControllers?.securityProtocol).toBe('SSL')
+  })
+
   function protocolsOf(argv: string) {
     return listenersOf(load(argv).config).map(({ securityProtocol }) => securityProtocol)
   }
