@@ -51,8 +51,9 @@ export interface RegistryOfVariables {
 export async function registryOfVariables(
   variables: Variables,
   anyHost: string,
+  readFile: (path: string) => Buffer = readConfigFile,
 ): Promise<RegistryOfVariables> {
-  const given = new GivenKeys(variables)
+  const given = new GivenKeys(variables, readFile)
   const method = given.take('authentication.method')
   const isOpenInstead = method !== undefined && method.value.toUpperCase() !== 'NONE'
   if (!given.has(`${STORE}bootstrap.servers`)) {
@@ -74,7 +75,7 @@ export async function registryOfVariables(
     .filter((key) => key.startsWith(STORE) && CLIENT_KEYS.test(key.slice(STORE.length)))
     .map((key) => [key.slice(STORE.length), given.take(key)?.value ?? ''] as const)
   const timeoutMs = Number(given.take(`${STORE}timeout.ms`)?.value) || 0
-  const client = await clientSettings(new Map(properties), readConfigFile, {
+  const client = await clientSettings(new Map(properties), readFile, {
     clientId: '',
     softwareVersion: version,
     // Confluent's default is too short for a transaction, and many setups set it explicitly.
@@ -97,7 +98,7 @@ class GivenKeys {
   readonly #values: ReadonlyMap<string, string>
   readonly #taken = new Set<string>()
 
-  constructor(variables: Variables) {
+  constructor(variables: Variables, readFile: (path: string) => Buffer) {
     const settings = Object.entries(variables).flatMap(([name, text = '']) => {
       const key = keyOfVariable(name.slice(PREFIX.length))
       const value = unquote(text).trim()
@@ -108,7 +109,7 @@ class GivenKeys {
       this.#names.set(key, name)
       return [{ key, value, source: sourceOf(name) }]
     })
-    this.#values = clientProperties(settings, variables, (path) => fileText(readConfigFile(path)))
+    this.#values = clientProperties(settings, variables, (path) => fileText(readFile(path)))
   }
 
   get keys(): string[] {

@@ -22,6 +22,7 @@ import type { LocalBroker } from './local-broker.ts'
 import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
+import type { storeScramUsers as StoreScramUsers } from './scram-users.ts'
 import { addAuditing } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
@@ -33,6 +34,10 @@ export const registerSchema: typeof RegisterSchema = async (...given) =>
 /** This is exported here because the image's stand-alone registry loads no other bundle. */
 export const registryOfVariables: typeof RegistryOfVariables = async (...given) =>
   (await import('./registry-variables.ts')).registryOfVariables(...given)
+
+/** This is exported here because the bundle of the broker's commands has no client. */
+export const storeScramUsers: typeof StoreScramUsers = async (...given) =>
+  (await import('./scram-users.ts')).storeScramUsers(...given)
 
 export interface RunningServices {
   readonly urls: ServiceUrls

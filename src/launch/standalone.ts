@@ -1,9 +1,10 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { ClientSettings } from '../client/client-settings.ts'
+import { type Dial, dialWith } from '../client/dial.ts'
 import type { KafkaClientOptions } from '../client/kafka-client.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
-import type { Logger } from '../env/env.ts'
+import type { Http, Logger } from '../env/env.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
@@ -13,7 +14,7 @@ import { NodeRandom } from '../env/node/random.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import { ANYBODY, type ListenerSecurity, withoutSecurity } from '../http/listener-security.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
-import { user } from '../security/principal.ts'
+import { SOFTWARE_OF_SERVICES, user } from '../security/principal.ts'
 import { credentialsIn } from '../security/sasl/http-login.ts'
 import { clusterReadiness } from '../services/cluster-readiness.ts'
 import type { ServiceContext } from '../services/service.ts'
@@ -35,6 +36,10 @@ export interface Standalone {
   readonly client: ClientSettings
   /** Further keys, such as `ottla.http.allowed.origins`. */
   readonly settings: readonly Setting[]
+  /** Whether the service tells the brokers that it is no client, like a node's own services. */
+  readonly isPartOfCluster?: boolean
+  /** Called for each request to the port. */
+  readonly onRequest?: (() => void) | undefined
   /** Called for a failure that only a bug can cause. */
   readonly failed: (error: unknown) => void
   /** Called for what the service logs at the level `info`, such as who changed what. */
@@ -58,7 +63,7 @@ export function standaloneContext(
     random: new NodeRandom(),
     disk: new MemoryDisk(),
     network: new NodeNetwork({ logger }),
-    http: nodeHttp,
+    http: options.onRequest === undefined ? nodeHttp : observedHttp(options.onRequest),
     logger: { ...logger, info: inform, warn },
   }
   const config = new BrokerConfig(settings, [{ key: portKey, value: String(port), source: 'port' }])
@@ -66,7 +71,10 @@ export function standaloneContext(
   const hasLogin = options.users !== undefined || hasCertificates
   warnOfOpenPorts(checkAccessRuleAlone(config, name, { host, hasLogin }), env.logger)
   const tls = hasTls ? new ListenerTls(config, readConfigFile, 'https') : undefined
-  const clients = { world: env, settings: client }
+  const dial: Dial = async (node) => {
+    return { softwareName: SOFTWARE_OF_SERVICES, ...(await dialWith(env, client)(node)) }
+  }
+  const clients = { world: env, settings: client, ...(options.isPartOfCluster && { dial }) }
   return {
     env: { ...env, readiness: clusterReadiness(clients) },
     config,
@@ -79,6 +87,18 @@ export function standaloneContext(
     userOf: () => ANYBODY,
     clients,
   }
+}
+
+function observedHttp(onRequest: () => void): Http {
+  const listen: Http['listen'] = (options) =>
+    nodeHttp.listen({
+      ...options,
+      respond: (request) => {
+        onRequest()
+        return options.respond(request)
+      },
+    })
+  return { ...nodeHttp, listen }
 }
 
 /** Basic authentication for a port without a broker, and so without ACLs. */
