@@ -1,0 +1,262 @@
+import { join, posix } from 'node:path'
+import { UsageError } from '../usage-error.ts'
+import { type BuiltImage, builtImage, type Mount } from './dockerfile.ts'
+import { parseEnvFile, type Variable } from './interpolation.ts'
+import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from './project.ts'
+import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
+import { type Command, ShellReader } from './shell-script.ts'
+import { commandWords } from './shell-words.ts'
+import { elementsOf, type ReadFile, readText, refusal, type Value } from './values.ts'
+
+/** What a service of a Compose file gives its container. */
+export class Container {
+  readonly name: string
+  readonly place: string
+  /** The mistakes in the service. They matter only if it is one that would be started. */
+  readonly problems: UsageError[] = []
+  /** The variables that the service refers to, and that are not set. */
+  readonly unset = new Set<string>()
+  /** The image and the one that its Dockerfile starts from, without tags and digests. */
+  readonly images: readonly string[]
+  readonly isBuilt: boolean
+  /** The names and addresses under which other containers reach this one, in lower case. */
+  readonly hostNames: ReadonlySet<string>
+  readonly variables: Map<string, Variable>
+  readonly ports: readonly PublishedPort[]
+  /** The words of `entrypoint` and `command`. */
+  readonly commandLine: readonly string[]
+  /** The commands that `commandLine` stands for. */
+  readonly commands: readonly Command[]
+  /** The commands of the health check and of `post_start`. */
+  readonly laterCommands: readonly Command[]
+  readonly shell: ShellReader
+  readonly #definitions: Definitions
+  readonly #readFile: ReadFile
+  readonly #mounts: readonly Mount[]
+  /** The files that the Dockerfile copies into the image. */
+  readonly #copies: readonly Mount[]
+
+  constructor(name: string, project: Project, readFile: ReadFile) {
+    this.name = name
+    this.#definitions = project.services.get(name) ?? []
+    this.#readFile = readFile
+    this.place = this.#definitions.at(-1)?.place ?? ''
+    this.isBuilt = this.#last('build') !== undefined
+    const built = this.#builtImage()
+    this.images = [this.field('image') ?? [], built?.base ?? []].flat().map(repositoryOf)
+    this.variables = new Map(built?.variables)
+    this.#copies = built?.copies ?? []
+    this.hostNames = new Set(this.#hostNames().map((each) => each.toLowerCase()))
+    this.#readVariables()
+    this.ports = this.#elements('ports').flatMap((entry) => this.#portsOf(entry))
+    this.#mounts = [
+      ...this.#elements('volumes').flatMap((entry) => this.#volumeOf(entry)),
+      ...['configs', 'secrets'].flatMap((kind) => this.#filesOf(kind, project)),
+    ]
+    const values = [...this.variables].map(([key, { value }]) => [key, value] as const)
+    this.shell = new ShellReader(new Map(values), (path) => this.#scriptAt(path))
+    const [entrypoint, command] = [this.#last('entrypoint'), this.#last('command')]
+    this.commandLine = [...this.#words(entrypoint), ...this.#words(command)]
+    this.shell.add(this.commandLine, (command ?? entrypoint)?.place ?? this.place)
+    this.commands = [...this.shell.commands]
+    this.#readLaterCommands()
+    this.laterCommands = this.shell.commands.slice(this.commands.length)
+  }
+
+  /** Returns the text of a key of the service, or of a key below it. */
+  field(key: string, below?: string): string | undefined {
+    const value = this.#last(key)
+    return this.#text(below === undefined ? value : value?.map?.get(below))
+  }
+
+  get profiles(): string[] {
+    return this.#elements('profiles').flatMap((each) => this.#text(each) ?? [])
+  }
+
+  /** Returns the path on this machine of a file in the container, if it is mounted from here. */
+  hostPathOf(path: string): string | undefined {
+    const { mount, rest } = this.#mountOf(path)
+    return mount?.path === undefined ? undefined : join(mount.path, rest)
+  }
+
+  /** Reports whether the container has a file that is mounted, or that its command writes. */
+  has(path: string): boolean {
+    const onHost = this.hostPathOf(path)
+    return this.#textAt(path) !== undefined || (!!onHost && isFile(this.#readFile, onHost))
+  }
+
+  /** Returns the text of a file in the container, which `place` names. Throws `UsageError`. */
+  read(path: string, place: string): string {
+    const text = this.#textAt(path)
+    if (text !== undefined) return text
+    const onHost = this.hostPathOf(path)
+    if (onHost !== undefined) return readText(this.#readFile, onHost, place)
+    throw refusal(place, `${path} is not mounted from this machine`)
+  }
+
+  #textAt(path: string): string | undefined {
+    return this.shell.written.get(path) ?? this.#mountOf(path).mount?.text
+  }
+
+  #mountOf(
+    path: string,
+    mayBeCopy = true,
+  ): { readonly mount: Mount | undefined; readonly rest: string } {
+    const original = mayBeCopy ? this.shell.copied.get(path) : undefined
+    const whole = posix.resolve(this.field('working_dir') ?? '/', original ?? path)
+    const covering = (mounts: readonly Mount[]) =>
+      mounts
+        .filter(({ target }) => whole === target || whole.startsWith(`${target}/`))
+        .sort((one, other) => one.target.length - other.target.length)
+    const hasFile = ({ path = '', target }: Mount) =>
+      isFile(this.#readFile, join(path, whole.slice(target.length)))
+    const mount = covering(this.#mounts).at(-1) ?? covering(this.#copies).findLast(hasFile)
+    // Bitnami's image copies the mounted files to its own folder.
+    if (mount === undefined && whole.startsWith('/opt/bitnami/kafka/config/')) {
+      return this.#mountOf(whole.slice('/opt'.length), false)
+    }
+    return { mount, rest: whole.slice(mount?.target.length) }
+  }
+
+  #scriptAt(path: string): string | undefined {
+    if (!/\/|\.sh$/.test(path) || !this.has(path)) return undefined
+    const text = this.#attempt(() => this.read(path, this.place))
+    return path.endsWith('.sh') || /^#!.*sh\b/.test(text?.slice(0, 100) ?? '') ? text : undefined
+  }
+
+  #attempt<Result>(read: () => Result): Result | undefined {
+    try {
+      return read()
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error
+      this.problems.push(error)
+      return undefined
+    }
+  }
+
+  #text(value: Value | undefined): string | undefined {
+    return this.#attempt(() => textOf(value, (name) => this.unset.add(name)))
+  }
+
+  #last(key: string): Value | undefined {
+    return valuesOf(this.#definitions, key).at(-1)
+  }
+
+  #elements(key: string): Value[] {
+    return valuesOf(this.#definitions, key).flatMap(elementsOf)
+  }
+
+  #words(value: Value | undefined): string[] {
+    return (
+      value?.list?.map((word) => this.#text(word) ?? '') ?? commandWords(this.#text(value) ?? '')
+    )
+  }
+
+  #builtImage(): BuiltImage | undefined {
+    const build = this.#last('build')
+    if (build === undefined) return undefined
+    const context = pathIn(build, this.field('build') ?? this.field('build', 'context') ?? '.')
+    const name = this.field('build', 'dockerfile') ?? this.field('dockerfile') ?? 'Dockerfile'
+    const path = join(context, name)
+    if (!isFile(this.#readFile, path)) return undefined
+    return this.#attempt(() =>
+      builtImage(readText(this.#readFile, path, build.place), path, context),
+    )
+  }
+
+  #hostNames(): string[] {
+    const networks = valuesOf(this.#definitions, 'networks').flatMap(({ map }) => [...(map ?? [])])
+    const inNetworks = networks.flatMap(([, { map }]) => [
+      ...elementsOf(map?.get('aliases')),
+      map?.get('ipv4_address'),
+    ])
+    const values = [this.#last('hostname'), this.#last('container_name'), ...inNetworks]
+    return [this.name, ...values.flatMap((value) => this.#text(value) ?? [])]
+  }
+
+  #readVariables(): void {
+    for (const entry of this.#elements('env_file')) {
+      const field = (key: string) => this.#text(entry.map?.get(key))
+      const path = pathIn(entry, field('path') ?? this.#text(entry) ?? '')
+      if (field('required') === 'false' && !isFile(this.#readFile, path)) continue
+      const lookup = (name: string) =>
+        entry.source.variables.get(name) ?? this.variables.get(name)?.value
+      const text = () => readText(this.#readFile, path, entry.place)
+      const read = this.#attempt(() =>
+        parseEnvFile(text(), path, lookup, field('format') === 'raw'),
+      )
+      for (const [name, variable] of read ?? []) this.variables.set(name, variable)
+    }
+    // A variable without a value has that of the environment, or of `.env`.
+    const set = (name: string, given: string | undefined, { place, source, tag }: Value) => {
+      const value = given ?? source.variables.get(name)
+      if (value === undefined || tag === '!reset') this.variables.delete(name)
+      else this.variables.set(name, { value, place })
+    }
+    const refuse = ({ place }: Value) =>
+      this.problems.push(refusal(place, 'expected NAME: VALUE, or - NAME=VALUE'))
+    for (const environment of valuesOf(this.#definitions, 'environment')) {
+      if (environment.text !== undefined) refuse(environment)
+      for (const [name, value] of environment.map ?? []) {
+        if (value.map ?? value.list) refuse(value)
+        else set(name, this.#text(value), value)
+      }
+      for (const entry of environment.list ?? []) {
+        if (entry.map ?? entry.list) refuse(entry)
+        const [name = '', ...rest] = this.#text(entry)?.split('=') ?? []
+        // Names are shown, and what follows a space may be a password.
+        set(name.trim().split(/\s/, 1)[0]!, rest.length === 0 ? undefined : rest.join('='), entry)
+      }
+    }
+  }
+
+  #portsOf(entry: Value): PublishedPort[] {
+    const long = [...(entry.map ?? [])].map(([key, value]) => [key, this.#text(value)])
+    const fields = entry.map ? Object.fromEntries(long) : portFields(this.#text(entry) ?? '')
+    return this.#attempt(() => publishedPorts(fields, entry.place)) ?? []
+  }
+
+  #volumeOf(entry: Value): Mount[] {
+    // The colon after the letter of a Windows drive separates nothing.
+    const [source, target] = entry.map
+      ? ['source', 'target'].map((key) => this.#text(entry.map?.get(key)))
+      : (this.#text(entry) ?? '').split(/(?<!^[A-Za-z]):/)
+    if (source === undefined || target === undefined) return []
+    const isPath = /^[.~]|[/\\]/.test(source) || this.#text(entry.map?.get('type')) === 'bind'
+    return [
+      { target: posix.resolve('/', target), path: isPath ? pathIn(entry, source) : undefined },
+    ]
+  }
+
+  #filesOf(kind: string, { files }: Project): Mount[] {
+    return this.#elements(kind).map((entry) => {
+      const name = this.#text(entry.map?.get('source') ?? entry) ?? ''
+      const file = files.get(`${kind}.${name}`)
+      const field = (key: string) => this.#text(file?.map?.get(key))
+      const folder = kind === 'secrets' ? '/run/secrets' : '/'
+      const path = field('file')
+      return {
+        target: posix.resolve(folder, this.#text(entry.map?.get('target')) ?? name),
+        path: file === undefined || path === undefined ? undefined : pathIn(file, path),
+        text: field('content') ?? file?.source.variables.get(field('environment') ?? ''),
+      }
+    })
+  }
+
+  #readLaterCommands(): void {
+    const test = this.#last('healthcheck')?.map?.get('test')
+    if (test !== undefined) {
+      const [form, ...words] = test.list ? this.#words(test) : ['', this.#text(test) ?? '']
+      this.shell.add(form === 'CMD' ? words : ['sh', '-c', ...words], test.place)
+    }
+    for (const hook of this.#elements('post_start')) {
+      this.shell.add(this.#words(hook.map?.get('command')), hook.place)
+    }
+  }
+}
+
+function repositoryOf(image: string): string {
+  const [name = ''] = image.trim().toLowerCase().split('@')
+  const colon = name.indexOf(':', name.lastIndexOf('/') + 1)
+  return colon === -1 ? name : name.slice(0, colon)
+}
