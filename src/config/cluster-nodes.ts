@@ -1,7 +1,7 @@
 import { hostPort } from '../base/host-port.ts'
 import type { Setting } from './config-error.ts'
 
-/** A node of a cluster that is started as a whole. Each node is both broker and controller. */
+/** A node of a cluster that is started as a whole. */
 export interface ClusterNode {
   readonly id: number
   readonly host: string
@@ -9,6 +9,8 @@ export interface ClusterNode {
   readonly port: number
   readonly controllerPort: number
   readonly rack?: string | undefined
+  /** False for a node of a Compose file that is only a controller. */
+  readonly isBroker?: boolean
 }
 
 export interface ClusterPlan {

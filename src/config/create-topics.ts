@@ -8,13 +8,18 @@ export interface TopicToCreate {
   readonly configs: readonly { readonly name: string; readonly value: string }[]
 }
 
-const TOPIC = /^([^:\s]+)(?::\s*([1-9]\d{0,5})(?::\s*\d+(?::\s*([a-z,]*))?)?)?$/
+const TOPIC = /^([^:\s]+)(?::\s*([1-9]\d{0,5})(?::\s*(\d+)(?::\s*([a-z,]*))?)?)?$/
 
 /**
  * Parses KAFKA_CREATE_TOPICS: `name:partitions:replicas:cleanup.policy`, as in the wurstmeister
  * image. The replication factor is ignored: such files were written for clusters of any size.
  */
 export function topicsToCreate(text: string, separator: string | undefined): TopicToCreate[] {
+  return topicsWithReplicas(text, separator).map(({ replicationFactor: _, ...topic }) => topic)
+}
+
+/** Like `topicsToCreate`, with the replication factors. -1 stands for the broker's default. */
+export function topicsWithReplicas(text: string, separator: string | undefined) {
   return split(unquote(text), separatorsIn(separator)).map((topic) => {
     const match = TOPIC.exec(topic)
     if (match === null) {
@@ -22,10 +27,11 @@ export function topicsToCreate(text: string, separator: string | undefined): Top
       const source = 'environment variable KAFKA_CREATE_TOPICS'
       throw new ConfigError('KAFKA_CREATE_TOPICS', text, reason, source)
     }
-    const [, name = '', partitions, policy] = match
+    const [, name = '', partitions, replicas, policy] = match
     return {
       name,
       partitionCount: partitions === undefined ? -1 : Number(partitions),
+      replicationFactor: Number(replicas) || -1,
       configs: policy ? [{ name: 'cleanup.policy', value: policy }] : [],
     }
   })

@@ -1,0 +1,310 @@
+// Turns Compose files into the settings of nodes and registries on this machine.
+import { randomUuid } from '#protocol'
+import { hostPort } from '../../base/host-port.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
+import type { ClusterNode } from '../../config/cluster-nodes.ts'
+import { ConfigError, type Setting } from '../../config/config-error.ts'
+import type { TopicToCreate } from '../../config/create-topics.ts'
+import { listenersOf, usesSasl, usesTls } from '../../config/listeners.ts'
+import { commandLineSetting } from '../../config/settings.ts'
+import type { Variables } from '../../config/variable-reader.ts'
+import type { Clock, Network, Random } from '../../env/env.ts'
+import { quietLogger } from '../../env/quiet-logger.ts'
+import { serviceSettings, servicesNamed } from '../../launch/service-settings.ts'
+import type { Service } from '../../launch/table.ts'
+import { ListenerTls } from '../../security/listener-tls.ts'
+import { ListenerSasl } from '../../security/sasl/listener-sasl.ts'
+import type { ScramUser, Topic } from './broker-service.ts'
+import { clusterIdOf, clustersOf, isAt, type Member } from './clusters.ts'
+import { hostListeners, type Unusable } from './host-listeners.ts'
+import { HostPorts } from './host-ports.ts'
+import { isPortKey, keptSettings, nameOf, OF_THE_PLAN } from './local-settings.ts'
+import { clientPropertiesOf, nodeSettings, type PlacedCluster } from './node-settings.ts'
+import { located, Notes } from './notes.ts'
+import { readProject } from './project.ts'
+import { type Registry, registryOf, registryService, storeHostsOf } from './registry-service.ts'
+import { type Services, servicesOf } from './services.ts'
+import { type Setup, setupsOf } from './setup-commands.ts'
+import { type ReadFile, refusal } from './values.ts'
+
+const REGISTRY_PORT = 'ottla.schema.registry.port'
+
+export interface ComposeWorld {
+  readonly readFile: ReadFile
+  readonly variables: Variables
+  readonly network: Network
+  readonly random: Random
+  readonly clock: Clock
+}
+
+export interface ComposeRequest {
+  readonly composeFiles: readonly string[]
+  /** The values of --set, for all nodes. The ports of services go to the first broker alone. */
+  readonly set: readonly string[]
+  /** The names after --with, for the first broker. */
+  readonly services: readonly string[]
+  readonly portOf: (service: Service) => number
+  /** The topics of --topic, for the first cluster. */
+  readonly topics: readonly TopicToCreate[]
+  /** The file of --init, for the first cluster. */
+  readonly initFile?: string | undefined
+  /** Whether the clusters after the first are left out. */
+  readonly isOneCluster: boolean
+}
+
+/** A node. Its address is the one for clients, or that of the quorum if it is no broker. */
+export interface PlannedNode extends ClusterNode {
+  readonly service: string
+  readonly isBroker: boolean
+  readonly settings: readonly Setting[]
+}
+
+export interface PlannedCluster {
+  readonly clusterId: string
+  readonly nodes: readonly PlannedNode[]
+  readonly bootstrapServers: string
+  readonly topics: readonly Topic[]
+  readonly users: readonly ScramUser[]
+  readonly initFile: string | undefined
+  readonly registries: readonly Registry[]
+  /** The properties of a client that may do everything. */
+  readonly client: ReadonlyMap<string, string>
+}
+
+export interface ComposePlan {
+  readonly clusters: readonly PlannedCluster[]
+  /** Lines for the user: what is started, and what is left out. */
+  readonly notes: readonly string[]
+}
+
+interface Planning extends Services {
+  readonly world: ComposeWorld
+  readonly ports: HostPorts
+  readonly notes: Notes
+  readonly given: readonly Setting[]
+  /** Returns the cluster that a client reaches at these hosts, or else the usual one. */
+  readonly clusterAt: (hosts: readonly string[], service: string) => readonly Member[] | undefined
+  readonly setups: readonly (Setup & { readonly service: string })[]
+}
+
+/** Rejects with `UsageError` for a file that cannot be used, and `ConfigError` for --set. */
+export async function planCompose(
+  request: ComposeRequest,
+  world: ComposeWorld,
+): Promise<ComposePlan> {
+  const { composeFiles } = request
+  const notes = new Notes()
+  const project = readProject(composeFiles, world.variables, world.readFile)
+  const services = servicesOf(project, composeFiles[0] ?? '', world.readFile, notes)
+  const groups = clustersOf(services.brokers)
+  const planning: Planning = {
+    ...services,
+    world,
+    notes,
+    ports: new HostPorts(world.network, services.active),
+    given: givenSettings(request),
+    clusterAt: (hosts, service) =>
+      groups.find((members) => isAt(members, hosts)) ??
+      groups.find((members) => members.some(({ container }) => container.name === service)) ??
+      groups[0],
+    setups: services.active.flatMap((container) =>
+      setupsOf(container, notes).map((setup) => ({ service: container.name, ...setup })),
+    ),
+  }
+  const clusters: PlannedCluster[] = []
+  const unusable: Unusable[] = []
+  for (const members of groups) {
+    const isFirst = clusters.length === 0
+    const placed =
+      isFirst || !request.isOneCluster ? await place(members, planning, unusable) : undefined
+    if (placed === undefined) {
+      const registries = registriesAt(members, planning)
+      const left = [...members.map(({ container }) => container), ...registries]
+      notes.leaveOut('services', ...left.map(({ name }) => name))
+    } else {
+      clusters.push(await planCluster(members, placed, planning, isFirst ? request : undefined))
+    }
+  }
+  if (clusters.length === 0) throw refusal(unusable[0]!.place, unusable[0]!.cause)
+  for (const { place, cause } of unusable) notes.warn(place, cause)
+  return { clusters, notes: [...clusters.map(summaryOf), ...notes.lines] }
+}
+
+function givenSettings({ set, services, portOf }: ComposeRequest): Setting[] {
+  const settings = set.map((text) => commandLineSetting(text))
+  const refused = settings.find(({ key }) => OF_THE_PLAN.test(key) || /^log\.dirs?$/.test(key))
+  if (refused !== undefined) {
+    throw new ConfigError(refused.key, '', 'cannot be set together with --compose', '--set')
+  }
+  return [...serviceSettings(servicesNamed(services, '--with'), portOf, '--with'), ...settings]
+}
+
+/** Gives the nodes their ports. Resolves to undefined, and adds the cause, if none can serve. */
+async function place(members: readonly Member[], planning: Planning, causes: Unusable[]) {
+  const { ports, world } = planning
+  const brokers = members.filter(({ isBroker }) => isBroker)
+  if (brokers.length === 0) {
+    const { name, place } = members[0]!.container
+    causes.push({ place, cause: `the controller ${name} has no broker` })
+    return undefined
+  }
+  const { byBroker, unusable } = await hostListeners(brokers, planning)
+  causes.push(...unusable)
+  if ([...byBroker.values()].every((listeners) => listeners.length === 0)) return undefined
+  const nodes = members.map(async (member) => ({
+    member,
+    listeners: byBroker.get(member) ?? [],
+    forBrokers: member.isBroker ? await ports.free() : undefined,
+    forQuorum: member.isController && members.length > 1 ? await ports.free() : undefined,
+  }))
+  const password = randomUuid(world.random)
+  return { id: clusterIdOf(members), password, nodes: await Promise.all(nodes) }
+}
+
+/** Plans a cluster. Only the first one gets `request`, and with it its topics and services. */
+async function planCluster(
+  members: readonly Member[],
+  placed: PlacedCluster,
+  planning: Planning,
+  request: ComposeRequest | undefined,
+): Promise<PlannedCluster> {
+  const { notes, ports, world, clusterAt } = planning
+  const client = clientPropertiesOf(placed)
+  const registries = await registriesOf(members, client, planning)
+  const brokers = placed.nodes.filter(({ listeners }) => listeners.length > 0)
+  const share = String(Math.max(1, 50 / planning.brokers.length))
+  const memory = { key: 'ottla.storage.memory.max.percent', value: share, source: '--compose' }
+  const nodes: PlannedNode[] = []
+  for (const node of placed.nodes) {
+    const { member, listeners, forBrokers, forQuorum } = node
+    const { container, id, isBroker, config } = member
+    const hasServices = request !== undefined && node === brokers[0]
+    const given = planning.given.filter(({ key, source }) => {
+      const isSecondRegistry = key === REGISTRY_PORT && source === '--with' && registries.length > 0
+      return !isPortKey(key) || (hasServices && !isSecondRegistry)
+    })
+    const own = [...keptSettings(member, notes), ...(await servicePorts(member, planning))]
+    const settings = nodeSettings(placed, node, [memory, ...own, ...given])
+    await requireSecurity(settings, world).catch((error: unknown) => {
+      throw located(container, error)
+    })
+    const { host, port } = listeners[0] ?? forBrokers ?? forQuorum!
+    const facts = {
+      controllerPort: forQuorum?.port ?? 0,
+      rack: config.get('broker.rack') ?? undefined,
+    }
+    nodes.push({ id, service: container.name, isBroker, settings, host, port, ...facts })
+  }
+  for (const container of [
+    ...members.map((it) => it.container),
+    ...registriesAt(members, planning),
+  ]) {
+    const left = ports.leftOf(container).map(({ port, target }) => String(port || target))
+    notes.leaveOut('ports', ...left)
+  }
+  const setups = planning.setups.filter(
+    ({ hosts, service }) => clusterAt(hosts, service) === members,
+  )
+  const wanted = [
+    ...(request?.topics ?? []).map((topic) => ({ replicationFactor: -1, ...topic })),
+    ...[...members, ...setups].flatMap(({ topics = [] }) => topics),
+  ]
+  const addresses = brokers.map(({ listeners: [it] }) => hostPort(it!.advertisedHost, it!.port))
+  return {
+    clusterId: placed.id,
+    nodes,
+    bootstrapServers: addresses.join(','),
+    topics: fitting(wanted, nodes.filter(({ isBroker }) => isBroker).length, notes),
+    users: [...members, ...setups].flatMap(({ users = [] }) => users),
+    initFile: request?.initFile ?? members.find(({ initFile }) => initFile)?.initFile,
+    registries,
+    client,
+  }
+}
+
+/** Returns the first topic of each name, with no more replicas than there are brokers. */
+function fitting(topics: readonly Topic[], brokerCount: number, notes: Notes): Topic[] {
+  const firsts = new Map(topics.toReversed().map((topic) => [topic.name, topic]))
+  return [...firsts.values()].reverse().map((topic) => {
+    if (topic.replicationFactor <= brokerCount) return topic
+    notes.list('topics with fewer replicas than asked for, one on each broker', topic.name)
+    return { ...topic, replicationFactor: brokerCount }
+  })
+}
+
+function registriesAt(members: readonly Member[], { registries, clusterAt }: Planning) {
+  return registries.filter((it) => clusterAt(storeHostsOf(it), it.name) === members)
+}
+
+/** Returns a registry for each published port: of the services, and of those that brokers have. */
+async function registriesOf(
+  members: readonly Member[],
+  client: ReadonlyMap<string, string>,
+  planning: Planning,
+): Promise<Registry[]> {
+  const { ports, notes } = planning
+  const registries: Registry[] = []
+  for (const container of registriesAt(members, planning)) {
+    const registry = await registryService(container, client, notes).catch((error: unknown) => {
+      throw located(container, error)
+    })
+    const published = ports.leadingTo(container, registry.port)
+    for (const at of published)
+      registries.push({ ...registry, ...(await ports.take(container, at)) })
+    if (published.length > 0) continue
+    notes.list('on a free port, since they publish none', container.name)
+    registries.push({ ...registry, ...(await ports.free()) })
+  }
+  for (const { container, registryPorts } of members) {
+    for (const at of registryPorts.flatMap((port) => ports.leadingTo(container, port))) {
+      registries.push({
+        ...(await registryOf(client)).options,
+        ...(await ports.take(container, at)),
+      })
+    }
+  }
+  return registries
+}
+
+/** Returns the settings that start a broker's published services, and its REST Proxy. */
+async function servicePorts({ container, config, proxyPorts }: Member, { ports, notes }: Planning) {
+  const settings: Setting[] = []
+  const [proxy] = proxyPorts.flatMap((port) => ports.leadingTo(container, port)).slice(-1)
+  const ofProxy = proxy && { key: 'ottla.http.port', value: String(proxy.target), source: '' }
+  for (const setting of [
+    ...config.settings.filter(({ key }) => isPortKey(key)),
+    ofProxy ?? [],
+  ].flat()) {
+    const [at] = ports.leadingTo(container, Number(setting.value))
+    if (at === undefined) notes.leaveOut('settings', `${nameOf(setting)} (port ${setting.value})`)
+    else {
+      const { port } = await ports.take(container, at)
+      settings.push({ key: setting.key, value: String(port), source: at.place })
+    }
+  }
+  return settings
+}
+
+/** Rejects with `ConfigError` if a listener lacks its users or its certificate. */
+async function requireSecurity(settings: readonly Setting[], world: ComposeWorld): Promise<void> {
+  const config = new BrokerConfig(settings)
+  const none = () => undefined
+  const credentials = { credentialOf: none, saltSecret: none, tokenOf: none }
+  for (const { name: listener, securityProtocol } of listenersOf(config)) {
+    if (usesTls(securityProtocol))
+      await new ListenerTls(config, world.readFile, listener).settings()
+    if (usesSasl(securityProtocol)) {
+      new ListenerSasl({ ...world, config, logger: quietLogger, credentials, listener })
+    }
+  }
+}
+
+function summaryOf({ nodes, registries }: PlannedCluster): string {
+  const ofNodes = nodes.map(({ service, id, isBroker, host, port }) =>
+    isBroker
+      ? `${service} (node ${id}) at ${hostPort(host, port)}`
+      : `${service} (controller ${id})`,
+  )
+  const ofRegistries = registries.map(({ host, port }) => `a registry at ${hostPort(host, port)}`)
+  return `starting ${[...ofNodes, ...ofRegistries].join(', ')}`
+}

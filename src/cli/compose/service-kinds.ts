@@ -1,0 +1,87 @@
+// Tells brokers and registries from the other services, which often have the same images.
+import { posix } from 'node:path'
+import type { Container } from './container.ts'
+import type { Command } from './shell-script.ts'
+
+export type ServiceKind = 'kafka' | 'redpanda' | 'registry'
+
+const KAFKA_IMAGE =
+  /^(cp-(enterprise-)?kafka|cp-server(-native)?|confluent-local|fast-data-dev|ottla|((apache|bitnami|docker)-)?kafka(-(native|kraft|local|docker|server|broker))?)$/
+const REDPANDA_IMAGE = /^redpanda(-(unstable|nightly))?$/
+const REGISTRY_IMAGE = /^(cp-)?schema-registry$/
+const KAFKA_PORT = 9092
+const BROKER_VARIABLE =
+  /^KAFKA_(CFG_)?((ADVERTISED_)?LISTENERS|ADVERTISED_HOST_NAME|PROCESS_ROLES)$/
+/** Words in the names of programs around Kafka, which may share a broker's `env_file`. */
+const OF_OTHERS =
+  /(^|[^a-z])(zookeeper|zk|ui|connect|rest|exporter|manager|console|registry|init|setup|producer|consumer|client|app|api|service|worker|proxy|gateway)($|[^a-z])/
+/** The programs with which the images of Kafka start a broker. */
+const STARTER =
+  /^(kafka-server-start(\.sh)?|start-kafka\.sh|(docker-)?entrypoint\.sh|__cacert_entrypoint\.sh|run(\.sh)?|launch|start|serve)$/
+
+export function kindOf(container: Container): ServiceKind | undefined {
+  const { name, images, variables, commands, ports } = container
+  const hasImage = (pattern: RegExp) => images.some((image) => pattern.test(posix.basename(image)))
+  const hasVariable = (pattern: RegExp) => [...variables.keys()].some((key) => pattern.test(key))
+  // A command that begins with an option is for the image's own entry point.
+  const hasCommand =
+    container.commandLine.length > 0 &&
+    !(hasImage(/^ottla$/) && commands[0]?.program.startsWith('-'))
+  if (redpandaStart(container) !== undefined) return 'redpanda'
+  if (hasImage(REDPANDA_IMAGE)) return hasCommand ? undefined : 'redpanda'
+  if (serverStart(container) !== undefined) return 'kafka'
+  const labels = [name.toLowerCase(), ...images.map((image) => posix.basename(image))]
+  const isStore = hasVariable(/^SCHEMA_REGISTRY_KAFKASTORE_/)
+  const isConfigured = hasVariable(BROKER_VARIABLE)
+  const mayBeRegistry =
+    labels.some((label) => label.includes('registry')) || (hasImage(/^ottla$/) && !isConfigured)
+  if (hasImage(REGISTRY_IMAGE) || (isStore && mayBeRegistry)) {
+    return !hasCommand || (isStore && ports.length > 0) ? 'registry' : undefined
+  }
+  const isNamed =
+    labels.some((label) => /kafka|broker|controller/.test(label)) &&
+    !labels.some((label) => OF_OTHERS.test(label))
+  const isOfZooKeeper = isNamed && hasVariable(/^(KAFKA_(CFG_)?)?ZOOKEEPER_CONNECT$/)
+  // Tools such as Kafka Connect are built from the image of a broker.
+  const isTool = container.isBuilt && !isConfigured && labels.some((label) => OF_OTHERS.test(label))
+  const isOfKafka =
+    (hasImage(KAFKA_IMAGE) && !isTool) ||
+    (isNamed && (isConfigured || ports.some(({ target }) => target === KAFKA_PORT))) ||
+    (isOfZooKeeper && container.isBuilt)
+  if (!isOfKafka) return undefined
+  const starts = commands.some(({ program, words }) => {
+    return STARTER.test(program) && !/zookeeper|kafka-topics|--create/.test(words.join(' '))
+  })
+  // A script that is only in the image is taken to start the broker whose ports are published.
+  return !hasCommand || starts || (isConfigured && ports.length > 0) ? 'kafka' : undefined
+}
+
+/** Reports whether the defaults of a broker's image are known. */
+export function hasKnownImage({ images }: Container): boolean {
+  const names = images.map((image) => posix.basename(image))
+  return names.some((name) =>
+    [KAFKA_IMAGE, REDPANDA_IMAGE, REGISTRY_IMAGE].some((it) => it.test(name)),
+  )
+}
+
+/** Returns the command that starts Kafka with its own script, from the script's name on. */
+export function serverStart({ commands }: Container): Command | undefined {
+  for (const command of commands) {
+    const at = command.words.findIndex((word) => /(^|\/)kafka-server-start(\.sh)?$/.test(word))
+    if (at !== -1 && at < 3 && command.program !== 'chmod') {
+      return { ...command, words: command.words.slice(at) }
+    }
+  }
+  return undefined
+}
+
+/** Returns the command that starts Redpanda. One of its words may hold several. */
+export function redpandaStart({ commands, images }: Container): Command | undefined {
+  const isRedpanda = images.some((image) => REDPANDA_IMAGE.test(posix.basename(image)))
+  return commands.find(({ words }) => {
+    const line = words.map((word) => word.trim()).join(' ')
+    return (
+      /(^|[ /])redpanda start( |$)/.test(line) || (isRedpanda && /^(\S*rpk )?start\b/.test(line))
+    )
+  })
+}

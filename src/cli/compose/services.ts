@@ -1,0 +1,105 @@
+// Chooses the services of a project that stand for brokers and registries.
+import { listenersOf } from '../../config/listeners.ts'
+import { splitList } from '../../config/value.ts'
+import { MAX_NODES } from '../options.ts'
+import type { BrokerService } from './broker-service.ts'
+import { Container } from './container.ts'
+import { kafkaService } from './kafka-service.ts'
+import { located, type Notes } from './notes.ts'
+import type { Project } from './project.ts'
+import { redpandaService } from './redpanda-service.ts'
+import { hasKnownImage, kindOf } from './service-kinds.ts'
+import { type ReadFile, refusal } from './values.ts'
+
+const EDITOR = /^(sed|awk|envsubst|tee|yq|cat)$/
+
+export interface Services {
+  /** The services of the active profiles. */
+  readonly active: readonly Container[]
+  readonly brokers: readonly BrokerService[]
+  readonly registries: readonly Container[]
+  /** The active services that are neither. */
+  readonly others: readonly Container[]
+}
+
+/** Reads the services of a project, whose first file is `path`. Throws `UsageError`. */
+export function servicesOf(
+  project: Project,
+  path: string,
+  readFile: ReadFile,
+  notes: Notes,
+): Services {
+  const all = [...project.services.keys()].map((name) => new Container(name, project, readFile))
+  const kinds = new Map(all.map((container) => [container, kindOf(container)]))
+  const isBroker = (it: Container) => kinds.get(it) === 'kafka' || kinds.get(it) === 'redpanda'
+  const firstBroker = all.find(isBroker)
+  if (firstBroker === undefined) {
+    const [problem] = all
+      .filter(({ name }) => /kafka|broker|redpanda/i.test(name))
+      .flatMap((it) => it.problems)
+    const names = all.map(({ name }) => name).join(', ')
+    const cause = names
+      ? `none of these services is Kafka or Redpanda: ${names}`
+      : 'it has no services'
+    throw problem ?? refusal(all[0]?.place ?? `${path} line 1`, cause)
+  }
+  const wanted = [...splitList(project.variables.get('COMPOSE_PROFILES') ?? '')]
+  const isActive = ({ profiles }: Container) =>
+    profiles.length === 0 || wanted.some((name) => name === '*' || profiles.includes(name))
+  if (!all.filter(isBroker).some(isActive)) {
+    wanted.push(...firstBroker.profiles.slice(0, 1))
+    notes.list('profile in use, since COMPOSE_PROFILES names none with a broker', wanted.at(-1)!)
+  }
+  const active = all.filter(isActive)
+  const started = active.filter((container) => kinds.get(container) !== undefined)
+  notes.leaveOut('services', ...all.filter((it) => !started.includes(it)).map(({ name }) => name))
+  const tooMany = started[MAX_NODES]
+  if (tooMany)
+    throw refusal(tooMany.place, `there are more than ${MAX_NODES} brokers and registries`)
+  for (const container of started) requireUsable(container, notes)
+  const brokers = started.filter(isBroker).map((container) => {
+    try {
+      const service = (kinds.get(container) === 'kafka' ? kafkaService : redpandaService)(
+        container,
+        notes,
+      )
+      listenersOf(service.config)
+      return service
+    } catch (error) {
+      throw located(container, error)
+    }
+  })
+  return {
+    active,
+    brokers,
+    registries: started.filter((container) => !isBroker(container)),
+    others: active.filter((container) => !started.includes(container)),
+  }
+}
+
+function requireUsable(container: Container, notes: Notes): void {
+  const { name, place, problems, unset, isBuilt, commands } = container
+  if (problems[0] !== undefined) throw problems[0]
+  // The name becomes that of a folder.
+  if (!/^\w[\w.-]*$/.test(name)) throw refusal(place, `"${name}" is not a valid name of a service`)
+  notes.list('variables that are not set, and count as empty', ...unset)
+  if (!isBuilt && !hasKnownImage(container)) {
+    notes.list('started without the settings inside their unknown images', name)
+  }
+  if (isBuilt) notes.list('not built; only FROM, ENV and COPY are read', name)
+  const isPlain =
+    commands.length === 1 && /^(redpanda|rpk|kafka-server-start)/.test(commands[0]!.program)
+  if (commands.length > 0 && !isPlain) notes.list('commands are read, but not run', name)
+  const edit = commands.find(({ program, words }) => {
+    return EDITOR.test(program) && words.some((word) => /\.(properties|ya?ml|conf)\b/.test(word))
+  })
+  if (edit !== undefined) {
+    notes.warn(
+      edit.place,
+      `${name} lacks the settings that ${edit.program} would write, also any for security`,
+    )
+  }
+  if (Number(container.field('deploy', 'replicas') ?? container.field('scale')) > 1) {
+    notes.list('started once, whatever their replicas', name)
+  }
+}
