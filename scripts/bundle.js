@@ -64,10 +64,10 @@ const withoutPinoStreams = {
   },
 }
 /**
- * Libraries for certificates (a third of all code), tokens, regular expressions, codecs, CSV and
- * WebSocket, kept out of the main bundle so that they are loaded only when needed.
+ * Libraries for certificates (a third of all code), tokens, regular expressions, codecs, CSV, YAML
+ * and WebSocket, kept out of the main bundle so that they are loaded only when needed.
  */
-const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse', 'ws']
+const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse', 'ws', 'yaml']
 const librariesApart = {
   name: 'libraries beside this file',
   setup: ({ onResolve }) =>

@@ -1,12 +1,20 @@
 import { didYouMean } from '../base/nearest.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
 import { verbsInTable } from './command-table.ts'
-import { MAX_NODES, serveOptions, serviceNames } from './options.ts'
+import {
+  composeOption,
+  MAX_NODES,
+  refuseBesideCompose,
+  serveOptions,
+  serviceNames,
+} from './options.ts'
 import { type OptionTable, type ParsedOptions, parseOptions } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
 export interface ClusterOptions {
   readonly nodeCount: number
+  /** The Compose files that define the nodes, in place of their number, ports and racks. */
+  readonly composeFiles: readonly string[]
   readonly dataDir: string
   /** Node i listens on base port + i. 0 for any free ports. */
   readonly basePort: number
@@ -43,6 +51,7 @@ const LAST_BASE_PORT = 65_535 - CONTROLLER_PORT_DISTANCE - MAX_NODES
 
 export const clusterOptions = {
   nodes: { short: 'n', argument: 'N', doc: `number of nodes (default: ${DEFAULT_NODES})` },
+  compose: composeOption,
   'base-port': {
     argument: 'PORT',
     doc: `node i listens on PORT + i, and its controller ${CONTROLLER_PORT_DISTANCE} above; 0 for free ports (default: ${DEFAULT_BASE_PORT})`,
@@ -91,8 +100,10 @@ export function parseCluster(args: readonly string[]): ClusterCommand {
 }
 
 function optionsOf(parsed: ParsedOptions, dataDir: string): ClusterOptions {
+  refuseBesideCompose(parsed, ['nodes', 'base-port', 'host', 'rack'])
   return {
     dataDir,
+    composeFiles: parsed.all('compose'),
     nodeCount: parsed.numberBetween('nodes', 1, MAX_NODES) ?? DEFAULT_NODES,
     basePort: parsed.numberBetween('base-port', 0, LAST_BASE_PORT) ?? DEFAULT_BASE_PORT,
     host: parsed.one('host') ?? DEFAULT_HOST,

@@ -1,7 +1,7 @@
 import type { TopicToCreate } from '../config/environment.ts'
 import type { UserPassword } from '../config/users.ts'
 import { SERVICES } from '../launch/table.ts'
-import type { OptionTable } from './parse-options.ts'
+import type { OptionTable, ParsedOptions } from './parse-options.ts'
 import { UsageError } from './usage-error.ts'
 
 export const serveOptions = {
@@ -95,8 +95,23 @@ export const serveOptions = {
 /** The most nodes of a cluster on one machine. */
 export const MAX_NODES = 99
 
+export const composeOption = {
+  argument: 'FILE',
+  doc: 'start the brokers and registries of this Compose file, without Docker; repeatable',
+} as const
+
+/** Throws `UsageError` if --compose comes with one of these options, whose job the file does. */
+export function refuseBesideCompose(parsed: ParsedOptions, names: readonly string[]): void {
+  const refused = names.find((name) => parsed.has(name) && parsed.has('compose'))
+  if (refused === undefined) return
+  throw new UsageError(
+    `--${refused} cannot be combined with --compose, which takes the nodes, their addresses and their logins from the file`,
+  )
+}
+
 export const runOptions = {
   ...serveOptions,
+  compose: composeOption,
   nodes: {
     short: 'n',
     argument: 'N',

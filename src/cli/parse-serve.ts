@@ -4,6 +4,7 @@ import {
   LOG_FORMATS,
   LOG_LEVELS,
   MAX_NODES,
+  refuseBesideCompose,
   runOptions,
   type ServeOptionName,
   type ServeOptions,
@@ -22,6 +23,7 @@ export interface Program {
 export interface RunCommand {
   readonly options: ServeOptions
   readonly nodeCount: number
+  readonly composeFiles: readonly string[]
   /** The variables that get the address besides the usual ones. */
   readonly addressNames: readonly string[]
   readonly program: Program
@@ -36,6 +38,11 @@ const FOR_ONE_NODE: readonly ServeOptionName[] = [
   'user',
   'join',
   'admin-port',
+]
+
+const NOT_WITH_COMPOSE = [
+  ...['nodes', 'host', 'port', 'tls', 'tls-certificate', 'user'],
+  ...['join', 'config', 'admin-port'],
 ]
 
 export const serverStartOptions = {
@@ -119,6 +126,7 @@ export function parseRun(words: readonly string[]): RunCommand {
     throw new UsageError('expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help')
   }
   const parsed = parseOptions(runOptions, words.slice(0, dashes), { command: 'ottla run' })
+  refuseBesideCompose(parsed, NOT_WITH_COMPOSE)
   const own = serveOptionsOf(parsed)
   const nodeCount = parsed.numberBetween('nodes', 1, MAX_NODES) ?? 1
   const single = FOR_ONE_NODE.find((name) => parsed.has(name))
@@ -131,7 +139,8 @@ export function parseRun(words: readonly string[]): RunCommand {
     logLevel: own.logLevel ?? 'error',
   }
   const addressNames = parsed.all('env').map(variableName)
-  return { options, nodeCount, addressNames, program: { file, args } }
+  const composeFiles = parsed.all('compose')
+  return { options, nodeCount, composeFiles, addressNames, program: { file, args } }
 }
 
 /** Checks a value of --env. The error does not repeat the text, which may contain a password. */

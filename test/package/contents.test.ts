@@ -206,6 +206,12 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       )
     },
 
+    async 'yaml.js'() {
+      writeFileSync(project.path('compose.yaml'), 'services: {kafka: {image: apache/kafka}}')
+      const run = ['run', '--compose', 'compose.yaml', '--', process.execPath, '-e', '']
+      expect((await project.start(...run).end()).code).toBe(0)
+    },
+
     async 'ws.js'() {
       const { http } = await serve('--with=http')
       const socket = new WebSocket(`${http}/v1/websocket`)

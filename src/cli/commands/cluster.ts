@@ -1,5 +1,6 @@
 import { closeSync, openSync } from 'node:fs'
 import { isatty } from 'node:tty'
+import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import { type ChildOptions, startChild } from '../../env/node/child-process.ts'
 import { NodeClock } from '../../env/node/clock.ts'
@@ -9,7 +10,7 @@ import { ProcessLog } from '../../env/node/logger.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { onStopRequest } from '../../env/node/stop-requests.ts'
-import type { ClusterCommand } from '../cluster-options.ts'
+import type { ClusterCommand, ClusterOptions } from '../cluster-options.ts'
 import { clusterCommand } from '../local-cluster/command.ts'
 import { NodeInProcess, type StartedNode } from '../local-cluster/node-in-process.ts'
 import { parseServe } from '../parse-serve.ts'
@@ -50,6 +51,11 @@ export async function cluster(command: ClusterCommand): Promise<void> {
         failed: (error) => reportFailure(log.logger, error),
       })
     },
+    compose: async (options: ClusterOptions) => {
+      const { composeCluster } = await import('./run-compose.ts')
+      const note = (text: string) => process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
+      return composeCluster(options, note)
+    },
     http: nodeHttp,
     logger: log.logger,
   }
@@ -76,8 +82,10 @@ async function startNode(
   const options = parseServe(args.slice(1))
   // The log file stays open if the start fails, for the lines that explain why.
   const logTo = openSync(logFile, 'a')
-  const { broker, log, announce, stop, serviceUrls } = await start(await configure(options, env), {
+  const configuration = await configure(options, env)
+  const { broker, log, announce, stop, serviceUrls } = await start(configuration, {
     logTo,
+    brokerCount: configuration.brokerCount ?? 1,
     wrapNetwork: () => network,
     onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
     mayFail: (id) => nodesHere.get(id)?.isCut ?? true,

@@ -15,6 +15,7 @@ import {
   type OwnCertificate,
   readConfigFile,
 } from '../load-config.ts'
+import { type NodePlan, PLAN_VARIABLE } from '../local-cluster/composed.ts'
 import type { ServeOptions } from '../options.ts'
 import { UsageError } from '../usage-error.ts'
 import { earlyPorts } from './first-port.ts'
@@ -28,6 +29,8 @@ export interface Configuration extends LoadedConfig {
   readonly withValues: (values: Readonly<Record<string, string>>) => BrokerConfig
   /** The environment variables, if this node runs in the container image and has no quorum. */
   readonly ofImage: Variables | undefined
+  /** The number of brokers that start together, if a Compose file says so. */
+  readonly brokerCount?: number | undefined
 }
 
 /** Loads the configuration of a node. Throws errors with one-line messages. */
@@ -35,14 +38,18 @@ export async function configure(
   options: ServeOptions,
   variables: Variables,
   settingVariables: Variables = variables,
+  plan: NodePlan | undefined = planIn(variables),
 ): Promise<Configuration> {
   const certificate = options.tls ? await certificateFor(options) : undefined
-  const load = (lowest?: readonly Setting[], ofNode = options) =>
-    loadConfig(ofNode, variables, readText, certificate, lowest, settingVariables)
+  const load = (lowest: readonly Setting[] = [], ofNode = options) => {
+    const membership = [...lowest, ...(plan?.settings ?? [])]
+    return loadConfig(ofNode, variables, readText, certificate, membership, settingVariables)
+  }
   const given = load()
   const restored = restoredSettings(given.config)
   return {
     ...(restored.length === 0 ? given : load(restored)),
+    ...(plan && { topics: plan.topics, brokerCount: plan.brokerCount }),
     options,
     withMembership: (membership, ofNode) => load([...restored, ...membership], ofNode).config,
     withValues: (values) => {
@@ -51,6 +58,12 @@ export async function configure(
     },
     ofImage: variables['OTTLA_IN_IMAGE'] && isAlone(given.config) ? variables : undefined,
   }
+}
+
+/** Returns the plan that `ottla cluster --compose` has given this node, if it has. */
+function planIn(variables: Variables): NodePlan | undefined {
+  const text = variables['OTTLA_SUPERVISED'] && variables[PLAN_VARIABLE]
+  return text ? JSON.parse(text) : undefined
 }
 
 /** Reports whether the node has Redpanda's seeds or RPC addresses, which give it a quorum. */

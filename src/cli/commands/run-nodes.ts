@@ -49,11 +49,13 @@ export async function startNodes(
 
 /**
  * Starts a node for each configuration. Resolves when all brokers serve, and all replicas are in
- * sync. If a node fails to start, the others are stopped, and its error is thrown.
+ * sync. If a node fails to start, the others are stopped, and its error is thrown. The
+ * requests of `prepare`, which runs last, do not count as those of a client.
  */
 export async function startTogether(
   configurations: readonly Configuration[],
   note: Note,
+  prepare?: () => Promise<void>,
 ): Promise<Nodes> {
   const count = configurations.length
   const brokerCount = configurations.filter(({ config }) => hasRole(config, 'broker')).length
@@ -69,6 +71,7 @@ export async function startTogether(
   if (all.length < count) await stop().then(() => Promise.all(starts))
   const brokers = all.filter(({ broker }) => hasRole(broker.context.config, 'broker'))
   if (count > 1) await keptAlive(untilReady(brokers, note))
+  await prepare?.()
   firstClient.hasCome = false
   const hasHadClient = async () =>
     firstClient.hasCome ||

@@ -35,10 +35,12 @@ export async function run(command: RunCommand): Promise<void> {
       process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
   }
   const variables = process.env
-  const nodes = await withBrokerVariables(
-    { options, nodeCount, variables, note },
-    (configuration) => startNodes(configuration, nodeCount, note),
-  )
+  const nodes =
+    command.composeFiles.length > 0
+      ? await (await import('./run-compose.ts')).startCompose(command, note)
+      : await withBrokerVariables({ options, nodeCount, variables, note }, (configuration) =>
+          startNodes(configuration, nodeCount, note),
+        )
   const { broker, log, adminUrl, serviceUrls } = nodes.first
   const servers = nodes.bootstrapServers
   const given: Variables = {
@@ -80,12 +82,15 @@ function addressNotes(inherited: Variables, given: Variables, servers: string): 
 }
 
 /** Returns notes for a suite that has skipped its tests, or has looked for Kafka elsewhere. */
-function unusedNotes({ options, addressNames }: RunCommand, servers: string): string[] {
+function unusedNotes(command: RunCommand, servers: string): string[] {
+  const { options, addressNames, composeFiles } = command
   const names = ['KAFKA_BROKERS', 'BOOTSTRAP_SERVERS', 'KAFKA_BOOTSTRAP_SERVERS', ...addressNames]
   const port = options.port === USUAL_PORT ? 'PORT' : USUAL_PORT
   return [
     `warning: no client connected to ${servers}, so no test has used this Kafka`,
-    `  If the program has a fixed address, give its port, as in --port ${port}.`,
+    composeFiles.length > 0
+      ? '  If the program has a fixed address, it must be a port that the Compose file publishes.'
+      : `  If the program has a fixed address, give its port, as in --port ${port}.`,
     `  If it reads another variable than ${names.join(', ')}, add --env NAME.`,
     '  If it skips its Kafka tests unless a variable or a flag is set, set that.',
     ...(options.tls ? ['  If it has no TLS, or does not trust the certificate, set that up.'] : []),

@@ -13,7 +13,8 @@ export async function serve(
   earlyPorts: EarlyPorts | undefined,
 ): Promise<void> {
   const supervision = await supervisionOf()
-  const started = start(configuration, { earlyPorts, ...supervision?.options })
+  const { brokerCount = 1 } = configuration
+  const started = start(configuration, { earlyPorts, brokerCount, ...supervision?.options })
   const running = await Promise.race([started, signal.then(givenUp)])
   // The start is abandoned after a stop signal, since it may wait for its quorum indefinitely.
   if (running === undefined) process.exit(0)

@@ -51,7 +51,10 @@ export function healthOf(status: ClusterStatus): ClusterHealth {
   const { view } = status
   const noQuorum = whyNoQuorum(status)
   const nodes = nodesOf(status, noQuorum === undefined)
-  const serving = new Set(nodes.filter(({ inService }) => inService).map(({ id }) => id))
+  const brokers = nodes.filter(
+    ({ id }) => status.nodes.find((it) => it.id === id)?.isBroker ?? true,
+  )
+  const serving = new Set(brokers.filter(({ inService }) => inService).map(({ id }) => id))
   const partitions = view === undefined ? null : partitionsOf(view, serving)
   const { controllerId = -1 } = view ?? {}
   const hasController = noQuorum === undefined && controllerId !== -1 && isUp(status, controllerId)
@@ -74,7 +77,7 @@ export function healthOf(status: ClusterStatus): ClusterHealth {
     health: grave.length === 0 && serving.size > 0 ? ifAvailable : 'unavailable',
     reasons: [...grave, ...slight],
     controllerId: hasController ? controllerId : null,
-    brokers: { total: nodes.length, inService: serving.size },
+    brokers: { total: brokers.length, inService: serving.size },
     topics: view?.topics ?? null,
     partitions,
     nodes,

@@ -53,6 +53,7 @@ async function show(
   const startedMs = clock.monotonicMs()
   const events: string[] = []
   let cluster: RunningCluster | undefined
+  let besides: readonly string[] = []
   let stop = () => {}
   const stopped = new Promise<undefined>((resolve) => {
     stop = () => resolve(undefined)
@@ -65,12 +66,8 @@ async function show(
   }
   const draw = () => {
     if (!terminal.isTerminal || cluster === undefined) return
-    const page = statusPage(
-      terminal.paint,
-      healthOf(cluster.supervisor.status),
-      events,
-      cluster.access,
-    )
+    const lines = [...besides, ...cluster.access]
+    const page = statusPage(terminal.paint, healthOf(cluster.supervisor.status), events, lines)
     terminal.write(`${CLEAR_SCREEN}${page}\n  ${terminal.paint.dim(HINT)}\n`)
   }
   cluster = await runCluster(options, world, clock, (nodeId, what) =>
@@ -90,8 +87,11 @@ async function show(
     throw new UsageError(`${failure}; its log is in ${options.dataDir}`)
   }
   if (requests === 0) {
+    besides = await cluster
+      .complete()
+      .catch((error: unknown) => end().then(() => Promise.reject(error)))
     // On a terminal, the status page shows these lines.
-    const lines = [...cluster.access, ...serviceLines(healthOf(supervisor.status))]
+    const lines = [...cluster.access, ...serviceLines(healthOf(supervisor.status)), ...besides]
     if (!terminal.isTerminal) lines.forEach(tell)
     tell(`ready after ${Math.round(clock.monotonicMs() - startedMs)} ms: ${bootstrapServers}`)
   }

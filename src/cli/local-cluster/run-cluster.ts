@@ -36,6 +36,7 @@ import { configuredAuthorizer } from '../../security/acls/configured-authorizer.
 import { devValues } from '../banner.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { UsageError } from '../usage-error.ts'
+import { type Composed, nodePlanOf, PLAN_VARIABLE } from './composed.ts'
 import { CLUSTER_FILE, type ClusterFile, controlApi } from './control.ts'
 import type { FromNode } from './node-process.ts'
 import { accessLines } from './status-page.ts'
@@ -51,6 +52,8 @@ export interface ClusterWorld {
   startChild(options: ChildOptions): Child
   /** Like `startChild`, but inside this process. */
   startHere(options: ChildOptions): Child
+  /** Reads the Compose files of the options, and tells the user what is left out. */
+  compose(options: ClusterOptions): Promise<Composed>
   readonly http: Http
   readonly logger: Logger
 }
@@ -62,6 +65,8 @@ export interface RunningCluster {
   readonly access: readonly string[]
   /** Warnings about the existing data in the cluster's folder, and the keys of --dev. */
   readonly notices: readonly string[]
+  /** Starts what needs nodes that serve. Resolves to lines with its addresses. */
+  complete(): Promise<readonly string[]>
   /** Stops all nodes, then releases the directory. */
   stop(): Promise<void>
 }
@@ -83,20 +88,18 @@ export async function runCluster(
   try {
     const file = join(directory, CLUSTER_FILE)
     const known = readClusterFile(disk, directory)
-    if (known === undefined) requireUnused(options, disk)
-    const clusterId = known?.clusterId ?? randomUuid(world.random)
-    const notices = sizeNotices(options, disk)
-    const plan = await planOf(options, clusterId, world.network)
-    if (options.basePort !== 0) await requirePorts(plan, options.host, world.network)
-    await requireSettings(plan, options, world.network)
-    const configs = plan.nodes.map((node) => configOf(plan, options, node))
-    const access = accessLines(configs)
-    notices.push(...devValues(configs[0]!).map((value) => `--dev: ${value}`))
+    const layout =
+      options.composeFiles.length > 0
+        ? await composedLayout(options, world, known)
+        : await usualLayout(options, world, known)
+    const { plan, configs, composed } = layout
+    const { clusterId } = plan
+    const dev = devValues(configs[0]!).map((value) => `--dev: ${value}`)
     const supervisor = new ClusterSupervisor({
       clock,
       plan,
       changed,
-      start: (nodeId, heard) => startNode(options, world, plan, nodeId, heard),
+      start: (nodeId, heard) => startNode(options, world, layout, nodeId, heard),
     })
     const token = randomUuid(world.random)
     const http = await openHttpPort(world, controlApi(supervisor, token), {
@@ -108,7 +111,9 @@ export async function runCluster(
       disk.replaceWhole(file, Buffer.from(`${JSON.stringify(content)}\n`))
     await write({ clusterId, control: { port: http.port, token } })
     let stopped: Promise<void> | undefined
+    let registries: Awaited<ReturnType<Composed['complete']>> | undefined
     const stop = async () => {
+      await registries?.close()
       await supervisor.stop()
       await http.close()
       await write({ clusterId })
@@ -116,9 +121,13 @@ export async function runCluster(
     }
     return {
       supervisor,
-      bootstrapServers: plan.nodes.map(({ host, port }) => hostPort(host, port)).join(','),
-      access,
-      notices,
+      bootstrapServers: layout.bootstrapServers,
+      access: accessLines(configs),
+      notices: [...layout.notices, ...dev],
+      complete: async () => {
+        registries = await composed?.complete()
+        return registries?.urls.map((url) => `registry: ${url}`) ?? []
+      },
       // A second call kills the nodes that still run. The directory is released only once.
       stop: () => {
         if (stopped !== undefined) return supervisor.stop().then(() => stopped)
@@ -132,14 +141,64 @@ export async function runCluster(
   }
 }
 
+/** The nodes that are about to start. */
+interface Layout {
+  readonly plan: ClusterPlan
+  readonly configs: readonly BrokerConfig[]
+  readonly bootstrapServers: string
+  readonly notices: readonly string[]
+  readonly composed?: Composed
+}
+
+async function usualLayout(
+  options: ClusterOptions,
+  { disk, network, random }: ClusterWorld,
+  known: ClusterFile | undefined,
+): Promise<Layout> {
+  const plan = await planOf(options, known?.clusterId ?? randomUuid(random), network)
+  if (known === undefined) requireUnused(options, plan, disk)
+  const notices = sizeNotices(options, disk)
+  if (options.basePort !== 0) await requirePorts(plan, options.host, network)
+  await requireSettings(plan, options, network)
+  const configs = plan.nodes.map((node) => configOf(plan, options, node))
+  const bootstrapServers = plan.nodes.map(({ host, port }) => hostPort(host, port)).join(',')
+  return { plan, configs, bootstrapServers, notices }
+}
+
+async function composedLayout(
+  options: ClusterOptions,
+  world: ClusterWorld,
+  known: ClusterFile | undefined,
+): Promise<Layout> {
+  const composed = await world.compose(options)
+  const { cluster: plan } = composed
+  const stored = world.disk.list(options.dataDir).filter(({ name }) => /^node-\d+$/.test(name))
+  const storedNames = stored
+    .map(({ name }) => name)
+    .sort()
+    .join()
+  const names = plan.nodes
+    .map(({ id }) => `node-${id}`)
+    .sort()
+    .join()
+  if (known === undefined) requireUnused(options, plan, world.disk)
+  else if (known.clusterId !== plan.clusterId || (stored.length > 0 && storedNames !== names)) {
+    throw new UsageError(
+      `${options.dataDir} belongs to a cluster with other nodes or another id; choose another --data-dir`,
+    )
+  }
+  const configs = plan.nodes.map(({ settings }) => new BrokerConfig(settings))
+  return { plan, configs, bootstrapServers: plan.bootstrapServers, notices: [], composed }
+}
+
 /** Throws `UsageError` if a new cluster would write to a file of the user's. */
-function requireUnused({ dataDir, nodeCount }: ClusterOptions, disk: Disk): void {
+function requireUnused({ dataDir }: ClusterOptions, { nodes }: ClusterPlan, disk: Disk): void {
   const refuseUnless = (path: string, start: string) => {
     if (mayBeTorn(disk.readWhole(path), start)) return
     throw new UsageError(`${path} does not belong to a cluster; choose another --data-dir`)
   }
   refuseUnless(join(dataDir, `${CLUSTER_FILE}.tmp`), '{"clusterId":')
-  for (let id = 0; id < nodeCount; id++) refuseUnless(placesOf(dataDir, id).logFile, '{"level":')
+  for (const { id } of nodes) refuseUnless(placesOf(dataDir, id).logFile, '{"level":')
 }
 
 /** Warns if the folder has a cluster of another size. Throws if too few nodes would start. */
@@ -240,15 +299,21 @@ async function requirePorts({ nodes }: ClusterPlan, host: string, network: Netwo
 function startNode(
   options: ClusterOptions,
   world: ClusterWorld,
-  plan: ClusterPlan,
+  { plan, composed }: Layout,
   nodeId: number,
   heard: (message: FromNode) => void,
 ): Child {
-  const node = plan.nodes[nodeId]
+  const node = plan.nodes.find(({ id }) => id === nodeId)
   if (node === undefined) throw new UsageError(`there is no node ${nodeId}`)
   const { directory, data, logFile } = placesOf(options.dataDir, nodeId)
   world.disk.makeDirectory(directory)
-  const settings = [...clusterSettings(plan, node), ...givenSettings(options, nodeId)]
+  const settings = composed
+    ? []
+    : [...clusterSettings(plan, node), ...givenSettings(options, nodeId)]
+  const ofFile = composed && {
+    [PLAN_VARIABLE]: JSON.stringify(nodePlanOf(composed.cluster, nodeId)),
+  }
+  const initFile = node.isBroker === false ? undefined : (composed?.cluster ?? options).initFile
   const start = options.inProcess ? world.startHere : world.startChild
   return start({
     script: world.script,
@@ -257,11 +322,11 @@ function startNode(
       '--log-format',
       'json',
       ...(options.memory ? ['--memory'] : ['--data-dir', data]),
-      ...(options.initFile === undefined ? [] : ['--init', options.initFile]),
+      ...(initFile === undefined ? [] : ['--init', initFile]),
       ...settings.flatMap(({ key, value }) => ['--set', `${key}=${value}`]),
     ],
     // KAFKA_… and OTTLA_… variables are dropped, since they are meant for a single broker.
-    env: { ...withoutKafka(world.variables), OTTLA_SUPERVISED: '1' },
+    env: { ...withoutKafka(world.variables), OTTLA_SUPERVISED: '1', ...ofFile },
     logFile,
     heard: (message) => {
       if (isFromNode(message)) heard(message)

@@ -22,6 +22,8 @@ export interface NodeStatus {
   /** Whether the node runs but has stopped reporting, because it hangs or is suspended. */
   readonly isSilent: boolean
   readonly serviceUrls?: ServiceUrls | undefined
+  /** False for a node that is only a controller. */
+  readonly isBroker?: boolean | undefined
 }
 
 export interface ClusterStatus {
@@ -39,6 +41,7 @@ interface Node {
   readonly id: number
   readonly address: string
   readonly controller: string
+  readonly isBroker: boolean | undefined
   readonly rack: string | undefined
   state: NodeState
   /** Whether the node is isolated. Unlike `state`, this is kept while the node is paused. */
@@ -79,8 +82,9 @@ export class ClusterSupervisor {
     this.#clock = clock
     this.#start = start
     this.#changed = changed
-    this.#nodes = plan.nodes.map(({ id, host, port, controllerPort, rack }) => ({
+    this.#nodes = plan.nodes.map(({ id, host, port, controllerPort, rack, isBroker }) => ({
       id,
+      isBroker,
       address: hostPort(host, port),
       controller: hostPort(host, controllerPort),
       rack,
@@ -107,13 +111,14 @@ export class ClusterSupervisor {
       if (newest === undefined || isBetter(view, newest)) newest = view
     }
     return {
-      nodes: this.#nodes.map(({ id, address, rack, state, child, waitsFor, view, heardAtMs }) => ({
+      nodes: this.#nodes.map(({ id, address, rack, state, child, view, heardAtMs, ...node }) => ({
         id,
+        isBroker: node.isBroker,
         address,
         rack,
         state,
         pid: child?.pid,
-        waitsFor: state === 'starting' ? waitsFor : '',
+        waitsFor: state === 'starting' ? node.waitsFor : '',
         whyNotReady: view?.whyNotReady ?? [],
         isSilent: state === 'running' && heardAtMs < heardSinceMs,
         serviceUrls: state === 'stopped' ? undefined : view?.serviceUrls,

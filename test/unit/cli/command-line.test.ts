@@ -54,6 +54,7 @@ function run(program: string, options: Partial<ServeOptions> = {}): object {
     name: 'run',
     options: { ...nothing, ...inBackground, ...options, set },
     nodeCount: 1,
+    composeFiles: [],
     addressNames: [],
     program: { file, args },
   }
@@ -62,6 +63,7 @@ function run(program: string, options: Partial<ServeOptions> = {}): object {
 function cluster(options: Partial<ClusterOptions>): object {
   const defaults: ClusterOptions = {
     nodeCount: 3,
+    composeFiles: [],
     dataDir: './cluster-data',
     basePort: 9092,
     host: '127.0.0.1',

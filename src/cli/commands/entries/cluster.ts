@@ -14,7 +14,7 @@ export const command: BrokerCommand = {
       ],
     },
     {
-      text: 'The nodes are numbered from 0. Each one is a separate process, and both broker and controller. Topics get three replicas, two of which must be in sync, or fewer in a smaller cluster. Ctrl-C stops all nodes. Each node writes its log to its directory.',
+      text: 'The nodes are numbered from 0. Each one is a separate process, and both broker and controller. Topics get three replicas, two of which must be in sync, or fewer in a smaller cluster. Ctrl-C stops all nodes. Each node writes its log to its directory. With --compose, the nodes have the ids, roles, ports and settings of the file.',
     },
     {
       text: 'status says whether the cluster is healthy, degraded or unavailable, and why. It exits with 1 if it is unavailable: it has no controller, or a partition has no leader.',

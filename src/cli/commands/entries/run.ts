@@ -39,9 +39,15 @@ export const command: BrokerCommand = {
     },
     {
       heading: 'Options',
-      text: 'The options of ottla serve, before the two dashes, and these. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port.',
+      text: 'The options of ottla serve, before the two dashes, and these. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port. --compose cannot have --nodes, --host, --port, --tls, --user, --join, --config or --admin-port.',
     },
-    { rows: optionRows({ nodes: runOptions.nodes, env: runOptions.env }) },
+    {
+      rows: optionRows({
+        nodes: runOptions.nodes,
+        env: runOptions.env,
+        compose: runOptions.compose,
+      }),
+    },
     {
       heading: 'Examples',
       rows: [
@@ -49,6 +55,7 @@ export const command: BrokerCommand = {
         ['ottla run -t orders:3 -t payments -- pytest -q', 'with two topics'],
         ['ottla run --port 9092 -- go test ./...', 'for a fixed address'],
         ['ottla run --env TEST_KAFKA_BROKER -- pytest', "for the suite's own variable"],
+        ['ottla run --compose compose.yaml -- make test', 'in place of docker compose up'],
         ['ottla run --nodes 3 -- mvn test', 'topics get three replicas'],
         ['ottla run --log-level info -- ./integration.sh', "with the broker's log"],
       ],
