@@ -88,6 +88,7 @@ async function startNode(
     brokerCount: configuration.brokerCount ?? 1,
     wrapNetwork: () => network,
     onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
+    onNotice: (text) => heard({ type: 'notice', text }),
     mayFail: (id) => nodesHere.get(id)?.isCut ?? true,
   })
   const { brokerId } = broker.context

@@ -64,6 +64,7 @@ async function supervisionOf(): Promise<Supervision | undefined> {
         return controllable
       },
       onWaiting: (obstacles) => tell({ type: 'waiting', obstacles }),
+      onNotice: (text) => tell({ type: 'notice', text }),
     },
     begin: ({ broker, serviceUrls }) => {
       if (controllable === undefined) return

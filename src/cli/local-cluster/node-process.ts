@@ -4,11 +4,13 @@ import type { ServiceUrls } from '../../launch/table.ts'
 export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
 
 /**
- * Messages from a node to its supervisor: during the start which controllers it waits for, once
- * when clients can connect, and then every half second its view of the cluster.
+ * Messages from a node to its supervisor: during the start which controllers it waits for and
+ * how its init file loads, once when clients can connect, and then every half second its view of
+ * the cluster.
  */
 export type FromNode =
   | { readonly type: 'waiting'; readonly obstacles: readonly Obstacle[] }
+  | { readonly type: 'notice'; readonly text: string }
   | { readonly type: 'ready'; readonly isRehearsal?: boolean }
   | { readonly type: 'view'; readonly view: NodeView }
 

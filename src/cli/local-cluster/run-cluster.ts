@@ -352,5 +352,5 @@ function withoutKafka(variables: ClusterWorld['variables']): ClusterWorld['varia
 function isFromNode(message: unknown): message is FromNode {
   if (typeof message !== 'object' || message === null) return false
   const type: unknown = Reflect.get(message, 'type')
-  return type === 'waiting' || type === 'ready' || type === 'view'
+  return type === 'waiting' || type === 'notice' || type === 'ready' || type === 'view'
 }

@@ -221,6 +221,7 @@ export class ClusterSupervisor {
     node.heardAtMs = this.#clock.monotonicMs()
     if (message.type === 'view') node.view = message.view
     else if (message.type === 'waiting') this.#waits(node, message.obstacles)
+    else if (message.type === 'notice') this.#changed(node.id, `says: ${message.text}`)
     else if (node.state === 'starting') {
       const what = message.isRehearsal ? 'ready for a rehearsal: it only reads the bucket' : 'ready'
       this.#becomes(node, 'running', what)

@@ -48,6 +48,14 @@ it('nodes that share their listener with clients refuse users', async () => {
   expect(stderr).toMatch(/^ottla: init.yaml line 1: the users cannot log in: .*\n$/)
 })
 
+it('ottla cluster shows why its nodes refuse a file', async () => {
+  const path = folderWith({ 'init.yaml': 'topic: []' })
+  const args = ['cluster', '--nodes', '1', '--memory', '--base-port', '0', '--init', 'init.yaml']
+  const { code, stdout } = await ottla(args, path('.')).end()
+  expect(stdout).toContain('node 0 says: init.yaml line 1: unknown key topic')
+  expect(code).toBe(1)
+})
+
 it('a broker is healthy and ready only with its data', async () => {
   const path = folderWith({ 'good.yaml': RECORDS, 'bad.yaml': 'records: [{ topic: t, file: x }]' })
   const env = { OTTLA_LOADING_FILE: path('loading') }
