@@ -38,7 +38,8 @@ export const SETS = {
       'broker/server': 'forwarding,limits,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',
-      cli: 'command-table,first-port,healthcheck,image-nodes,main,registry-access,run,services',
+      cli: 'command-table,first-port,healthcheck,image-nodes,init,main,registry-access,run,services',
+      'cli/compose': 'commands',
       'cli/restore': 'restore-cluster,restore-command',
       'cli/tools':
         'bootstrap-controller,commands,input-records,kafka-admin,produce,reassignment-throttles,sql',
@@ -46,6 +47,7 @@ export const SETS = {
       client: 'kafka-client,leases,share-consumer,transactional-producer',
       config: 'bitnami',
       embed: 'admin-port,compiled-code,faults,gateways,reset,slips,sql,start-cluster',
+      'embed/init': 'init-file,loading',
       env: 'directory-lock,http-admission,http-server,network,object-stores,send-files',
       gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',
       'gateways/event-hubs': 'links,messages,owner-levels,tokens',

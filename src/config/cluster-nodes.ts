@@ -16,6 +16,8 @@ export interface ClusterNode {
 export interface ClusterPlan {
   readonly clusterId: string
   readonly nodes: readonly ClusterNode[]
+  /** Whether clients log in. The nodes then talk over listeners of their own, on loopback. */
+  readonly hasLogins?: boolean
 }
 
 /**
@@ -41,13 +43,17 @@ export function clusterNodes(
 export const CONTROLLER_PORT_DISTANCE = 10_000
 
 const REPLICAS = 3
+const LOOPBACK = '127.0.0.1'
 
 /**
  * Returns the settings that make a node part of its cluster. Topics get three replicas, two of
  * which must be in sync, or fewer in a smaller cluster. A dead node is noticed after three seconds
  * instead of Kafka's nine, since all nodes run on one machine and answer quickly.
  */
-export function clusterSettings({ clusterId, nodes }: ClusterPlan, node: ClusterNode): Setting[] {
+export function clusterSettings(plan: ClusterPlan, node: ClusterNode): Setting[] {
+  const { clusterId, nodes, hasLogins } = plan
+  const controllerOf = ({ host, controllerPort }: ClusterNode) =>
+    hostPort(hasLogins ? LOOPBACK : host, controllerPort)
   const replicas = String(Math.min(REPLICAS, nodes.length))
   const inSync = String(nodes.length < REPLICAS ? 1 : 2)
   const settings: Record<string, string> = {
@@ -56,13 +62,12 @@ export function clusterSettings({ clusterId, nodes }: ClusterPlan, node: Cluster
     'process.roles': 'broker,controller',
     listeners: [
       `PLAINTEXT://${hostPort(node.host, node.port)}`,
-      `CONTROLLER://${hostPort(node.host, node.controllerPort)}`,
+      ...(hasLogins ? [`NODES://${LOOPBACK}:0`] : []),
+      `CONTROLLER://${controllerOf(node)}`,
     ].join(','),
     'controller.listener.names': 'CONTROLLER',
-    'inter.broker.listener.name': 'PLAINTEXT',
-    'controller.quorum.voters': nodes
-      .map(({ id, host, controllerPort }) => `${id}@${hostPort(host, controllerPort)}`)
-      .join(','),
+    'inter.broker.listener.name': hasLogins ? 'NODES' : 'PLAINTEXT',
+    'controller.quorum.voters': nodes.map((each) => `${each.id}@${controllerOf(each)}`).join(','),
     'default.replication.factor': replicas,
     'min.insync.replicas': inSync,
     'offsets.topic.replication.factor': replicas,

@@ -37,13 +37,14 @@ export function usualPortOfNode({ usualPort, clusterPort }: ServiceRow, nodeId: 
 const OTHER_PORTS = ['ottla.metrics.port', 'ottla.mqtt.tls.port', 'ottla.eventhubs.amqp.port']
 
 /**
- * Returns KEY=VALUE for the ports of a further node that has the same settings as the first. Its
- * services get free ports, and its other ports count up.
+ * Returns KEY=VALUE for the ports of one of several nodes with the same settings. The first keeps
+ * its ports. The services of the others get free ports, and their other ports count up.
  */
-export function portsOfFurtherNode(config: BrokerConfig, nodeId: number): string[] {
+export function portsOfNode(config: BrokerConfig, nodeId: number): string[] {
+  const portOf = ({ portKey }: Service) => (nodeId === 0 ? (config.get(portKey) ?? 0) : 0)
   const others = config.settings.filter(({ key }) => OTHER_PORTS.includes(key))
   return [
-    ...serviceSettings(enabledServices(config), () => 0, ''),
+    ...serviceSettings(enabledServices(config), portOf, ''),
     ...others.map((setting) => settingOfNode(setting, nodeId)),
   ].map(({ key, value }) => `${key}=${value}`)
 }

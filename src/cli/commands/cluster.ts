@@ -18,6 +18,7 @@ import { styleFor, wantsColour } from '../style.ts'
 import { configure } from './configuration.ts'
 import { openLogs, reportFailure } from './failure.ts'
 import { start } from './start.ts'
+import { usersIn } from './start-init.ts'
 
 const STDOUT = 1
 
@@ -56,6 +57,7 @@ export async function cluster(command: ClusterCommand): Promise<void> {
       const note = (text: string) => process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
       return composeCluster(options, note)
     },
+    usersIn,
     http: nodeHttp,
     logger: log.logger,
   }

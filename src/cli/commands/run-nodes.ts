@@ -13,10 +13,11 @@ import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import { FirstClient } from '../../launch/first-client.ts'
-import { portsOfFurtherNode } from '../../launch/service-settings.ts'
+import { portsOfNode } from '../../launch/service-settings.ts'
 import type { Configuration } from './configuration.ts'
 import { ReadyFile } from './ready-file.ts'
 import { type Started, start } from './start.ts'
+import { usersIn } from './start-init.ts'
 
 /** The program starts after this time, with a warning, even if a node or a topic is not ready. */
 const READY_MS = 60_000
@@ -114,12 +115,16 @@ async function ofCluster(configuration: Configuration, count: number, note: Note
   const { options, config, withMembership } = configuration
   const host = options.host ?? '127.0.0.1'
   const ports = await portsOf(host, options.port ?? 0, count, note)
-  const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(host, ports, []) }
+  const plan = {
+    clusterId: randomUuid(new NodeRandom()),
+    nodes: clusterNodes(host, ports, []),
+    hasLogins: (await usersIn(configuration.initFile)).length > 0,
+  }
   return plan.nodes.map((node): Configuration => {
-    const { id, port } = node
-    const further = id === 0 ? [] : portsOfFurtherNode(config, id)
-    const set = [...options.set, ...further, ...(id === 0 ? [] : [COLD_REGISTRY])]
-    const own = { ...options, set, readyFile: undefined, port: options.port ? port : 0 }
+    const set = [...options.set, ...portsOfNode(config, node.id)]
+    if (node.id > 0) set.push(COLD_REGISTRY)
+    // The plan has the address, which --host and --port could not move among several listeners.
+    const own = { ...options, set, readyFile: undefined, host: undefined, port: undefined }
     return {
       ...configuration,
       options: own,

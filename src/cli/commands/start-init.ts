@@ -56,9 +56,7 @@ export class NodeInit {
     // `ottla run` shows only the errors of its log.
     const reporter = reporterFor(log, options.logLevel === 'error' ? complain : onNotice)
     const fail = (error: unknown) => {
-      // The class of an `InitError` is in another bundle.
-      const isOfFile = error instanceof Error && /^(Init|Config|Usage)Error$/.test(error.name)
-      if (!isOfFile) throw error
+      if (!isOfFile(error)) throw error
       onNotice?.(error.message)
       throw new UsageError(error.message)
     }
@@ -125,6 +123,23 @@ export class NodeInit {
     this.#loadingFile.remove()
     ports.starting('starting its services')
   }
+}
+
+/** Reads the users of an init file, for which a local cluster needs further listeners. */
+export async function usersIn(path: string | undefined): Promise<Init['users']> {
+  if (path === undefined) return []
+  const { readInit } = await import('../../embed/init/init-host.ts')
+  // The nodes read the file again, and report on it.
+  const quiet = { warn() {}, note() {}, progress() {} }
+  const { users } = await readInit(path, quiet).catch((error: unknown) => {
+    throw isOfFile(error) ? new UsageError(error.message) : error
+  })
+  return users
+}
+
+/** Errors are told by their names, because the class of an `InitError` is in another bundle. */
+function isOfFile(error: unknown): error is Error {
+  return error instanceof Error && /^(Init|Config|Usage)Error$/.test(error.name)
 }
 
 /** Reports to the log, and also to `tell`. */

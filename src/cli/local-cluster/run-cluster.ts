@@ -11,6 +11,7 @@ import {
 } from '../../config/cluster-nodes.ts'
 import { ConfigError, type Setting } from '../../config/config-error.ts'
 import { commandLineSetting } from '../../config/settings.ts'
+import type { UserPassword } from '../../config/users.ts'
 import {
   type Clock,
   type Disk,
@@ -35,6 +36,7 @@ import { enabledServices, type Service } from '../../launch/table.ts'
 import { configuredAuthorizer } from '../../security/acls/configured-authorizer.ts'
 import { devValues } from '../banner.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
+import { withLogins } from '../load-config.ts'
 import { UsageError } from '../usage-error.ts'
 import { type Composed, nodePlanOf, PLAN_VARIABLE } from './composed.ts'
 import { CLUSTER_FILE, type ClusterFile, controlApi } from './control.ts'
@@ -54,6 +56,8 @@ export interface ClusterWorld {
   startHere(options: ChildOptions): Child
   /** Reads the Compose files of the options, and tells the user what is left out. */
   compose(options: ClusterOptions): Promise<Composed>
+  /** Reads the users of an init file. Rejects with `UsageError`. */
+  usersIn(path: string | undefined): Promise<readonly UserPassword[]>
   readonly http: Http
   readonly logger: Logger
 }
@@ -152,15 +156,17 @@ interface Layout {
 
 async function usualLayout(
   options: ClusterOptions,
-  { disk, network, random }: ClusterWorld,
+  { disk, network, random, usersIn }: ClusterWorld,
   known: ClusterFile | undefined,
 ): Promise<Layout> {
-  const plan = await planOf(options, known?.clusterId ?? randomUuid(random), network)
+  const users = await usersIn(options.initFile)
+  const clusterId = known?.clusterId ?? randomUuid(random)
+  const plan = { ...(await planOf(options, clusterId, network)), hasLogins: users.length > 0 }
   if (known === undefined) requireUnused(options, plan, disk)
   const notices = sizeNotices(options, disk)
   if (options.basePort !== 0) await requirePorts(plan, options.host, network)
-  await requireSettings(plan, options, network)
-  const configs = plan.nodes.map((node) => configOf(plan, options, node))
+  const configs = plan.nodes.map((node) => withUsers(configOf(plan, options, node), users))
+  await requireSettings(configs, options.host, network)
   const bootstrapServers = plan.nodes.map(({ host, port }) => hostPort(host, port)).join(',')
   return { plan, configs, bootstrapServers, notices }
 }
@@ -187,7 +193,8 @@ async function composedLayout(
       `${options.dataDir} belongs to a cluster with other nodes or another id; choose another --data-dir`,
     )
   }
-  const configs = plan.nodes.map(({ settings }) => new BrokerConfig(settings))
+  const users = await world.usersIn(plan.initFile)
+  const configs = plan.nodes.map(({ settings }) => withUsers(new BrokerConfig(settings), users))
   return { plan, configs, bootstrapServers: plan.bootstrapServers, notices: [], composed }
 }
 
@@ -216,6 +223,11 @@ function placesOf(dataDir: string, nodeId: number) {
   return { directory, data: join(directory, 'data'), logFile: join(directory, 'ottla.log') }
 }
 
+/** Returns the configuration that a node has once it has read the users of its init file. */
+function withUsers(config: BrokerConfig, users: readonly UserPassword[]): BrokerConfig {
+  return users.length === 0 ? config : withLogins(config, users, '--init')
+}
+
 function configOf(plan: ClusterPlan, options: ClusterOptions, node: ClusterPlan['nodes'][number]) {
   return new BrokerConfig(clusterSettings(plan, node), givenSettings(options, node.id))
 }
@@ -225,17 +237,16 @@ function configOf(plan: ClusterPlan, options: ClusterOptions, node: ClusterPlan[
  * would only write that to their own logs.
  */
 async function requireSettings(
-  plan: ClusterPlan,
-  options: ClusterOptions,
+  configs: readonly BrokerConfig[],
+  host: string,
   network: Network,
 ): Promise<void> {
-  for (const node of plan.nodes) {
-    const config = configOf(plan, options, node)
+  for (const config of configs) {
     configuredAuthorizer(config)
     checkAccessRule(config)
     for (const { portKey } of enabledServices(config)) {
       const port = config.get(portKey) ?? 0
-      await requireFreePorts(network, node.host, [port]).catch((error: unknown) => {
+      await requireFreePorts(network, host, [port]).catch((error: unknown) => {
         if (!(error instanceof NetworkError)) throw error
         const reason = `cannot be used: ${error.message}`
         throw new ConfigError(portKey, String(port), reason, config.sourceOf(portKey))

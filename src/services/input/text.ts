@@ -7,7 +7,7 @@ export function lineBreaksIn(text: string): number {
   return text.match(/\r\n?|\n/g)?.length ?? 0
 }
 
-/** Runs `read`, and turns its `InputError` into a `UnreadableInput` that names the line. */
+/** Runs `read`, and turns its `InputError` into an `UnreadableInput` that names the line. */
 export function inLine<Value>(line: number, read: () => Value): Value {
   try {
     return read()

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { HOST } from '../../host.ts'
@@ -11,6 +11,7 @@ const HEALTH_CHECK = fileURLToPath(
 )
 const RECORDS = 'records: [{ topic: t, values: [a, b] }]'
 const USERS = 'users: [{ username: ann, password: secret }]'
+const LOGIN = '-X security.protocol=SASL_PLAINTEXT -X sasl.username=ann -X sasl.password=secret'
 const OTTLA = `"${process.execPath}" "${built}"`
 const CONSUME = `${OTTLA} consume t --from start --exit -f '%o %v\\n'`
 
@@ -35,25 +36,43 @@ it('three nodes load a file once, and their program does not get OTTLA_INIT', as
 })
 
 it('users switch logins on, and ottla run shows warnings', async () => {
-  const login = '-X security.protocol=SASL_PLAINTEXT -X sasl.username=ann -X sasl.password=secret'
   const init = `${RECORDS}\n${USERS}\ntopics: [{ name: t, partitions: 2 }]`
-  const { stdout, stderr } = await run(init, ['--topic', 't'], `${CONSUME} ${login}`)
+  const { stdout, stderr } = await run(init, ['--topic', 't'], `${CONSUME} ${LOGIN}`)
   expect(stdout).toBe('0 a\n1 b\n')
   expect(stderr).toMatch(/^ottla: warning: init.yaml line 3: the topic t exists, so it does not/)
 })
 
-it('nodes that share their listener with clients refuse users', async () => {
-  const { code, stdout, stderr } = await run(USERS, ['--nodes', '3'], 'echo started')
-  expect([code, stdout]).toEqual([1, ''])
-  expect(stderr).toMatch(/^ottla: init.yaml line 1: the users cannot log in: .*\n$/)
+it('ottla run --nodes makes its clients log in, but not its nodes', async () => {
+  const script = `${CONSUME} ${LOGIN} && ! ${CONSUME} -X default.api.timeout.ms=1000`
+  const { code, stdout, stderr } = await run(`${RECORDS}\n${USERS}`, ['--nodes', '3'], script)
+  expect([code, stdout]).toEqual([0, '0 a\n1 b\n'])
+  expect(stderr).toContain('may require a SASL login')
 })
 
-it('ottla cluster shows why its nodes refuse a file', async () => {
-  const path = folderWith({ 'init.yaml': 'topic: []' })
-  const args = ['cluster', '--nodes', '1', '--memory', '--base-port', '0', '--init', 'init.yaml']
-  const { code, stdout } = await ottla(args, path('.')).end()
-  expect(stdout).toContain('node 0 says: init.yaml line 1: unknown key topic')
-  expect(code).toBe(1)
+it('ottla cluster has the users, and shows the warnings of its nodes', async () => {
+  const topics = 'topics: [{ name: t, replicationFactor: 2 }]'
+  const path = folderWith({ 'init.yaml': `${topics}\n${USERS}\nrecords: [{ topic: t, value: a }]` })
+  const args = ['cluster', '--nodes', '2', '--base-port', '0', '--init', 'init.yaml']
+  const cluster = ottla([...args, '--in-process'], path('.'))
+  const [, servers] = await cluster.prints(/ready after \d+ ms: (\S+)/)
+  expect(cluster.stdout).not.toContain('anybody')
+  const consume = `consume t --from start --exit -b ${servers} ${LOGIN}`.split(' ')
+  expect((await ottla(consume, path('.')).end()).stdout).toBe('a\n')
+  cluster.process.kill()
+  await cluster.end()
+  writeFileSync(path('init.yaml'), RECORDS)
+  const again = ottla(args, path('.'))
+  await again.prints(/ready after/)
+  expect(again.stdout).toContain('node 0 says: warning: init.yaml line 1: the records for t have')
+  again.process.kill()
+  await again.end()
+})
+
+it('a node that shares its listener with the nodes of other processes refuses users', async () => {
+  const path = folderWith({ 'init.yaml': USERS })
+  const args = ['serve', '--memory', '--port', '0', '--join', `${HOST}:1`, '--init', 'init.yaml']
+  const { code, stderr } = await ottla(args, path('.')).end()
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/line 1: the users cannot log in: /)])
 })
 
 it('a broker is healthy and ready only with its data', async () => {
