@@ -8,9 +8,9 @@ const SHOWN = /\]\(\.\.\/(examples\/[^)]+)\):\n\n```\w*\n([\s\S]*?)^```$/gm
 
 it('"Replace Kafka in your CI" shows the files that start the broker, whole', () => {
   const shown = [...readPage('docs/replace-kafka-in-ci.md').matchAll(SHOWN)]
-  // The page only links to the three nodes of Kafka, which differ in one line.
+  // The page only links to Kafka's workflow, and to its three nodes, which differ in one line.
   const paths = files.filter((path) =>
-    /^examples\/replace-kafka\/(after|before(?!.*cluster))\//.test(path),
+    /^examples\/replace-kafka\/(after|before(?!.*(cluster|ci\.yml)))\//.test(path),
   )
   expect(Object.fromEntries(shown.map(([, path, text]) => [path, text]))).toEqual(
     Object.fromEntries(paths.map((path) => [path, readPage(path)])),
