@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import { diskError } from './disk-file.ts'
+import { fsync } from './file-sync.ts'
 
 const OWNER_MAY_WRITE = 0o200
 
@@ -13,10 +14,10 @@ export async function copyFile(from: string, to: string): Promise<number> {
     await fs.promises.copyFile(from, to, fs.constants.COPYFILE_FICLONE)
     const { mode, mtime, size } = await fs.promises.stat(from)
     await fs.promises.chmod(to, mode | OWNER_MAY_WRITE)
+    await fs.promises.utimes(to, mtime, mtime)
     const handle = await fs.promises.open(to, 'r+')
     try {
-      await handle.utimes(mtime, mtime)
-      await handle.sync()
+      await fsync(handle)
     } finally {
       await handle.close()
     }

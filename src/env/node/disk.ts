@@ -11,6 +11,7 @@ import {
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
+import { fsync } from './file-sync.ts'
 import { readPart } from './read-part.ts'
 
 const MAX_RENAMES = 100
@@ -123,7 +124,7 @@ export class NodeDisk implements Disk {
       await diskCalls.run(this.#deviceOf(directory), 'sync', async () => {
         const handle = await fs.promises.open(directory, 'r')
         try {
-          await handle.sync()
+          await fsync(handle)
         } finally {
           await handle.close()
         }
@@ -232,7 +233,7 @@ async function writeDurably(file: string, content: Buffer): Promise<void> {
       if (bytesWritten === 0) throw new DiskError('EIO', file, 'write')
       written += bytesWritten
     }
-    await handle.sync()
+    await fsync(handle)
   } finally {
     await handle.close()
   }

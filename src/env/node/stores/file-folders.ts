@@ -1,6 +1,7 @@
 import { mkdir, open, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ObjectStoreError } from '../../object-store.ts'
+import { fsync } from '../file-sync.ts'
 import { codeOf, unlessMissing } from './file-calls.ts'
 
 /** Creating a folder is retried, since another caller may remove it as empty at the same moment. */
@@ -87,7 +88,7 @@ export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return
   const folder = await open(path, 'r')
   try {
-    await folder.sync()
+    await fsync(folder)
   } finally {
     await folder.close()
   }

@@ -10,6 +10,7 @@ import {
   type StoredObject,
   type WriteCondition,
 } from '../../object-store.ts'
+import { fdatasync } from '../file-sync.ts'
 import { digestOf } from './digest.ts'
 import { FileCalls, unlessMissing } from './file-calls.ts'
 import { FileFolders, syncFolder } from './file-folders.ts'
@@ -154,7 +155,7 @@ export class FileStore implements ObjectStore {
         await this.#calls.run(async () => {
           await file.writeFile(part)
           // One sync of a whole segment would hold up the syncs of a log on the same disk.
-          await file.datasync()
+          await fdatasync(file)
         })
       }
     } finally {
