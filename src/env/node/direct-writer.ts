@@ -22,12 +22,16 @@ export class DirectWriter {
     // On macOS, O_DSYNC leaves the bytes in the cache of the device.
     if (process.platform !== 'linux') return undefined
     const { O_WRONLY, O_DIRECT, O_DSYNC } = fs.constants
+    let direct: number | undefined
     try {
       const flags = O_WRONLY | O_DIRECT | O_DSYNC
-      return new DirectWriter(fs.openSync(`/proc/self/fd/${descriptor}`, flags))
+      direct = fs.openSync(`/proc/self/fd/${descriptor}`, flags)
+      if (syncsEachWrite(direct)) return new DirectWriter(direct)
     } catch {
-      return undefined
+      // The file system refuses direct writes, or there is no /proc.
     }
+    if (direct !== undefined) fs.closeSync(direct)
+    return undefined
   }
 
   /** Writes pages durably, one call at a time. Resolves to false if a normal write is needed. */
@@ -47,4 +51,14 @@ export class DirectWriter {
   close(): void {
     fs.closeSync(this.#descriptor)
   }
+}
+
+/**
+ * Asks the kernel whether a descriptor has O_DSYNC. A runtime that imitates node:fs may drop a flag
+ * that it does not know, and no write would then be durable.
+ */
+function syncsEachWrite(descriptor: number): boolean {
+  const info = fs.readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1')
+  const flags = Number.parseInt(/^flags:\s(\d+)/m.exec(info)?.[1] ?? '0', 8)
+  return (flags & fs.constants.O_DSYNC) !== 0
 }
