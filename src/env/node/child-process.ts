@@ -75,9 +75,7 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
     exited,
     tell: (message) => child.send(message, () => undefined),
     signal: (name) => {
-      if (process.platform !== 'win32') {
-        return name === 'SIGTERM' ? child.kill(name) : signalGroup(child, name)
-      }
+      if (process.platform !== 'win32') return signalChild(child, name)
       // Windows has no signals. Node ends the process instead, or throws.
       if (name !== 'SIGTERM') return name !== 'SIGSTOP' && child.kill(name)
       if (child.connected) child.disconnect()
@@ -86,13 +84,16 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
   }
 }
 
-/** Signals a child with all its own children, so that they are paused or killed as a machine is. */
-function signalGroup({ pid, exitCode, signalCode }: ChildProcess, name: NodeJS.Signals): boolean {
+/**
+ * Signals a child. All signals but SIGTERM reach its own children too, so that they are paused or
+ * killed as a machine is. This avoids `child.kill`, after which Deno takes the child for killed.
+ */
+function signalChild({ pid, exitCode, signalCode }: ChildProcess, name: NodeJS.Signals): boolean {
   if (pid === undefined || exitCode !== null || signalCode !== null) return false
   try {
-    return process.kill(-pid, name)
+    return process.kill(name === 'SIGTERM' ? pid : -pid, name)
   } catch {
-    // The process group has just ended.
+    // The process has just ended.
     return false
   }
 }

@@ -1,5 +1,5 @@
-import { bundledScript } from '../../base/packages.ts'
 import { type Ending, endingOf } from './process-ending.ts'
+import { scriptWords } from './script-words.ts'
 
 export type { Ending }
 
@@ -59,7 +59,7 @@ export function startJobProcess(
   // With half of the memory as its heap limit, V8 collects garbage before the job is killed.
   const heap = `--max-old-space-size=${Math.floor(maxMemoryBytes / 2 ** 21)}`
   const inherited = Object.entries(process.env).filter(([name]) => INHERITED.test(name))
-  const words = [heap, ...(isLean ? LEAN_FLAGS : []), bundledScript(script), title]
+  const words = [heap, ...(isLean ? LEAN_FLAGS : []), ...scriptWords(script), title]
   const child = spawn(process.execPath, [...words, JSON.stringify(own)], {
     env: {
       ...Object.fromEntries(inherited),

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
-import { bundledScript } from '../../base/packages.ts'
 import type { StartWorker } from '../env.ts'
+import { scriptWords } from './script-words.ts'
 
 // A thread would be cheaper, but its heap limit protects nobody: when one large allocation exceeds
 // it, such as that of a growing array, V8 aborts the whole process.
@@ -16,7 +16,7 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   // The worker must not inherit the loaders, debuggers and limits of a process that embeds the
   // broker, nor its extra certificates, which Node 20 would read at the start.
   const { NODE_OPTIONS: _options, NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env
-  const args = [`--max-old-space-size=${heapMegabytes}`, bundledScript(script)]
+  const args = [`--max-old-space-size=${heapMegabytes}`, ...scriptWords(script)]
   const child = spawn(process.execPath, args, {
     env: { ...env, ELECTRON_RUN_AS_NODE: '1' },
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
@@ -49,10 +49,11 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   return {
     tell: (message) => child.send(message),
     keepProcessAlive: (isKept) => {
-      // The pipes to a child are sockets, which keep the process alive too.
+      // The pipes to a child are sockets, which keep the process alive too. In Bun, the channel
+      // has neither method, and follows the child.
       for (const each of [child, child.channel, child.stderr as Socket | null]) {
-        if (isKept) each?.ref()
-        else each?.unref()
+        if (isKept) each?.ref?.()
+        else each?.unref?.()
       }
     },
     end,
