@@ -1,3 +1,4 @@
+import { errorText } from '../base/error-text.ts'
 import type { HttpLimits, HttpRequest, HttpResponse } from './http.ts'
 import type { Socket } from './socket.ts'
 
@@ -378,7 +379,11 @@ export class DiskError extends Error {
   readonly path: string
 
   constructor(code: string, path: string, operation: string, options?: ErrorOptions) {
-    super(`${operation} failed with ${code} on ${path}`, options)
+    const message =
+      code === 'UNKNOWN' && options?.cause !== undefined
+        ? `${operation} failed on ${path}: ${errorText(options.cause)}`
+        : `${operation} failed with ${code} on ${path}`
+    super(message, options)
     this.code = code
     this.path = path
   }

@@ -48,8 +48,9 @@ export class HostNames {
   ): Promise<LookupFunction> {
     const family = isIP(host)
     const finding = family === 0 ? this.addressesOf(host) : [{ address: host, family }]
-    const addresses = await Promise.resolve(finding).catch(({ code }: NodeJS.ErrnoException) => {
-      throw new NetworkError(code ?? 'ENOTFOUND', `cannot resolve ${host}: ${code}`)
+    const addresses = await Promise.resolve(finding).catch((error: NodeJS.ErrnoException) => {
+      const { code, message } = error
+      throw new NetworkError(code ?? 'ENOTFOUND', `cannot resolve ${host}: ${code ?? message}`)
     })
     const allowed = addresses.filter(({ address }) => refuse(address) === undefined)
     if (allowed.length > 0) return new HostNames(async () => allowed).lookup

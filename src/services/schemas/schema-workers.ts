@@ -1,3 +1,4 @@
+import { errorText } from '../../base/error-text.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { Clock, StartWorker, Timer, Worker } from '../../env/env.ts'
 import { othersTurn } from '../../env/pause.ts'
@@ -166,7 +167,9 @@ export class SchemaWorkers {
       worker.child.keepProcessAlive(true)
       if (worker.isReady) this.#send(worker, task)
     } catch (cause) {
-      task.reject(new Error('a worker for schemas cannot be started', { cause }))
+      task.reject(
+        new Error(`a worker for schemas cannot be started: ${errorText(cause)}`, { cause }),
+      )
     }
   }
 
