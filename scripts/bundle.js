@@ -377,7 +377,9 @@ for (const program of ['ottla', 'tools', 'library']) {
   contents.update(asciiOnly(`${root}/dist/${program}.js`))
 }
 const buildId = contents.digest('hex').slice(0, 16)
-copyFileSync(`${root}/scripts/load.cjs`, `${root}/dist/load.js`)
+for (const name of ['load', 'realm']) {
+  copyFileSync(`${root}/scripts/${name}.cjs`, `${root}/dist/${name}.js`)
+}
 writeFileSync(`${root}/dist/main.js`, mainScript(buildId))
 writeFileSync(
   `${root}/dist/services-main.js`,

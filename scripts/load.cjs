@@ -20,6 +20,13 @@ const EARLY = '-early'
 /** A smaller part is compiled faster than a cache is read. */
 const MIN_CACHED_PART = 8_000
 
+/** True in a test runner that has a realm of its own, or has replaced Node's classes for bytes. */
+const hasOtherGlobals =
+  runInThisContext('globalThis') !== globalThis || Object.getPrototypeOf(Buffer) !== Uint8Array
+const requireInBundle = hasOtherGlobals
+  ? Object.assign(requireAsPart, { resolve: require.resolve })
+  : require
+
 /** Undefined in a worker, which keeps no cache of parts. */
 let buildOfParts
 const parts = new Map()
@@ -36,7 +43,7 @@ module.exports = (program, build) => {
   const beganMs = Date.now()
   buildOfParts = build
   const { main, keepLater } = compiled(filename, `${program}-${build}`)
-  main(loaded.exports, require, loaded, filename, __dirname)
+  main(loaded.exports, requireInBundle, loaded, filename, __dirname)
   keepLater?.(Math.max(STARTED_MS, STARTED_LOADS * (Date.now() - beganMs)))
   return loaded.exports
 }
@@ -50,13 +57,26 @@ module.exports.cacheParts = (build) => {
 module.exports.part = (path) => {
   const known = parts.get(path)
   if (known !== undefined) return known.exports
-  if (isOtherRealm()) return require(path)
   const filename = join(__dirname, path)
+  const main = compiledPart(filename)
+  const loaded = { exports: {} }
+  parts.set(path, loaded)
+  try {
+    main(loaded.exports, requireInBundle, loaded, filename, __dirname)
+  } catch (error) {
+    parts.delete(path)
+    throw error
+  }
+  return loaded.exports
+}
+
+function compiledPart(filename) {
   const text = readFileSync(filename, 'utf8')
-  const isCached = buildOfParts !== undefined && text.length >= MIN_CACHED_PART
-  const cache = isCached ? cacheName(`${basename(path, '.js')}-${buildOfParts}`) : undefined
-  const cachedData = cache && intact(cache)
   const code = `(function (exports, require, module, __filename, __dirname) {${text}\n})`
+  if (hasOtherGlobals) return require('./realm.js')(code)
+  const isCached = buildOfParts !== undefined && text.length >= MIN_CACHED_PART
+  const cache = isCached ? cacheName(`${basename(filename, '.js')}-${buildOfParts}`) : undefined
+  const cachedData = cache && intact(cache)
   const script = new Script(code, { filename, cachedData })
   if (isCached && (cachedData === undefined || script.cachedDataRejected)) {
     if (uncached.size === 0) {
@@ -65,15 +85,7 @@ module.exports.part = (path) => {
     }
     uncached.set(cache, script)
   }
-  const loaded = { exports: {} }
-  parts.set(path, loaded)
-  try {
-    script.runInThisContext()(loaded.exports, require, loaded, filename, __dirname)
-  } catch (error) {
-    parts.delete(path)
-    throw error
-  }
-  return loaded.exports
+  return script.runInThisContext()
 }
 
 /** One in each turn, since the broker is serving by now. */
@@ -89,9 +101,10 @@ function keepAllParts() {
   for (const [cache, script] of uncached) keep(script, cache)
 }
 
-/** Jest runs each test file in its own realm, and objects for the test must come from there. */
-function isOtherRealm() {
-  return runInThisContext('globalThis') !== globalThis
+/** Loads the files of this folder as parts, so that realm.js runs them too. */
+function requireAsPart(name) {
+  if (name === './load.js') return module.exports
+  return name.startsWith('./') ? module.exports.part(name) : require(name)
 }
 
 function cacheName(name) {
@@ -106,9 +119,7 @@ function compiled(filename, name) {
   // Read as a string that is compiled as is: a buffer or a concatenated string would stay in memory
   // in addition.
   const code = textOf(filename)
-  // `eval` belongs to the realm of this file.
-  // biome-ignore lint/security/noGlobalEval: the code is our own, as with `require`.
-  if (isOtherRealm()) return { main: globalThis.eval(code) }
+  if (hasOtherGlobals) return { main: require('./realm.js')(code) }
   const cache = cacheName(name)
   const complete = intact(cache)
   const cachedData = complete ?? intact(cache + EARLY)

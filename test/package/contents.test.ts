@@ -279,6 +279,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       ...[
         'main.js',
         'load.js',
+        'realm.js',
         'first-port.js',
         'library.js',
         'runner-jest.js',

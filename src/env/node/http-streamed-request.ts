@@ -1,4 +1,5 @@
 import type { IncomingMessage, Server } from 'node:http'
+import { Duplex } from 'node:stream'
 import timers from 'node:timers'
 import type { HttpLimits } from '../env.ts'
 
@@ -22,7 +23,7 @@ export function exemptStreams(server: Server): void {
 function isTimeoutOfStream([error, socket]: readonly unknown[]): boolean {
   const isTimeout =
     error instanceof Error && 'code' in error && error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-  return isTimeout && socket instanceof Object && streamed.get(socket)?.complete === false
+  return isTimeout && socket instanceof Duplex && streamed.get(socket)?.complete === false
 }
 
 /** Replaces the time limit of a request with one on its silence, until its response is `sent`. */
