@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { root } from '../repository/sources.ts'
@@ -28,7 +28,7 @@ export async function pack(destination: string): Promise<string> {
   manifest.scripts.prepare = undefined
   // Other tests are writing to the cache.
   const filter = (path: string) => !path.endsWith('.compile-cache')
-  for (const name of readdirSync(root).filter((each) => manifest.files.includes(each))) {
+  for (const name of manifest.files.filter((each: string) => !each.startsWith('!'))) {
     cpSync(join(root, name), join(copy, name), { recursive: true, filter })
   }
   writeFileSync(join(copy, 'package.json'), JSON.stringify(manifest))

@@ -1,0 +1,50 @@
+import { spawnSync } from 'node:child_process'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { root } from '../repository/sources.ts'
+
+/** Returns a copy of the package as an installer leaves it if it runs no script. */
+function unbuilt() {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'ottla-entries-')))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  for (const name of ['package.json', 'scripts/entries']) {
+    cpSync(join(root, name), join(folder, name), { recursive: true })
+  }
+  const node = (...words: string[]) =>
+    spawnSync(process.execPath, words, { cwd: folder, env: {}, encoding: 'utf8' })
+  return { folder, node }
+}
+
+it.each([
+  ['the command', ['scripts/entries/main.js']],
+  ['an import', ['--input-type=module', '-e', "import { startBroker } from 'ottla'"]],
+  ['the script prepare', ['scripts/entries/not-built.js']],
+])('%s says what to do if the package is not built', (_what, words) => {
+  const { status, stderr } = unbuilt().node(...words)
+  expect(stderr).toMatch(/Ottla is not built.*install the \.tgz file/s)
+  expect(status).toBe(1)
+})
+
+it.runIf(process.platform !== 'win32')(
+  'the command runs dist/main.js as if it had been called',
+  () => {
+    const { folder, node } = unbuilt()
+    const main = join(folder, 'dist/main.js')
+    mkdirSync(join(folder, 'dist'))
+    writeFileSync(join(folder, 'dist/package.json'), '{}')
+    writeFileSync(main, 'console.log(process.argv.slice(1).join())')
+    symlinkSync('scripts/entries/main.js', join(folder, 'kafka-topics.sh'))
+    expect(node('scripts/entries/main.js', 'serve').stdout).toBe(`${main},serve\n`)
+    expect(node('kafka-topics.sh', '--list').stdout).toBe(`${main},kafka-topics.sh,--list\n`)
+  },
+)
