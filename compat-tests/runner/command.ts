@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { within } from '../servers/until.ts'
 
-const started = new Set<ChildProcess>()
+const started = new Set<Command>()
 process.on('exit', () => {
-  for (const child of started) child.kill('SIGKILL')
+  for (const command of started) command.signal('SIGKILL')
 })
 
 export interface Finished {
@@ -18,6 +18,9 @@ export interface CommandOptions {
   readonly deadlineMs?: number
   /** Keeps standard input open; the caller writes to it and closes it. */
   readonly keepsInput?: boolean
+  readonly folder?: string
+  /** Gives the program a process group of its own, so that signals reach its children too. */
+  readonly isGroup?: boolean
 }
 
 /** A running program, with its output so far. */
@@ -27,14 +30,18 @@ export class Command {
   private readonly errors: Buffer[] = []
   private readonly ended: Promise<number | null>
   private readonly name: string
+  private readonly isGroup: boolean
 
   constructor(program: string, parameters: readonly string[], options: CommandOptions = {}) {
     this.name = `${program} ${parameters.join(' ')}`
+    this.isGroup = options.isGroup === true
     this.child = spawn(program, parameters, {
+      cwd: options.folder,
+      detached: this.isGroup,
       env: { ...process.env, ...options.environment },
       stdio: ['pipe', 'pipe', 'pipe'],
     })
-    started.add(this.child)
+    started.add(this)
     this.child.stdout?.on('data', (bytes: Buffer) => this.output.push(bytes))
     this.child.stderr?.on('data', (bytes: Buffer) => this.errors.push(bytes))
     // If a program exits before it has read all input, its exit code tells the result.
@@ -42,7 +49,7 @@ export class Command {
     this.ended = new Promise((resolve, reject) => {
       this.child.once('error', reject)
       this.child.once('close', (code) => {
-        started.delete(this.child)
+        started.delete(this)
         resolve(code)
       })
     })
@@ -62,13 +69,18 @@ export class Command {
       const code = await within(`the end of ${this.name}`, this.ended, deadlineMs)
       return { stdout: Buffer.concat(this.output), stderr: this.complaints, code }
     } catch (error) {
-      this.child.kill('SIGKILL')
+      this.signal('SIGKILL')
       throw error
     }
   }
 
+  signal(signal: NodeJS.Signals): void {
+    if (!this.isGroup) this.child.kill(signal)
+    else if (started.has(this)) endGroup(this.child.pid, signal)
+  }
+
   async end(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    this.child.kill(signal)
+    this.signal(signal)
     await this.finish()
   }
 }
@@ -85,4 +97,17 @@ export async function run(
     throw new Error(`${program} ${parameters.join(' ')} ended with ${finished.code}: ${printed}`)
   }
   return finished
+}
+
+/**
+ * Signals a program and everything that it started, even if the program itself has ended: remaining
+ * processes would keep its output open.
+ */
+export function endGroup(leader: number | undefined, signal: NodeJS.Signals): void {
+  if (leader === undefined) return
+  try {
+    process.kill(-leader, signal)
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error
+  }
 }

@@ -7,6 +7,7 @@ import { accessEnvironment, isSecured, nodeCount } from '../servers/nodes.ts'
 import { freePort } from '../servers/readiness.ts'
 import { type Server, type Settings, startServer, target } from '../servers/server.ts'
 import { type CheckResult, isLine } from './check.ts'
+import { endGroup } from './command.ts'
 import { keepResults, type SuiteResult } from './results.ts'
 import { inLanes, listing, select } from './schedule.ts'
 import { type Program, type Suite, suites } from './suites.ts'
@@ -143,19 +144,6 @@ async function runSuite(suite: Suite, program: Program): Promise<SuiteResult> {
   await server?.dispose()
   logFile.end()
   return { suite: suite.name, client, version, seconds: secondsSince(start), tests, brokerLog }
-}
-
-/**
- * Signals the suite and everything that it started, even if the suite itself has ended: remaining
- * processes would keep its output open.
- */
-function endGroup(leader: number | undefined, signal: NodeJS.Signals): void {
-  if (leader === undefined) return
-  try {
-    process.kill(-leader, signal)
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error
-  }
 }
 
 const wholeSuite = 'the suite comes to its end'

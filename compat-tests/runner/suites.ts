@@ -9,6 +9,7 @@ import { pyarrow } from '../lake/toolchain.ts'
 import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
 import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
+import { tool } from '../runtimes/toolchain.ts'
 import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { postgresProgram } from '../servers/postgres.ts'
@@ -1071,6 +1072,20 @@ export const suites: readonly Suite[] = [
       if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
       protoc()
       return typescript('protoc/protoc.ts')
+    },
+  },
+  {
+    name: 'runtimes',
+    what: "the packed package with Yarn's Plug'n'Play and in Bun",
+    slowPart: 'npm, pnpm, Yarn 1, git URLs, Deno, and each pool and environment of Jest and Vitest',
+    limitMs: minutes(25),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      tool('yarn')
+      tool('bun')
+      return typescript('runtimes/runtimes.ts')
     },
   },
   goClient('franz-go', 'franz-go'),

@@ -26,7 +26,7 @@ export const kafkaVersion = '4.4.0'
 export const SHORT_LIVED_JVM = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 
 const BUILD_MS = 15 * 60_000
-const quietNpm = ['--loglevel=error', '--ignore-scripts', '--no-audit', '--no-fund']
+export const quietNpm = ['--loglevel=error', '--ignore-scripts', '--no-audit', '--no-fund']
 
 /** A missing toolchain: the suite is reported as not run, never as passed. */
 export class ToolchainMissing extends Error {}
