@@ -1,5 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto'
-import {
+import fs, {
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -11,7 +11,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { parseStoreUrl } from '../../../src/base/store-url.ts'
 import { ConfigError } from '../../../src/config/config-error.ts'
 import { FileCalls } from '../../../src/env/node/stores/file-calls.ts'
@@ -122,6 +122,16 @@ describe.each([
 })
 
 describe('a store in a folder', () => {
+  it.runIf(process.platform !== 'win32')('syncs each folder once after a deletion', async () => {
+    const store = await inFolder(newFolder())
+    const keys = ['top/a/1', 'top/a/2', 'top/b/1']
+    for (const key of keys) await store.write(key, text('tea'))
+    const fsync = vi.spyOn(fs, 'fsync')
+    onTestFinished(() => fsync.mockRestore())
+    await store.delete([...keys, 'top/never/1'])
+    expect(fsync).toHaveBeenCalledTimes(2)
+  })
+
   it('breaks the lock of a suspended writer, which then cannot write', async () => {
     const folder = newFolder()
     const name = randomUUID()

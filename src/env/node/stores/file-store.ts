@@ -90,9 +90,11 @@ export class FileStore implements ObjectStore {
       await this.#calls.run(() => rm(path, { force: true }))
       keysByFolder.set(dirname(path), key)
     }
-    for (const key of keysByFolder.values()) {
+    for (const [folder, key] of keysByFolder) {
       await this.#calls.run(async () => {
         await this.#folders.requireVolume(key)
+        // Without this, a power cut could bring back an object that the caller has forgotten.
+        await unlessMissing(syncFolder(folder))
         await this.#folders.removeEmpty(key)
       })
     }
