@@ -3,7 +3,7 @@ import { isatty } from 'node:tty'
 import { getSystemErrorMap } from 'node:util'
 import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Variables } from '../../config/environment.ts'
-import { startProgram } from '../../env/node/child-process.ts'
+import { signalChild, startProgram } from '../../env/node/child-process.ts'
 import { clientFacts } from '../../launch/client-facts.ts'
 import { brokerVariables } from '../../launch/variables.ts'
 import type { Program, RunCommand } from '../parse-serve.ts'
@@ -117,9 +117,9 @@ async function runProgram(
     const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
       // A terminal sends Ctrl-C to both processes. All other signals are meant for the program.
-      process.on(signal, () => (signal === 'SIGINT' && hasTerminal) || child.kill(signal))
+      process.on(signal, () => (signal === 'SIGINT' && hasTerminal) || signalChild(child, signal))
     }
-    failure.then(() => child.kill())
+    failure.then(() => signalChild(child, 'SIGTERM'))
     return await new Promise((exit, refuse) => {
       child.on('error', refuse)
       child.on('exit', (code, signal) => {

@@ -75,7 +75,9 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
     exited,
     tell: (message) => child.send(message, () => undefined),
     signal: (name) => {
-      if (process.platform !== 'win32') return signalChild(child, name)
+      // All signals but SIGTERM reach the child's own children too, so that they are paused or
+      // killed as a machine is.
+      if (process.platform !== 'win32') return signalChild(child, name, name !== 'SIGTERM')
       // Windows has no signals. Node ends the process instead, or throws.
       if (name !== 'SIGTERM') return name !== 'SIGSTOP' && child.kill(name)
       if (child.connected) child.disconnect()
@@ -85,13 +87,15 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
 }
 
 /**
- * Signals a child. All signals but SIGTERM reach its own children too, so that they are paused or
- * killed as a machine is. This avoids `child.kill`, after which Deno takes the child for killed.
+ * Signals a child, or its whole process group. This avoids `child.kill`, after which Deno takes the
+ * child for killed and forgets its exit code.
  */
-function signalChild({ pid, exitCode, signalCode }: ChildProcess, name: NodeJS.Signals): boolean {
+export function signalChild(child: ChildProcess, name: NodeJS.Signals, toGroup = false): boolean {
+  const { pid, exitCode, signalCode } = child
   if (pid === undefined || exitCode !== null || signalCode !== null) return false
+  if (process.platform === 'win32') return child.kill(name)
   try {
-    return process.kill(name === 'SIGTERM' ? pid : -pid, name)
+    return process.kill(toGroup ? -pid : pid, name)
   } catch {
     // The process has just ended.
     return false
