@@ -94,9 +94,8 @@ export class NodeNetwork implements Network {
         keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS,
       })
       const refused = (error: NodeJS.ErrnoException) => {
-        const code = error.code ?? 'UNKNOWN'
-        const message = `cannot connect to ${host}:${port}: ${code}`
-        reject(new NetworkError(code, message, { cause: error }))
+        const message = `cannot connect to ${host}:${port}: ${error.code ?? error.message}`
+        reject(new NetworkError(error.code ?? 'UNKNOWN', message, { cause: error }))
       }
       socket.once('error', refused)
       socket.once('connect', () => {

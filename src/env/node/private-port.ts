@@ -90,6 +90,6 @@ function newPath(): string {
 }
 
 function networkError(action: string, cause: NodeJS.ErrnoException): NetworkError {
-  const { code = 'UNKNOWN' } = cause
-  return new NetworkError(code, `cannot ${action} the broker's local socket: ${code}`, { cause })
+  const message = `cannot ${action} the broker's local socket: ${cause.code ?? cause.message}`
+  return new NetworkError(cause.code ?? 'UNKNOWN', message, { cause })
 }

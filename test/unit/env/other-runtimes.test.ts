@@ -2,6 +2,7 @@
 import { ChildProcess } from 'node:child_process'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
+import { Socket } from 'node:net'
 import os from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
@@ -9,8 +10,10 @@ import { startChild } from '../../../src/env/node/child-process.ts'
 import { copyFile } from '../../../src/env/node/copy-file.ts'
 import { NodeDisk } from '../../../src/env/node/disk.ts'
 import { startJobProcess } from '../../../src/env/node/job-process.ts'
+import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { syncFolder } from '../../../src/env/node/stores/file-folders.ts'
 import { startWorker } from '../../../src/env/node/worker-process.ts'
+import { quietLogger } from '../../../src/env/quiet-logger.ts'
 
 const scratch = fs.mkdtempSync(join(os.tmpdir(), 'ottla-runtimes-'))
 afterAll(() => fs.rmSync(scratch, { recursive: true }))
@@ -73,6 +76,16 @@ it('shows the cause of a disk error that has no code', async () => {
   const file = join(scratch, 'refused')
   await expect(new NodeDisk().replaceWhole(file, Buffer.alloc(1))).rejects.toThrow(
     `replace failed on ${file}: Method not implemented.`,
+  )
+})
+
+it('shows the cause of a network error that has no code', async () => {
+  vi.spyOn(Socket.prototype, 'connect').mockImplementation(function (this: Socket) {
+    return this.destroy(new Error('Requires net access'))
+  })
+  const network = new NodeNetwork({ logger: quietLogger })
+  await expect(network.connect('127.0.0.1', 1)).rejects.toThrow(
+    'cannot connect to 127.0.0.1:1: Requires net access',
   )
 })
 
