@@ -30,6 +30,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/log/*
 WORKDIR /opt/ottla
 COPY package.json README.md LICENSE ./
+COPY scripts/entries ./scripts/entries
 COPY --from=build /build/node_modules ./node_modules
 COPY --from=build --chown=node:root /build/dist ./dist
 COPY --from=build /links/ /
