@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isQuick } from '../runner/check.ts'
 import type { Command } from '../runner/command.ts'
+import { strace } from '../runner/toolchains.ts'
 import { until } from '../servers/until.ts'
 import { outputOf, type Project, type Words } from './installers.ts'
 
@@ -108,7 +109,7 @@ export const run: Use = async (project, ottla) => {
  */
 export const syncs: Use = async (project, ottla) => {
   const [folder, trace] = [newFolder(project), join(newFolder(project), 'trace')]
-  const strace = ['-fy', '--seccomp-bpf', '-e', 'trace=fsync,fdatasync', '-o', trace]
+  const options = ['-fy', '--seccomp-bpf', '-e', 'trace=fsync,fdatasync', '-o', trace]
   const program = [
     'sh',
     '-c',
@@ -120,7 +121,7 @@ export const syncs: Use = async (project, ottla) => {
     '-v',
     'a',
   ]
-  await project.run(['strace', ...strace, ...ottla, 'run', '--data-dir', folder, '--', ...program])
+  await project.run([strace(), ...options, ...ottla, 'run', '--data-dir', folder, '--', ...program])
   const calls = readFileSync(trace, 'utf8').replaceAll(folder, 'DATA')
   assert.match(calls, /fsync\(\d+<DATA>/)
   assert.match(calls, /fsync\(\d+<DATA\/[^>]*\.tmp>/)
