@@ -19,11 +19,18 @@ export interface Installer {
   readonly files?: Readonly<Record<string, string>>
 }
 
-const registry = execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' }).trim()
+const npmSetting = (name: string) =>
+  execFileSync('npm', ['config', 'get', name], { encoding: 'utf8' }).trim()
+const registry = npmSetting('registry')
+const certificates = npmSetting('cafile')
 const caches = join(toolsFolder, 'installer-caches')
 
-/** Every tool uses npm's registry and a cache of its own, and reports nothing to its makers. */
+/**
+ * Every tool uses npm's registry and certificates, has a cache of its own, and reports nothing to
+ * its makers.
+ */
 export const environment = {
+  ...(certificates !== 'null' && { NODE_EXTRA_CA_CERTS: certificates }),
   NO_COLOR: '1',
   DO_NOT_TRACK: '1',
   npm_config_registry: registry,
