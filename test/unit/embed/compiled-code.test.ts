@@ -124,10 +124,11 @@ describe('compiled code', () => {
 
   it('is not used in a separate realm, such as Jest creates for each test', () => {
     mkdirSync(cache())
+    copyFileSync(join(root, 'scripts/realm.cjs'), join(folder, 'realm.js'))
     const code = `
       const { createContext, runInContext } = require('node:vm')
       const { readFileSync } = require('node:fs')
-      const realm = createContext({ console })
+      const realm = createContext({ console, Buffer })
       const load = (path) => {
         const module = { exports: {} }
         const wrapped = '(function (exports, require, module, __dirname) {' + readFileSync(path) + '\\n})'
