@@ -55,7 +55,7 @@ export const command: BrokerCommand = {
         ['ottla run -t orders:3 -t payments -- pytest -q', 'with two topics'],
         ['ottla run --port 9092 -- go test ./...', 'for a fixed address'],
         ['ottla run --env TEST_KAFKA_BROKER -- pytest', "for the suite's own variable"],
-        ['ottla run --compose compose.yaml -- make test', 'in place of docker compose up'],
+        ['ottla run --compose compose.yaml -- make test', 'its brokers, without Docker'],
         ['ottla run --nodes 3 -- mvn test', 'topics get three replicas'],
         ['ottla run --log-level info -- ./integration.sh', "with the broker's log"],
       ],
