@@ -2,6 +2,7 @@
 import { isQuick, print } from '../runner/check.ts'
 import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
+import { init } from './init.ts'
 import { ottlaContainer } from './ottla-container.ts'
 import { recipes } from './recipes.ts'
 import { severalNodes } from './several-nodes.ts'
@@ -10,6 +11,7 @@ import { sql } from './sql.ts'
 print({ client: 'container image', version: '' })
 await codecs()
 await ottlaContainer()
+await init()
 await sql()
 if (!isQuick) {
   await contracts()
