@@ -1,9 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { expect, it, onTestFinished } from 'vitest'
 import { selfSigned } from '../../../src/security/self-signed.ts'
+import { folderWith } from '../embed/init/files.ts'
 import { OttlaProcess } from './process.ts'
 
 const script = fileURLToPath(new URL('../../../deploy/docker/bin/healthcheck', import.meta.url))
@@ -36,3 +39,18 @@ it.each(['PLAINTEXT', 'SSL'])(
     expect(await isHealthy()).toBe(false)
   },
 )
+
+it('the health check fails if a load begins while it waits for the broker', async () => {
+  const loading = folderWith({})('loading')
+  // A broker opens its port first, and reacts on it only after its load has begun.
+  const server = createServer(() => writeFileSync(loading, '')).listen(0, '127.0.0.1')
+  server.on('connection', (socket) => socket.resume())
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const exitWith = async (file: string) => {
+    const env = { ...process.env, OTTLA_LOADING_FILE: file }
+    return (await once(spawn(script, [address], { stdio: 'ignore', env }), 'exit'))[0]
+  }
+  expect([await exitWith(loading), await exitWith('')]).toEqual([1, 0])
+})
