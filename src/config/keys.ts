@@ -22,6 +22,7 @@ import type { KeyRow, Value, ValueOf } from './keys/row.ts'
 import { secretKeys } from './keys/secrets.ts'
 import { securityKeys } from './keys/security.ts'
 import { sqlKeys } from './keys/sql.ts'
+import { testingKeys } from './keys/testing.ts'
 import { webhookKeys } from './keys/webhooks.ts'
 
 /** All keys of the broker, grouped by the part of the broker that they configure. */
@@ -48,6 +49,7 @@ const brokerParts = [
   mqttKeys,
   mqttStoreKeys,
   iotHubKeys,
+  testingKeys,
 ] as const
 
 /**
@@ -75,6 +77,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof eventHubsKeys &
   typeof kinesisKeys &
   typeof pubsubKeys &
+  typeof testingKeys &
   typeof mqttKeys
 type TopicOnlyRows = typeof topicOnlyKeys & typeof produceCheckKeys
 type GroupOnlyRows = typeof groupOnlyKeys
