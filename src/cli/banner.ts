@@ -15,6 +15,8 @@ export interface BannerFacts {
   readonly metrics?: string
   readonly services?: ServiceUrls
   readonly startMs: number
+  /** The seed of --chaos. */
+  readonly seed?: number | undefined
 }
 
 const FLUSH_POLICIES = {
@@ -34,7 +36,8 @@ export function devValues(config: BrokerConfig): string[] {
 /** Returns the summary that is printed when a broker is ready. */
 export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): string {
   const inMemory = config.get('ottla.storage') === 'memory'
-  const { admin, metrics, services = {} } = facts
+  const { admin, metrics, seed, services = {} } = facts
+  const like = config.get('ottla.like')
   const who = whoMayUsePorts(config, { admin, metrics, ...services })
   const port = (name: string, address: string, users = '') => [
     name,
@@ -48,6 +51,9 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ['data', inMemory ? 'in memory, lost when the broker stops' : facts.dataDirs.join('  ')],
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
     ...devValues(config).map((value, index) => [index === 0 ? 'dev' : '', value]),
+    ...(like === null ? [] : [['like', like]]),
+    ...(seed === undefined ? [] : [['chaos', `clients are disturbed on purpose; --seed ${seed}`]]),
+    ...(config.get('ottla.check') ? [['check', 'findings are printed when the broker stops']] : []),
     ...(config.get('ottla.rehearsal') ? [['rehearsal', REHEARSAL]] : []),
     ...(admin === undefined ? [] : [port('admin', style.accent(admin), who.admin)]),
     ...(metrics === undefined ? [] : [port('metrics', style.accent(metrics), who.metrics)]),

@@ -1,4 +1,5 @@
 import type { TopicToCreate } from '../config/environment.ts'
+import { RELEASES } from '../config/like/releases.ts'
 import type { UserPassword } from '../config/users.ts'
 import { SERVICES } from '../launch/table.ts'
 import type { OptionTable, ParsedOptions } from './parse-options.ts'
@@ -62,6 +63,35 @@ export const serveOptions = {
   },
   dev: {
     doc: 'for a laptop: consumers restart and disconnect without waiting; see the key ottla.dev',
+  },
+  like: {
+    argument: 'RELEASE',
+    doc: `offer and refuse what this release of Kafka does: ${RELEASES.join(', ')}`,
+  },
+  chaos: {
+    doc: 'for tests: rebalance groups, lose responses and move leaders, as production does',
+  },
+  seed: {
+    argument: 'N',
+    doc: 'with --chaos: repeat the decisions of this seed (default: a new one)',
+  },
+  'chaos-without': {
+    argument: 'KIND,…',
+    doc: 'with --chaos: leave out these kinds of events; repeatable',
+  },
+  check: {
+    doc: 'for tests: watch the clients, and exit with 1 if one would do harm in production',
+  },
+  'check-allow': {
+    argument: 'KIND[:NAME],…',
+    doc: 'with --check: allow these findings, or only for one topic, group or client; repeatable',
+  },
+  'check-json': {
+    argument: 'FILE',
+    doc: 'with --check: also write the report to FILE, as JSON',
+  },
+  'check-acls': {
+    doc: 'with --check: print the least ACLs that the clients needed, as commands',
   },
   init: {
     argument: 'FILE',

@@ -1,4 +1,5 @@
 import type { TopicToCreate } from '../config/environment.ts'
+import { RELEASES } from '../config/like/releases.ts'
 import type { UserPassword } from '../config/users.ts'
 import {
   LOG_FORMATS,
@@ -30,6 +31,7 @@ export interface RunCommand {
 }
 
 const MAX_PORT = 65_535
+const MAX_SEED = 2 ** 31 - 1
 /** The options of `ottla run` that are refused with more than one node. */
 const FOR_ONE_NODE: readonly ServeOptionName[] = [
   'data-dir',
@@ -75,6 +77,7 @@ function serveOptionsOf(parsed: ParsedOptions): ServeOptions {
     set: [
       ...(parsed.has('write') ? ['ottla.console.write=true'] : []),
       ...(parsed.has('dev') ? ['ottla.dev=true'] : []),
+      ...testSettingsOf(parsed),
       ...parsed.all('set'),
       ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : []),
     ],
@@ -96,6 +99,24 @@ function serveOptionsOf(parsed: ParsedOptions): ServeOptions {
     throw new UsageError('--voter needs a fixed --port, because the other voters remember it')
   }
   return options
+}
+
+/** Returns the settings that --like, --chaos, --check and their options stand for. */
+function testSettingsOf(parsed: ParsedOptions): string[] {
+  const listed = (name: ServeOptionName) => parsed.all(name).join() || undefined
+  const values = {
+    'ottla.like': parsed.choice('like', RELEASES),
+    'ottla.chaos': parsed.has('chaos') || undefined,
+    'ottla.chaos.seed': parsed.numberBetween('seed', 0, MAX_SEED),
+    'ottla.chaos.without': listed('chaos-without'),
+    'ottla.check': parsed.has('check') || undefined,
+    'ottla.check.allow': listed('check-allow'),
+    'ottla.check.json': parsed.one('check-json'),
+    'ottla.check.acls': parsed.has('check-acls') || undefined,
+  }
+  return Object.entries(values).flatMap(([key, value]) =>
+    value === undefined ? [] : `${key}=${value}`,
+  )
 }
 
 /** Parses `FILE [--override KEY=VALUE]…`, the words after Kafka's kafka-server-start.sh. */

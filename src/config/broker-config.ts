@@ -1,5 +1,5 @@
 import { ConfigError, type Setting } from './config-error.ts'
-import { requireConsistentGroups, requireReachable } from './consistency.ts'
+import { requireChaosAndCheck, requireConsistentGroups, requireReachable } from './consistency.ts'
 import { DEV_VALUES } from './dev.ts'
 import type { KeyRow, Value } from './keys/row.ts'
 import {
@@ -104,6 +104,7 @@ export class BrokerConfig {
     this.#requireValidRetention()
     requireConsistentGroups(this)
     requireReachable(this)
+    requireChaosAndCheck(this)
     this.notices = {
       unknown: [...unknown.values()],
       withoutEffect: [...this.#static.values()].filter((setting) => this.#isUnheeded(setting)),

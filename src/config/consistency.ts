@@ -18,6 +18,21 @@ export function requireReachable(config: CheckedConfig): void {
   throw new ConfigError(key, '0', `can only be 0 if ${overrides} is set`, config.sourceOf(key))
 }
 
+/** Throws `ConfigError` for a setting of chaos or of the check that would have no effect. */
+export function requireChaosAndCheck(config: CheckedConfig): void {
+  const details = [
+    ['ottla.chaos', ['ottla.chaos.seed', 'ottla.chaos.without']],
+    ['ottla.check', ['ottla.check.allow', 'ottla.check.json', 'ottla.check.acls']],
+  ] as const
+  for (const [main, keys] of details) {
+    // A CI matrix may switch the main key off, and leave the others in place.
+    const key = config.isSet(main) ? undefined : keys.find((each) => config.isSet(each))
+    if (key === undefined) continue
+    const reason = `needs --${main.slice('ottla.'.length)}, or ${main}=true`
+    throw new ConfigError(key, String(config.get(key)), reason, config.sourceOf(key))
+  }
+}
+
 /**
  * Throws `ConfigError` if the broker's settings for groups contradict each other: a value outside
  * the bounds that are set for it, or a session timeout that is not above the heartbeat interval.

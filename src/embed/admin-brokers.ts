@@ -1,7 +1,10 @@
+import { errorText } from '../base/error-text.ts'
+import { warn } from '../env/node/warning.ts'
 import { HttpError } from '../http/http-error.ts'
 import { FLAG, type OptionKinds, TEXT } from './checked-options.ts'
 import type { EmbeddedBroker, StartBroker, StartBrokerOptions } from './contract.ts'
 import { KeptSnapshots } from './kept-snapshots.ts'
+import { RunningKafka } from './running-kafka.ts'
 import { PROPERTIES, TOPICS } from './topic-fields.ts'
 
 const MAX_BROKERS = 1_000
@@ -62,11 +65,15 @@ export class AdminBrokers {
   async remove(id: string): Promise<void> {
     const broker = this.find(id)
     this.#others.delete(id)
+    const [ours, theirs] = [this.main, broker].map(RunningKafka.chaosAndCheckOf)
+    if (ours?.check !== undefined && theirs !== undefined) await ours.adopt(theirs)
     await broker.close()
   }
 
   /** Closes all but the main broker. */
   async close(): Promise<void> {
-    await Promise.all([...this.#others.keys()].map((id) => this.remove(id)))
+    const removals = [...this.#others.keys()].map((id) => this.remove(id))
+    // A broker with a check of its own rejects with its findings, and nobody is left to hear them.
+    await Promise.all(removals.map((removal) => removal.catch((error) => warn(errorText(error)))))
   }
 }

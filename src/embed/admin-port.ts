@@ -3,7 +3,6 @@ import type { BrokerConfig } from '../config/broker-config.ts'
 import type { TopicToCreate } from '../config/create-topics.ts'
 import { type ListenerConfig, usesTls } from '../config/listeners.ts'
 import type { Env, HttpRequest } from '../env/env.ts'
-import { NodeClock } from '../env/node/clock.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
 import { HttpError } from '../http/http-error.ts'
 import { type HttpPort, type HttpPortOptions, openHttpPort } from '../http/http-port.ts'
@@ -16,11 +15,20 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { adminApi } from './admin-api.ts'
 import { AdminBrokers } from './admin-brokers.ts'
+import type { EmbeddedBroker, StartBrokerOptions } from './contract.ts'
 import type { Init } from './init/init-host.ts'
-import { Instruments } from './instruments.ts'
+import type { Instruments } from './instruments.ts'
 import { ForeignLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
 import { startBroker } from './start-broker.ts'
+
+const INHERITED = [
+  'ottla.like',
+  'ottla.chaos',
+  'ottla.chaos.without',
+  'ottla.check',
+  'ottla.check.allow',
+] as const
 
 export interface AdministeredBroker {
   readonly broker: Broker
@@ -35,7 +43,7 @@ export interface AdministeredBroker {
 /** An HTTP port with which tests in other processes control the broker. */
 export class AdminPort {
   /** The broker must be started with these instruments. */
-  readonly instruments = new Instruments(new NodeClock())
+  readonly instruments: Instruments
   readonly #port: number
   readonly #config: BrokerConfig
   readonly #listener: ListenerConfig | undefined
@@ -50,7 +58,13 @@ export class AdminPort {
    * With `listener`, the port has that listener's address, TLS and users, and its callers need
    * ALTER on the cluster.
    */
-  constructor(port: number, config: BrokerConfig, listener: ListenerConfig | undefined) {
+  constructor(
+    port: number,
+    config: BrokerConfig,
+    listener: ListenerConfig | undefined,
+    instruments: Instruments,
+  ) {
+    this.instruments = instruments
     this.#port = port
     this.#config = config
     this.#listener = listener
@@ -103,9 +117,23 @@ export class AdminPort {
     }
     this.#brokers = new AdminBrokers(
       new RunningBroker({ broker, launch, instruments, host, services, declared }),
-      startBroker,
+      (options) => this.#startFurther(options),
     )
     this.#isServed()
+  }
+
+  /** Starts a further broker, which has the same `--like`, `--chaos` and `--check`. */
+  #startFurther(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
+    const config = this.#config
+    const seed = this.instruments.chaosAndCheck?.chaos?.report().seed
+    const inherited = INHERITED.filter((key) => config.isSet(key) && config.get(key) !== null)
+    const properties = Object.fromEntries(inherited.map((key) => [key, String(config.get(key))]))
+    this.instruments.noteOtherClient()
+    return startBroker({
+      ...options,
+      ...(seed === undefined ? {} : { seed }),
+      properties: { ...properties, ...options.properties },
+    })
   }
 
   /** Closes the additional brokers. Afterwards the port answers only health probes. */

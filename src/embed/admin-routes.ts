@@ -6,6 +6,7 @@ import type { EmbeddedBroker, FaultRule, GroupState, NewTopic, StoredRecord } fr
 import { RULE_FIELDS } from './faults/rule-fields.ts'
 import type { KeptSnapshots } from './kept-snapshots.ts'
 import { decodedOf } from './records/decoded-part.ts'
+import { RunningKafka, requireCheck } from './running-kafka.ts'
 import {
   CAUGHT_UP,
   GROUP_STATES,
@@ -106,6 +107,14 @@ export const brokerRoutes: readonly AdminRoute[] = [
   route('DELETE', '/faults', {}, ({ broker }) => broker.faults.clear()),
   route<FaultRule>('POST', '/faults', RULE_FIELDS, ({ broker, given }) => {
     broker.faults.add(withPattern(given))
+  }),
+  route('GET', '/findings', {}, ({ broker }) =>
+    requireCheck('GET /findings', RunningKafka.chaosAndCheckOf(broker)).report(),
+  ),
+  route('GET', '/chaos', {}, ({ broker }) => {
+    const report = broker.chaos()
+    if (report === undefined) throw new HttpError(400, 'GET /chaos needs --chaos')
+    return report
   }),
   route('GET', '/recorder', {}, ({ broker }) => broker.recorder.toJsonLines()),
   route('DELETE', '/recorder', {}, ({ broker }) => broker.recorder.clear()),

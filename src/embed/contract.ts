@@ -1,9 +1,11 @@
 /// <reference types="node" preserve="true" />
 
 /**
- * The exported types of the package. This file imports only lists of names and the types of
- * subscriptions, so that no internal type is published.
+ * The exported types of the package. This file imports only files of published types, so that no
+ * internal type is published.
  */
+import type { ChaosReport } from './chaos/chaos-report.ts'
+import type { Finding, NeededAcl } from './check/findings.ts'
 import type { ApiName, ErrorName } from './protocol-names.ts'
 import type {
   NewSubscription,
@@ -14,7 +16,10 @@ import type {
 
 export type {
   ApiName,
+  ChaosReport,
   ErrorName,
+  Finding,
+  NeededAcl,
   NewSubscription,
   Subscription,
   SubscriptionSettings,
@@ -160,6 +165,15 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * Its topics are those that it has offsets for, and those that its members subscribe to.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
+  /**
+   * Resolves to what the clients have done so far that would hurt in production. Needs `check`. The
+   * findings that it returns are left to the test, and no longer make `close` reject.
+   */
+  findings(): Promise<Finding[]>
+  /** Returns the least ACLs that the clients have needed so far. Needs `check`. */
+  neededAcls(): NeededAcl[]
+  /** Returns the seed of `chaos` and what it has done, also as `text`, or undefined without it. */
+  chaos(): (ChaosReport & { readonly text: string }) | undefined
   /** Calls the listener for each event. Returns a function that removes the listener. */
   on<Name extends keyof BrokerEvents>(
     name: Name,
@@ -167,7 +181,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   ): () => void
   /**
    * Stops all nodes and closes their sockets and files. Until then they keep the process alive.
-   * Idempotent.
+   * Idempotent. With `check`, the first call then rejects if a client has a fault that is not
+   * allowed.
    */
   close(): Promise<void>
 }
@@ -236,13 +251,25 @@ export interface StartOptions extends ServiceOptions {
   readonly anyReplicationFactor?: boolean
   /** Like `--dev`: an idle kafkajs consumer disconnects at once, instead of after 5 s. */
   readonly dev?: boolean
+  /** Like `--like`: offers what this release of Kafka offers, and refuses what it refuses. */
+  readonly like?: 'kafka-4.4' | 'kafka-4.0' | 'kafka-3.9' | 'kafka-3.6'
+  /**
+   * Like `--chaos`: clients meet rebalances, lost responses and moving leaders, within Kafka's
+   * guarantees. `without` names the kinds of events to leave out.
+   */
+  readonly chaos?: boolean | { readonly without?: readonly string[] }
+  /**
+   * Like `--check`: watches the clients, and makes `close` reject if one would do harm in
+   * production. `allow` has the findings that fail nothing, as 'KIND' or 'KIND:NAME'.
+   */
+  readonly check?: boolean | { readonly allow?: readonly string[] }
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   /** A log level, or a logger with the methods of pino. Default: 'silent'. */
   readonly logger?: LogLevel | BrokerLogger
   /**
-   * Seed of faults with a `probability`: the same seed and the same requests yield the same faults.
-   * Default: 1.
+   * Seed of `chaos`, and of faults with a `probability`: the same seed and the same requests yield
+   * the same events. Default: a new one at each start for chaos, and 1 for faults.
    */
   readonly seed?: number
   /** Number of requests that the flight recorder keeps. 0 disables it. Default: 1,000. */

@@ -1,7 +1,10 @@
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 import { ControllableClock } from '../env/controllable/clock.ts'
-import type { Clock } from '../env/env.ts'
+import type { Clock, Http } from '../env/env.ts'
+import { observedHttp } from '../launch/observed-http.ts'
+import type { ChaosAndCheck } from './chaos-and-check.ts'
 import { EarlyExpiry } from './early-expiry.ts'
 import { FaultRules } from './faults/fault-rules.ts'
 import { RequestRing } from './flight-recorder.ts'
@@ -14,7 +17,7 @@ export interface InstrumentOptions {
   readonly sparesNodes?: boolean
 }
 
-/** The clock, fault rules and flight recorder with which tests control and observe nodes. */
+/** What tests control and observe nodes with: clock, faults, recorder, chaos and the check. */
 export class Instruments {
   /** The machine's real clock, which tests cannot stop or advance. */
   readonly machineClock: Clock
@@ -23,10 +26,17 @@ export class Instruments {
   readonly clusterClock: Clock
   readonly faults: FaultRules
   readonly recorder: RequestRing
-  readonly apis: ApiTable
+  /** The APIs for the nodes to serve. `configure` may replace them. */
+  apis: ApiTable
+  /** Undefined unless the configuration switches one of them on. */
+  chaosAndCheck: ChaosAndCheck | undefined
+  /** The HTTP for services in this process, whose clients count for the check. */
+  readonly http: Http = observedHttp(() => this.noteOtherClient())
+  readonly #options: InstrumentOptions
 
   constructor(machineClock: Clock, options: InstrumentOptions = {}) {
-    const { seed = 1, recordedRequests, sparesNodes = false } = options
+    const { seed = 1, recordedRequests } = options
+    this.#options = options
     this.machineClock = machineClock
     this.clock = new ControllableClock(machineClock)
     this.clusterClock = {
@@ -37,12 +47,34 @@ export class Instruments {
     }
     this.faults = new FaultRules(Object.keys(apis), seed)
     this.recorder = new RequestRing(machineClock, recordedRequests)
-    this.apis = watchedApis(noticing(new EarlyExpiry(this.clock)), {
-      faults: this.faults,
-      recorder: this.recorder,
-      clock: machineClock,
-      sparesNodes,
-    })
+    this.apis = this.#watched()
+  }
+
+  /** Switches on chaos and the check, if the configuration says so. Nodes must start afterwards. */
+  async configure(config: BrokerConfig): Promise<void> {
+    if (!config.get('ottla.chaos') && !config.get('ottla.check')) return
+    const { ChaosAndCheck } = await import('./chaos-and-check.ts')
+    const { faults, machineClock } = this
+    this.chaosAndCheck = new ChaosAndCheck(config, faults, machineClock, this.#options.seed)
+    this.apis = this.#watched()
+    // The clients of Event Hubs may come through a relay, which nothing observes.
+    if (config.get('ottla.eventhubs.port') !== null) this.noteOtherClient()
+  }
+
+  /** Tells the check that a client has come, although perhaps not to a Kafka port of these nodes. */
+  noteOtherClient(): void {
+    if (this.chaosAndCheck !== undefined) this.chaosAndCheck.hasHadOtherClient = true
+  }
+
+  #watched(): ApiTable {
+    const { faults, recorder, machineClock: clock } = this
+    const { sparesNodes = false } = this.#options
+    const { chaos, check } = this.chaosAndCheck ?? {}
+    const handlers = noticing(new EarlyExpiry(this.clock))
+    const checked = check?.inside(handlers) ?? handlers
+    const disturbed = chaos?.around(checked) ?? checked
+    const watched = watchedApis(disturbed, { faults, recorder, clock, sparesNodes })
+    return check?.outside(watched) ?? watched
   }
 }
 

@@ -6,7 +6,6 @@ import type { Disk, Env } from '../env/env.ts'
 import { packImage, unpackImage } from '../env/memory/disk-image.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeDisk } from '../env/node/disk.ts'
-import { nodeHttp } from '../env/node/http.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
@@ -82,7 +81,7 @@ export class OwnLaunch implements Launch {
       clock: instruments.clock,
       random: new NodeRandom(),
       network: new NodeNetwork({ logger }),
-      http: nodeHttp,
+      http: instruments.http,
       logger,
     }
     this.#directory = isMemory ? MEMORY_DIRECTORY : storage.dir
@@ -94,6 +93,7 @@ export class OwnLaunch implements Launch {
     const eventHubs = this.#latest?.listeners.find(({ name }) => name === EVENT_HUBS)
     const config = this.#configOf(this.port, eventHubs?.port)
     limitMemory(this.#disk, config)
+    if (this.#latest === undefined) await this.#instruments.configure(config)
     const starting = Broker.start({
       env: { ...this.#env, disk: this.#disk },
       apis: this.#instruments.apis,

@@ -89,6 +89,7 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
     await this.servicesDeclared()
     this.#node.broker = await this.#launch.restart(this.#node.broker, snapshot)
     this.#listenTo(this.#node.broker)
+    RunningKafka.chaosAndCheckOf(this)?.reset()
     await this.restoreServices({ withWebhooks: false })
   }
 

@@ -1,17 +1,21 @@
+import { warn } from '../env/node/warning.ts'
 import { endOfTurn, within } from '../env/pause.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import type { Restoring } from '../services/service.ts'
+import type { ChaosAndCheck } from './chaos-and-check.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type {
   BrokerEvents,
   EmbeddedKafka,
   EmbeddedNode,
+  Finding,
   FlightRecorder,
   GetOptions,
   GroupSnapshot,
   GroupSpec,
   GroupState,
   HistoryOptions,
+  NeededAcl,
   NewRecord,
   NewTopic,
   ProduceOptions,
@@ -65,16 +69,18 @@ export abstract class RunningKafka implements EmbeddedKafka {
   readonly #records: TopicRecords
   readonly #events = new Events()
   readonly #declared: Declared
+  readonly #chaosAndCheck: ChaosAndCheck | undefined
   #closed: Promise<void> | undefined
 
   constructor(
     view: ClusterView,
-    { clock, faults, recorder }: Instruments,
+    { clock, faults, recorder, chaosAndCheck }: Instruments,
     declared: Declared,
     access: GatewayAccess = {},
   ) {
     this.#view = view
     this.#declared = declared
+    this.#chaosAndCheck = chaosAndCheck
     this.#records = new TopicRecords(view, clock)
     this.faults = faults
     this.recorder = recorder
@@ -96,6 +102,11 @@ export abstract class RunningKafka implements EmbeddedKafka {
     }
     checkingCalls(this.subscriptions, SUBSCRIPTIONS)
     checkingCalls(this.clock, CLOCK)
+  }
+
+  /** Returns the chaos and the check of a broker, for the admin port. */
+  static chaosAndCheckOf(kafka: EmbeddedKafka): ChaosAndCheck | undefined {
+    return #chaosAndCheck in kafka ? kafka.#chaosAndCheck : undefined
   }
 
   protected get view(): ClusterView {
@@ -138,6 +149,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
     await this.servicesDeclared()
     await view.change(({ controller }) => controller.removeEverything())
     for (const { controller } of view.running) controller.topics.deletedNames.clear()
+    this.#chaosAndCheck?.reset()
     await this.emptied()
     // Topics come before the services, which would create their declared topics with defaults.
     await createTopics(view, topics)
@@ -169,27 +181,48 @@ export abstract class RunningKafka implements EmbeddedKafka {
     records: readonly (NewRecord | string | Uint8Array)[],
     options: ProduceOptions = {},
   ): Promise<RecordPosition[]> {
+    this.#chaosAndCheck?.check?.noteLibrary(topic, 'wrote')
     return this.#records.produce(topic, records, options)
   }
 
   records(topic: string, options: ReadOptions = {}): Promise<StoredRecord[]> {
-    return this.#records.records(topic, options)
+    return this.#reading(topic).records(topic, options)
   }
 
   async get(topic: string, key: unknown, options: GetOptions = {}) {
-    const [latest] = await this.#records.ofKey('get', topic, key, options)
+    const [latest] = await this.#reading(topic).ofKey('get', topic, key, options)
     return latest?.value === null ? undefined : latest
   }
 
   history(topic: string, key: unknown, options: HistoryOptions = {}): Promise<StoredRecord[]> {
-    return this.#records.ofKey('history', topic, key, options)
+    return this.#reading(topic).ofKey('history', topic, key, options)
   }
 
   async waitForRecords(
     topic: string,
     options: WaitForRecordsOptions = {},
   ): Promise<StoredRecord[]> {
-    return this.#records.waitFor(topic, options)
+    return this.#reading(topic).waitFor(topic, options)
+  }
+
+  /** Tells the check that the test reads a topic, and returns the means to do so. */
+  #reading(topic: string): TopicRecords {
+    this.#chaosAndCheck?.check?.noteLibrary(topic, 'read')
+    return this.#records
+  }
+
+  async findings(): Promise<Finding[]> {
+    const { findings, notes } = await requireCheck('findings', this.#chaosAndCheck).fetch()
+    notes.forEach(warn)
+    return [...findings]
+  }
+
+  neededAcls(): NeededAcl[] {
+    return requireCheck('neededAcls', this.#chaosAndCheck).check?.neededAcls() ?? []
+  }
+
+  chaos(): ReturnType<EmbeddedKafka['chaos']> {
+    return this.#chaosAndCheck?.chaosReport()
   }
 
   async sql<Row = Record<string, unknown>>(query: string): Promise<Row[]> {
@@ -222,12 +255,27 @@ export abstract class RunningKafka implements EmbeddedKafka {
   }
 
   close(): Promise<void> {
-    this.#view.close()
-    this.#closed ??= this.stopNodes().then(() => this.#events.emit('closed', {}))
-    return this.#closed
+    if (this.#closed !== undefined) return this.#closed
+    const stop = () => {
+      this.#view.close()
+      return this.stopNodes().then(() => this.#events.emit('closed', {}))
+    }
+    const verdict = this.#chaosAndCheck?.concludeInLibrary()
+    this.#closed = verdict?.then(stop, stop) ?? stop()
+    if (verdict === undefined) return this.#closed
+    return this.#closed.then(() => verdict).then((failure) => failure && Promise.reject(failure))
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+}
+
+/** Throws without the check, since an empty list would pass for a clean result. */
+export function requireCheck(
+  call: string,
+  chaosAndCheck: ChaosAndCheck | undefined,
+): ChaosAndCheck {
+  if (chaosAndCheck?.check !== undefined) return chaosAndCheck
+  throw new TypeError(`${call} needs the option check, or --check`)
 }

@@ -115,6 +115,9 @@ const KAFKA: Signatures<Api.EmbeddedKafka> = {
       options: objectOf<Api.WaitForRecordsOptions>({ where: FUNCTION, ...WAIT_FOR_RECORDS }),
     },
   },
+  findings: NOTHING,
+  neededAcls: NOTHING_SYNC,
+  chaos: NOTHING_SYNC,
   sql: { takes: { query: NAME } },
   waitForGroup: {
     takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },

@@ -60,6 +60,7 @@ export const startBroker: StartBroker = async (...given) => {
     })
     await running.prepareGroups()
     await running.createGroups(options.groups ?? [])
+    instruments.chaosAndCheck?.begin()
     return running
   } catch (error) {
     await services?.close()

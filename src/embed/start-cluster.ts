@@ -76,6 +76,7 @@ export const startCluster: StartCluster = async (...given) => {
   }
   const machineClock = new PauseAwareClock(new NodeClock())
   const instruments = new Instruments(machineClock, { ...options, sparesNodes: true })
+  const configs: (() => BrokerConfig)[] = []
   const nodes: RunningNode[] = plan.nodes.map((node) => {
     const address = hostPort(host, securedPorts[node.id] ?? node.port)
     const ofCluster = clusterSettings(plan, node)
@@ -84,10 +85,12 @@ export const startCluster: StartCluster = async (...given) => {
     const properties = Object.entries(options.properties ?? {}).map(([key, value]) =>
       settingOfNode(commandLineSetting(`${key}=${value}`, SOURCE), node.id),
     )
+    const config = () => new BrokerConfig([...settings, ...enabling], defaults, properties)
+    configs.push(config)
     return new RunningNode({
       id: node.id,
       bootstrapServers: address,
-      config: () => new BrokerConfig([...settings, ...enabling], defaults, properties),
+      config,
       disk: storage === 'memory' ? new MemoryDisk() : new NodeDisk(),
       dataDir: storage === 'memory' ? MEMORY_DIRECTORY : directoryOf(storage.dir, node.id),
       logger: logger.child({ node: node.id }),
@@ -95,11 +98,13 @@ export const startCluster: StartCluster = async (...given) => {
       mayFail: (id) => nodes[id]?.state !== 'running',
     })
   })
+  await instruments.configure(configs[0]!())
   const declared = { ...options, init }
   const cluster = new RunningCluster(plan.clusterId, nodes, instruments, listener.access, declared)
   try {
     await cluster.start(declared)
     await cluster.createGroups(options.groups ?? [])
+    instruments.chaosAndCheck?.begin()
     return cluster
   } catch (error) {
     await cluster.close()

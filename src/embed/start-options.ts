@@ -1,3 +1,4 @@
+import { RELEASES } from '../config/like/releases.ts'
 import {
   COUNT,
   COUNT_OR_DIGITS,
@@ -15,7 +16,7 @@ import {
 import type { GroupSpec, StartOptions } from './contract.ts'
 import { declaredSettings } from './gateway-options.ts'
 import { SERVICE_OPTIONS } from './service-options.ts'
-import { TEST_DEFAULTS } from './test-defaults.ts'
+import { testSettings } from './test-defaults.ts'
 import { PROPERTIES, TOPICS } from './topic-fields.ts'
 import { USERS } from './user-fields.ts'
 
@@ -45,6 +46,9 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
   groups: listOf('{ groupId, offsets }', GROUP),
   anyReplicationFactor: FLAG,
   dev: FLAG,
+  like: oneOf(...RELEASES),
+  chaos: either(FLAG, objectOf({ without: listOf('names', TEXT) }), 'true, false or { without }'),
+  check: either(FLAG, objectOf({ allow: listOf('names', TEXT) }), 'true, false or { allow }'),
   properties: PROPERTIES,
   logger: either(LOGGER, LOG_LEVEL, 'a log level or a logger'),
   seed: NUMBER,
@@ -54,7 +58,7 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
 export function testDefaults(options: StartOptions): Record<string, string> {
   const { storage = 'memory', anyReplicationFactor, dev } = options
   return {
-    ...TEST_DEFAULTS,
+    ...testSettings(options),
     ...declaredSettings(options),
     'ottla.storage': storage === 'memory' ? 'memory' : 'disk',
     ...(anyReplicationFactor ? { 'ottla.replication.factor.cap.enable': 'true' } : {}),

@@ -1,12 +1,35 @@
+import type { StartOptions } from './contract.ts'
+
 /**
- * Defaults for tests. Internal topics have one partition. The broker does not wait for further
- * group members, for disconnected members or for the disk, and waits only briefly for a bucket.
+ * Defaults for tests. Internal topics have one partition. The broker does not wait for the disk,
+ * and waits only briefly for a bucket.
  */
-export const TEST_DEFAULTS: Readonly<Record<string, string>> = {
-  'group.initial.rebalance.delay.ms': '0',
+const TEST_DEFAULTS: Readonly<Record<string, string>> = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
   'ottla.flush.policy': 'os',
-  'ottla.group.leave.on.disconnect': 'true',
   'ottla.remote.stop.timeout.ms': '3000',
+}
+
+/** A group waits neither for further members nor for disconnected ones, as it does in Kafka. */
+const QUICK_GROUPS: Readonly<Record<string, string>> = {
+  'group.initial.rebalance.delay.ms': '0',
+  'ottla.group.leave.on.disconnect': 'true',
+}
+
+/** Returns the defaults for tests, and the keys that `like`, `chaos` and `check` stand for. */
+export function testSettings({
+  like,
+  chaos,
+  check,
+  properties,
+}: Pick<StartOptions, 'like' | 'chaos' | 'check' | 'properties'>): Record<string, string> {
+  const settings: Record<string, string> = { ...TEST_DEFAULTS }
+  if (like !== undefined) settings['ottla.like'] = like
+  else if (!properties?.['ottla.like']) Object.assign(settings, QUICK_GROUPS)
+  if (chaos !== undefined) settings['ottla.chaos'] = String(chaos !== false)
+  if (check !== undefined) settings['ottla.check'] = String(check !== false)
+  if (typeof chaos === 'object') settings['ottla.chaos.without'] = (chaos.without ?? []).join()
+  if (typeof check === 'object') settings['ottla.check.allow'] = (check.allow ?? []).join()
+  return settings
 }

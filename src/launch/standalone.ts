@@ -4,7 +4,7 @@ import { type Dial, dialWith } from '../client/dial.ts'
 import type { KafkaClientOptions } from '../client/kafka-client.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
-import type { Http, Logger } from '../env/env.ts'
+import type { Logger } from '../env/env.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
@@ -19,6 +19,7 @@ import { credentialsIn } from '../security/sasl/http-login.ts'
 import { clusterReadiness } from '../services/cluster-readiness.ts'
 import type { ServiceContext } from '../services/service.ts'
 import { checkAccessRuleAlone, warnOfOpenPorts } from './access-rule.ts'
+import { observedHttp } from './observed-http.ts'
 import type { Service } from './table.ts'
 
 /** A service in a process of its own, for a cluster of Ottla or of Apache Kafka. */
@@ -87,18 +88,6 @@ export function standaloneContext(
     userOf: () => ANYBODY,
     clients,
   }
-}
-
-function observedHttp(onRequest: () => void): Http {
-  const listen: Http['listen'] = (options) =>
-    nodeHttp.listen({
-      ...options,
-      respond: (request) => {
-        onRequest()
-        return options.respond(request)
-      },
-    })
-  return { ...nodeHttp, listen }
 }
 
 /** Basic authentication for a port without a broker, and so without ACLs. */

@@ -50,5 +50,8 @@ function modesOf(config: BrokerConfig) {
     storage: config.get('ottla.storage'),
     flushPolicy: config.get('ottla.flush.policy'),
     ...dev,
+    like: config.get('ottla.like') ?? undefined,
+    chaos: config.get('ottla.chaos') || undefined,
+    check: config.get('ottla.check') || undefined,
   }
 }

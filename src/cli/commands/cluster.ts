@@ -19,6 +19,7 @@ import { configure } from './configuration.ts'
 import { openLogs, reportFailure } from './failure.ts'
 import { start } from './start.ts'
 import { usersIn } from './start-init.ts'
+import { printVerdict } from './start-instruments.ts'
 
 const STDOUT = 1
 
@@ -85,7 +86,7 @@ async function startNode(
   // The log file stays open if the start fails, for the lines that explain why.
   const logTo = openSync(logFile, 'a')
   const configuration = await configure(options, env)
-  const { broker, log, announce, stop, serviceUrls } = await start(configuration, {
+  const { broker, log, announce, stop, serviceUrls, toConclude } = await start(configuration, {
     logTo,
     brokerCount: configuration.brokerCount ?? 1,
     wrapNetwork: () => network,
@@ -98,6 +99,7 @@ async function startNode(
   announce()
   const close: StartedNode['close'] = async (how) => {
     nodesHere.delete(brokerId)
+    await printVerdict(await toConclude(), false)
     await stop(how)
     await log.drain()
     openLogs.delete(log)

@@ -18,6 +18,7 @@ import type { Configuration } from './configuration.ts'
 import { ReadyFile } from './ready-file.ts'
 import { type Started, start } from './start.ts'
 import { usersIn } from './start-init.ts'
+import { instrumentsFor } from './start-instruments.ts'
 
 /** The program starts after this time, with a warning, even if a node or a topic is not ready. */
 const READY_MS = 60_000
@@ -61,7 +62,8 @@ export async function startTogether(
   const count = configurations.length
   const brokerCount = configurations.filter(({ config }) => hasRole(config, 'broker')).length
   const firstClient = new FirstClient()
-  const options = { mayFail: () => false, wrapApis: firstClient.around, brokerCount }
+  const shared = await instrumentsFor(configurations[0]!)
+  const options = { mayFail: () => false, wrapApis: firstClient.around, brokerCount, shared }
   const starts = configurations.map((each) => start(each, options))
   const all = (await Promise.allSettled(starts)).flatMap((each) =>
     each.status === 'fulfilled' ? [each.value] : [],
@@ -74,6 +76,7 @@ export async function startTogether(
   if (count > 1) await keptAlive(untilReady(brokers, note))
   await prepare?.()
   firstClient.hasCome = false
+  shared?.chaosAndCheck?.begin()
   const hasHadClient = async () =>
     firstClient.hasCome ||
     (await Promise.all(all.map((node) => node.haveServicesHadClient()))).includes(true)

@@ -8,8 +8,9 @@ import { clientFacts } from '../../launch/client-facts.ts'
 import { brokerVariables } from '../../launch/variables.ts'
 import type { Program, RunCommand } from '../parse-serve.ts'
 import { reportFailure } from './failure.ts'
-import { startNodes } from './run-nodes.ts'
+import { type Nodes, startNodes } from './run-nodes.ts'
 import { withBrokerVariables } from './run-variables.ts'
+import { printVerdict } from './start-instruments.ts'
 
 /** Shells add this to the number of the signal that ended a program. */
 const EXIT_BY_SIGNAL = 128
@@ -55,10 +56,23 @@ export async function run(command: RunCommand): Promise<void> {
   })
   const env = { ...variables, ...given }
   const end = await Promise.race([runProgram(program, env, failure), failure])
-  if (end.hasRun && !(await nodes.hasHadClient())) unusedNotes(command, servers).forEach(note)
+  const hasHadClient = await nodes.hasHadClient()
+  if (end.hasRun && !hasHadClient) unusedNotes(command, servers).forEach(note)
+  const hasFailedCheck = end.hasRun && (await conclude(nodes, hasHadClient, end.code === 0))
   await nodes.stop()
   await Promise.all(nodes.all.map((node) => node.log.drain()))
-  process.exit(end.code)
+  process.exit(end.code === 0 && hasFailedCheck ? 1 : end.code)
+}
+
+/** Prints the reports of chaos and the check for each cluster. Resolves to whether a check fails. */
+async function conclude({ all }: Nodes, hasHadClient: boolean, hasPassed: boolean) {
+  let hasFailed = false
+  for (const ofCluster of new Set(await Promise.all(all.map((node) => node.toConclude())))) {
+    // A Compose file may have several clusters, and a suite need not use each of them.
+    if (ofCluster !== undefined && hasHadClient) ofCluster.hasHadOtherClient = true
+    if (await printVerdict(ofCluster, hasPassed)) hasFailed = true
+  }
+  return hasFailed
 }
 
 /**

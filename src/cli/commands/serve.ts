@@ -5,6 +5,7 @@ import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
 import type { Configuration } from './configuration.ts'
 import { reportFailure } from './failure.ts'
 import { type Started, type StartOptions, start } from './start.ts'
+import { printVerdict } from './start-instruments.ts'
 
 /** Runs a broker until `signal` or until it fails. */
 export async function serve(
@@ -24,11 +25,12 @@ export async function serve(
   const end = await Promise.race([signal, broker.failed])
   if (end instanceof Error) reportFailure(log.logger, end)
   else log.logger.info({ signal: end }, 'stopping')
+  const hasFailedCheck = await printVerdict(await running.toConclude(), false)
   await stop()
   readyFile.remove()
   log.logger.info({}, 'stopped')
   await log.drain()
-  process.exit(end instanceof Error ? 1 : 0)
+  process.exit(end instanceof Error || hasFailedCheck ? 1 : 0)
 }
 
 /**

@@ -13,6 +13,8 @@ import type { Setting } from '../../config/config-error.ts'
 import { lenderOf, listenersOf, strayListenerKeys } from '../../config/listeners.ts'
 import type { UnusedVariables } from '../../config/variable-names.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
+import type { ChaosAndCheck } from '../../embed/chaos-and-check.ts'
+import type { Instruments } from '../../embed/instruments.ts'
 import { limitMemory } from '../../embed/memory-limit.ts'
 import type { Clock, Env, Logger, Network, StartThread } from '../../env/env.ts'
 import { MemoryDisk } from '../../env/memory/memory-disk.ts'
@@ -51,6 +53,7 @@ import { openLogs } from './failure.ts'
 import { configInImage } from './in-image.ts'
 import { ReadyFile } from './ready-file.ts'
 import { NodeInit } from './start-init.ts'
+import { instrumentsFor } from './start-instruments.ts'
 import { createStartTopics } from './start-topics.ts'
 
 const STDOUT = 1
@@ -64,6 +67,8 @@ export interface Started {
   readonly serviceUrls: ServiceUrls
   /** Resolves to whether anybody has used a port of the services. */
   readonly haveServicesHadClient: () => Promise<boolean>
+  /** Closes the further brokers of the admin port, and resolves to what has the whole report. */
+  readonly toConclude: () => Promise<ChaosAndCheck | undefined>
   /** Stops the services, the broker and its HTTP ports. `how` is for `Broker.stop`. */
   readonly stop: (how?: 'in order' | 'alone') => Promise<void>
   readonly readyFile: ReadyFile
@@ -83,6 +88,8 @@ export interface StartOptions {
   readonly wrapApis?: (table: ApiTable | undefined) => ApiTable | undefined
   /** The number of brokers that start together, and that the declared topics wait for. */
   readonly brokerCount?: number
+  /** Instruments that several nodes share. The caller then tells chaos and the check to begin. */
+  readonly shared?: Instruments | undefined
 }
 
 /**
@@ -100,6 +107,7 @@ export async function start(
     mayFail,
     wrapApis = (table) => table,
     brokerCount,
+    shared,
   }: StartOptions = {},
 ): Promise<Started> {
   const { options, topics, unused } = configuration
@@ -112,7 +120,9 @@ export async function start(
   // The old ready file goes first: a crash leaves it behind, and joining a cluster may take long.
   const readyFile = new ReadyFile(options.readyFile)
   readyFile.clear()
-  const admin = await adminPortFor(options, given)
+  const watching = shared ?? (await instrumentsFor(configuration))
+  if (shared === undefined) watching?.chaosAndCheck?.begin()
+  const admin = await adminPortFor(options, given, watching)
   const ports = await ProbePorts.of(given, admin)
   const instruments = admin?.instruments
   const network = wrapNetwork(new NodeNetwork({ logger: log.logger, earlyPorts }))
@@ -123,6 +133,7 @@ export async function start(
   const stop: Started['stop'] = async (how) => {
     ports.stopping()
     await admin?.stopServing()
+    if (running !== undefined) watching?.faults.release(running.context)
     await supervisor?.close()
     await running?.stop(how)
     await ports.close()
@@ -148,7 +159,7 @@ export async function start(
       logLevels: log.levels,
       mayFail,
       connectionClock: instruments?.machineClock,
-      apis: wrapApis(ports.timed(instruments?.apis)),
+      apis: wrapApis(ports.timed(watching?.apis)),
       ...machineFor(config),
     })
     const broker = await keptAlive(starting)
@@ -180,11 +191,18 @@ export async function start(
     ...(adminUrl === undefined ? {} : { admin: adminUrl }),
     ...(metricsUrl === undefined ? {} : { metrics: metricsUrl }),
     startMs: performance.now(),
+    seed: watching?.chaosAndCheck?.chaos?.report().seed,
   }
   const announce = () =>
     announceReady({ log, format, hasColour, options, config, facts, clients, serviceUrls })
   const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
-  const handles = { haveServicesHadClient, stop, readyFile, announce }
+  const toConclude = async () => {
+    if (watching?.chaosAndCheck === undefined) return undefined
+    await admin?.stopServing()
+    if (await haveServicesHadClient()) watching.noteOtherClient()
+    return watching.chaosAndCheck
+  }
+  const handles = { haveServicesHadClient, toConclude, stop, readyFile, announce }
   return { broker, log, addresses, adminUrl, serviceUrls, ...handles }
 }
 
@@ -227,10 +245,11 @@ function clientPorts(broker: Broker, config: BrokerConfig): BannerFacts['clients
 async function adminPortFor(
   { adminPort }: ServeOptions,
   config: BrokerConfig,
+  instruments: Instruments | undefined,
 ): Promise<AdminPort | undefined> {
-  if (adminPort === undefined) return undefined
+  if (adminPort === undefined || instruments === undefined) return undefined
   const { AdminPort } = await import('../../embed/admin-port.ts')
-  return new AdminPort(adminPort, config, listenerOf(config, 'admin'))
+  return new AdminPort(adminPort, config, listenerOf(config, 'admin'), instruments)
 }
 
 /** Returns the settings with which this node joins a cluster. */

@@ -1,11 +1,70 @@
+import { didYouMean } from '../../base/nearest.ts'
+import { CHAOS_KINDS } from '../chaos-kinds.ts'
+import { CHECK_KINDS } from '../check-kinds.ts'
 import { RELEASES } from '../like/releases.ts'
 import type { KeyRows } from './row.ts'
+
+/** Returns why a list of KIND or KIND:NAME is refused, if it is. */
+function allowanceProblem(list: string): string | undefined {
+  const known: readonly string[] = CHECK_KINDS
+  const kinds = list.split(',').map((each) => each.trim().replace(/:[\s\S]+/, ''))
+  const unknown = kinds.find((kind) => kind !== '' && !known.includes(kind))
+  if (unknown === undefined) return undefined
+  return `has an unknown kind${didYouMean(unknown, known, `; the kinds are ${known.join(', ')}`)}`
+}
 
 export const testingKeys = {
   'ottla.like': {
     type: 'string',
     default: null,
     values: RELEASES,
+    listedIfSet: true,
     doc: 'A release of Kafka whose APIs, defaults and refusals the broker takes on, like `--like`.',
+  },
+  'ottla.chaos': {
+    type: 'boolean',
+    default: false,
+    listedIfSet: true,
+    doc: 'Whether clients meet rebalances, lost responses and moving leaders all the time, like `--chaos`. It is meant for tests.',
+  },
+  'ottla.chaos.seed': {
+    type: 'int',
+    default: null,
+    min: 0,
+    listedIfSet: true,
+    doc: 'The seed from which chaos takes its decisions, like `--seed`. Without it, each start draws a new one.',
+  },
+  'ottla.chaos.without': {
+    type: 'list',
+    default: [],
+    values: CHAOS_KINDS,
+    mayBeEmpty: true,
+    listedIfSet: true,
+    doc: 'The kinds of events that chaos leaves out, like `--chaos-without`.',
+  },
+  'ottla.check': {
+    type: 'boolean',
+    default: false,
+    listedIfSet: true,
+    doc: 'Whether the broker watches its clients, and reports at its stop what would hurt in production, like `--check`. It is meant for tests.',
+  },
+  'ottla.check.allow': {
+    type: 'list',
+    default: [],
+    check: allowanceProblem,
+    listedIfSet: true,
+    doc: 'The findings that fail nothing, as KIND or KIND:NAME, like `--check-allow`.',
+  },
+  'ottla.check.json': {
+    type: 'string',
+    default: null,
+    listedIfSet: true,
+    doc: 'A file that gets the report of the check as JSON, like `--check-json`.',
+  },
+  'ottla.check.acls': {
+    type: 'boolean',
+    default: false,
+    listedIfSet: true,
+    doc: 'Whether the report ends with the least ACLs that the clients needed, like `--check-acls`.',
   },
 } as const satisfies KeyRows

@@ -2,7 +2,6 @@ import { Broker } from '../../broker/broker.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
 import type { Disk, Logger } from '../../env/env.ts'
-import { nodeHttp } from '../../env/node/http.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
@@ -93,7 +92,7 @@ export class RunningNode implements EmbeddedNode {
     network.heal()
     const config = this.#parts.config()
     limitMemory(disk, config)
-    const env = { clock, random: new NodeRandom(), disk, network, http: nodeHttp, logger }
+    const env = { clock, random: new NodeRandom(), disk, network, http: instruments.http, logger }
     const broker = await keptAlive(
       Broker.start({
         openObjectStore,

@@ -1,4 +1,5 @@
 import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from 'ottla'
+import { closeAfterRun } from './after-run.ts'
 import { exportAddresses } from './variables.ts'
 
 /** The part of Jest's configuration of a project that is used here. */
@@ -21,5 +22,6 @@ export async function setup(_globalConfig?: unknown, project?: ProjectConfig): P
 
 /** For `globalTeardown: 'ottla/jest-teardown'`. */
 export async function teardown(): Promise<void> {
-  await broker?.close()
+  // Jest does not tell its teardown whether the tests have passed.
+  if (broker !== undefined) await closeAfterRun(broker, false)
 }

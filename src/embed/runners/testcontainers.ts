@@ -29,7 +29,7 @@ import {
 } from '../checked-options.ts'
 import type { NewTopic, ServiceOptions, TopicSpec } from '../contract.ts'
 import { declaredSettings, KINESIS, PUBSUB } from '../gateway-options.ts'
-import { TEST_DEFAULTS } from '../test-defaults.ts'
+import { testSettings } from '../test-defaults.ts'
 import { completeTopic, PROPERTIES, TOPICS } from '../topic-fields.ts'
 import { USERS } from '../user-fields.ts'
 
@@ -235,7 +235,7 @@ function settingsOf(
 ): NonNullable<OttlaContainerOptions['properties']> {
   const hasGateways = namesIn(options).some((name) => name !== 'registry')
   return {
-    ...TEST_DEFAULTS,
+    ...testSettings(options),
     // The gateways allow anonymous clients just as the listener does, since the test wants them.
     ...(hasGateways ? { 'ottla.gateways.allow.anonymous': true } : {}),
     ...declaredSettings(options),

@@ -1,6 +1,7 @@
 import { type ServiceAddresses, type StartBrokerOptions, startBroker } from 'ottla'
 import type {} from 'vitest'
 import { SERVICES } from '../../launch/table.ts'
+import { closeAfterRun } from './after-run.ts'
 import { exportAddresses } from './variables.ts'
 
 /** The part of Vitest's global setup context that is used here. */
@@ -48,7 +49,8 @@ export function brokerForAllTests(
       brokers: [...brokers],
       ...Object.fromEntries(present),
     })
-    return () => broker.close()
+    // Vitest has set the exit code by then, if a test has failed.
+    return () => closeAfterRun(broker, !process.exitCode)
   }
 }
 

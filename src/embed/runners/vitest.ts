@@ -31,7 +31,7 @@ export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   brokerOptions: {},
   broker: async ({ brokerOptions, task, onTestFailed }, use) => {
     const broker = await startBroker(brokerOptions)
-    onTestFailed(() => keepRecording(broker, task))
+    onTestFailed(() => explain(broker, task))
     await use(broker)
     await finish(broker, task)
   },
@@ -42,7 +42,7 @@ export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures
   clusterOptions: {},
   cluster: async ({ clusterOptions, task, onTestFailed }, use) => {
     const cluster = await startCluster(clusterOptions)
-    onTestFailed(() => keepRecording(cluster, task))
+    onTestFailed(() => explain(cluster, task))
     await use(cluster)
     await finish(cluster, task)
   },
@@ -53,8 +53,17 @@ async function finish(kafka: EmbeddedKafka, task: TestContext['task']): Promise<
     // A failed test's matchers are not awaited, since one that timed out may still be waiting.
     if (task.result?.state !== 'fail') await finishMatchers(kafka)
   } finally {
+    // The seed is worth a line only if the test fails, which `explain` then sees to.
+    kafka.chaos()
     await kafka.close()
   }
+}
+
+/** Adds what chaos did to the error of a failed test, and keeps its recording. */
+function explain(kafka: EmbeddedKafka, task: TestContext['task']): void {
+  const [chaos, error] = [kafka.chaos()?.text, task.result?.errors?.[0]]
+  if (chaos !== undefined && error?.message.includes(chaos) === false) error.message += `\n${chaos}`
+  keepRecording(kafka, task)
 }
 
 /**

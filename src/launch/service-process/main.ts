@@ -3,15 +3,14 @@ import { assert } from '../../base/assert.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { ControllableClock } from '../../env/controllable/clock.ts'
 import { ControllableNetwork } from '../../env/controllable/network.ts'
-import type { Http } from '../../env/env.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { joinSupervisor, leaveSupervisor, resourceUse } from '../../env/node/guarded-process.ts'
-import { nodeHttp } from '../../env/node/http.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
 import { keepFreedMemory } from '../../env/node/network-memory.ts'
 import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { onWarning } from '../../env/node/warning.ts'
+import { observedHttp } from '../observed-http.ts'
 import { type RunningServices, startBesideBroker } from '../service-host.ts'
 import { type ServiceRow, type ServiceUrls, serviceNamed } from '../table.ts'
 import { Calls } from './calls.ts'
@@ -38,19 +37,6 @@ let relayPort: Promise<PrivatePort> | undefined
 let services: RunningServices | undefined
 let hasHadClient = false
 
-/** Opens a port for a service, and notes when the first client uses it. */
-const listen: Http['listen'] = (options) => {
-  const noted =
-    <Given, Result>(serve: (given: Given) => Result) =>
-    (given: Given) => {
-      hasHadClient = true
-      return serve(given)
-    }
-  const { respond, otherProtocol } = options
-  const other = otherProtocol && { otherProtocol: noted(otherProtocol) }
-  return nodeHttp.listen({ ...options, respond: noted(respond), ...other })
-}
-
 function update(state: BrokerState): void {
   logLevel = state.logLevel
   if (state.isCut) network.cut()
@@ -67,7 +53,9 @@ async function start({ names, settings, state, clock, ...place }: Start): Promis
     clock: clock === undefined ? machineClock : testClock,
     random: new NodeRandom(),
     network,
-    http: { ...nodeHttp, listen },
+    http: observedHttp(() => {
+      hasHadClient = true
+    }),
     logger,
   }
   services = await startBesideBroker(names, { env, config, clock: machineClock, broker })

@@ -1,0 +1,161 @@
+import { basename, dirname } from 'node:path'
+import { errorText } from '../base/error-text.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { ConfigError } from '../config/config-error.ts'
+import type { Clock } from '../env/env.ts'
+import { writeArtefact } from '../env/node/artefact.ts'
+import { NodeRandom } from '../env/node/random.ts'
+import { warn } from '../env/node/warning.ts'
+import { Chaos, chaosLines } from './chaos/chaos.ts'
+import type { ChaosReport } from './chaos/chaos-report.ts'
+import { aclLines, Check, checkLines } from './check/check.ts'
+import type { CheckReport, Finding, NeededAcl } from './check/findings.ts'
+import type { FaultRules } from './faults/fault-rules.ts'
+
+/** A seed that is drawn stays below this number, so that it is easy to type. */
+const DRAWN_SEEDS = 1_000_000
+
+/** The content of `--check-json`, and of the admin port's /findings. */
+export interface WholeReport extends CheckReport {
+  readonly hasFailed: boolean
+  readonly acls: readonly NeededAcl[]
+  readonly chaos?: ChaosReport
+}
+
+export interface Verdict {
+  readonly hasFailed: boolean
+  readonly lines: readonly string[]
+}
+
+/** Runs `--chaos` and `--check` for the nodes of one cluster in this process, and reports on them. */
+export class ChaosAndCheck {
+  readonly chaos: Chaos | undefined
+  readonly check: Check | undefined
+  /** Set once anybody has used a service, or a further broker of the admin port. */
+  hasHadOtherClient = false
+  readonly #config: BrokerConfig
+  readonly #isSeedDrawn: boolean
+  /** The findings of further brokers that have closed. */
+  readonly #adopted: { findings: Finding[]; notes: Set<string> } = {
+    findings: [],
+    notes: new Set(),
+  }
+  /** The findings and notes that the test has fetched, and that are therefore its own business. */
+  readonly #fetched = new Set<string>()
+  #isSeedFetched = false
+  #hasBegun = false
+
+  /** Throws `ConfigError` if the file for the report cannot be written. */
+  constructor(config: BrokerConfig, faults: FaultRules, clock: Clock, givenSeed?: number) {
+    const given = config.get('ottla.chaos.seed') ?? givenSeed
+    const seed = given ?? new NodeRandom().below(DRAWN_SEEDS)
+    const [without, allow] = [config.get('ottla.chaos.without'), config.get('ottla.check.allow')]
+    this.#config = config
+    this.#isSeedDrawn = given === undefined
+    this.chaos = config.get('ottla.chaos') ? new Chaos({ seed, without, faults, clock }) : undefined
+    this.check = config.get('ottla.check') ? new Check({ allow, clock }) : undefined
+    // The file of an earlier run must not pass for that of a run that is killed.
+    this.#write({ hasFailed: true, findings: [], notes: ['The run has not ended.'], acls: [] })
+  }
+
+  /** Must be called when the nodes are ready for clients. */
+  begin(): void {
+    this.#hasBegun = true
+    this.chaos?.begin()
+    this.check?.begin()
+  }
+
+  /** Must be called when the data of the cluster has been deleted or replaced. */
+  reset(): void {
+    this.chaos?.reset()
+    this.check?.reset()
+  }
+
+  /** Returns what chaos has done, also as text, or undefined without chaos. */
+  chaosReport(): (ChaosReport & { readonly text: string }) | undefined {
+    const report = this.chaos?.report()
+    this.#isSeedFetched = true
+    return report && { ...report, text: chaosLines(report).join('\n') }
+  }
+
+  /** Judges the clients as if the run ended now. */
+  async report(): Promise<WholeReport> {
+    const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
+    const findings = [...(own?.findings ?? []), ...this.#adopted.findings]
+    const notes = [...new Set([...(own?.notes ?? []), ...this.#adopted.notes])]
+    const chaos = this.chaos && { chaos: this.chaos.report() }
+    const acls = this.check?.neededAcls() ?? []
+    return { hasFailed: findings.some(failsRun), findings, notes, acls, ...chaos }
+  }
+
+  /** Returns the report for a test that judges it itself. `conclude` then leaves its content out. */
+  async fetch(): Promise<WholeReport> {
+    const report = await this.report()
+    for (const finding of report.findings) this.#fetched.add(identityOf(finding))
+    for (const note of report.notes) this.#fetched.add(note)
+    return report
+  }
+
+  /** Takes over what the test has not fetched from a further broker, which is about to close. */
+  async adopt(other: ChaosAndCheck): Promise<void> {
+    const { findings, notes } = other.#notFetched(await other.report())
+    // A worker of a suite may get a broker, and then have no test that needs it.
+    this.#adopted.findings.push(...findings.filter(({ kind }) => kind !== 'no-client'))
+    for (const note of notes) this.#adopted.notes.add(note)
+    await other.fetch()
+  }
+
+  /** Ends chaos, writes the JSON file, and returns the verdict. The nodes must still run. */
+  async conclude(): Promise<Verdict> {
+    this.chaos?.close()
+    if (this.check === undefined || !this.#hasBegun) return { hasFailed: false, lines: [] }
+    const whole = await this.report()
+    this.#write(whole)
+    const report = this.#notFetched(whole)
+    const isEmpty = report.findings.length + report.notes.length === 0
+    const acls = this.#config.get('ottla.check.acls') ? aclLines([...whole.acls]) : []
+    const lines = [...(isEmpty ? [] : checkLines(report)), ...acls]
+    return { hasFailed: report.findings.some(failsRun), lines }
+  }
+
+  /**
+   * Concludes for the library, which does not know whether the test has failed. Returns the error
+   * for `close`. All else becomes a warning.
+   */
+  async concludeInLibrary(): Promise<Error | undefined> {
+    const { hasFailed, lines } = await this.conclude()
+    const isSeedUnknown = this.#hasBegun && this.#isSeedDrawn && !this.#isSeedFetched
+    const chaos = hasFailed || isSeedUnknown ? this.chaosReport()?.text : undefined
+    const text = [...lines, ...(chaos === undefined ? [] : [chaos])].join('\n')
+    if (hasFailed) return new Error(text)
+    if (text !== '') warn(text)
+    return undefined
+  }
+
+  #notFetched({ findings, notes }: CheckReport): CheckReport {
+    return {
+      findings: findings.filter((finding) => !this.#fetched.has(identityOf(finding))),
+      notes: notes.filter((note) => !this.#fetched.has(note)),
+    }
+  }
+
+  #write(report: WholeReport): void {
+    const key = 'ottla.check.json'
+    const path = this.#config.get(key)
+    if (path === null) return
+    try {
+      writeArtefact(dirname(path), basename(path), `${JSON.stringify(report, null, 2)}\n`)
+    } catch (error) {
+      const reason = `cannot be written: ${errorText(error)}`
+      throw new ConfigError(key, path, reason, this.#config.sourceOf(key))
+    }
+  }
+}
+
+function failsRun({ severity, isAllowed }: Finding): boolean {
+  return severity === 'fault' && !isAllowed
+}
+
+function identityOf({ kind, severity, clientId, topic, group }: Finding): string {
+  return JSON.stringify([kind, severity, clientId, topic, group])
+}

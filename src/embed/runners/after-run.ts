@@ -1,0 +1,17 @@
+import type { EmbeddedBroker } from 'ottla'
+
+/**
+ * Closes the broker of a whole run. Prints what chaos did unless the tests are known to have
+ * passed, and fails the run for findings of the check.
+ */
+export async function closeAfterRun(broker: EmbeddedBroker, hasPassed: boolean): Promise<void> {
+  const chaos = broker.chaos()?.text
+  try {
+    await broker.close()
+  } catch (error) {
+    // Vitest only prints the error of a teardown, and would exit with 0.
+    process.exitCode ||= 1
+    throw error
+  }
+  if (chaos !== undefined && !hasPassed) process.stderr.write(`${chaos}\n`)
+}
