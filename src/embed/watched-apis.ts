@@ -82,20 +82,20 @@ class WatchedApi<Name extends ApiName> {
 
   async #disturbed<Result>(
     action: FaultAction,
-    { apiVersion, broker }: RequestContext,
+    context: RequestContext,
     request: Requests[Name],
     run: () => Result | Promise<Result>,
   ): Promise<Result | HandlerResult<Name>> {
     const { faults, clock } = this.#watchers
     if ('error' in action) {
       const errorCode = errorCodeOf(action.error)
-      return errorResponse(this.#name, request, errorCode, apiVersion) ?? CLOSE_CONNECTION
+      return errorResponse(this.#name, request, errorCode, context) ?? CLOSE_CONNECTION
     }
     if ('drop' in action) {
       if (action.drop === 'after') await run()
       return CLOSE_CONNECTION
     }
-    const goesOn = await faults.hold(broker, (release) => {
+    const goesOn = await faults.hold(context.broker, (release) => {
       if ('delayMs' in action) clock.after(action.delayMs, release)
       else void faults.cleared.then(release)
     })

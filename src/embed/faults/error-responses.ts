@@ -1,6 +1,8 @@
 import type { ApiName, ErrorCode, Requests, ResponseDrafts } from '#protocol'
 import { withoutOffset } from '../../broker/api/handlers/list-offsets.ts'
 import { withoutGroup } from '../../broker/api/handlers/offset-fetch.ts'
+import type { RequestContext } from '../../broker/api/request-context.ts'
+import { refusedResponse } from './refused-responses.ts'
 
 type ErrorResponses = {
   readonly [Name in ApiName]?: (
@@ -18,7 +20,10 @@ const NO_SHARES = {
   nodeEndpoints: [],
 }
 
-/** For each API, a response in which everything has failed. */
+/**
+ * Responses in which everything has failed, for the APIs that a rule without `api` applies to. With
+ * more of them, such a rule would keep clients from connecting and logging in.
+ */
 const errorResponses: ErrorResponses = {
   Produce: ({ acks, topicData }, errorCode) => {
     // With acks=0 there is no response. Kafka reports errors by closing the connection.
@@ -111,16 +116,57 @@ const errorResponses: ErrorResponses = {
   ShareAcknowledge: (_request, errorCode) => ({ ...NO_SHARES, errorCode }),
 }
 
-/** Returns undefined if the API is not supported or the request has no response. */
+const NO_TOKEN = { throttleTimeMs: 0, expiryTimestampMs: -1 }
+
+/** The other APIs for which `refusedResponse` has no error. */
+const unrefusedResponses: ErrorResponses = {
+  ApiVersions: (_request, errorCode) => ({ errorCode, apiKeys: [] }),
+  SaslHandshake: (_request, errorCode) => ({ errorCode, mechanisms: [] }),
+  SaslAuthenticate: (_request, errorCode) => ({
+    errorCode,
+    errorMessage: null,
+    authBytes: NO_BYTES,
+  }),
+  CreateDelegationToken: (_request, errorCode) => ({
+    ...{ errorCode, principalType: '', principalName: '', tokenId: '', hmac: NO_BYTES },
+    ...{ issueTimestampMs: -1, maxTimestampMs: -1, ...NO_TOKEN },
+  }),
+  RenewDelegationToken: (_request, errorCode) => ({ errorCode, ...NO_TOKEN }),
+  ExpireDelegationToken: (_request, errorCode) => ({ errorCode, ...NO_TOKEN }),
+  DescribeDelegationToken: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, tokens: [] }),
+  // Versions before 3 have errors only for single directories.
+  DescribeLogDirs: (_request, errorCode, apiVersion) => ({
+    throttleTimeMs: 0,
+    errorCode,
+    results: apiVersion < 3 ? [{ errorCode, logDir: '', topics: [] }] : [],
+  }),
+  ListTransactions: (_request, errorCode) => ({
+    throttleTimeMs: 0,
+    errorCode,
+    unknownStateFilters: [],
+    transactionStates: [],
+  }),
+  GetTelemetrySubscriptions: ({ clientInstanceId }, errorCode) => ({
+    ...{ throttleTimeMs: 0, errorCode, clientInstanceId, subscriptionId: 0, pushIntervalMs: 0 },
+    ...{ acceptedCompressionTypes: [], telemetryMaxBytes: 0, deltaTemporality: false },
+    requestedMetrics: [],
+  }),
+  PushTelemetry: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode }),
+}
+
+/** Returns a response in which everything has failed, or undefined if the request gets none. */
 export function errorResponse<Name extends ApiName>(
   name: Name,
   request: Requests[Name],
   errorCode: ErrorCode,
-  apiVersion: number,
+  context: RequestContext,
 ): ResponseDrafts[Name] | undefined {
-  return errorResponses[name]?.(request, errorCode, apiVersion)
+  const respond = errorResponses[name] ?? unrefusedResponses[name]
+  if (respond === undefined) return refusedResponse(name, request, errorCode, context)
+  return respond(request, errorCode, context.apiVersion)
 }
 
-export function canRespondWithErrors(name: ApiName): boolean {
+/** Reports whether an `error` rule that names no API applies to this one. */
+export function getsErrorsUnnamed(name: ApiName): boolean {
   return name in errorResponses
 }

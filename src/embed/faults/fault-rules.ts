@@ -5,7 +5,7 @@ import type { MetadataView } from '../../broker/metadata/image.ts'
 import { warn } from '../../env/node/warning.ts'
 import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
 import { ACTIVE_FAULT, checkingCalls, FAULTS } from '../signatures.ts'
-import { canRespondWithErrors } from './error-responses.ts'
+import { getsErrorsUnnamed } from './error-responses.ts'
 import { type NamedPartition, namedPartitions } from './named-partitions.ts'
 import { requireWellFormed } from './rule-fields.ts'
 import { SeededDraws } from './seeded-draws.ts'
@@ -84,10 +84,7 @@ export class FaultRules implements Faults {
     for (const [end, holder] of [...this.#held]) if (holder === node) end(false)
   }
 
-  /**
-   * Throws `RangeError` for an unknown field, action, API or error, and for errors of an API that
-   * `errorResponse` does not support.
-   */
+  /** Throws `RangeError` for an unknown field, action, API or error. */
   add(rule: FaultRule): ActiveFault {
     requireWellFormed(rule)
     const apis = typeof rule.api === 'string' ? [rule.api] : rule.api
@@ -95,11 +92,7 @@ export class FaultRules implements Faults {
       if (this.#apis.has(api)) continue
       throw new RangeError(`there is no API ${api}${didYouMean(String(api), this.#apis)}`)
     }
-    if ('error' in rule.action) {
-      errorCodeOf(rule.action.error)
-      const mute = apis?.find((api) => !canRespondWithErrors(api as ApiName))
-      if (mute !== undefined) throw new RangeError(`errors are not supported for ${mute}`)
-    }
+    if ('error' in rule.action) errorCodeOf(rule.action.error)
     const added: Rule = { number: this.#added++, rule, apis, seen: 0, fired: 0 }
     this.#rules.push(added)
     const active = {
@@ -187,7 +180,7 @@ function matchesCaller(
   { api, apiVersion, clientId }: RequestInHand,
 ): boolean {
   if (apis !== undefined && !apis.includes(api)) return false
-  if (apis === undefined && 'error' in rule.action && !canRespondWithErrors(api)) return false
+  if (apis === undefined && 'error' in rule.action && !getsErrorsUnnamed(api)) return false
   if (rule.apiVersion !== undefined && rule.apiVersion !== apiVersion) return false
   if (rule.clientId === undefined) return true
   if (clientId === null) return false

@@ -202,9 +202,6 @@ describe('faults', () => {
     const action = { error: 'NOT_LEADER_OR_FOLLOWER' }
     expect(() => broker.faults.add({ api: 'Prodcue', action })).toThrow('there is no API Prodcue')
     expect(() => broker.faults.add({ action: { error: 'NO_SUCH' } })).toThrow('no error NO_SUCH')
-    expect(() => broker.faults.add({ api: 'ApiVersions', action })).toThrow(
-      'errors are not supported for ApiVersions',
-    )
   })
 
   it.each([
