@@ -14,6 +14,8 @@ interface ChunkOptions {
   readonly whole?: boolean
   /** True if nothing is to change, so that the chunks need no common batch. */
   readonly validateOnly?: boolean
+  /** The error for all changes, if the request is refused as a whole. */
+  readonly refusal?: KafkaError | undefined
 }
 
 /** A topic or another resource to create, alter or delete. */
@@ -37,11 +39,12 @@ interface Change {
  * the chunk gets the result of `failed`.
  */
 export async function inChunks<Changed extends Change, Result>(
-  { clock, controller, whole = false, validateOnly = false }: ChunkOptions,
+  { clock, controller, whole = false, validateOnly = false, refusal }: ChunkOptions,
   changes: readonly Changed[],
   change: (chunk: readonly Changed[]) => Promise<Iterable<Result>>,
   failed: (change: Changed, error: KafkaError) => Result,
 ): Promise<Result[]> {
+  if (refusal !== undefined) return changes.map((each) => failed(each, refusal))
   if (configChars(changes) > MAX_CONFIG_CHARS_PER_REQUEST) {
     const reason = `the configs in one request have at most ${MAX_CONFIG_CHARS_PER_REQUEST} characters`
     const error = new KafkaError(ErrorCode.POLICY_VIOLATION, reason)

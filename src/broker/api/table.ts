@@ -87,6 +87,7 @@ import {
   followingTxnOffsetCommit,
 } from './kafkajs/moved-coordinators.ts'
 import { waitingForLease } from './lease-wait.ts'
+import { withKafkasRefusals } from './strict-api-versions.ts'
 import { unusableConfigs } from './unusable-configs.ts'
 
 const withTimeout = { timeoutMs: ({ timeoutMs }: { readonly timeoutMs: number }) => timeoutMs }
@@ -134,7 +135,7 @@ const rows: ApiTable = {
   DescribeGroups: { versions: [0, 6], handle: describeGroups },
   ListGroups: { versions: [0, 5], handle: listGroups },
   SaslHandshake: { versions: [0, 1], handle: saslHandshake },
-  ApiVersions: { versions: [0, 5], handle: apiVersionsHandler(() => apis) },
+  ApiVersions: { versions: [0, 5], handle: withKafkasRefusals(apiVersionsHandler(() => apis)) },
   CreateTopics: { versions: [0, 7], handle: createTopics, forwarding: createsTopics },
   DeleteTopics: { versions: [0, 6], handle: deleteTopics, forwarding: withTimeout },
   DeleteRecords: { versions: [0, 2], handle: deleteRecords },

@@ -31,12 +31,14 @@ const MAX_SALTED_PASSWORD_BYTES = 1024
 /**
  * Changes SCRAM credentials. There is one outcome per user, in the order in which the request names
  * them. A user who loses the last credential also loses its delegation tokens. Kafka keeps them,
- * but a deleted user could then log in, and renew them, for a week.
+ * but a deleted user could then log in, and renew them, for a week. `takesBoth` is false if the
+ * request may change only one credential of each user.
  */
 export function decideAlterScramCredentials(
   image: MetadataImage,
   deletions: readonly ScramDeletion[],
   upsertions: readonly ScramUpsertion[],
+  takesBoth = true,
 ): Decision<ReadonlyMap<string, Outcome<undefined>>> {
   requireFewChanges(deletions.length + upsertions.length, 'credentials')
   const records: MetadataRecord[] = []
@@ -46,7 +48,7 @@ export function decideAlterScramCredentials(
   const deleted = new Set<string>()
   for (const name of new Set([...deletionsOf.keys(), ...upsertionsOf.keys()])) {
     const outcome = outcomeOf(() =>
-      changesOf(image, name, deletionsOf.get(name) ?? [], upsertionsOf.get(name) ?? []),
+      changesOf(image, name, deletionsOf.get(name) ?? [], upsertionsOf.get(name) ?? [], takesBoth),
     )
     if (outcome.error === undefined) {
       records.push(...outcome.value)
@@ -74,6 +76,7 @@ function changesOf(
   name: string,
   deletions: readonly ScramDeletion[],
   upsertions: readonly ScramUpsertion[],
+  takesBoth: boolean,
 ): MetadataRecord[] {
   if (name === '' || name.length > MAX_NAME_LENGTH)
     throw unacceptable('the user name is empty or too long')
@@ -89,6 +92,9 @@ function changesOf(
   }
   if (new Set(changes.map(({ mechanism }) => mechanism)).size < changes.length) {
     throw new KafkaError(ErrorCode.DUPLICATE_RESOURCE, 'a credential appears twice in the request')
+  }
+  if (changes.length > 1 && !takesBoth) {
+    throw new KafkaError(ErrorCode.DUPLICATE_RESOURCE, 'a user appears twice in the request')
   }
   const { scramCredentials } = image
   const isNew = upsertions.some(({ mechanism }) => !scramCredentials.has(scramKey(mechanism, name)))

@@ -8,6 +8,7 @@ import {
 } from '#protocol'
 import { prepareLinearPatterns } from '../../base/linear-pattern.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { departs } from '../../config/like/departures.ts'
 import { type Clock, type Logger, NetworkError, type Random } from '../../env/env.ts'
 import type { Acl, AclFilter } from '../../security/acls/acl.ts'
 import { applyBrokerConfigs } from '../metadata/broker-configs.ts'
@@ -238,8 +239,9 @@ export class Controller {
     deletions: readonly ScramDeletion[],
     upsertions: readonly ScramUpsertion[],
   ): Promise<ReadonlyMap<string, Outcome<undefined>>> {
+    const takesBoth = departs(this.#config, 'both SCRAM credentials')
     const outcomes = await this.#writer.write((image) =>
-      decideAlterScramCredentials(image, deletions, upsertions),
+      decideAlterScramCredentials(image, deletions, upsertions, takesBoth),
     )
     for (const [user, { error }] of outcomes) {
       if (error === undefined) this.#logger.info({ user }, 'SCRAM credentials altered')
@@ -269,7 +271,12 @@ export class Controller {
 
   /** Renews a delegation token, and resolves to its new expiry time. */
   async renewDelegationToken(change: TokenChange): Promise<number> {
-    return this.#writer.write((image) => decideRenewToken(image, change, this.#tokenRules()))
+    const periodMs = departs(this.#config, 'long token renewal')
+      ? change.periodMs
+      : Math.min(change.periodMs, this.#tokenRules().renewalMs)
+    return this.#writer.write((image) =>
+      decideRenewToken(image, { ...change, periodMs }, this.#tokenRules()),
+    )
   }
 
   async expireDelegationToken(change: TokenChange): Promise<number> {

@@ -8,6 +8,7 @@ import {
 } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-topics.ts'
+import { departs } from '../../config/like/departures.ts'
 import { validateTiering } from '../../config/tiering.ts'
 import { validateTopicConfigs } from '../../config/topic-config.ts'
 import type { Random } from '../../env/env.ts'
@@ -74,7 +75,7 @@ export function decideCreateTopics(
     if (outcomes.has(topic.name)) continue
     const outcome = outcomeOf(() => {
       request.check(topic, options)
-      checkName(image, request, topic.name)
+      checkName(image, rules, request, topic.name)
       if (rules.ignoresCase) request.checkCase(image, topic.name)
       const creation = create(image, rules, request, topic)
       options.charge?.(creation.created.partitionCount)
@@ -229,14 +230,21 @@ class RequestedTopics {
   }
 }
 
-function checkName(image: MetadataImage, request: RequestedTopics, name: string): void {
+function checkName(
+  image: MetadataImage,
+  { config }: TopicRules,
+  request: RequestedTopics,
+  name: string,
+): void {
   const refusal = refuseTopicName(name)
   if (refusal !== undefined) throw new KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, refusal)
   if (image.topicsByName.has(name)) {
     throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, Phrase.topicExists(name))
   }
   if (!mayCollide(name)) return
-  const other = image.collidingNames.get(collisionKey(name)) ?? request.nameCollidingWith(name)
+  const other =
+    image.collidingNames.get(collisionKey(name)) ??
+    (departs(config, 'collisions in one request') ? request.nameCollidingWith(name) : undefined)
   if (other !== undefined) {
     throw new KafkaError(
       ErrorCode.INVALID_TOPIC_EXCEPTION,

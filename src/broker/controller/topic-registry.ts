@@ -3,6 +3,7 @@ import { assert } from '../../base/assert.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
+import { departs } from '../../config/like/departures.ts'
 import { ownTopic, QUERY_STATE_PREFIX, SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
@@ -83,7 +84,9 @@ export class TopicRegistry {
     topics: readonly NewTopic[],
     { validateOnly, timeoutMs, charge }: CreateOptions,
   ): Promise<ReadonlyMap<string, Outcome<CreatedTopic>>> {
-    const internal = this.#config.get('ottla.internal.topics.create.enable')
+    const internal =
+      this.#config.get('ottla.internal.topics.create.enable') ||
+      !departs(this.#config, 'no creation of internal topics')
     return this.#create(topics, { validateOnly, internal, charge }, timeoutMs)
   }
 

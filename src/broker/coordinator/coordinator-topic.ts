@@ -72,9 +72,14 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
   /**
    * Returns the coordinator of a key; -1 if there is none at the moment. If it is this broker and
    * still loading, waits briefly. Creates the topic if it does not exist, and throws
-   * COORDINATOR_NOT_AVAILABLE if that fails.
+   * COORDINATOR_NOT_AVAILABLE if that fails. Without `waits`, the creation is only begun.
    */
-  async coordinatorOf(key: string): Promise<number> {
+  async coordinatorOf(key: string, waits = true): Promise<number> {
+    if (!waits) {
+      const leaderId = this.leaderOf(key)
+      if (this.#current === undefined) this.#create().catch(ignoreRefusal)
+      return leaderId
+    }
     const count = this.#current?.partitions.length ?? (await this.#create())
     const leaderId = this.leaderOf(key)
     if (leaderId === this.#options.brokerId) {
@@ -123,4 +128,8 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
       this.#creation = undefined
     }
   }
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!(error instanceof KafkaError)) throw error
 }

@@ -38,7 +38,7 @@ import { type EpochGroups, type Group, groupOf, isVacant } from './group-types.t
 import type { EpochRecord } from './kept-memory.ts'
 import { GROUPS_PER_SWEEP, RECORDS_PER_SWEEP } from './limits.ts'
 import { NO_BYTES } from './member.ts'
-import { unknownMember } from './member-epoch.ts'
+import { missingGroup } from './member-epoch.ts'
 import { GroupOffsets, type TopicPartitionId } from './offsets/group-offsets.ts'
 import {
   type CommitRequest,
@@ -136,8 +136,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     })
     this.#share = new ShareProtocol(options)
     this.#streams = new StreamsProtocol(options)
-    this.share = new ShareOperations(this.#groups, this.#share)
-    this.streams = new StreamsOperations(this.#groups, this.#streams, this.#classic)
+    this.share = new ShareOperations(this.#groups, this.#share, this.#config)
+    this.streams = new StreamsOperations(this.#groups, this.#streams, this.#classic, this.#config)
     this.#refreshPatterns = options.refreshPatterns
   }
 
@@ -275,7 +275,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
       this.#groups.set(groupId, group)
       return decision
     }
-    if (memberEpoch !== 0) throw unknownMember(groupId, request.memberId)
+    if (memberEpoch !== 0) throw missingGroup(this.#config, groupId, request.memberId)
     if (existing?.type === 'classic') return this.#upgrade(existing, request, pattern)
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
   }
@@ -425,13 +425,12 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   ): Decision<GroupRecord, readonly ErrorCode[]> {
     const group = this.#offsetGroup(request.groupId)
     const { topicsByName } = this.#metadata.current
-    requireCommitAllowed(group, request, producer !== undefined, topicsByName)
+    requireCommitAllowed(group, request, producer !== undefined, topicsByName, this.#config)
     if (group === undefined) this.#groups.requireRoom(request.groupId, request.clientHost)
     const nowMs = this.#clock.now()
-    const maxMetadataLength = this.#config.get('offset.metadata.max.bytes')
     const hasRoom = this.offsets.roomFor(request, producer)
     const codes = request.offsets.map((offset) => {
-      const code = checkOffset(offset, maxMetadataLength)
+      const code = checkOffset(offset, this.#config)
       return code !== ErrorCode.NONE || hasRoom(offset)
         ? code
         : ErrorCode.INVALID_COMMIT_OFFSET_SIZE

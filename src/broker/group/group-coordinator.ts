@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
+import { departs } from '../../config/like/departures.ts'
 import type { Random } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
@@ -80,7 +81,7 @@ export class GroupCoordinator {
     this.#topic = groups
     this.#subscriptions = new PatternSubscriptions(groups.runtime, clock, metadata, logger)
     this.shares = new ShareGroups({ groups, clock, metadata, persister: options.shareCoordinator })
-    this.streams = new StreamsGroups(groups, clock)
+    this.streams = new StreamsGroups(groups, clock, config)
     metadata.subscribe((_image, delta) => this.#forgetDeletedTopics(delta))
   }
 
@@ -91,8 +92,8 @@ export class GroupCoordinator {
   }
 
   /** Returns the broker that coordinates the group, or -1. Creates the internal topic if needed. */
-  coordinatorOf(groupId: string): Promise<number> {
-    return this.#topic.coordinatorOf(groupId)
+  coordinatorOf(groupId: string, waits = true): Promise<number> {
+    return this.#topic.coordinatorOf(groupId, waits)
   }
 
   // Members
@@ -181,7 +182,17 @@ export class GroupCoordinator {
       leaves || regex === null || regex === ''
         ? undefined
         : await this.#subscriptions.resolve(regex, request.maySee)
-    return this.#topic.runtime.run(partition, (shard) => shard.consumerHeartbeat(request, resolved))
+    const { runtime } = this.#topic
+    if (!regex || !resolved || departs(this.#options.config, 'patterns before joining')) {
+      return runtime.run(partition, (shard) => shard.consumerHeartbeat(request, resolved))
+    }
+    // As in Kafka, a new pattern matches nothing until the heartbeat has been handled.
+    const unresolved = { ...resolved, topics: [], version: 0 }
+    const response = await runtime.run(partition, (shard) =>
+      shard.consumerHeartbeat(request, unresolved),
+    )
+    await runtime.run(partition, (shard) => shard.patternResolved(groupId, regex, resolved))
+    return response
   }
 
   /** Creates a member id, for clients that do not create their own. */
@@ -224,6 +235,9 @@ export class GroupCoordinator {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'too many offsets in one request')
     }
     const chunks = chunksOf(request, this.#topic.maxBatchBytes)
+    if (chunks.length > 1 && !departs(this.#options.config, 'large commits')) {
+      throw new KafkaError(ErrorCode.INVALID_COMMIT_OFFSET_SIZE)
+    }
     if (chunks.length > 1) beforeTurns?.()
     return this.#commitEach(request, chunks)
   }

@@ -1,3 +1,5 @@
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { departs } from '../../config/like/departures.ts'
 import type { Clock } from '../../env/env.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
 import { EAGER_HEARTBEAT_MS } from './limits.ts'
@@ -15,9 +17,11 @@ interface HeartbeatingMember {
  */
 export class HeartbeatPace {
   readonly #clock: Clock
+  readonly #config: BrokerConfig
   readonly #changedMs = new WeakMap<HeartbeatingMember, number>()
 
-  constructor(clock: Clock) {
+  constructor({ clock, config }: { readonly clock: Clock; readonly config: BrokerConfig }) {
+    this.#config = config
     this.#clock = clock
   }
 
@@ -32,6 +36,7 @@ export class HeartbeatPace {
     { state, memberEpoch }: Pick<CurrentAssignment, 'state' | 'memberEpoch'>,
     usualMs: number,
   ): number {
+    if (!departs(this.#config, 'shorter heartbeat interval')) return usualMs
     const changedMs = this.#changedMs.get(group) ?? Number.NEGATIVE_INFINITY
     const isChanging = memberEpoch > group.epoch || this.#clock.monotonicMs() - changedMs < usualMs
     if (state !== 'unreleased' && !isChanging) return usualMs

@@ -1,4 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import { departs } from '../../config/like/departures.ts'
 import type { ShardHost } from '../coordinator/coordinator-shard.ts'
 import { type Assignment, difference, isEmpty } from './assignment.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
@@ -20,11 +22,16 @@ export function epochAfter(epoch: number): number {
 export function requireEpoch(
   { memberId, current }: { readonly memberId: string; readonly current: CurrentAssignment },
   { memberEpoch, owned }: { readonly memberEpoch: number; readonly owned: Assignment | undefined },
+  config: BrokerConfig,
 ): void {
   if (memberEpoch === current.memberEpoch) return
   const knewPrevious =
     memberEpoch === current.previousMemberEpoch && memberEpoch < current.memberEpoch
-  if (knewPrevious && (owned === undefined || isEmpty(difference(owned, current.assigned)))) return
+  const ownsNoMore =
+    owned === undefined
+      ? departs(config, 'previous epoch without report')
+      : isEmpty(difference(owned, current.assigned))
+  if (knewPrevious && ownsNoMore) return
   throw new KafkaError(
     ErrorCode.FENCED_MEMBER_EPOCH,
     `Member ${memberId} has epoch ${current.memberEpoch}, not ${memberEpoch}; it must give up its partitions and rejoin.`,
@@ -59,10 +66,15 @@ export function unreleasedInstance(
 }
 
 /**
- * The error for an unknown member, also used for groups that do not exist: the member then rejoins.
- * Kafka returns GROUP_ID_NOT_FOUND for those, which terminates Java consumers, and which librdkafka
- * before 2.14.3 retries forever.
+ * The error for a member of a group that does not exist, after which it rejoins. Kafka returns
+ * GROUP_ID_NOT_FOUND, which terminates Java consumers, and which librdkafka before 2.14.3 retries
+ * forever.
  */
+export function missingGroup(config: BrokerConfig, groupId: string, memberId: string): KafkaError {
+  if (departs(config, 'unknown member of missing group')) return unknownMember(groupId, memberId)
+  return new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
+}
+
 export function unknownMember(groupId: string, memberId: string): KafkaError {
   return new KafkaError(
     ErrorCode.UNKNOWN_MEMBER_ID,

@@ -1,5 +1,7 @@
 import { ErrorCode } from '#protocol'
+import { departs } from '../../config/like/departures.ts'
 import {
+  baseSequenceOf,
   HEADER_BYTES,
   isTransactional,
   producerEpochOf,
@@ -70,9 +72,12 @@ export function appendDeferred(
   const partitions = [...new Set(deferred.map(({ partition }) => partition))]
   void whenInTransaction(host, writer, joining, partitions, (codes) => {
     const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
-    const refusalOf = (partition: Partition) => {
+    const needsZero = joining === 'add' && !departs(host.config, 'any first sequence')
+    const refusalOf = (partition: Partition, batch: Buffer) => {
       const code = codeOf.get(partition)!
-      return code === ErrorCode.NONE ? code : refusalOfWrite(code, joining, knowsAbortable)
+      if (code !== ErrorCode.NONE) return refusalOfWrite(code, joining, knowsAbortable)
+      const skips = needsZero && baseSequenceOf(batch, 0) !== 0 && !partition.knowsProducerOf(batch)
+      return skips ? ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER : code
     }
     resumeDeferred(host, appends, deferred, refusalOf, isAtOnce)
   })
@@ -83,12 +88,12 @@ function resumeDeferred(
   { replicas: { retryOrder } }: DeferredBatchesHost,
   appends: AppendRequest,
   deferred: readonly DeferredBatch[],
-  refusalOf: (partition: Partition) => ErrorCode,
+  refusalOf: (partition: Partition, batch: Buffer) => ErrorCode,
   isAtOnce: boolean,
 ): void {
   const refusal = isAtOnce ? firstKeyRefusal(deferred) : undefined
   for (const { append, topic, partition, batch, checked } of deferred) {
-    const code = refusalOf(partition)
+    const code = refusalOf(partition, batch)
     if (code !== ErrorCode.NONE) appends.refuseDeferred(append, code)
     else if (refusal !== undefined) {
       appends.refuseDeferred(append, refusal.errorCode, refusal.message)

@@ -60,8 +60,8 @@ export class ShareCoordinator {
   }
 
   /** See `CoordinatorTopic`. `key` has the format of `keyText`. */
-  coordinatorOf(key: string): Promise<number> {
-    return this.#topic.coordinatorOf(key)
+  coordinatorOf(key: string, waits = true): Promise<number> {
+    return this.#topic.coordinatorOf(key, waits)
   }
 
   /** Sets the start offset, and resets the state if `stateEpoch` is higher than before. */

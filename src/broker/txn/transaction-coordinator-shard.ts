@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { departs } from '../../config/like/departures.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
@@ -137,6 +138,11 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
 
   loaded(): void {
     this.#isLoading = false
+    if (!departs(this.#config, 'init retry after failover')) {
+      for (const [id, transaction] of this.#transactions) {
+        this.#transactions.set(id, { ...transaction, lastProducerEpoch: NO_PRODUCER_EPOCH })
+      }
+    }
     for (const transaction of this.#transactions.values()) this.#begin(transaction)
     this.#scheduleTimeouts()
     this.#scheduleExpiry()
@@ -204,8 +210,9 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     const nowMs = this.#clock.now()
     if (current.state === 'Ongoing') {
       // A producer that is fenced itself must not fence another one.
-      const isFenced = request.producerEpoch !== current.producerEpoch
-      if (request.producerId !== NO_PRODUCER_ID && isFenced) {
+      const isFenced =
+        request.producerId !== NO_PRODUCER_ID && request.producerEpoch !== current.producerEpoch
+      if (isFenced && departs(this.#config, 'fenced producer aborts nothing')) {
         throw new KafkaError(ErrorCode.PRODUCER_FENCED)
       }
       // The markers with this epoch fence the previous producer. The new one gets a higher epoch

@@ -66,8 +66,8 @@ export class TransactionCoordinator {
   }
 
   /** Returns the broker that coordinates the id, or -1. Creates the internal topic if needed. */
-  coordinatorOf(transactionalId: string): Promise<number> {
-    return this.#topic.coordinatorOf(transactionalId)
+  coordinatorOf(transactionalId: string, waits = true): Promise<number> {
+    return this.#topic.coordinatorOf(transactionalId, waits)
   }
 
   /**
@@ -82,13 +82,13 @@ export class TransactionCoordinator {
   // Producers
 
   /** Handles InitProducerId, and returns the id and epoch that the producer is to use. */
-  async init(request: InitRequest): Promise<ProducerIdentity> {
+  async init(request: InitRequest, waitMs = COMPLETION_WAIT_MS): Promise<ProducerIdentity> {
     const { transactionalId, timeoutMs } = request
     requireTransactionalId(transactionalId)
     if (timeoutMs <= 0 || timeoutMs > this.#options.config.get('transaction.max.timeout.ms')) {
       throw new KafkaError(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     }
-    return this.#attempt(transactionalId, (shard, id) => shard.init(request, id))
+    return this.#attempt(transactionalId, (shard, id) => shard.init(request, id), waitMs)
   }
 
   async add(request: AddRequest, waitMs = COMPLETION_WAIT_MS): Promise<void> {
@@ -136,8 +136,8 @@ export class TransactionCoordinator {
    * Ends a transaction. Resolves to the id and epoch with which the producer continues, once the
    * decision is committed. The markers are written after that.
    */
-  async end(request: EndRequest): Promise<ProducerIdentity> {
-    return this.#attempt(request.transactionalId, (shard, id) => shard.end(request, id))
+  async end(request: EndRequest, waitMs = COMPLETION_WAIT_MS): Promise<ProducerIdentity> {
+    return this.#attempt(request.transactionalId, (shard, id) => shard.end(request, id), waitMs)
   }
 
   /**
@@ -150,7 +150,7 @@ export class TransactionCoordinator {
       shard: TransactionCoordinatorShard,
       newProducerId: number | undefined,
     ) => Decision<TransactionRecord, Attempt<Response>>,
-    waitMs = COMPLETION_WAIT_MS,
+    waitMs: number,
   ): Promise<Response> {
     requireTransactionalId(transactionalId)
     const { clock, producerIds } = this.#options

@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto'
 import { assert } from '../../base/assert.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
+import { departs } from '../../config/like/departures.ts'
 import { usersOf } from '../../config/users.ts'
 import type { Clock, Logger, Random } from '../../env/env.ts'
 import { tokenHmac } from '../delegation-tokens.ts'
@@ -163,6 +164,7 @@ export class ListenerSasl implements SaslMechanisms {
       tokenOf: (tokenId) => this.#tokenOf(mechanism, tokenId),
       saltFor: (user) => this.#saltFor(user),
       nonce: () => this.#options.random.bytes(24).toString('base64url'),
+      needsExactNonce: !departs(this.#options.config, 'doubled SCRAM nonce'),
     }
   }
 

@@ -89,6 +89,8 @@ export interface ScramUsers {
    */
   saltFor(user: string): Buffer
   nonce(): string
+  /** True if a client that repeats its nonce is refused. */
+  readonly needsExactNonce?: boolean
 }
 
 interface FirstMessages {
@@ -156,7 +158,7 @@ export class ScramExchange implements SaslExchange {
     // librdkafka before 2.6.1 repeats its own nonce in front (its issue 4895). This allows no
     // replay, since the nonce still contains the server's part and is signed. Kafka 3.8 and 3.9
     // accept it, Kafka 4 does not.
-    const isDoubled = nonce === first.clientNonce + first.nonce
+    const isDoubled = nonce === first.clientNonce + first.nonce && !this.#users.needsExactNonce
     if (nonce !== first.nonce && !isDoubled) throw this.#refusal()
     if (Buffer.from(binding, 'base64').toString('utf8') !== first.header) throw this.#refusal()
     const hash = hashOf(this.#mechanism).name

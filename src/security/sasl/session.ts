@@ -56,6 +56,7 @@ export class SaslSession {
   #principal: Principal | undefined
   #expiresAtMs = Number.POSITIVE_INFINITY
   #raw = false
+  #reauthenticatedMs = Number.NEGATIVE_INFINITY
 
   constructor(mechanisms: SaslMechanisms, clock: Clock) {
     this.#mechanisms = mechanisms
@@ -74,6 +75,12 @@ export class SaslSession {
 
   get isExpired(): boolean {
     return this.#clock.monotonicMs() >= this.#expiresAtMs
+  }
+
+  /** True if Kafka would reauthenticate: only sessions that expire, and at most once a second. */
+  get isRenewable(): boolean {
+    const sinceMs = this.#clock.monotonicMs() - this.#reauthenticatedMs
+    return Number.isFinite(this.#expiresAtMs) && sinceMs >= 1_000
   }
 
   /** True if the client has chosen a mechanism, and its next request must be a token. */
@@ -106,6 +113,7 @@ export class SaslSession {
           : `the mechanism is not offered; this listener offers ${offered}`,
       )
     }
+    if (this.#principal !== undefined) this.#reauthenticatedMs = this.#clock.monotonicMs()
     this.#exchange = exchange
     this.#mechanism = mechanism
     this.#raw = raw

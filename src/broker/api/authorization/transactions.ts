@@ -1,6 +1,7 @@
 import { type AddPartitionsToTxnRequest, ErrorCode, type Requests } from '#protocol'
 import { Operation } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
+import { departsFor } from '../departs-for.ts'
 import { transactionErrorResponse } from '../handlers/describe-transactions.ts'
 import {
   type Authorizations,
@@ -34,6 +35,9 @@ export const transactionAuthorizations = {
       return { throttleTimeMs: 0, resultsByTopicV3AndBelow: results(topics, codeOf) }
     }
     if (access.mayOnCluster(Operation.CLUSTER_ACTION)) return handle(context, request)
+    if (!departsFor(context, 'batched AddPartitionsToTxn')) {
+      return { throttleTimeMs: 0, errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED }
+    }
     const { allowed, refused } = splitByAccess(
       request.transactions,
       ({ transactionalId, topics }) => refusalOf(access, transactionalId, topics) === undefined,

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
+import { completionWaitMs } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
@@ -16,13 +17,14 @@ export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = async (context, reque
     // coordinator yet.
     await groups.coordinatorOf(groupId)
     const partitions = new Map([[OFFSETS_TOPIC, new Set([groups.partitionOf(groupId)])]])
-    await transactions.add({
+    const asked = {
       transactionalId,
       producerId,
       producerEpoch,
       partitions,
       clientVersion: 0,
-    })
+    } as const
+    await transactions.add(asked, completionWaitMs(context))
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE }
   } catch (error) {
     const errorCode = transactionErrorCode(

@@ -3,6 +3,7 @@ import { gatherByKey } from '../../../base/gathered.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import { isInternalTopic } from '../../../config/internal-topics.ts'
 import type { ClusterImage } from '../../metadata/image.ts'
+import { completionWaitMs } from '../departs-for.ts'
 import { eachElement } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
@@ -68,13 +69,14 @@ async function add(context: RequestContext, transaction: Transaction): Promise<C
   }
   try {
     if (transaction.verifyOnly) return await verify(context, transaction)
-    await context.broker.transactions.add({
+    const asked = {
       transactionalId: transaction.transactionalId,
       producerId: transaction.producerId,
       producerEpoch: transaction.producerEpoch,
       partitions: gatherByKey(transaction.topics.map(({ name, partitions }) => [name, partitions])),
       clientVersion: context.apiVersion >= FIRST_BATCHED_VERSION ? 2 : 0,
-    })
+    } as const
+    await context.broker.transactions.add(asked, completionWaitMs(context))
     return () => ErrorCode.NONE
   } catch (error) {
     const code = transactionErrorCode(error, context.apiVersion, FIRST_VERSION_WITH_PRODUCER_FENCED)

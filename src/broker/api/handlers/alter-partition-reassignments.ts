@@ -1,5 +1,6 @@
 import { ErrorCode, type KafkaError } from '#protocol'
 import { keyOfPartition } from '../../../base/partition-key.ts'
+import { refusalOfTimeout } from '../departs-for.ts'
 import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
@@ -22,7 +23,7 @@ export const alterPartitionReassignments: Handler<'AlterPartitionReassignments'>
   )
   let refusal: KafkaError | undefined
   const outcomes = await inChunks(
-    { clock, controller },
+    { clock, controller, refusal: refusalOfTimeout(context, request.timeoutMs) },
     reassignments,
     (chunk) => controller.alterReassignments(chunk, { allowReplicationFactorChange }),
     (_, error) => {

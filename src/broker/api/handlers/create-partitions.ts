@@ -1,5 +1,6 @@
 import type { Outcome } from '../../controller/decision.ts'
 import { chargePartitions } from '../charge-partitions.ts'
+import { refusalOfTimeout } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
@@ -24,7 +25,12 @@ export const createPartitions: Handler<'CreatePartitions'> = async (context, req
   const timeoutMs = context.isForwarded ? undefined : request.timeoutMs
   const charge = chargePartitions(context, FIRST_VERSION_REFUSED_BY_QUOTA)
   const outcomes = await inChunks(
-    { clock, controller, whole: validateOnly || areTooMany(topics) },
+    {
+      clock,
+      controller,
+      whole: validateOnly || areTooMany(topics),
+      refusal: refusalOfTimeout(context, request.timeoutMs),
+    },
     topics,
     (chunk) => controller.topics.createPartitions(chunk, { validateOnly, timeoutMs, charge }),
     ({ name }, error): [string, Outcome<string>] => [name, { error }],

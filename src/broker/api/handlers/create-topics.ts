@@ -4,6 +4,7 @@ import type { CreatedTopic } from '../../controller/create-topics.ts'
 import type { Outcome } from '../../controller/decision.ts'
 import { chargePartitions } from '../charge-partitions.ts'
 import { ConfigDrafts } from '../config-drafts.ts'
+import { refusalOfTimeout } from '../departs-for.ts'
 import { eachElement } from '../each-partition.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
@@ -41,7 +42,7 @@ export const createTopics: Handler<'CreateTopics'> = async (context, request) =>
   // Topics that are only validated do not exist for the next chunk.
   const whole = validateOnly || areTooMany(topics)
   const outcomes = await inChunks(
-    { clock, controller, whole },
+    { clock, controller, whole, refusal: refusalOfTimeout(context, request.timeoutMs) },
     topics,
     (chunk) => controller.topics.createTopics(chunk, { validateOnly, timeoutMs, charge }),
     ({ name }, error): [string, Outcome<CreatedTopic>] => [name, { error }],

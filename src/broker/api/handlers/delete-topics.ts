@@ -1,6 +1,7 @@
 import { type DeleteTopicsRequest, ErrorCode, ZERO_UUID } from '#protocol'
 import type { DeletedTopic, TopicToDelete } from '../../controller/delete-topics.ts'
 import { chargePartitions } from '../charge-partitions.ts'
+import { refusalOfTimeout } from '../departs-for.ts'
 import { inChunks } from '../in-chunks.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
@@ -22,7 +23,7 @@ export const deleteTopics: Handler<'DeleteTopics'> = async (context, request) =>
   })
   const charge = chargePartitions(context, FIRST_VERSION_REFUSED_BY_QUOTA)
   const results = await inChunks(
-    { clock, controller },
+    { clock, controller, refusal: refusalOfTimeout(context, request.timeoutMs) },
     targets,
     (chunk) => controller.topics.deleteTopics(chunk, charge),
     ({ name, topicId }, error): DeletedTopic => ({ name, topicId, error }),

@@ -1,6 +1,7 @@
 import { type ElectLeadersResponseDraft, ErrorCode, errorName, KafkaError } from '#protocol'
 import { groupBy } from '../../../base/group-by.ts'
 import { type Election, ElectionType } from '../../controller/elect-leaders.ts'
+import { refusalOfTimeout } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields, orKafkaError } from '../responses.ts'
 
@@ -14,11 +15,13 @@ type ResultDraft = ElectLeadersResponseDraft['replicaElectionResults'][number]
 export const electLeaders: Handler<'ElectLeaders'> = async (context, request) => {
   const electionType = context.apiVersion === 0 ? ElectionType.preferred : request.electionType
   const topics = request.topicPartitions
-  const elections = await orKafkaError(
-    context.broker.controller.electLeaders({ electionType, topics }),
-  )
+  const refusal = refusalOfTimeout(context, request.timeoutMs)
+  const elections =
+    refusal ??
+    (await orKafkaError(context.broker.controller.electLeaders({ electionType, topics })))
   if (elections instanceof KafkaError) {
-    const results = context.apiVersion === 0 && topics !== null ? allFailed(topics, elections) : []
+    const isForEach = context.apiVersion === 0 || refusal !== undefined
+    const results = isForEach && topics !== null ? allFailed(topics, elections) : []
     return { throttleTimeMs: 0, errorCode: elections.code, replicaElectionResults: results }
   }
   return {

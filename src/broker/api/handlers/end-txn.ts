@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { completionWaitMs } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
@@ -14,13 +15,14 @@ export const endTxn: Handler<'EndTxn'> = async (context, request) => {
   const { transactionalId, producerId, producerEpoch, committed } = request
   const bumpsEpoch = context.apiVersion >= FIRST_VERSION_WITH_BUMP
   try {
-    const next = await context.broker.transactions.end({
+    const asked = {
       transactionalId,
       producerId,
       producerEpoch,
       committed,
       bumpsEpoch,
-    })
+    }
+    const next = await context.broker.transactions.end(asked, completionWaitMs(context))
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...next }
   } catch (error) {
     const errorCode = transactionErrorCode(

@@ -1,7 +1,8 @@
 import { ErrorCode, type FindCoordinatorResponseCoordinatorDraft, KafkaError } from '#protocol'
 import { endpointOf } from '../broker-endpoints.ts'
+import { departsFor } from '../departs-for.ts'
 import { eachAtOnce } from '../each-partition.ts'
-import type { BrokerContext, Handler, RequestContext } from '../request-context.ts'
+import type { Handler, RequestContext } from '../request-context.ts'
 
 const GROUP = 0
 const TRANSACTION = 1
@@ -30,7 +31,7 @@ export const findCoordinator: Handler<'FindCoordinator'> = async (context, reque
     keys,
     async (key) => {
       if (keys.length > MAX_KEYS) throw invalid('too many keys in one request')
-      return found(context, key, await coordinatorOf(context.broker, request.keyType, key))
+      return found(context, key, await coordinatorOf(context, request.keyType, key))
     },
     (key, errorCode, errorMessage): Coordinator => {
       return { key, nodeId: -1, host: '', port: -1, errorCode, errorMessage }
@@ -40,17 +41,19 @@ export const findCoordinator: Handler<'FindCoordinator'> = async (context, reque
 }
 
 async function coordinatorOf(
-  { groups, transactions, shareCoordinator }: BrokerContext,
+  context: RequestContext,
   keyType: number,
   key: string,
 ): Promise<number> {
+  const { groups, transactions, shareCoordinator } = context.broker
+  const waits = departsFor(context, 'coordinator look-up waits')
   switch (keyType) {
     case GROUP:
-      return groups.coordinatorOf(key)
+      return groups.coordinatorOf(key, waits)
     case TRANSACTION:
-      return transactions.coordinatorOf(key)
+      return transactions.coordinatorOf(key, waits)
     case SHARE:
-      if (SHARE_KEY.test(key)) return shareCoordinator.coordinatorOf(key)
+      if (SHARE_KEY.test(key)) return shareCoordinator.coordinatorOf(key, waits)
       throw invalid('the key is not group:topic id:partition')
     default:
       throw invalid(`there is no coordinator of type ${keyType}`)

@@ -1,5 +1,6 @@
 import { ErrorCode, type InitProducerIdRequest, KafkaError } from '#protocol'
 import type { ProducerIdentity } from '../../txn/epochs.ts'
+import { completionWaitMs } from '../departs-for.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
@@ -27,9 +28,10 @@ export const initProducerId: Handler<'InitProducerId'> = async (context, request
 }
 
 async function identity(
-  { broker }: RequestContext,
+  context: RequestContext,
   request: InitProducerIdRequest,
 ): Promise<ProducerIdentity> {
+  const { broker } = context
   const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request
   if ((producerId === NO_PRODUCER_ID) !== (producerEpoch === NO_PRODUCER_EPOCH)) {
     throw new KafkaError(ErrorCode.INVALID_REQUEST)
@@ -37,10 +39,11 @@ async function identity(
   if (transactionalId === null) {
     return { producerId: await broker.controller.allocateProducerId(), producerEpoch: 0 }
   }
-  return broker.transactions.init({
+  const asked = {
     transactionalId,
     timeoutMs: transactionTimeoutMs,
     producerId,
     producerEpoch,
-  })
+  }
+  return broker.transactions.init(asked, completionWaitMs(context))
 }

@@ -1,6 +1,7 @@
 import { ErrorCode, type JoinGroupResponseDraft, KafkaError } from '#protocol'
 import type { JoinResponse } from '../../group/classic/classic-responses.ts'
 import { clientHostOf } from '../client-host.ts'
+import { departsFor } from '../departs-for.ts'
 import { leaveOnDisconnect } from '../leave-on-disconnect.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
@@ -22,7 +23,10 @@ export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
     sessionTimeoutMs,
     // kafkajs sends 0 if the application sets no timeout, which would leave members no time to
     // rejoin or sync.
-    rebalanceTimeoutMs: rebalanceTimeoutMs <= 0 ? sessionTimeoutMs : rebalanceTimeoutMs,
+    rebalanceTimeoutMs:
+      rebalanceTimeoutMs <= 0 && (apiVersion === 0 || departsFor(context, 'rebalance timeout of 0'))
+        ? sessionTimeoutMs
+        : rebalanceTimeoutMs,
     protocolType: request.protocolType,
     protocols: request.protocols,
     requireKnownMemberId: apiVersion >= 4,

@@ -16,6 +16,7 @@ import {
   TOPIC_OPERATIONS,
 } from '../authorized-operations.ts'
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
+import { departsFor } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
 import { withPresumedLeaders } from '../presumed-leaders.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
@@ -48,7 +49,8 @@ const MAX_RESPONSES_OF_IMAGE = 16
 // depend on its flags: it creates no topics, and with false flags it gets no authorized operations.
 export const metadata: Handler<'Metadata'> = (context, request) => {
   context.caller.metadataVersion = context.apiVersion
-  return respond(context.broker.replicas.isCutOff ? withPresumedLeaders(context) : context, request)
+  const presumes = context.broker.replicas.isCutOff && departsFor(context, 'presumed leaders')
+  return respond(presumes ? withPresumedLeaders(context) : context, request)
 }
 
 const respond: Handler<'Metadata'> = (context, request) => {
@@ -85,7 +87,9 @@ async function createThenRespond(
   const settled = creation.catch((error: unknown) => {
     logger.error({ err: error, names: names.slice(0, 10) }, 'creating topics on demand failed')
   })
-  await within(clock, CREATION_WAIT_MS, settled, () => undefined)
+  if (departsFor(context, 'metadata waits')) {
+    await within(clock, CREATION_WAIT_MS, settled, () => undefined)
+  }
   const topics = describe(context, request, request.topics ?? []).map((topic) => {
     const { name = null } = topic
     if (name === null) return topic

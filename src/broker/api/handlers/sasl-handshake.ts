@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { departsFor } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 
 // SaslHandshake v0–1
@@ -8,7 +9,10 @@ import type { Handler } from '../request-context.ts'
 // (KIP-152).
 export const saslHandshake: Handler<'SaslHandshake'> = (context, request) => {
   const { sasl } = context.caller
-  if (sasl === undefined) return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] }
+  const isNeedless = sasl?.isOpen && !sasl.isRenewable
+  if (sasl === undefined || (isNeedless && !departsFor(context, 'reauthentication at any time'))) {
+    return { errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] }
+  }
   try {
     const mechanisms = sasl.handshake(request.mechanism, context.apiVersion === 0)
     return { errorCode: ErrorCode.NONE, mechanisms }

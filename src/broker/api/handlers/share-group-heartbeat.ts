@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError, type ShareGroupHeartbeatResponseDraft } from '#protocol'
 import { topicPartitionsOf } from '../../group/assignment.ts'
 import { clientHostOf } from '../client-host.ts'
+import { departsFor } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
@@ -23,6 +24,8 @@ export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = async (
       clientId: clientId ?? '',
       clientHost: clientHostOf(caller),
       subscribedTopicNames,
+      defersState: !departsFor(context, 'share state before joining'),
+      defersTargets: !departsFor(context, 'no assignment interval'),
     })
     return {
       throttleTimeMs: 0,

@@ -4,6 +4,7 @@ import {
   type ProduceRequest,
   type ProduceResponsePartitionProduceResponseDraft,
 } from '#protocol'
+import { departs } from '../../../config/like/departures.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
@@ -55,7 +56,9 @@ export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
     if (context.usage !== undefined && isOfNode(context)) context.usage.exempt()
     const isOfKafkajs = context.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(context)
     if (!isOfKafkajs || request.acks === ACKS_NONE) return append(context, request)
-    context.caller.endsBetweenRequests = true
+    const { config } = context.broker
+    context.caller.endsBetweenRequests = departs(config, 'kafkajs is served to its pause')
+    if (!departs(config, 'kafkajs follows moves')) return append(context, request)
     const previous = allResponded.get(context.caller)
     const kept = request.topicData.map(({ partitionData }) =>
       partitionData.map(({ records }) => (records === null ? undefined : keep(records))),

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { type Assignment, heldBy, NOTHING_ASSIGNED } from '../assignment.ts'
+import { beginsAssignment } from '../assignment-interval.ts'
 import type { Targets } from '../assignor.ts'
 import type { LeavingMember } from '../classic/classic-requests.ts'
 import { currentHash, type GroupChange, GroupDraft, preferredAssignor } from '../group-draft.ts'
@@ -81,7 +82,7 @@ export class ConsumerProtocol {
 
   constructor(options: ConsumerProtocolOptions) {
     this.#options = options
-    this.#pace = new HeartbeatPace(options.clock)
+    this.#pace = new HeartbeatPace(options)
   }
 
   // Stored state
@@ -257,7 +258,7 @@ export class ConsumerProtocol {
     if (isBack) {
       return { memberId, member, predecessor: undefined, current: resumeAssignment(member.current) }
     }
-    if (!joins) requireEpoch(member, request)
+    if (!joins) requireEpoch(member, request, this.#options.config)
     return { memberId, member, predecessor: undefined, current: member.current }
   }
 
@@ -329,7 +330,9 @@ export class ConsumerProtocol {
       const metadataHash = draft.metadataHash()
       records.push({ type: 'group epoch', groupId, value: { epoch, metadataHash } })
     }
-    if (epoch <= group.assignmentEpoch) return { epoch: group.assignmentEpoch, targets: undefined }
+    if (epoch <= group.assignmentEpoch || !beginsAssignment(this.#options, group)) {
+      return { epoch: group.assignmentEpoch, targets: undefined }
+    }
     const targets = draft.targets(this.#options.config.get('group.consumer.assignors'))
     for (const [memberId, target] of targets) {
       if (target === group.target(memberId)) continue

@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError, ZERO_UUID } from '#protocol'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { departs } from '../../../config/like/departures.ts'
 import { BATCH_OVERHEAD_BYTES } from '../../coordinator/coordinator-context.ts'
 import { isStorableText } from '../../coordinator/storable-text.ts'
 import type { TopicImage } from '../../metadata/image.ts'
@@ -61,15 +62,16 @@ export function requireCommitAllowed(
   request: CommitRequest,
   isTransactional: boolean,
   topicsByName: ReadonlyMap<string, TopicImage>,
+  config: BrokerConfig,
 ): void {
   const { memberId, groupInstanceId, generation } = request
   if (group?.type === 'consumer' || group?.type === 'streams') {
-    requireConsumerCommitAllowed(group, request, isTransactional, topicsByName)
+    requireConsumerCommitAllowed(group, request, isTransactional, topicsByName, config)
     return
   }
   if (group === undefined) {
     if (generation < 0) return
-    throw new KafkaError(refusalWithoutGroup(request, isTransactional))
+    throw new KafkaError(refusalWithoutGroup(request, isTransactional, config))
   }
   // Administrators, and consumers that assign their own partitions, may commit to an empty group.
   if (generation < 0 && group.state === 'Empty') return
@@ -94,9 +96,11 @@ export function requireCommitAllowed(
 function refusalWithoutGroup(
   { knowsGroupIdNotFound }: CommitRequest,
   isTransactional: boolean,
+  config: BrokerConfig,
 ): ErrorCode {
   if (!knowsGroupIdNotFound) return ErrorCode.ILLEGAL_GENERATION
-  return isTransactional ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.UNKNOWN_MEMBER_ID
+  const rejoins = !isTransactional && departs(config, 'unknown member of missing group')
+  return rejoins ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
 }
 
 function requireConsumerCommitAllowed(
@@ -104,6 +108,7 @@ function requireConsumerCommitAllowed(
   request: CommitRequest,
   isTransactional: boolean,
   topicsByName: ReadonlyMap<string, TopicImage>,
+  config: BrokerConfig,
 ): void {
   const { memberId, groupInstanceId, generation: memberEpoch } = request
   if (memberEpoch < 0 && group.members.size === 0) return
@@ -120,7 +125,7 @@ function requireConsumerCommitAllowed(
     group.type === 'streams'
       ? group.hadTasksIn(request)
       : group.hadPartitionsIn(request, topicsByName)
-  if (isStillRight) return
+  if (isStillRight && departs(config, 'commit with previous epoch')) return
   const knowsEpochs = !isClassic && request.knowsGroupIdNotFound
   throw new KafkaError(knowsEpochs ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION)
 }
@@ -148,12 +153,13 @@ export function requireReadAllowed(
 }
 
 /** Returns the error code for one offset, or `NONE`. */
-export function checkOffset(offset: OffsetToCommit, maxMetadataLength: number): ErrorCode {
+export function checkOffset(offset: OffsetToCommit, config: BrokerConfig): ErrorCode {
   const metadata = offset.metadata ?? ''
-  if (metadata.length > maxMetadataLength || !isStorableText(metadata)) {
+  if (metadata.length > config.get('offset.metadata.max.bytes') || !isStorableText(metadata)) {
     return ErrorCode.OFFSET_METADATA_TOO_LARGE
   }
-  return Number.isSafeInteger(offset.offset) && offset.offset >= LOWEST_OFFSET
+  const isTooLow = offset.offset < LOWEST_OFFSET && departs(config, 'lowest offset')
+  return Number.isSafeInteger(offset.offset) && !isTooLow
     ? ErrorCode.NONE
     : ErrorCode.INVALID_REQUEST
 }

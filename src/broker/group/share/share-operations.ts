@@ -1,9 +1,10 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { CountedGroups } from '../counted-groups.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { type Group, groupOf } from '../group-types.ts'
-import { unknownMember } from '../member-epoch.ts'
+import { missingGroup } from '../member-epoch.ts'
 import type { ShareGroup } from './share-group.ts'
 import { dropListedPartitions, type ShareProtocol } from './share-protocol.ts'
 import type { StatefulTopic } from './share-records.ts'
@@ -16,10 +17,12 @@ import type {
 
 /** Finds or creates the share groups of one shard, and applies their protocol. */
 export class ShareOperations {
+  readonly #config: BrokerConfig
   readonly #groups: CountedGroups<Group>
   readonly #protocol: ShareProtocol
 
-  constructor(groups: CountedGroups<Group>, protocol: ShareProtocol) {
+  constructor(groups: CountedGroups<Group>, protocol: ShareProtocol, config: BrokerConfig) {
+    this.#config = config
     this.#groups = groups
     this.#protocol = protocol
   }
@@ -36,7 +39,7 @@ export class ShareOperations {
     const { groupId, memberId, memberEpoch, clientHost } = request
     const existing = this.#find(groupId)
     if (existing !== undefined) return existing
-    if (memberEpoch !== 0) throw unknownMember(groupId, memberId)
+    if (memberEpoch !== 0) throw missingGroup(this.#config, groupId, memberId)
     return this.#create(groupId, clientHost)
   }
 

@@ -3,6 +3,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { type Assignment, isSame } from '../assignment.ts'
+import { beginsAssignment } from '../assignment-interval.ts'
 import type { AssignorMember } from '../assignor.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { MemberDeadlines } from '../member-deadlines.ts'
@@ -123,7 +124,7 @@ export class ShareProtocol {
     if (isNew) records.push({ type: 'share member', groupId, memberId, value: facts })
     const members = new Map([...factsOf(group), [memberId, facts]])
     const draft = { members, stateful, isChanged: isNew }
-    const { epoch, target } = this.#nextTargets(group, draft, memberId, records)
+    const { epoch, target } = this.#nextTargets(group, draft, request, records)
     const next = nextCurrent(member?.current, memberEpoch, epoch, target)
     if (next !== member?.current)
       records.push({ type: 'share current', groupId, memberId, value: next })
@@ -165,24 +166,30 @@ export class ShareProtocol {
   #nextTargets(
     group: ShareGroup,
     draft: ShareDraft,
-    memberId: string,
+    { memberId, defersTargets }: Pick<ShareHeartbeatRequest, 'memberId' | 'defersTargets'>,
     records: ShareRecord[],
   ): { readonly epoch: number; readonly target: Assignment } {
     const { groupId } = group
     const { members, stateful, isChanged } = draft
     const { offset, topicsByName } = this.#options.metadata.current
     const isSameGroup = !isChanged && stateful === group.stateful
-    const before = { epoch: group.assignmentEpoch, target: group.target(memberId) }
+    let { epoch } = group
     // The hash requires reading all subscriptions, so it is not computed for each heartbeat.
-    if (isSameGroup && this.#comparedAt.get(group) === offset) return before
-    const names = [...members.values()].flatMap(({ subscribedTopicNames }) => subscribedTopicNames)
-    const metadataHash = metadataHashOf(names, topicsByName)
-    if (isSameGroup && metadataHash === group.metadataHash) {
-      this.#comparedAt.set(group, offset)
-      return before
+    if (!isSameGroup || this.#comparedAt.get(group) !== offset) {
+      const names = [...members.values()].flatMap((facts) => facts.subscribedTopicNames)
+      const metadataHash = metadataHashOf(names, topicsByName)
+      if (isSameGroup && metadataHash === group.metadataHash) this.#comparedAt.set(group, offset)
+      else {
+        epoch = epochAfter(epoch)
+        records.push({ type: 'share epoch', groupId, value: { epoch, metadataHash } })
+      }
     }
-    const epoch = epochAfter(group.epoch)
-    records.push({ type: 'share epoch', groupId, value: { epoch, metadataHash } })
+    if (
+      epoch <= group.assignmentEpoch ||
+      (defersTargets && !beginsAssignment(this.#options, group))
+    ) {
+      return { epoch: group.assignmentEpoch, target: group.target(memberId) }
+    }
     const targets = targetsOf(group, draft, topicsByName)
     for (const [id, target] of targets) {
       if (target === group.target(id)) continue
@@ -214,7 +221,7 @@ export class ShareProtocol {
     ]
     const members = new Map([...factsOf(group)].filter(([id]) => id !== memberId))
     const draft = { members, stateful: group.stateful, isChanged: true }
-    this.#nextTargets(group, draft, memberId, records)
+    this.#nextTargets(group, draft, { memberId }, records)
     return records
   }
 

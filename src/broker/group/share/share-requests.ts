@@ -3,6 +3,10 @@ import type { ShareMemberFacts, StatefulTopic } from './share-records.ts'
 
 /** A ShareGroupHeartbeat request. Member epoch 0 joins, -1 leaves. */
 export interface ShareHeartbeatRequest {
+  /** True if a member that joins gets no partitions without a state, as in Kafka. */
+  readonly defersState?: boolean
+  /** True if new targets wait for the group's assignment interval, as in Kafka. */
+  readonly defersTargets?: boolean
   readonly groupId: string
   readonly memberId: string
   readonly memberEpoch: number

@@ -1,3 +1,5 @@
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { departs } from '../../../config/like/departures.ts'
 import type { Clock } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { CoordinatorTopic } from '../../coordinator/coordinator-topic.ts'
@@ -20,12 +22,18 @@ const NO_FAILURES: Failures = new Map()
 export class StreamsGroups {
   readonly #groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
   readonly #clock: Clock
+  readonly #config: BrokerConfig
   /**
    * The running attempt to create internal topics, by group. Members that join together share it.
    */
   readonly #creations = new Map<string, Promise<Failures>>()
 
-  constructor(groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>, clock: Clock) {
+  constructor(
+    groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>,
+    clock: Clock,
+    config: BrokerConfig,
+  ) {
+    this.#config = config
     this.#groups = groups
     this.#clock = clock
   }
@@ -44,9 +52,11 @@ export class StreamsGroups {
       memberEpoch < 0
         ? []
         : await this.#groups.read(groupId, (shard) => shard.streams.missingTopics(request))
+    const beat = () => this.#groups.run(groupId, (shard) => shard.streams.heartbeat(request))
+    const early = departs(this.#config, 'streams topics before joining') ? undefined : await beat()
     const failures =
       missing.length === 0 ? NO_FAILURES : await this.#created(groupId, missing, create)
-    const response = await this.#groups.run(groupId, (shard) => shard.streams.heartbeat(request))
+    const response = early ?? (await beat())
     return failures.size === 0 ? response : withFailures(response, failures)
   }
 

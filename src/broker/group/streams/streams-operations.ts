@@ -1,11 +1,12 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
 import type { ClassicProtocol } from '../classic/classic-protocol.ts'
 import type { CountedGroups } from '../counted-groups.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { type Group, groupOf, isVacant } from '../group-types.ts'
-import { unknownMember } from '../member-epoch.ts'
+import { missingGroup } from '../member-epoch.ts'
 import type { StreamsGroup } from './streams-group.ts'
 import type { StreamsProtocol } from './streams-protocol.ts'
 import type {
@@ -16,6 +17,7 @@ import type {
 
 /** Finds or creates the streams groups of one shard, and applies their protocol. */
 export class StreamsOperations {
+  readonly #config: BrokerConfig
   readonly #groups: CountedGroups<Group>
   readonly #protocol: StreamsProtocol
   readonly #classic: Pick<ClassicProtocol, 'discard'>
@@ -24,7 +26,9 @@ export class StreamsOperations {
     groups: CountedGroups<Group>,
     protocol: StreamsProtocol,
     classic: Pick<ClassicProtocol, 'discard'>,
+    config: BrokerConfig,
   ) {
+    this.#config = config
     this.#groups = groups
     this.#protocol = protocol
     this.#classic = classic
@@ -38,7 +42,7 @@ export class StreamsOperations {
     const { groupId, memberId, memberEpoch, clientHost } = request
     const existing = this.#groups.get(groupId)
     if (existing?.type === 'streams') return existing
-    if (memberEpoch !== 0) throw unknownMember(groupId, memberId)
+    if (memberEpoch !== 0) throw missingGroup(this.#config, groupId, memberId)
     if (!isVacant(existing)) {
       throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a streams group.`)
     }

@@ -1,9 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode, KafkaError } from '#protocol'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { departs } from '../../../config/like/departures.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { Deadline } from '../../coordinator/deadlines.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
 import { type Assignment, NOTHING_ASSIGNED } from '../assignment.ts'
+import { beginsAssignment } from '../assignment-interval.ts'
 import type { Targets } from '../assignor.ts'
 import { STATIC_MEMBER_AWAY } from '../consumer/consumer-requests.ts'
 import type { GroupRecord } from '../group-records.ts'
@@ -65,7 +68,7 @@ export class StreamsProtocol {
 
   constructor(options: ProtocolOptions) {
     this.#options = options
-    this.#pace = new HeartbeatPace(options.clock)
+    this.#pace = new HeartbeatPace(options)
   }
 
   // Stored state
@@ -117,7 +120,7 @@ export class StreamsProtocol {
    * the topology is refused.
    */
   missingTopics(group: StreamsGroup, request: StreamsHeartbeatRequest): readonly OwnTopic[] {
-    return this.#planOf(topologyAfter(group, request)).missing
+    return this.#planOf(topologyAfter(group, request, this.#options.config)).missing
   }
 
   #planOf(topology: Topology): TopicPlan {
@@ -142,7 +145,7 @@ export class StreamsProtocol {
     const { groupId, memberId } = request
     const before = this.#admit(group, request)
     const member = before?.memberId === memberId ? before : undefined
-    const topology = topologyAfter(group, request)
+    const topology = topologyAfter(group, request, this.#options.config)
     const facts = updatedFacts(before?.facts, request)
     const isNew = before === undefined || !isSameToTargets(before.facts, facts)
     const delayMs = this.#delayMs(group)
@@ -190,7 +193,9 @@ export class StreamsProtocol {
         memberEpoch: next.memberEpoch,
         // A member that waits for the first assignment sends its next heartbeat when that is due.
         heartbeatIntervalMs:
-          delayMs > 0 ? Math.min(delayMs, usualMs) : this.#pace.of(group, next, usualMs),
+          delayMs > 0 && departs(this.#options.config, 'shorter heartbeat interval')
+            ? Math.min(delayMs, usualMs)
+            : this.#pace.of(group, next, usualMs),
         status: statusOf(group, facts, topology, this.#planOf(topology)),
         tasks: owned.mustBeSent(request, current, next) ? next.assigned : undefined,
         ...this.#endpoints(group, request, { facts, before, current: next, isMoved }, topology),
@@ -214,7 +219,7 @@ export class StreamsProtocol {
       }
     }
     if (member !== undefined) {
-      if (memberEpoch !== 0) requireEpoch(member, request)
+      if (memberEpoch !== 0) requireEpoch(member, request, this.#options.config)
       return member
     }
     if (memberEpoch !== 0) throw unknownMember(group.groupId, memberId)
@@ -256,7 +261,9 @@ export class StreamsProtocol {
     }
     const targetOf = (id: string) =>
       group.target(id === memberId ? (before?.memberId ?? memberId) : id)
-    if (epoch <= assignmentEpoch) return { epoch: assignmentEpoch, target: targetOf(memberId) }
+    if (epoch <= assignmentEpoch || !beginsAssignment(this.#options, group)) {
+      return { epoch: assignmentEpoch, target: targetOf(memberId) }
+    }
     const members = new Map([...group.members].map(([id, member]) => [id, member.facts]))
     if (before !== undefined) members.delete(before.memberId)
     members.set(memberId, facts)
@@ -434,7 +441,11 @@ function isSameToTargets(left: StreamsMemberFacts, right: StreamsMemberFacts): b
  * except static ones that are away, since an application may have been stopped to change it. A
  * member with an older topology is told so by its status.
  */
-function topologyAfter(group: StreamsGroup, request: StreamsHeartbeatRequest): Topology {
+function topologyAfter(
+  group: StreamsGroup,
+  request: StreamsHeartbeatRequest,
+  config: BrokerConfig,
+): Topology {
   const { topology: known } = group
   const { topology: wanted } = request
   if (wanted === null) {
@@ -443,6 +454,9 @@ function topologyAfter(group: StreamsGroup, request: StreamsHeartbeatRequest): T
   }
   if (known === undefined) return wanted
   if (wanted.epoch < known.epoch || isDeepStrictEqual(wanted, known)) return known
+  if (!departs(config, 'new topology')) {
+    throw new KafkaError(ErrorCode.INVALID_REQUEST, 'The topology of a group cannot change.')
+  }
   const isRunning = [...group.members.values()].some(
     ({ memberId, current }) =>
       memberId !== request.memberId && current.memberEpoch !== STATIC_MEMBER_AWAY,

@@ -1,0 +1,29 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { type Departure, departs } from '../../config/like/departures.ts'
+import { isSentByNode } from '../replica/partition-leaders.ts'
+import { COMPLETION_WAIT_MS } from '../txn/limits.ts'
+import type { RequestContext } from './request-context.ts'
+import { claimsToBeService } from './services-of-nodes.ts'
+
+/** The client id of the library's own steps, and of the loading of init files. */
+const OWN_CLIENT_ID = '__ottla-library'
+
+/** Like `departs`, but Ottla's own nodes, services and library keep the departure. */
+export function departsFor({ broker, caller, clientId }: RequestContext, name: Departure): boolean {
+  if (departs(broker.config, name)) return true
+  return claimsToBeService(caller) || isSentByNode(clientId) || clientId === OWN_CLIENT_ID
+}
+
+/** Returns the error for a request to the controller that leaves it no time, if it is refused. */
+export function refusalOfTimeout(
+  context: RequestContext,
+  timeoutMs: number,
+): KafkaError | undefined {
+  if (timeoutMs > 0 || departsFor(context, 'timeout of 0')) return undefined
+  return new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `the request has a timeout of ${timeoutMs} ms`)
+}
+
+/** Returns how long a request waits for the markers of its producer's last transaction. */
+export function completionWaitMs(context: RequestContext): number {
+  return departsFor(context, 'waits for markers') ? COMPLETION_WAIT_MS : 0
+}

@@ -1,0 +1,60 @@
+import { RELEASES, type Release } from './releases.ts'
+
+/** A departure from Kafka that `ottla.like` drops. */
+export interface DroppedDeparture {
+  /** Some words by which a test finds the item in docs/reference/differences-from-kafka.md. */
+  readonly item: string
+  /** The releases that differ from Ottla in this. Default: all. */
+  readonly releases?: readonly Release[]
+}
+
+const KAFKA_4 = ['kafka-4.4', 'kafka-4.0'] as const
+
+/** The departures that `ottla.like` drops, by name. departures-kept.ts has the others. */
+export const DROPPED = {
+  'any client name': { item: 'ApiVersions accepts any' },
+  'leave on disconnect': { item: 'leaves its group at once' },
+  'any first sequence': { item: 'first batch of a transaction', releases: ['kafka-4.4'] },
+  'metadata waits': { item: 'Metadata waits' },
+  'timeout of 0': { item: 'Requests with a timeout of 0' },
+  'no creation of internal topics': { item: 'Clients cannot create internal' },
+  'collisions in one request': { item: 'collide within one request' },
+  'both SCRAM credentials': { item: 'both SCRAM credentials' },
+  'unknown member of missing group': { item: 'a group that does not exist' },
+  'coordinator look-up waits': { item: 'FindCoordinator waits' },
+  'rebalance timeout of 0': { item: 'A rebalance timeout of 0' },
+  'patterns before joining': { item: 'Patterns are resolved' },
+  'no assignment interval': { item: 'Target assignments are computed', releases: ['kafka-4.4'] },
+  'shorter heartbeat interval': { item: 'shorter heartbeat interval' },
+  'previous epoch without report': { item: 'A heartbeat may carry' },
+  'lowest offset': { item: 'Offsets below -2' },
+  'large commits': { item: 'too large for one batch' },
+  'commit with previous epoch': { item: 'A commit may carry', releases: RELEASES.slice(1) },
+  'share state before joining': { item: 'The state of a partition' },
+  'streams topics before joining': { item: 'before a member gets its tasks' },
+  'new topology': { item: 'accepts any topology' },
+  'waits for markers': { item: 'waits up to 500 ms for the markers' },
+  'init retry after failover': { item: 'retry of an InitProducerId' },
+  'fenced producer aborts nothing': { item: 'A fenced producer' },
+  'batched AddPartitionsToTxn': { item: 'AddPartitionsToTxn v4' },
+  'repeated ApiVersions': { item: 'repeat ApiVersions' },
+  'reauthentication at any time': { item: 'reauthenticate at any time' },
+  'doubled SCRAM nonce': { item: 'repeats its nonce', releases: KAFKA_4 },
+  'long token renewal': { item: 'One renewal may extend' },
+  'presumed leaders': { item: 'names the probable successors' },
+  'kafkajs follows moves': { item: 'Batches follow their partition' },
+  'kafkajs is served to its pause': { item: 'serves it until it pauses' },
+} as const satisfies Record<string, DroppedDeparture>
+
+export type Departure = keyof typeof DROPPED
+
+/** Reports whether the broker departs from Kafka in this, as it does without `ottla.like`. */
+export function departs(
+  config: { get(key: 'ottla.like'): string | null },
+  name: Departure,
+): boolean {
+  const like = config.get('ottla.like')
+  if (like === null) return true
+  const { releases = RELEASES }: DroppedDeparture = DROPPED[name]
+  return !releases.some((release) => release === like)
+}
