@@ -4,9 +4,8 @@ import { join } from 'node:path'
 import { BrokerProcess } from './broker-process.ts'
 import { kafkaProcess, propertiesText } from './kafka-process.ts'
 import { ottlaMain } from './ottla.ts'
-import { freePort, namesController } from './readiness.ts'
+import { freePort } from './readiness.ts'
 import { type Settings, target, testSettings } from './server.ts'
-import { until } from './until.ts'
 
 const CLUSTER_ID = 'T3R0bGFDb21wYXRDbHVzdA'
 const HOST = '127.0.0.1'
@@ -115,7 +114,6 @@ export async function startCluster(
   const cluster = new ServerCluster(nodes, folder)
   try {
     await Promise.all(nodes.map(({ process }) => process.start()))
-    await Promise.all(places.map(({ port }) => untilUnfenced(port)))
     return cluster
   } catch (error) {
     await cluster.dispose()
@@ -158,9 +156,4 @@ function processOf(
     folder,
     dataDirectory: properties['log.dirs'],
   })
-}
-
-/** A node lists itself while it is still fenced, and kafkajs gives up if it finds no controller. */
-function untilUnfenced(port: number): Promise<boolean> {
-  return until(`the node on port ${port} names a controller`, () => namesController(HOST, port))
 }

@@ -53,34 +53,22 @@ function metadataRequest(): Buffer {
  * Reports whether the broker lists itself in its Metadata response. An open port alone does not
  * mean that it is ready.
  */
-export async function responses(host: string, port: number): Promise<boolean> {
-  const response = await metadataOf(host, port)
-  return response !== undefined && response.readInt32BE(8) > 0
-}
-
-/** Reports whether the broker names a controller, which it does once any broker is unfenced. */
-export async function namesController(host: string, port: number): Promise<boolean> {
-  const response = await metadataOf(host, port)
-  // The response ends with the controller's id and an empty list of topics.
-  return response !== undefined && response.readInt32BE(response.length - 8) >= 0
-}
-
-function metadataOf(host: string, port: number): Promise<Buffer | undefined> {
+export function responses(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const received: Buffer[] = []
     const socket: Socket = connect({ host, port })
-    const finish = (response?: Buffer) => {
+    const finish = (ready: boolean) => {
       socket.destroy()
-      resolve(response)
+      resolve(ready)
     }
-    socket.setTimeout(5_000, () => finish())
-    socket.on('error', () => finish())
-    socket.on('close', () => finish())
+    socket.setTimeout(5_000, () => finish(false))
+    socket.on('error', () => finish(false))
+    socket.on('close', () => finish(false))
     socket.on('connect', () => socket.write(metadataRequest()))
     socket.on('data', (chunk) => {
       received.push(chunk)
       const response = Buffer.concat(received)
-      if (response.length >= 12 && response.length >= 4 + response.readInt32BE(0)) finish(response)
+      if (response.length >= 12) finish(response.readInt32BE(8) > 0)
     })
   })
 }

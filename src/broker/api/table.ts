@@ -88,6 +88,7 @@ import {
 } from './kafkajs/moved-coordinators.ts'
 import { waitingForLease } from './lease-wait.ts'
 import { withKafkasRefusals } from './strict-api-versions.ts'
+import { whenAnyIsUnfenced } from './unfencing-wait.ts'
 import { unusableConfigs } from './unusable-configs.ts'
 
 const withTimeout = { timeoutMs: ({ timeoutMs }: { readonly timeoutMs: number }) => timeoutMs }
@@ -118,7 +119,13 @@ const rows: ApiTable = {
   // A waiting Fetch holds 216 bytes for each partition, which takes 33 bytes in the request.
   Fetch: { versions: [0, 18], modernFrom: 4, handle: fetch, heldPerByte: 7 },
   ListOffsets: { versions: [0, 11], modernFrom: 1, handle: listOffsets },
-  Metadata: { versions: [0, 13], handle: metadata, repeatsResponses: true, bursty: true },
+  Metadata: {
+    versions: [0, 13],
+    handle: metadata,
+    repeatsResponses: true,
+    bursty: true,
+    admit: whenAnyIsUnfenced,
+  },
   OffsetCommit: {
     versions: [0, 10],
     modernFrom: 2,
@@ -196,7 +203,7 @@ const rows: ApiTable = {
     handle: alterUserScramCredentials,
     forwarding: {},
   },
-  DescribeCluster: { versions: [0, 2], handle: describeCluster },
+  DescribeCluster: { versions: [0, 2], handle: describeCluster, admit: whenAnyIsUnfenced },
   DescribeQuorum: { versions: [0, 2], handle: describeQuorum, forwarding: {} },
   AddRaftVoter: { versions: [0, 1], handle: addRaftVoter, forwarding: withTimeout },
   RemoveRaftVoter: {
@@ -280,10 +287,13 @@ export const controllerApis: ApiTable = {
     'DeleteTopics',
   ),
   // Addresses of controllers are shown only to clients with Alter on the cluster.
-  ...authorizedApis(pick('DescribeCluster'), {
-    ...authorizations,
-    DescribeCluster: controllerDescriptionAuthorization,
-  }),
+  ...authorizedApis(
+    { DescribeCluster: { versions: [0, 2], handle: describeCluster } },
+    {
+      ...authorizations,
+      DescribeCluster: controllerDescriptionAuthorization,
+    },
+  ),
   ApiVersions: { versions: [0, 5], handle: apiVersionsHandler(() => controllerApis) },
 }
 

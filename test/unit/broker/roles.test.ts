@@ -2,8 +2,12 @@ import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
 import type { Broker } from '../../../src/broker/broker.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
+import { NodeClock } from '../../../src/env/node/clock.ts'
+import { NodeNetwork } from '../../../src/env/node/network.ts'
+import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
+import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
 import { startTestBroker } from '../../start-broker.ts'
 import { freePort, startNode } from '../../start-node.ts'
 import { type LogLine, recordingLogger } from '../recording-logger.ts'
@@ -50,6 +54,37 @@ it('a separate controller leads two brokers, which register the ports chosen by 
   const offsets = await admin.fetchTopicOffsets('orders')
   expect(offsets.map(({ high }) => high)).toEqual(['1', '1'])
 }, 60_000)
+
+it('a broker whose port is open before it is unfenced answers only once it can name a controller', async () => {
+  const [port, clientPort] = [await freePort(), await freePort()]
+  const voters = { 'controller.quorum.voters': `1@${HOST}:${port}` }
+  const listeners = `CONTROLLER://${HOST}:${port}`
+  await startNode({ ...voters, 'node.id': '1', 'process.roles': 'controller', listeners })
+  // The broker's timers stand still from when its port opens, and so does its next heartbeat.
+  const [clock, network] = [new NodeClock(), new NodeNetwork({ logger: quietLogger })]
+  const [after, listen] = [clock.after.bind(clock), network.listen.bind(network)]
+  let held: (() => void)[] | undefined
+  clock.after = (delayMs, run) => after(delayMs, () => (held ? held.push(run) : run()))
+  const opened = new Promise((resolve) => {
+    network.listen = (...given) => {
+      held = []
+      return listen(...given).finally(resolve)
+    }
+  })
+  const own = { 'process.roles': 'broker', listeners: `PLAINTEXT://${HOST}:${clientPort}` }
+  const starting = startNode({ ...voters, 'node.id': '4', ...own }, { clock, network })
+  await opened
+  const client = await RawClient.connect(clientPort, HOST)
+  onTestFinished(() => client.destroy())
+  const metadata = requestFrame('Metadata', 1, 2, { topics: [] })
+  client.send(Buffer.concat([requestFrame('ApiVersions', 0, 1, {}), metadata]))
+  await client.responses(1)
+  const timers = held
+  held = undefined
+  for (const run of timers) run()
+  await Promise.all([starting, client.responses(2)])
+  expect(responseIn('Metadata', 1, client.frames[1]).controllerId).toBe(4)
+})
 
 it('brokers replicate while their listener for each other is changed node by node', async () => {
   const port = await freePort()
