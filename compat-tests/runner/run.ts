@@ -98,6 +98,8 @@ async function runSuite(suite: Suite, program: Program): Promise<SuiteResult> {
   let trouble: string | undefined
   const killAll = () => endGroup(child.pid, 'SIGKILL')
   process.once('exit', killAll)
+  // A program that a crashed suite leaves behind would hold its pipes open.
+  child.once('exit', killAll)
   const limitMs = Math.max(1_000, Math.min(suite.limitMs, allMs - (start - started)))
   const limit = setTimeout(() => {
     trouble = `not finished within ${Math.round(limitMs / 1_000)} s`
