@@ -1,4 +1,3 @@
-import { RELEASES } from '../config/like/releases.ts'
 import {
   COUNT,
   COUNT_OR_DIGITS,
@@ -16,7 +15,7 @@ import {
 import type { GroupSpec, StartOptions } from './contract.ts'
 import { declaredSettings } from './gateway-options.ts'
 import { SERVICE_OPTIONS } from './service-options.ts'
-import { testSettings } from './test-defaults.ts'
+import { TEST_OPTIONS, testSettings } from './test-defaults.ts'
 import { PROPERTIES, TOPICS } from './topic-fields.ts'
 import { USERS } from './user-fields.ts'
 
@@ -46,9 +45,7 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
   groups: listOf('{ groupId, offsets }', GROUP),
   anyReplicationFactor: FLAG,
   dev: FLAG,
-  like: oneOf(...RELEASES),
-  chaos: either(FLAG, objectOf({ without: listOf('names', TEXT) }), 'true, false or { without }'),
-  check: either(FLAG, objectOf({ allow: listOf('names', TEXT) }), 'true, false or { allow }'),
+  ...TEST_OPTIONS,
   properties: PROPERTIES,
   logger: either(LOGGER, LOG_LEVEL, 'a log level or a logger'),
   seed: NUMBER,

@@ -1,4 +1,12 @@
+import { RELEASES } from '../config/like/releases.ts'
+import { either, FLAG, listOf, objectOf, oneOf, TEXT } from './checked-options.ts'
 import type { StartOptions } from './contract.ts'
+
+export const TEST_OPTIONS = {
+  like: oneOf(...RELEASES),
+  chaos: either(FLAG, objectOf({ without: listOf('names', TEXT) }), 'true, false or { without }'),
+  check: either(FLAG, objectOf({ allow: listOf('names', TEXT) }), 'true, false or { allow }'),
+}
 
 /**
  * Defaults for tests. Internal topics have one partition. The broker does not wait for the disk,

@@ -6,6 +6,8 @@ import {
   getContainerRuntimeClient,
   RandomPortGenerator,
   type StartedTestContainer,
+  type StopOptions,
+  type StoppedTestContainer,
   Wait,
 } from 'testcontainers'
 import { EVENT_HUBS } from '../../config/event-hubs.ts'
@@ -19,6 +21,7 @@ import {
   hostOf,
 } from '../../launch/variables.ts'
 import {
+  COUNT,
   COUNT_OR_DIGITS,
   checkOptions,
   checkValue,
@@ -27,18 +30,20 @@ import {
   required,
   TEXT,
 } from '../checked-options.ts'
-import type { NewTopic, ServiceOptions, TopicSpec } from '../contract.ts'
+import type { NewTopic, StartOptions, TopicSpec } from '../contract.ts'
 import { declaredSettings, KINESIS, PUBSUB } from '../gateway-options.ts'
-import { testSettings } from '../test-defaults.ts'
+import { TEST_OPTIONS, testSettings } from '../test-defaults.ts'
 import { completeTopic, PROPERTIES, TOPICS } from '../topic-fields.ts'
 import { USERS } from '../user-fields.ts'
+import { stopInOrder } from './container-stop.ts'
 
 /**
  * The options of a container. Other containers reach its gateways on their usual ports, and this
  * machine at the addresses in `env`.
  */
 export interface OttlaContainerOptions
-  extends Pick<ServiceOptions, 'kinesis' | 'pubsub' | 'mqtt' | 'eventHubs'> {
+  extends Pick<StartOptions, 'kinesis' | 'pubsub' | 'mqtt' | 'eventHubs'>,
+    Pick<StartOptions, 'like' | 'chaos' | 'seed' | 'check'> {
   /** Topics to create before `start()` resolves. Only names and partition counts apply. */
   readonly topics?: readonly (string | Pick<TopicSpec, 'name' | 'partitions' | 'numPartitions'>)[]
   /**
@@ -71,6 +76,8 @@ const OPTIONS: OptionKinds<OttlaContainerOptions> = {
   pubsub: PUBSUB,
   mqtt: FLAG,
   eventHubs: FLAG,
+  seed: COUNT,
+  ...TEST_OPTIONS,
 }
 const PORT = 9092
 const ATTEMPTS = 5
@@ -165,12 +172,28 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
   /** The same address as a list, for clients such as kafkajs. */
   readonly brokers: string[]
   readonly #options: OttlaContainerOptions
+  #hasReported = false
 
   constructor(container: StartedTestContainer, options: OttlaContainerOptions = {}) {
     super(container)
     this.#options = options
     this.bootstrapServers = `${container.getHost()}:${container.getMappedPort(PORT)}`
     this.brokers = [this.bootstrapServers]
+  }
+
+  /** With `check`, rejects for the faults of clients. What chaos did, and advice, is a warning. */
+  override async stop(options?: Partial<StopOptions>): Promise<StoppedTestContainer> {
+    const settings = settingsOf(this.#options)
+    const reports = ['ottla.chaos', 'ottla.check'].some((key) => String(settings[key]) === 'true')
+    if (!reports || this.#hasReported) return super.stop(options)
+    this.#hasReported = true
+    const ending = stopInOrder(this.getId())
+    const stop = () => super.stop(options)
+    const stopped = await ending.then(stop, stop)
+    const { exitCode, errorOutput } = await ending
+    if (exitCode !== 0) throw new Error(`the broker ended with ${exitCode}:\n${errorOutput}`)
+    if (errorOutput !== '') warn(errorOutput)
+    return stopped
   }
 
   /** With `schemaRegistry`: the URL of the Schema Registry. Throws without. */
@@ -236,6 +259,7 @@ function settingsOf(
   const hasGateways = namesIn(options).some((name) => name !== 'registry')
   return {
     ...testSettings(options),
+    ...(options.seed === undefined ? {} : { 'ottla.chaos.seed': options.seed }),
     // The gateways allow anonymous clients just as the listener does, since the test wants them.
     ...(hasGateways ? { 'ottla.gateways.allow.anonymous': true } : {}),
     ...declaredSettings(options),
