@@ -59,6 +59,7 @@ export const SETS = {
       'gateways/rest-proxy': 'v2',
       http: 'health',
       launch: 'access-rule,services',
+      like: 'own-clients',
       mirror: 'copying,stopping',
       protocol: 'round-trip',
       records: 'codecs',

@@ -62,9 +62,9 @@ export function copyJars(pom: string, folder: string, define: readonly string[] 
 }
 
 /** Jars of Apache Kafka's broker and console tools. */
-export function kafkaJars(): string {
-  return installOnce(`kafka-${kafkaVersion}`, (folder) =>
-    copyJars('pom.xml', folder, [`-Dkafka.version=${kafkaVersion}`]),
+export function kafkaJars(version = kafkaVersion): string {
+  return installOnce(`kafka-${version}`, (folder) =>
+    copyJars('pom.xml', folder, [`-Dkafka.version=${version}`]),
   )
 }
 

@@ -6,8 +6,8 @@ import { BrokerProcess } from './broker-process.ts'
 import type { Settings } from './server.ts'
 
 /** Class path of the broker and all console tools. */
-export function kafkaClasspath(): string {
-  return join(kafkaJars(), '*')
+export function kafkaClasspath(version?: string): string {
+  return join(kafkaJars(version), '*')
 }
 
 /** JVM options of Kafka's start script, and its variable for others. */
@@ -28,6 +28,8 @@ export interface KafkaProcessOptions {
   readonly heap: string
   /** Added to the class path. */
   readonly moreJars?: string | undefined
+  /** Default: `kafkaVersion`. */
+  readonly version?: string | undefined
 }
 
 /**
@@ -41,6 +43,7 @@ export function kafkaProcess({
   clusterId,
   heap,
   moreJars,
+  version,
 }: KafkaProcessOptions): BrokerProcess {
   const configFile = join(folder, 'server.properties')
   writeFileSync(configFile, propertiesText(properties))
@@ -57,7 +60,7 @@ export function kafkaProcess({
       'appender.console.layout.pattern': '%d %p %m (%c)%n',
     }),
   )
-  const classpath = [kafkaClasspath(), ...(moreJars === undefined ? [] : [moreJars])].join(':')
+  const classpath = [kafkaClasspath(version), moreJars ?? []].flat().join(':')
   const java = ['-cp', classpath, `-Dlog4j2.configurationFile=${logging}`]
   const format = ['kafka.tools.StorageTool', 'format', '-t', clusterId, '-c', configFile]
   execFileSync('java', [...SHORT_LIVED_JVM, ...java, ...format], {

@@ -11,6 +11,7 @@ import type { Settings } from './server.ts'
 export async function startRealKafka(
   settings: Settings = {},
   moreJars?: string,
+  version?: string,
 ): Promise<BrokerProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'kafka-compat-'))
   const [port, controllerPort] = [await freePort(), await freePort()]
@@ -20,6 +21,7 @@ export async function startRealKafka(
     clusterId: 'T3R0bGFDb21wYXRUZXN0cw',
     heap: '1G',
     moreJars,
+    version,
     properties: {
       'process.roles': 'broker,controller',
       'node.id': '1',

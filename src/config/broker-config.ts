@@ -14,6 +14,8 @@ import {
   type TopicConfig,
   topicKeyRows,
 } from './keys.ts'
+import { releaseDefaults } from './like/defaults.ts'
+import { factsOf, type ReleaseFacts } from './like/facts.ts'
 import { EffectiveConfigs, type Overrides } from './overrides.ts'
 import { formatValue, parseValue } from './value.ts'
 
@@ -63,6 +65,9 @@ type ChangeListener = (changed: ReadonlySet<BrokerKey>) => void
  */
 export class BrokerConfig {
   readonly notices: Notices
+  /** The facts of the release that `ottla.like` names. */
+  readonly release: ReleaseFacts | undefined
+  readonly #releaseDefaults: ReadonlyMap<KeyRow, Value> | undefined
   readonly #static = new Map<string, Setting>()
   #cluster: ReadonlyMap<string, string> = new Map()
   #broker: ReadonlyMap<string, string> = new Map()
@@ -89,6 +94,9 @@ export class BrokerConfig {
     for (const setting of this.#static.values()) {
       if (isBrokerKey(setting.key)) requireValid(setting.key, setting)
     }
+    const like = this.get('ottla.like')
+    this.release = like === null ? undefined : factsOf(like)
+    this.#releaseDefaults = this.release && releaseDefaults(this.release)
     for (const [key, value] of this.get('ottla.dev') ? Object.entries(DEV_VALUES) : []) {
       if (!this.#static.has(key)) this.#static.set(key, { key, value, source: '--dev' })
     }
@@ -311,6 +319,8 @@ export class BrokerConfig {
 
   #defaultOf(row: KeyRow): Value {
     if (row.impliedBy !== undefined && this.#static.has(row.impliedBy)) return true
+    const ofRelease = this.#releaseDefaults?.get(row)
+    if (ofRelease !== undefined) return ofRelease
     if (this.#hasKafkaTimes && row.kafkaDefault !== undefined) return row.kafkaDefault
     return this.#ephemeral && row.ephemeralDefault !== undefined
       ? row.ephemeralDefault

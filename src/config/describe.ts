@@ -21,7 +21,7 @@ import type { Overrides } from './overrides.ts'
 import { formatValue, tidyText } from './value.ts'
 
 /** The type codes of DescribeConfigs v3. */
-const TYPE_CODES: Readonly<Record<ValueType, number>> = {
+export const TYPE_CODES: Readonly<Record<ValueType, number>> = {
   boolean: 1,
   string: 2,
   int: 3,

@@ -52,6 +52,8 @@ const outsideTheBroker = [
   'src/cli/commands/',
   'src/embed/runners/',
   'src/services/console/page/',
+  // Not code, but text with the names of Kafka's keys.
+  'src/config/like/recorded/',
 ]
 const insideTheBroker = sourcesBelow('src').filter(
   (source) => !outsideTheBroker.some((path) => source.path.startsWith(path)),

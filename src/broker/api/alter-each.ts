@@ -2,6 +2,7 @@ import type { Outcome } from '../controller/decision.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 import type { AlterRequest, AlterRules } from './alter-request.ts'
 import { inChunks } from './in-chunks.ts'
+import { releaseFor } from './release.ts'
 import type { RequestContext } from './request-context.ts'
 import { errorFields } from './responses.ts'
 import { unusableConfigs } from './unusable-configs.ts'
@@ -23,6 +24,7 @@ export async function alterEach<
     configs,
     alterations: configs.map(alterationOf),
     replaceAll,
+    release: releaseFor(context),
     refusal:
       type === ConfigResourceType.BROKER && name === refused?.brokerId ? refused.reason : undefined,
   }))

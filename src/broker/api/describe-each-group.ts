@@ -35,7 +35,7 @@ export async function describeEachGroup<Described extends object>(
     context,
     [...new Set(groupIds)],
     new ResponseBudget('groups').around(async (groupId: string) => {
-      requireFeature(context.broker, FEATURES[kind])
+      requireFeature(context, FEATURES[kind])
       if (groupId === '') throw new KafkaError(ErrorCode.INVALID_GROUP_ID)
       const described = await describe(groupId)
       if (described !== undefined) return { authorizedOperations, ...described }

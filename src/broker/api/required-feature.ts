@@ -1,11 +1,14 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { BrokerContext } from './request-context.ts'
+import { levelIn } from '../controller/features.ts'
+import { releaseFor } from './release.ts'
+import type { RequestContext } from './request-context.ts'
 
 /** Throws UNSUPPORTED_VERSION if the cluster has disabled this kind of group (KIP-584). */
 export function requireFeature(
-  { controller }: BrokerContext,
+  context: RequestContext,
   feature: 'group.version' | 'share.version' | 'streams.version',
 ): void {
-  if ((controller.finalizedFeatures().levels.get(feature) ?? 0) >= 1) return
+  const stored = context.broker.controller.finalizedFeatures().levels.get(feature)
+  if (levelIn(releaseFor(context), feature, stored) >= 1) return
   throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, `The feature ${feature} is at level 0.`)
 }

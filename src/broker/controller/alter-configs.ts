@@ -10,6 +10,8 @@ import {
   groupKeyRows,
   topicKeyRows,
 } from '../../config/keys.ts'
+import { refusalOfRelease } from '../../config/like/config-keys.ts'
+import { hasClientMetrics, type KeyKind, type ReleaseFacts } from '../../config/like/facts.ts'
 import { advertisedProblem } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import { validateTiering } from '../../config/tiering.ts'
@@ -39,6 +41,8 @@ export interface ResourceAlteration {
   readonly replaceAll: boolean
   /** Why the broker that the configs are for cannot use them. */
   readonly refusal?: string | undefined
+  /** The release of Kafka that must know the configs (`ottla.like`). */
+  readonly release?: ReleaseFacts | undefined
 }
 
 /** Changes the configs of resources. Returns one outcome per resource, in order. */
@@ -58,6 +62,7 @@ export function decideAlterConfigs(
     const outcome = outcomeOf(() => {
       const { resource, refusal } = alteration
       if (refusal !== undefined) throw new KafkaError(ErrorCode.INVALID_REQUEST, refusal)
+      requireResourceType(alteration.release, resource.type)
       if (repeated.has(keyOf(resource))) {
         throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the resource appears twice in the request')
       }
@@ -124,7 +129,7 @@ function configsByName(
 
 function alter(
   config: BrokerConfig,
-  { resource, alterations, replaceAll }: ResourceAlteration,
+  { resource, alterations, replaceAll, release }: ResourceAlteration,
   before: ReadonlyMap<string, string>,
   budget: PatternBudget,
 ): ReadonlyMap<string, string> {
@@ -143,6 +148,7 @@ function alter(
     const value = altered.configs.get(name)
     if (value !== undefined) set.set(name, value)
   }
+  if (release !== undefined && kind !== 'client metrics') checkRelease(release, kind, set)
   for (const [name, value] of set) {
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES)
       throw invalidConfig(name, 'has a value that is too long')
@@ -176,6 +182,36 @@ function alter(
     checkAddresses(config, altered.configs)
   }
   return altered.configs
+}
+
+/** Throws if the release has no configs for resources of this type. */
+export function requireResourceType(release: ReleaseFacts | undefined, type: number): void {
+  if (release === undefined) return
+  const isMissing =
+    (type === ConfigResourceType.GROUP && release.group.size === 0) ||
+    (type === ConfigResourceType.CLIENT_METRICS && !hasClientMetrics(release))
+  if (!isMissing) return
+  const reason = `there are no configs of resource type ${type} in ${release.name} (ottla.like)`
+  throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
+}
+
+/** Throws the error with which the release refuses one of the configs. */
+export function checkRelease(
+  release: ReleaseFacts,
+  kind: KeyKind,
+  configs: Iterable<readonly [string, string]>,
+): void {
+  const refusal = refusalOfRelease(release, kind, configs)
+  if (refusal === undefined) return
+  const { key, reason, fault } = refusal
+  const own = `${key} ${reason}`
+  if (kind === 'broker') {
+    const message = fault === 'static' ? phrased(Phrase.notDynamic, own) : own
+    throw new KafkaError(ErrorCode.INVALID_REQUEST, message)
+  }
+  const isUnknown = kind === 'topic' && fault === 'unknown'
+  const message = isUnknown ? phrased(Phrase.unknownTopicConfig(key), own) : own
+  throw new KafkaError(ErrorCode.INVALID_CONFIG, message)
 }
 
 const rowsOf = {

@@ -194,7 +194,8 @@ export class Controller {
 
   /** Applies all updates or none. */
   async updateFeatures(updates: readonly FeatureUpdate[], validateOnly: boolean): Promise<void> {
-    await this.#writer.write((image) => decideUpdateFeatures(image, updates, validateOnly))
+    const { release } = this.#config
+    await this.#writer.write((image) => decideUpdateFeatures(image, updates, validateOnly, release))
     if (!validateOnly) this.#logger.info({ updates }, 'features updated')
   }
 

@@ -19,7 +19,7 @@ import {
   mayCollide,
 } from '../metadata/metadata-image.ts'
 import { refuseTopicName } from '../metadata/topic-name.ts'
-import { invalidTopicConfig } from './alter-configs.ts'
+import { checkRelease, invalidTopicConfig } from './alter-configs.ts'
 import { caseClashWith, topicInAnyCase } from './case-clash.ts'
 import {
   type ChargePartitions,
@@ -133,6 +133,7 @@ function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, s
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES) {
       throw new KafkaError(ErrorCode.INVALID_CONFIG, `the value of ${name} is too long`)
     }
+    if (topic.release !== undefined) checkRelease(topic.release, 'topic', [[name, value]])
     configs.set(name, value)
   }
   const refusal =

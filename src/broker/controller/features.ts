@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
+import type { ReleaseFacts } from '../../config/like/facts.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { Decision } from './decision.ts'
 
@@ -48,6 +49,35 @@ export const initialFeatureLevels: ReadonlyMap<string, number> = new Map([
   ['streams.version', 1],
 ])
 
+/** Returns the features that clients are told of, which are the release's with `ottla.like`. */
+export function supportedIn(release: ReleaseFacts | undefined): SupportedFeatures {
+  if (release === undefined) return supportedFeatures
+  return new Map([...release.feature].map(([name, [lowest, highest]]) => [name, [lowest, highest]]))
+}
+
+/**
+ * Returns the level that holds for the clients of a release. It is not stored, so the data opens
+ * with any other release. A level that somebody has changed holds as far as the release has it.
+ */
+export function levelIn(release: ReleaseFacts | undefined, feature: string, stored = 0): number {
+  if (release === undefined) return stored
+  const [, highest, ofNewCluster] = release.feature.get(feature) ?? [0, 0, 0]
+  const isChanged = stored !== (initialFeatureLevels.get(feature) ?? 0)
+  return isChanged ? Math.min(stored, highest) : ofNewCluster
+}
+
+/** Returns all levels above 0 by the rule of `levelIn`. */
+export function levelsIn(
+  release: ReleaseFacts | undefined,
+  stored: ReadonlyMap<string, number>,
+): ReadonlyMap<string, number> {
+  if (release === undefined) return stored
+  const levels = [...release.feature.keys()].map(
+    (name) => [name, levelIn(release, name, stored.get(name))] as const,
+  )
+  return new Map(levels.filter(([, level]) => level > 0))
+}
+
 /**
  * Levels that changed the metadata of Kafka. As there, no downgrade goes below one of them, not
  * even an unsafe one.
@@ -72,6 +102,7 @@ export function decideUpdateFeatures(
   image: MetadataImage,
   updates: readonly FeatureUpdate[],
   validateOnly: boolean,
+  release?: ReleaseFacts,
 ): Decision<undefined> {
   const names = new Set<string>()
   const records: MetadataRecord[] = []
@@ -81,8 +112,9 @@ export function decideUpdateFeatures(
       throw new KafkaError(ErrorCode.INVALID_REQUEST, `${name} appears twice in the request`)
     }
     names.add(name)
-    const current = image.features.get(name) ?? 0
+    const current = levelIn(release, name, image.features.get(name))
     checkDirection(update, current)
+    if (release !== undefined) checkRelease(release, name, level, current)
     checkSupport(image, name, level)
     if (level !== current) records.push({ type: 'FeatureLevelRecord', name, level })
   }
@@ -108,6 +140,21 @@ function checkDirection({ feature, level, upgradeType }: FeatureUpdate, current:
   if (lasting !== undefined) {
     throw refusal(feature, level, `level ${lasting} changed the metadata, and cannot be undone`)
   }
+}
+
+function checkRelease(
+  release: ReleaseFacts,
+  feature: string,
+  level: number,
+  current: number,
+): void {
+  checkRange(feature, level, supportedIn(release).get(feature) ?? [0, 0], release.name)
+  if (level === current || levelIn(release, feature, level) === level) return
+  throw refusal(
+    feature,
+    level,
+    `with ottla.like, that level stands for the default of ${release.name}`,
+  )
 }
 
 function checkSupport(image: MetadataImage, feature: string, level: number): void {

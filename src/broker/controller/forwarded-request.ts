@@ -15,6 +15,8 @@ export interface ForwardedRequest {
   /** The encoded request, without its header. */
   readonly body: Buffer
   readonly configRefusal?: ConfigRefusal | undefined
+  /** Set if the client says that it is a service, which `ottla.like` does not restrict. */
+  readonly byService?: true
 }
 
 /** Why a broker cannot use the configs that a request gives it. Only that broker can tell. */
@@ -57,5 +59,6 @@ export function forwardFromWire(wire: ForwardRequest): ForwardedRequest {
     configRefusal: configRefusal
       ? { brokerId: configRefusal.brokerId ?? '', reason: configRefusal.reason ?? '' }
       : undefined,
+    ...(wire.byService ? { byService: true } : {}),
   }
 }

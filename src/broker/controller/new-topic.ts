@@ -1,3 +1,5 @@
+import type { ReleaseFacts } from '../../config/like/facts.ts'
+
 export interface NewTopic {
   readonly name: string
   /** The number of partitions, or -1 for `num.partitions`. */
@@ -10,4 +12,6 @@ export interface NewTopic {
     readonly brokerIds: readonly number[]
   }[]
   readonly configs: readonly { readonly name: string; readonly value: string | null }[]
+  /** The release of Kafka that must know the configs (`ottla.like`). */
+  readonly release?: ReleaseFacts | undefined
 }

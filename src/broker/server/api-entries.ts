@@ -8,16 +8,19 @@ import {
   type Writer,
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
+import type { ReleaseFacts } from '../../config/like/facts.ts'
 import { type ApiTable, type Forwarding, servedFrom } from '../api/api-row.ts'
+import { offeredVersions, type Versions } from '../api/release.ts'
 import type { BrokerContext, HandlerResult, RequestContext } from '../api/request-context.ts'
 
 /** One API as connections use it: its table row and codec, with defaults filled in. */
 export interface ApiEntry {
   readonly apiKey: number
   readonly name: ApiName
-  readonly lowestVersion: number
   readonly highestVersion: number
   readonly servedFrom: number
+  /** The versions for clients, which `ottla.like` narrows. Undefined if it leaves none. */
+  readonly offered: Versions | undefined
   readonly flexibleSince: number
   readonly nodesOnly: boolean
   readonly forwarding: Forwarding<ApiName> | undefined
@@ -40,10 +43,14 @@ export interface ApiEntry {
 }
 
 /** Returns the entries indexed by API key; undefined for keys that this broker does not serve. */
-export function apiEntries(apis: ApiTable, oldClients: boolean): readonly (ApiEntry | undefined)[] {
+export function apiEntries(
+  apis: ApiTable,
+  oldClients: boolean,
+  release?: ReleaseFacts,
+): readonly (ApiEntry | undefined)[] {
   const entries: (ApiEntry | undefined)[] = []
   for (const codec of serverCodecs.values()) {
-    const entry = entryOf(codec, apis, oldClients)
+    const entry = entryOf(codec, apis, oldClients, release)
     if (entry === undefined) continue
     while (entries.length <= codec.apiKey) entries.push(undefined)
     entries[codec.apiKey] = entry
@@ -51,7 +58,12 @@ export function apiEntries(apis: ApiTable, oldClients: boolean): readonly (ApiEn
   return entries
 }
 
-function entryOf(codec: ServerCodec, apis: ApiTable, oldClients: boolean): ApiEntry | undefined {
+function entryOf(
+  codec: ServerCodec,
+  apis: ApiTable,
+  oldClients: boolean,
+  release: ReleaseFacts | undefined,
+): ApiEntry | undefined {
   const row = apis[codec.name]
   if (row === undefined) return undefined
   const [lowestVersion, highestVersion] = row.versions
@@ -67,9 +79,9 @@ function entryOf(codec: ServerCodec, apis: ApiTable, oldClients: boolean): ApiEn
   return {
     apiKey: codec.apiKey,
     name: codec.name,
-    lowestVersion,
     highestVersion,
     servedFrom: lowestServed,
+    offered: offeredVersions(release, codec.name, row),
     flexibleSince: codec.flexibleSince,
     nodesOnly: row.nodesOnly ?? false,
     forwarding: row.forwarding,

@@ -278,7 +278,7 @@ export class Connection implements SocketReceiver {
     const entry = this.#dispatcher.entryOf(header.apiKey)
     if (!this.#mayOverlap(entry)) return false
     if (this.#turnAway(header.apiKey)) return true
-    if (entry === undefined || !isServed(entry, header.apiVersion)) {
+    if (entry === undefined || !this.#dispatcher.serves(entry, decoder)) {
       this.#refuse(entry)
       return true
     }
@@ -413,10 +413,10 @@ export class Connection implements SocketReceiver {
       this.#closeBehindResponses('unsupported api or version', { apiKey, apiVersion })
       return
     }
-    const { lowestVersion, highestVersion } = entry
+    const [minVersion, maxVersion] = entry.offered ?? [0, 0]
     const response: ResponseDrafts['ApiVersions'] = {
       errorCode: ErrorCode.UNSUPPORTED_VERSION,
-      apiKeys: [{ apiKey, minVersion: lowestVersion, maxVersion: highestVersion }],
+      apiKeys: [{ apiKey, minVersion, maxVersion }],
     }
     this.#sawRequest = true
     this.#startedInTurn++
@@ -577,8 +577,4 @@ function otherProtocol(bytes: Buffer): string | undefined {
   if (/^(GET|POST|PUT|HEAD|OPTI|CONN)/.test(bytes.toString('latin1')))
     return 'the client speaks HTTP'
   return undefined
-}
-
-function isServed(entry: ApiEntry, version: number): boolean {
-  return version >= entry.servedFrom && version <= entry.highestVersion
 }

@@ -122,8 +122,10 @@ class ForwardedCaller implements Caller {
   readonly listenerName: string
   readonly sasl = undefined
   readonly closed = false
+  readonly claimedIncarnationId?: string
 
-  constructor({ clientHost, principal, listenerName }: ForwardedRequest) {
+  constructor({ clientHost, principal, listenerName, byService }: ForwardedRequest) {
+    if (byService) this.claimedIncarnationId = ''
     this.remoteAddress = clientHost
     this.principal = principal
     this.listenerName = listenerName

@@ -78,10 +78,11 @@ export class Forwarder {
     const timeoutMs = this.#timeoutMs(entry, request)
     const untilMs = clock.monotonicMs() + timeoutMs
     const forwarded = { apiKey: entry.apiKey, apiVersion, clientId, body, configRefusal }
+    const claim = caller.claimedIncarnationId === undefined ? {} : ({ byService: true } as const)
     let response: ForwardedResponse | undefined
     try {
       response = await channel.forward(
-        { ...forwarded, principal, clientHost, listenerName },
+        { ...forwarded, ...claim, principal, clientHost, listenerName },
         { ms: timeoutMs, isOver: () => caller.closed },
       )
     } catch (error) {

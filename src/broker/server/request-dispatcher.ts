@@ -9,8 +9,10 @@ import {
   NO_RESPONSE,
   type RequestContext,
 } from '../api/request-context.ts'
+import { claimsToBeService } from '../api/services-of-nodes.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
 import type { Usage } from '../quota/usage.ts'
+import { isSentByNode } from '../replica/partition-leaders.ts'
 import type { ApiEntry } from './api-entries.ts'
 import type { BurstQueue } from './burst-queue.ts'
 import type { ConnectedClient } from './connected-client.ts'
@@ -22,6 +24,9 @@ import {
   type GivenResponse,
   type Outcome,
 } from './response-encoding.ts'
+
+/** Where the text of the client id begins in a request. */
+const CLIENT_ID_OFFSET = 10
 
 /** The server as the dispatchers of its connections see it. */
 export interface DispatchHost {
@@ -76,6 +81,18 @@ export class RequestDispatcher {
   entryOf(apiKey: number): ApiEntry | undefined {
     const entry = this.#host.entries[apiKey]
     return entry?.nodesOnly === true && !this.#client.mayBeNode ? undefined : entry
+  }
+
+  /** Reports whether the version of the frame whose fixed header has just been read is served. */
+  serves(entry: ApiEntry, frame: { bytes: Buffer; start: number; end: number }): boolean {
+    const { apiVersion } = this.#host.header
+    if (apiVersion < entry.servedFrom || apiVersion > entry.highestVersion) return false
+    const { offered } = entry
+    if (offered !== undefined && apiVersion >= offered[0] && apiVersion <= offered[1]) return true
+    // Nodes and their services are not held to a release. A node shows only in its client id.
+    const from = frame.start + CLIENT_ID_OFFSET
+    const clientId = frame.bytes.toString('latin1', from, Math.min(from + 16, frame.end))
+    return claimsToBeService(this.#client) || isSentByNode(clientId)
   }
 
   /** Reads the rest of the header whose fixed part `host.header` has just read. */

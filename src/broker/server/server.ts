@@ -107,7 +107,8 @@ export class Server implements ConnectionHost<Connection> {
     this.#options = options
     this.clock = options.clock
     this.burstQueue = new BurstQueue(options.clock)
-    this.entries = apiEntries(options.apis, options.config.get('ottla.old.clients.enable'))
+    const oldClients = options.config.get('ottla.old.clients.enable')
+    this.entries = apiEntries(options.apis, oldClients, options.config.release)
     this.context = options.context
     this.forwarder = options.forwarder
     this.quotas = options.quotas

@@ -6,9 +6,11 @@ import {
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import type { ReleaseFacts } from '../../../config/like/facts.ts'
 import { SOFTWARE_OF_SERVICES } from '../../../security/principal.ts'
-import { supportedFeatures } from '../../controller/features.ts'
+import { levelsIn, supportedIn } from '../../controller/features.ts'
 import { type ApiTable, enabledApis, servedFrom } from '../api-row.ts'
+import { offeredVersions, releaseFor } from '../release.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
 // ApiVersions v0–5
@@ -22,6 +24,7 @@ import type { Handler, RequestContext } from '../request-context.ts'
 export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'> {
   /** The advertised APIs, cached per config, since several brokers may run in one process. */
   const kept = new WeakMap<BrokerConfig, ApiVersionsResponseDraft['apiKeys']>()
+  const keptOfRelease: typeof kept = new WeakMap()
   return (context, request) => {
     if (context.caller.sasl?.expectsToken === true) {
       context.caller.closeBehindResponse('ApiVersions in place of a SASL token')
@@ -45,17 +48,18 @@ export function apiVersionsHandler(table: () => ApiTable): Handler<'ApiVersions'
     } else {
       context.caller.software = { name, version }
     }
-    const apiKeys = getOrMake(kept, config, () =>
-      advertised(enabledApis(table(), config), config.get('ottla.old.clients.enable')),
+    const release = releaseFor(context)
+    const apiKeys = getOrMake(release ? keptOfRelease : kept, config, () =>
+      advertised(enabledApis(table(), config), config.get('ottla.old.clients.enable'), release),
     )
     const { levels, epoch } = context.broker.controller.finalizedFeatures()
     return {
       errorCode: ErrorCode.NONE,
       apiKeys,
       throttleTimeMs: 0,
-      supportedFeatures: features(context.apiVersion),
+      supportedFeatures: features(context.apiVersion, release),
       finalizedFeaturesEpoch: epoch,
-      finalizedFeatures: [...levels].map(([name, level]) => ({
+      finalizedFeatures: [...levelsIn(release, levels)].map(([name, level]) => ({
         name,
         maxVersionLevel: level,
         minVersionLevel: level,
@@ -79,20 +83,28 @@ function refusalOfTarget(
   return isWanted ? ErrorCode.NONE : ErrorCode.REBOOTSTRAP_REQUIRED
 }
 
-function advertised(table: ApiTable, oldClients: boolean): ApiVersionsResponseDraft['apiKeys'] {
+function advertised(
+  table: ApiTable,
+  oldClients: boolean,
+  release: ReleaseFacts | undefined,
+): ApiVersionsResponseDraft['apiKeys'] {
   return Object.entries(ApiKey)
     .flatMap(([name, apiKey]) => {
       const row = Object.entries(table).find(([key]) => key === name)?.[1]
       if (row === undefined || row.nodesOnly === true || row.isUnadvertised === true) return []
-      const [lowest, maxVersion] = row.versions
-      const minVersion = row.advertisedFromLowest === true ? lowest : servedFrom(row, oldClients)
-      return [{ apiKey, minVersion, maxVersion }]
+      const offered = offeredVersions(release, name, row)
+      if (offered === undefined) return []
+      const served = row.advertisedFromLowest === true ? 0 : servedFrom(row, oldClients)
+      return [{ apiKey, minVersion: Math.max(offered[0], served), maxVersion: offered[1] }]
     })
     .sort((left, right) => left.apiKey - right.apiKey)
 }
 
-function features(apiVersion: number): ApiVersionsResponseDraft['supportedFeatures'] {
-  return [...supportedFeatures].flatMap(([name, [minVersion, maxVersion]]) =>
+function features(
+  apiVersion: number,
+  release: ReleaseFacts | undefined,
+): ApiVersionsResponseDraft['supportedFeatures'] {
+  return [...supportedIn(release)].flatMap(([name, [minVersion, maxVersion]]) =>
     minVersion === 0 && apiVersion < 4 ? [] : [{ name, minVersion, maxVersion }],
   )
 }

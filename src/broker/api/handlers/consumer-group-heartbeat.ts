@@ -24,7 +24,7 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
   const { topicPartitions } = request
   const needsId = apiVersion === 0 && request.memberEpoch === 0 && request.memberId === ''
   try {
-    requireFeature(broker, 'group.version')
+    requireFeature(context, 'group.version')
     const response = await broker.groups.consumerHeartbeat({
       groupId: request.groupId,
       memberId: needsId ? broker.groups.newMemberId() : request.memberId,

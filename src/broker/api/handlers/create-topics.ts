@@ -1,5 +1,6 @@
 import type { CreateTopicsResponseDraft } from '#protocol'
 import { type ConfigEntry, describeTopic } from '../../../config/describe.ts'
+import { entriesOfRelease } from '../../../config/like/config-keys.ts'
 import type { CreatedTopic } from '../../controller/create-topics.ts'
 import type { Outcome } from '../../controller/decision.ts'
 import { chargePartitions } from '../charge-partitions.ts'
@@ -7,6 +8,7 @@ import { ConfigDrafts } from '../config-drafts.ts'
 import { refusalOfTimeout } from '../departs-for.ts'
 import { eachElement } from '../each-partition.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
+import { releaseFor } from '../release.ts'
 import type { Handler } from '../request-context.ts'
 import { errorFields } from '../responses.ts'
 
@@ -23,6 +25,7 @@ type EntryDraft = NonNullable<ResultDraft['configs']>[number]
 // return THROTTLING_QUOTA_EXCEEDED (KIP-599). v7: topic ids (KIP-516).
 export const createTopics: Handler<'CreateTopics'> = async (context, request) => {
   const { clock, config, controller } = context.broker
+  const release = releaseFor(context)
   const topics = request.topics.map((topic) => {
     const { numPartitions, assignments } = topic
     const byDefault = numPartitions === -1 ? config.get('num.partitions') : numPartitions
@@ -33,6 +36,7 @@ export const createTopics: Handler<'CreateTopics'> = async (context, request) =>
       replicationFactor: topic.replicationFactor,
       assignments,
       configs: topic.configs,
+      release,
       size: assignments.length || byDefault,
     }
   })
@@ -63,7 +67,7 @@ export const createTopics: Handler<'CreateTopics'> = async (context, request) =>
           replicationFactor: value.replicationFactor,
           configs:
             context.apiVersion >= 5
-              ? drafts.of(describeTopic(context.broker.config, value.configs))
+              ? drafts.of(entriesOfRelease(release, 'topic', describeTopic(config, value.configs)))
               : [],
         }
       },

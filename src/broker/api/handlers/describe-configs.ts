@@ -16,10 +16,13 @@ import {
   describeOthers,
   describeTopic,
 } from '../../../config/describe.ts'
+import { entriesOfRelease } from '../../../config/like/config-keys.ts'
+import { requireResourceType } from '../../controller/alter-configs.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { describeLoggers, requireThisBroker } from '../broker-loggers.ts'
 import { ConfigDrafts } from '../config-drafts.ts'
 import { eachElement } from '../each-partition.ts'
+import { releaseFor } from '../release.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { ResponseBudget } from '../response-budget.ts'
 import { errorFields } from '../responses.ts'
@@ -92,6 +95,8 @@ function entriesOf(
   resourceName: string,
 ): readonly ConfigEntry[] {
   const { config, metadata } = context.broker
+  const release = releaseFor(context)
+  requireResourceType(release, resourceType)
   switch (resourceType) {
     case ConfigResourceType.TOPIC: {
       const topic = metadata.current.topicsByName.get(resourceName)
@@ -101,7 +106,7 @@ function entriesOf(
           phrased(Phrase.unknownTopic, 'there is no such topic'),
         )
       }
-      return describeTopic(config, topic.configs)
+      return entriesOfRelease(release, 'topic', describeTopic(config, topic.configs))
     }
     case ConfigResourceType.BROKER: {
       const { brokerConfigs } = metadata.current
@@ -118,14 +123,20 @@ function entriesOf(
         values: brokerConfigs.get(resourceName) ?? new Map(),
       }
       const fixed = { source: ConfigSource.static, values: config.listenerValues }
-      return [...describeBroker(config), ...describeOthers([own, cluster, fixed])]
+      const others = describeOthers([own, cluster, fixed])
+      const known = entriesOfRelease(release, 'broker', describeBroker(config))
+      return [...known.filter(({ name }) => others.every((each) => each.name !== name)), ...others]
     }
     case ConfigResourceType.GROUP:
       if (resourceName === '') {
         throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the group has no name')
       }
       // A group may have configs before it exists.
-      return describeGroup(config, metadata.current.groupConfigs.get(resourceName) ?? new Map())
+      return entriesOfRelease(
+        release,
+        'group',
+        describeGroup(config, metadata.current.groupConfigs.get(resourceName) ?? new Map()),
+      )
     case ConfigResourceType.CLIENT_METRICS:
       if (resourceName === '') {
         throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the subscription has no name')

@@ -20,7 +20,7 @@ export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
     sharePartitionManager.configOf(groupId)['share.record.lock.duration.ms']
   const common = { throttleTimeMs: 0, acquisitionLockTimeoutMs }
   try {
-    requireFeature(context.broker, 'share.version')
+    requireFeature(context, 'share.version')
     const acknowledged = await sharePartitionManager.acknowledge({
       groupId,
       memberId: request.memberId ?? '',

@@ -39,7 +39,7 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
     return { ...common, ...groupRefused, responses: [], nodeEndpoints: [] }
   }
   try {
-    requireFeature(context.broker, 'share.version')
+    requireFeature(context, 'share.version')
     const response = await sharePartitionManager.fetch(
       {
         groupId,

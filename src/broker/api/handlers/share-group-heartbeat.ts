@@ -15,7 +15,7 @@ export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = async (
 ): Promise<ShareGroupHeartbeatResponseDraft> => {
   const { clientId, caller, broker } = context
   try {
-    requireFeature(broker, 'share.version')
+    requireFeature(context, 'share.version')
     const { assignment, ...response } = await broker.groups.shares.heartbeat({
       groupId,
       memberId,

@@ -21,7 +21,7 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
   const { clientId, caller, broker } = context
   const { activeTasks, standbyTasks, warmupTasks, endpointInformationEpoch, ...said } = request
   try {
-    requireFeature(broker, 'streams.version')
+    requireFeature(context, 'streams.version')
     const heartbeat = {
       ...said,
       clientId: clientId ?? '',
