@@ -520,6 +520,22 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'chaos',
+    guards: 'src/embed/chaos',
+    what: 'right programs of stock clients, and the examples, under --chaos with several seeds',
+    limitMs: minutes(20),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      clientJars(kafkaVersion)
+      python()
+      goProgram('chaos', 'go/chaos')
+      return typescript('chaos/chaos.ts')
+    },
+  },
+  {
     name: 'topic-checks',
     what: 'schema validation and back-pressure with Java, librdkafka and kafkajs',
     limitMs: minutes(6),

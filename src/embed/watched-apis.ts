@@ -11,8 +11,7 @@ import { onResponse } from '../broker/api/responses.ts'
 import { isSentByNode } from '../broker/replica/partition-leaders.ts'
 import type { Clock } from '../env/env.ts'
 import type { FaultAction } from './contract.ts'
-import { errorResponse } from './faults/error-responses.ts'
-import { errorCodeOf, type FaultRules } from './faults/fault-rules.ts'
+import type { FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 
 /** The client id of the library's own requests, which bypass fault rules and the recorder. */
@@ -80,26 +79,14 @@ class WatchedApi<Name extends ApiName> {
     return this.#watchers.faults.decide(inHand, broker.metadata)
   }
 
-  async #disturbed<Result>(
+  #disturbed<Result>(
     action: FaultAction,
     context: RequestContext,
     request: Requests[Name],
     run: () => Result | Promise<Result>,
   ): Promise<Result | HandlerResult<Name>> {
     const { faults, clock } = this.#watchers
-    if ('error' in action) {
-      const errorCode = errorCodeOf(action.error)
-      return errorResponse(this.#name, request, errorCode, context) ?? CLOSE_CONNECTION
-    }
-    if ('drop' in action) {
-      if (action.drop === 'after') await run()
-      return CLOSE_CONNECTION
-    }
-    const goesOn = await faults.hold(context.broker, (release) => {
-      if ('delayMs' in action) clock.after(action.delayMs, release)
-      else void faults.cleared.then(release)
-    })
-    return goesOn ? run() : CLOSE_CONNECTION
+    return faults.apply(action, { api: this.#name, context, request }, clock, run)
   }
 
   #recorded<Result>(

@@ -231,6 +231,11 @@ export function stampRecordCount(bytes: Buffer, count: number): void {
   bytes.writeInt32BE(count, RECORD_COUNT)
 }
 
+/** Lets the batch end earlier, after its last records were removed. `stampCrc` must follow. */
+export function stampLastOffsetDelta(bytes: Buffer, delta: number): void {
+  bytes.writeInt32BE(delta, LAST_OFFSET_DELTA)
+}
+
 /** Turns the batch into a header without records. `stampCrc` must follow. */
 export function stampEmpty(bytes: Buffer): void {
   stampNoDeleteHorizon(bytes)

@@ -4,6 +4,8 @@ import {
   type ClientCodec,
   readAddOffsetsToTxnResponse,
   readAddPartitionsToTxnResponse,
+  readAlterPartitionReassignmentsResponse,
+  readElectLeadersResponse,
   readEndTxnResponse,
   readFetchResponse,
   readListOffsetsResponse,
@@ -15,6 +17,8 @@ import {
   serverCodecs,
   writeAddOffsetsToTxnRequest,
   writeAddPartitionsToTxnRequest,
+  writeAlterPartitionReassignmentsRequest,
+  writeElectLeadersRequest,
   writeEndTxnRequest,
   writeFetchRequest,
   writeListOffsetsRequest,
@@ -28,6 +32,8 @@ import {
 export type PeerApiName =
   | 'AddOffsetsToTxn'
   | 'AddPartitionsToTxn'
+  | 'AlterPartitionReassignments'
+  | 'ElectLeaders'
   | 'EndTxn'
   | 'Fetch'
   | 'ListOffsets'
@@ -52,6 +58,11 @@ export const peerCodecs: {
     writeRequest: writeAddPartitionsToTxnRequest,
     readResponse: readAddPartitionsToTxnResponse,
   },
+  AlterPartitionReassignments: {
+    writeRequest: writeAlterPartitionReassignmentsRequest,
+    readResponse: readAlterPartitionReassignmentsResponse,
+  },
+  ElectLeaders: { writeRequest: writeElectLeadersRequest, readResponse: readElectLeadersResponse },
   EndTxn: { writeRequest: writeEndTxnRequest, readResponse: readEndTxnResponse },
   Fetch: { writeRequest: writeFetchRequest, readResponse: readFetchResponse },
   ListOffsets: { writeRequest: writeListOffsetsRequest, readResponse: readListOffsetsResponse },

@@ -1,11 +1,17 @@
-import { type ApiName, ErrorCode } from '#protocol'
+import { type ApiName, ErrorCode, type Requests } from '#protocol'
 import { didYouMean } from '../../base/nearest.ts'
-import type { BrokerContext } from '../../broker/api/request-context.ts'
+import {
+  type BrokerContext,
+  CLOSE_CONNECTION,
+  type HandlerResult,
+  type RequestContext,
+} from '../../broker/api/request-context.ts'
 import type { MetadataView } from '../../broker/metadata/image.ts'
+import type { Clock } from '../../env/env.ts'
 import { warn } from '../../env/node/warning.ts'
 import type { ActiveFault, FaultAction, FaultRule, Faults, FiredFault } from '../contract.ts'
 import { ACTIVE_FAULT, checkingCalls, FAULTS } from '../signatures.ts'
-import { getsErrorsUnnamed } from './error-responses.ts'
+import { errorResponse, getsErrorsUnnamed } from './error-responses.ts'
 import { type NamedPartition, namedPartitions } from './named-partitions.ts'
 import { requireWellFormed } from './rule-fields.ts'
 import { SeededDraws } from './seeded-draws.ts'
@@ -76,6 +82,28 @@ export class FaultRules implements Faults {
       this.#held.set(end, node)
       begin(() => end(true))
     })
+  }
+
+  /** Does to a request what an action says. `run` executes it, and `clock` measures delays. */
+  async apply<Name extends ApiName, Result>(
+    action: FaultAction,
+    { api, context, request }: { api: Name; context: RequestContext; request: Requests[Name] },
+    clock: Clock,
+    run: () => Result | Promise<Result>,
+  ): Promise<Result | HandlerResult<Name>> {
+    if ('error' in action) {
+      const errorCode = errorCodeOf(action.error)
+      return errorResponse(api, request, errorCode, context) ?? CLOSE_CONNECTION
+    }
+    if ('drop' in action) {
+      if (action.drop === 'after') await run()
+      return CLOSE_CONNECTION
+    }
+    const goesOn = await this.hold(context.broker, (release) => {
+      if ('delayMs' in action) clock.after(action.delayMs, release)
+      else void this.cleared.then(release)
+    })
+    return goesOn ? run() : CLOSE_CONNECTION
   }
 
   /** Ends the delayed requests of a node that is about to stop. The rules stay in place. */

@@ -4,12 +4,15 @@ import type { RequestContext } from '../request-context.ts'
 const METADATA_OF_KAFKAJS = 6
 
 /**
- * Reports whether a request comes from kafkajs 2, and another broker could carry it out. Clients
- * that send the same versions of other requests differ in this: kafkajs asks only the first broker
- * for its versions, and then for metadata.
+ * Reports whether a request comes from kafkajs 2. Clients that send the same versions of other
+ * requests differ in this: kafkajs asks only the first broker for its versions, and then for
+ * metadata.
  */
-export function isKafkajsInCluster({ caller, broker }: RequestContext): boolean {
-  const { apiVersionsVersion, metadataVersion } = caller
-  const isKafkajs = apiVersionsVersion === undefined || metadataVersion === METADATA_OF_KAFKAJS
-  return isKafkajs && broker.metadata.current.brokers.size > 1
+export function isKafkajs({ caller }: RequestContext): boolean {
+  return caller.apiVersionsVersion === undefined || caller.metadataVersion === METADATA_OF_KAFKAJS
+}
+
+/** Reports whether a request comes from kafkajs 2, and another broker could carry it out. */
+export function isKafkajsInCluster(context: RequestContext): boolean {
+  return isKafkajs(context) && context.broker.metadata.current.brokers.size > 1
 }

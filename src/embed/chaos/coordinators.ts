@@ -1,0 +1,96 @@
+import { type ApiName, KafkaError } from '#protocol'
+import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
+import type { BrokerContext } from '../../broker/api/request-context.ts'
+import { orKafkaError } from '../../broker/api/responses.ts'
+import { coordinatorPartition } from '../../broker/coordinator/java-hash.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
+import { departs } from '../../config/like/departures.ts'
+import { type Call, type Disturber, run } from './disturber.ts'
+import { moveLeader } from './move-leader.ts'
+import { NOTES } from './notes.ts'
+
+/** Moves the coordinators of groups and transactions, and loses responses to EndTxn. */
+export class Coordinators {
+  readonly #disturber: Disturber
+  readonly #schedulesOf
+
+  constructor(disturber: Disturber) {
+    this.#disturber = disturber
+    this.#schedulesOf = disturber.memory('transactional ids', () => ({
+      loss: disturber.schedule('lost-commit-response'),
+      move: disturber.schedule('coordinator-move', 1),
+    }))
+  }
+
+  /**
+   * Answers a request as a former coordinator. The group really moves only if nobody else would be
+   * affected: a member that says goodbye to the wrong node stays until its session times out.
+   */
+  async moveOfGroup<Name extends ApiName>(call: Call<Name>, groupId: string) {
+    const subject = `group ${groupId}`
+    const isAlone = await hasCoordinatorAlone(call.context.broker, groupId)
+    if (isAlone && (await this.#move(call, OFFSETS_TOPIC, groupId, subject))) return run(call)
+    return this.#feignMove(call, subject)
+  }
+
+  async endTransaction(call: Call<'EndTxn'>) {
+    const { context, request } = call
+    const subject = `transactional id ${request.transactionalId}`
+    const { loss, move } = this.#schedulesOf(request.transactionalId)
+    const [isLossDue, isMoveDue] = [loss.isDue(), move.isDue()]
+    // kafkajs can neither repeat EndTxn nor abort after it. Only the broker can follow a move.
+    const isOfKafkajs = isKafkajs(context)
+    if (isLossDue && !isOfKafkajs) {
+      loss.hit()
+      const text = `the connection closed after a transaction of ${subject} ended`
+      this.#disturber.record('lost-commit-response', context, text)
+      return this.#disturber.apply({ drop: 'after' }, call)
+    }
+    if (!isMoveDue) return run(call)
+    move.hit()
+    const hasMoved = await this.#move(call, TRANSACTIONS_TOPIC, request.transactionalId, subject)
+    const isUnshielded = !departs(context.broker.config, 'kafkajs follows moves')
+    if (hasMoved && isOfKafkajs && isUnshielded) this.#disturber.note(NOTES.transactionOfKafkajs)
+    return hasMoved || isOfKafkajs ? run(call) : this.#feignMove(call, subject)
+  }
+
+  async #move(
+    { context }: Pick<Call<ApiName>, 'context'>,
+    topic: string,
+    key: string,
+    subject: string,
+  ) {
+    const next = await moveLeader(context.broker, topic, partitionOf(context.broker, topic, key))
+    if (next === undefined) return false
+    this.#disturber.record('coordinator-move', context, `node ${next} took over ${subject}`)
+    return true
+  }
+
+  #feignMove<Name extends ApiName>(call: Call<Name>, subject: string) {
+    const text = `${call.api} of ${subject} got NOT_COORDINATOR`
+    this.#disturber.record('coordinator-move', call.context, text)
+    return this.#disturber.apply({ error: 'NOT_COORDINATOR' }, call)
+  }
+}
+
+function partitionOf({ metadata }: BrokerContext, topic: string, key: string): number {
+  return coordinatorPartition(key, metadata.current.topicsByName.get(topic)?.partitions.length ?? 1)
+}
+
+/** Reports whether the group has at most one member, and no other in its partition has any. */
+async function hasCoordinatorAlone(broker: BrokerContext, groupId: string): Promise<boolean> {
+  const { groups } = broker
+  const found = await orKafkaError(
+    Promise.all([groups.list(), groups.describe(groupId), groups.describeConsumer(groupId)]),
+  )
+  if (found instanceof KafkaError) return false
+  const [listed, classic, consumer] = found
+  const own = partitionOf(broker, OFFSETS_TOPIC, groupId)
+  const isShared = listed.some(
+    (other) =>
+      other.groupId !== groupId &&
+      other.state !== 'Empty' &&
+      partitionOf(broker, OFFSETS_TOPIC, other.groupId) === own,
+  )
+  return !isShared && ((classic ?? consumer)?.members.length ?? 0) <= 1
+}

@@ -1,0 +1,117 @@
+import { ErrorCode, type Requests, ZERO_UUID } from '#protocol'
+import { keepNewest } from '../../base/keep-newest.ts'
+import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
+import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
+import { MAX_TOPIC_NAME_LENGTH } from '../../broker/metadata/topic-name.ts'
+import { type Call, type Disturber, runThen } from './disturber.ts'
+import { NOTES } from './notes.ts'
+
+/** How long a new topic is not listed. sarama looks for it for 750 ms. */
+const LATE_MS = 200
+/** The longest that a topic stays unlisted while it is being created. */
+const CREATION_MS = 2_000
+const MAX_LATE_TOPICS = 10_000
+
+const UNKNOWN = {
+  errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  topicId: ZERO_UUID,
+  partitions: [],
+}
+
+/** Leaves new topics out of the metadata for a moment, as a broker does that lags behind. */
+export class LateTopics {
+  readonly #disturber: Disturber
+  /** The time from which each late topic is listed. */
+  readonly #listedMs = new Map<string, number>()
+  readonly #creators = new WeakSet<Caller>()
+
+  constructor(disturber: Disturber) {
+    this.#disturber = disturber
+  }
+
+  /** Runs CreateTopics, here or at the controller. */
+  createTopics<Result>(
+    context: RequestContext,
+    { topics, validateOnly }: Requests['CreateTopics'],
+    create: () => Result | Promise<Result>,
+  ): Promise<Result> {
+    this.#creators.add(context.caller)
+    return this.#creating(this.#missing(context, validateOnly ? [] : topics), create)
+  }
+
+  async metadata(call: Call<'Metadata'>) {
+    const { context, request } = call
+    const named = request.topics ?? []
+    const isOnDemand =
+      request.allowAutoTopicCreation && context.broker.config.get('auto.create.topics.enable')
+    const missing = this.#missing(context, isOnDemand ? named : [])
+    const handle = () => this.#creating(missing, () => call.handle(context, request))
+    return runThen({ ...call, handle }, async (response) => {
+      // kafkajs gives up on a topic that it has just created, so it gets a late answer instead.
+      const isOfKafkajs = isKafkajs(context)
+      const isCreator = missing.length > 0 || this.#creators.has(context.caller)
+      const late = named.find(({ name }) => this.#isLate(name))?.name
+      if (isOfKafkajs && isCreator && typeof late === 'string') {
+        this.#disturber.record('late-topic', context, `Metadata waited for the new topic ${late}`)
+        await this.#disturber.pause(context, LATE_MS)
+        return response
+      }
+      const topics = this.#listed(context, response.topics, named.length > 0)
+      return topics === response.topics ? response : { ...response, topics }
+    })
+  }
+
+  describe(call: Call<'DescribeTopicPartitions'>) {
+    return runThen(call, (response) => {
+      const topics = this.#listed(call.context, response.topics, call.request.topics.length > 0)
+      return { ...response, topics }
+    })
+  }
+
+  #missing({ broker }: RequestContext, topics: readonly { readonly name: string | null }[]) {
+    // One of three seeds lists topics at once, so that tests get as far as the other events.
+    if (!this.#disturber.isOn('late-topic') || this.#disturber.seed % 3 === 2) return []
+    const { topicsByName } = broker.metadata.current
+    return topics.flatMap(({ name }) =>
+      !name || name.length > MAX_TOPIC_NAME_LENGTH || topicsByName.has(name) ? [] : [name],
+    )
+  }
+
+  async #creating<Result>(names: readonly string[], create: () => Result | Promise<Result>) {
+    if (names.length === 0) return create()
+    const delay = (ms: number) => {
+      const nowMs = this.#disturber.clock.monotonicMs()
+      for (const [name, listedMs] of this.#listedMs)
+        if (listedMs <= nowMs) this.#listedMs.delete(name)
+      for (const name of names) this.#listedMs.set(name, nowMs + ms)
+      keepNewest(this.#listedMs, MAX_LATE_TOPICS)
+    }
+    delay(CREATION_MS)
+    try {
+      return await create()
+    } finally {
+      delay(LATE_MS)
+    }
+  }
+
+  #isLate(name: string | null | undefined): boolean {
+    return (this.#listedMs.get(name ?? '') ?? -Infinity) > this.#disturber.clock.monotonicMs()
+  }
+
+  /** Returns the topics of a response with the late ones unknown, or absent if none was named. */
+  #listed<
+    Topic extends {
+      readonly name?: string | null | undefined
+      readonly errorCode?: number | undefined
+    },
+  >(context: RequestContext, topics: readonly Topic[], areNamed: boolean): readonly Topic[] {
+    const isLate = ({ name, errorCode }: Topic) =>
+      errorCode === ErrorCode.NONE && this.#isLate(name)
+    const late = topics.find(isLate)
+    if (late === undefined) return topics
+    this.#disturber.record('late-topic', context, `the new topic ${late.name} was not listed yet`)
+    if (!areNamed) return topics.filter((topic) => !isLate(topic))
+    this.#disturber.note(isKafkajs(context) ? NOTES.lateTopicOfKafkajs : NOTES.lateTopic)
+    return topics.map((topic) => (isLate(topic) ? { ...topic, ...UNKNOWN } : topic))
+  }
+}

@@ -1,0 +1,126 @@
+import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
+import type { Caller } from '../../broker/api/request-context.ts'
+import { ACKS_NONE } from '../../broker/replica/partition.ts'
+import { departs } from '../../config/like/departures.ts'
+import { baseSequenceOf, hasHeader, NO_PRODUCER_ID, producerIdOf } from '../../records/batch.ts'
+import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
+import { canMove, moveLeader } from './move-leader.ts'
+import { NOTES } from './notes.ts'
+
+/** A client fails at most twice in this time, because sarama retries only three times. */
+const QUIET_MS = 1_500
+/** How long a refusal takes. The requests that were sent behind it arrive meanwhile. */
+const REFUSAL_MS = 20
+
+/** Loses responses to Produce, and moves the leaders that producers write to. */
+export class Producers {
+  readonly #disturber: Disturber
+  readonly #schedulesOf
+  readonly #failuresOf
+  readonly #topicOf
+  /** Connections that have sent acks=0. Nobody would repeat the records that an event loses. */
+  readonly #unacknowledged = new WeakSet<Caller>()
+  readonly #refusing = new WeakSet<Caller>()
+
+  constructor(disturber: Disturber) {
+    this.#disturber = disturber
+    this.#schedulesOf = disturber.memory('pairs of a producer and a topic', () => ({
+      loss: disturber.schedule('lost-produce-response'),
+      move: disturber.schedule('leader-move'),
+    }))
+    this.#failuresOf = disturber.memory('producers', () => [-Infinity, -Infinity])
+    this.#topicOf = disturber.memory('topics', () => ({ hasAcksNone: false }))
+  }
+
+  produce(call: Call<'Produce'>): Outcome<'Produce'> {
+    const { context, request } = call
+    const { caller, clientId, broker } = context
+    const batches = request.topicData.flatMap(({ name, topicId, partitionData }) =>
+      partitionData.map(({ index, records }) => ({
+        topic: topicNameOf(context, name, topicId),
+        index,
+        sequence: records !== null && hasHeader(records) ? sequenceOf(records) : -1,
+      })),
+    )
+    if (request.acks === ACKS_NONE) {
+      this.#unacknowledged.add(caller)
+      for (const { topic } of batches) this.#topicOf(topic).hasAcksNone = true
+    }
+    const [first] = batches
+    if (first === undefined || this.#unacknowledged.has(caller)) return run(call)
+    if (this.#refusing.has(caller)) return this.#refuse(call)
+    const { topic, index } = first
+    if (!broker.replicas.find(topic, false, index)?.isLeader) return run(call)
+    const { loss, move } = this.#schedulesOf(`${topic} ${clientId}`)
+    const [isLossDue, isMoveDue] = [loss.isDue(), move.isDue()]
+    const isIdempotent = first.sequence >= 0
+    const isOfKafkajs = isKafkajs(context)
+    // An idempotent kafkajs gives the sequence numbers of a failed request to the next `send`,
+    // whose records then pass for duplicates.
+    if (isLossDue && !(isOfKafkajs && isIdempotent) && this.#mayFail(clientId)) {
+      loss.hit()
+      const text = `the connection closed after records were stored in ${topic}-${index}`
+      this.#disturber.record('lost-produce-response', context, text)
+      if (!isIdempotent) this.#disturber.note(NOTES.repeatedBatch)
+      return this.#disturber.apply({ drop: 'after' }, call)
+    }
+    if (!isMoveDue) return run(call)
+    const isReal = canMove(broker, topic, index)
+    // A partition that does not know a producer yet would accept the batch behind a refused one.
+    // kafkajs repeats only a part of a `send` that went to several nodes.
+    const isUnsafe = isReal
+      ? this.#topicOf(topic).hasAcksNone
+      : batches.some(({ sequence }) => sequence === 0) ||
+        (isOfKafkajs && broker.metadata.current.brokers.size > 1)
+    if (isUnsafe || !this.#mayFail(clientId)) return run(call)
+    move.hit()
+    return isReal ? this.#moveAfter(call, topic, index) : this.#feignMove(call, first)
+  }
+
+  /** Reports whether the client has retries to spare, and if so counts a failure. */
+  #mayFail(clientId: string | null): boolean {
+    const failuresMs = this.#failuresOf(clientId)
+    const nowMs = this.#disturber.clock.monotonicMs()
+    if (nowMs - failuresMs[0]! < QUIET_MS) return false
+    failuresMs.push(nowMs)
+    failuresMs.shift()
+    return true
+  }
+
+  #moveAfter(call: Call<'Produce'>, topic: string, index: number): Outcome<'Produce'> {
+    const { context } = call
+    return runThen(call, async (response) => {
+      const next = await moveLeader(context.broker, topic, index)
+      if (next === undefined) return response
+      this.#disturber.record('leader-move', context, `node ${next} took over ${topic}-${index}`)
+      const isUnshielded = !departs(context.broker.config, 'kafkajs follows moves')
+      if (isUnshielded && isKafkajs(context)) this.#disturber.note(NOTES.partialRetryOfKafkajs)
+      return response
+    })
+  }
+
+  /** Answers as a former leader does. Without sequence numbers, later requests must fail too. */
+  async #feignMove(
+    call: Call<'Produce'>,
+    first: { topic: string; index: number; sequence: number },
+  ) {
+    const { context } = call
+    const text = `Produce to ${first.topic}-${first.index} got NOT_LEADER_OR_FOLLOWER`
+    this.#disturber.record('leader-move', context, text)
+    if (first.sequence < 0) {
+      this.#refusing.add(context.caller)
+      await this.#disturber.pause(context, REFUSAL_MS)
+      this.#refusing.delete(context.caller)
+    }
+    return this.#refuse(call)
+  }
+
+  #refuse(call: Call<'Produce'>): Outcome<'Produce'> {
+    return this.#disturber.apply({ error: 'NOT_LEADER_OR_FOLLOWER' }, call)
+  }
+}
+
+/** Returns the first sequence number of a batch, or -1 if its producer is not idempotent. */
+function sequenceOf(batch: Buffer): number {
+  return producerIdOf(batch, 0) === NO_PRODUCER_ID ? -1 : baseSequenceOf(batch, 0)
+}
