@@ -1,4 +1,24 @@
 /** The kinds of findings of `--check`, by the names that `--check-allow` takes. */
-export const CHECK_KINDS = ['no-client'] as const
+export const CHECK_KINDS = [
+  'split-key',
+  'acks-zero',
+  'duplicates',
+  'producer-per-record',
+  'commit-one-short',
+  'skipped-records',
+  'mixed-subscriptions',
+  'member-timeout',
+  'unread-topic',
+  'unwritten-topic',
+  'open-transaction',
+  'aborted-read',
+  'removed-version',
+  'no-client',
+  'internal-error',
+  'acks-one',
+  'no-idempotence',
+  'single-replica',
+  'no-commits',
+] as const
 
 export type CheckKind = (typeof CHECK_KINDS)[number]

@@ -1,6 +1,8 @@
 /** Turns the options of `ottla restore` into settings, and into commands that start the nodes. */
+
 import { resolve } from 'node:path'
 import { withoutPasswords } from '../../base/secrets.ts'
+import { shellWord } from '../../base/shell-word.ts'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
 import type { Pairs } from '../../broker/backup/format.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
@@ -127,7 +129,7 @@ export function startCommands(options: ParsedOptions, to: string, layout: Layout
     return ['--set', isSecret ? `${key}=...` : withoutPasswords(text)]
   })
   const files = options.all('config').flatMap((path) => ['--config', path])
-  const command = (...words: string[]) => ['ottla', ...words, ...given].map(quoted).join(' ')
+  const command = (...words: string[]) => ['ottla', ...words, ...given].map(shellWord).join(' ')
   const { brokerIds, controllerIds, isCluster } = layout
   if (options.has('nodes')) {
     return [command('cluster', '--data-dir', to, '--nodes', String(brokerIds.length))]
@@ -137,8 +139,4 @@ export function startCommands(options: ParsedOptions, to: string, layout: Layout
     const node = id === SERVED_NODE_ID && !isCluster ? [] : ['--set', `node.id=${id}`]
     return command('serve', '--data-dir', directoryOf(to, layout, id), ...own, ...node)
   })
-}
-
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 }

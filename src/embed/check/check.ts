@@ -1,6 +1,34 @@
-import type { ApiTable } from '../../broker/api/api-row.ts'
+import type { ApiName, ResponseDrafts } from '#protocol'
+import { errorText } from '../../base/error-text.ts'
+import { pushAll } from '../../base/push-all.ts'
+import { type ApiRow, type ApiTable, withRows } from '../../broker/api/api-row.ts'
+import type { BrokerContext, Handler, RequestContext } from '../../broker/api/request-context.ts'
+import { onResponse } from '../../broker/api/responses.ts'
+import { claimsToBeService } from '../../broker/api/services-of-nodes.ts'
+import { isSentByNode } from '../../broker/replica/partition-leaders.ts'
 import type { Clock } from '../../env/env.ts'
+import { OWN_CLIENT_ID } from '../watched-apis.ts'
+import { CommitRule } from './commits.ts'
+import { DuplicateRule } from './duplicates.ts'
+import { FindingList, MAX_FINDINGS } from './finding-list.ts'
 import type { CheckReport, NeededAcl } from './findings.ts'
+import { KeyRule } from './keys.ts'
+import { MemberRule } from './members.ts'
+import { NeededAcls } from './needed-acls.ts'
+import { ProducerRule } from './producers.ts'
+import { type Library, libraryOf } from './remedies.ts'
+import {
+  LimitedMap,
+  type Observation,
+  type Rule,
+  type RuleHost,
+  shown,
+  type Watch,
+} from './rule.ts'
+import { TopicRule } from './topics.ts'
+import { TransactionRule } from './transactions.ts'
+
+export { aclLines, checkLines } from './lines.ts'
 
 export interface CheckOptions {
   readonly allow: readonly string[]
@@ -8,40 +36,213 @@ export interface CheckOptions {
   readonly clock: Clock
 }
 
+const PARTIAL_VIEW =
+  'Some brokers run in other processes, so the check sees only a part of the requests. It leaves out commit-one-short, skipped-records, no-commits, unread-topic, unwritten-topic, open-transaction and no-client, and may miss other findings and ACLs.'
+
+/** Watches the clients of the nodes in this process, and finds what would hurt in production. */
 export class Check {
-  readonly options: CheckOptions
+  readonly #allow: ReadonlySet<string>
+  readonly #found: FindingList
+  readonly #notes = new Set<string>()
+  readonly #background = new Set<Promise<unknown>>()
+  /** The nodes that have got a request, by id. */
+  readonly #brokers = new Map<number, BrokerContext>()
+  readonly #host: RuleHost
+  readonly #libraries: LimitedMap<Library>
+  readonly #acls: NeededAcls
+  readonly #topics: TopicRule
+  /** The rules that remember data of the cluster, and are replaced with it. */
+  #rules: readonly [ProducerRule & Rule, ...Rule[]]
+  #hasBegun = false
+  #hasHadClient = false
 
-  constructor(options: CheckOptions) {
-    this.options = options
+  constructor({ allow, clock }: CheckOptions) {
+    this.#allow = new Set(allow)
+    this.#found = new FindingList(this.#allow)
+    this.#host = {
+      clock,
+      found: (observation) => this.#found.add(observation),
+      reachedLimit: (what, limit) => this.#notes.add(limitNote(what, limit)),
+      inBackground: (work) => {
+        const done = work.catch(this.#failed).finally(() => this.#background.delete(done))
+        this.#background.add(done)
+      },
+      replicaOf: (topicId, index) => {
+        const replicas = [...this.#brokers.values()]
+          .flatMap(({ replicas }) => replicas.find(topicId, true, index) ?? [])
+          .filter(({ closed }) => !closed)
+        return replicas.find(({ isLeader }) => isLeader) ?? replicas[0]
+      },
+      seesAll: () =>
+        [...this.#brokers.values()].every(({ metadata }) =>
+          [...metadata.current.brokers.keys()].every((id) => this.#brokers.has(id)),
+        ),
+      isKafkajs: (clientId) => this.#libraries.get(clientId ?? '') === 'kafkajs',
+    }
+    this.#libraries = new LimitedMap(this.#host, 'client ids')
+    this.#acls = new NeededAcls(this.#host)
+    this.#topics = new TopicRule(this.#host)
+    this.#rules = rulesOf(this.#host)
   }
 
+  /** Wraps the handlers themselves. It sees what the broker did, also if the response is lost. */
   inside(table: ApiTable): ApiTable {
-    return table
+    return withRows(table, (name, row) => {
+      const handler: typeof row.handle = NeededAcls.asksItself(name)
+        ? (context, request) =>
+            row.handle(this.#isClient(context) ? this.#acls.noting(context) : context, request)
+        : row.handle
+      const handle = this.#watching(handler, (context, request, on) => {
+        if (isSentByNode(context.clientId)) return
+        this.#topics.ofEverybody[name]?.(context, request, on)
+        if (this.#isClient(context)) this.#show('inside', name, context, request, on)
+      })
+      return row.nodesOnly ? row : { ...row, handle }
+    })
   }
 
+  /** Wraps faults and chaos. It sees what the client sent and got. */
   outside(table: ApiTable): ApiTable {
-    return table
+    return withRows(table, (name, row) => this.#outside(name, row))
   }
 
-  begin(): void {}
+  #outside<Name extends ApiName>(name: Name, row: ApiRow<Name>): ApiRow<Name> {
+    const { forwarding, nodesOnly } = row
+    /** A request for the controller is watched on the node that has the client's connection. */
+    const watched = new WeakSet<RequestContext>()
+    const watch: Watch<Name> = (context, request, on) => {
+      this.#brokers.set(context.broker.brokerId, context.broker)
+      if (nodesOnly || context.isForwarded || watched.has(context)) return
+      // A service says that it is one in this request.
+      if (name === 'ApiVersions')
+        on(() => this.#isClient(context) && this.#meet(name, row, context))
+      else if (this.#isClient(context)) {
+        this.#meet(name, row, context)
+        this.#show('outside', name, context, request, on)
+        this.#acls.watch(name, context, request, on)
+      }
+    }
+    const handle = this.#watching(row.handle, watch)
+    if (forwarding === undefined) return { ...row, handle }
+    const around: NonNullable<typeof forwarding.around> = (context, request, forward) => {
+      this.#guarded(() => watch(context, request, () => undefined))
+      watched.add(context)
+      return forwarding.around?.(context, request, forward) ?? forward()
+    }
+    return { ...row, handle, forwarding: { ...forwarding, around } }
+  }
 
-  async report(_facts: { hasServiceHadClient: boolean }): Promise<CheckReport> {
-    return { findings: [], notes: [] }
+  #watching<Name extends ApiName>(handle: Handler<Name>, watch: Watch<Name>): Handler<Name> {
+    return (context, request) => {
+      const waiting: ((response: ResponseDrafts[Name] | undefined) => void)[] = []
+      this.#guarded(() => watch(context, request, (run) => waiting.push(run)))
+      if (waiting.length === 0) return handle(context, request)
+      return onResponse(handle(context, request), (response) => {
+        const sent = typeof response === 'symbol' ? undefined : response
+        for (const run of waiting) this.#guarded(() => run(sent))
+        return response
+      })
+    }
+  }
+
+  #show<Name extends ApiName>(
+    side: 'inside' | 'outside',
+    name: Name,
+    ...[context, request, on]: Parameters<Watch<Name>>
+  ): void {
+    this.#topics[side][name]?.(context, request, on)
+    for (const rule of this.#rules) rule[side]?.[name]?.(context, request, on)
+  }
+
+  #isClient({ caller, clientId }: RequestContext): boolean {
+    const isOurs = clientId === OWN_CLIENT_ID || isSentByNode(clientId) || claimsToBeService(caller)
+    return this.#hasBegun && !isOurs
+  }
+
+  /** Notes a client, its library, and whether Kafka 4 serves the version of its request. */
+  #meet(
+    api: ApiName,
+    { modernFrom = 0 }: Pick<ApiRow<ApiName>, 'modernFrom'>,
+    context: RequestContext,
+  ): void {
+    const { clientId, apiVersion } = context
+    this.#hasHadClient = true
+    const library = libraryOf(context)
+    if (library !== undefined) this.#libraries.obtain(clientId ?? '', () => library)
+    if (apiVersion >= modernFrom) return
+    const what = `It sent ${api} in version ${apiVersion}, and Kafka 4 begins at version ${modernFrom}.`
+    this.#found.add({ kind: 'removed-version', clientId, what })
+  }
+
+  #guarded(run: () => void): void {
+    try {
+      run()
+    } catch (error) {
+      this.#failed(error)
+    }
+  }
+
+  readonly #failed = (error: unknown): void => {
+    const place = error instanceof Error ? error.stack?.split('\n')[1]?.trim() : undefined
+    const what = `The check itself failed: ${errorText(error)}, ${place ?? 'at an unknown place'}.`
+    this.#found.add({ kind: 'internal-error', clientId: null, what })
+  }
+
+  /** Must be called when the nodes are in service. Earlier requests are not those of a client. */
+  begin(): void {
+    this.#hasBegun = true
+  }
+
+  /** Judges the clients as if the run ended now. */
+  async report({ hasServiceHadClient }: { hasServiceHadClient: boolean }): Promise<CheckReport> {
+    await Promise.all(this.#background)
+    await Promise.all(this.#rules.map((rule) => rule.settle?.().catch(this.#failed)))
+    const deferred = this.#judged([this.#topics, ...this.#rules])
+    const list = new FindingList(this.#allow, this.#found)
+    for (const observation of deferred) list.add(observation)
+    const seesAll = this.#host.seesAll()
+    if (seesAll && !this.#hasHadClient && !hasServiceHadClient) {
+      list.add({ kind: 'no-client', clientId: null, what: 'No client sent a request.' })
+    }
+    const unused = [...this.#allow].filter((each) => !list.used.has(each))
+    const notes = [
+      ...this.#notes,
+      ...(list.hasOverflowed ? [limitNote('findings of one kind', MAX_FINDINGS)] : []),
+      ...(seesAll ? [] : [PARTIAL_VIEW]),
+      ...unused.map((each) => `The allowance ${shown(each)} matched nothing.`),
+    ]
+    return { findings: list.findings((clientId) => this.#libraries.get(clientId ?? '')), notes }
+  }
+
+  #judged(rules: readonly Rule[]): Observation[] {
+    const observations: Observation[] = []
+    for (const rule of rules)
+      this.#guarded(() => pushAll(observations, [...(rule.judge?.() ?? [])]))
+    return observations
   }
 
   neededAcls(): NeededAcl[] {
-    return []
+    return this.#acls.least()
   }
 
-  noteLibrary(_topic: string, _did: 'wrote' | 'read'): void {}
+  /** Notes that the test has used a topic through the library, which sends no request. */
+  noteLibrary(topic: string, did: 'wrote' | 'read'): void {
+    this.#topics.note(topic, did)
+    this.#rules[0].noteNewTest()
+  }
 
-  reset(): void {}
+  /** Judges what has happened so far for good, since the data that it concerns is gone. */
+  reset(): void {
+    for (const observation of this.#judged(this.#rules)) this.#found.add(observation)
+    this.#rules = rulesOf(this.#host)
+  }
 }
 
-export function checkLines({ findings, notes }: CheckReport): string[] {
-  return [...findings.map(({ kind }) => kind), ...notes]
+function rulesOf(host: RuleHost): [ProducerRule, ...Rule[]] {
+  const others = [KeyRule, DuplicateRule, CommitRule, MemberRule, TransactionRule]
+  return [new ProducerRule(host), ...others.map((Kind) => new Kind(host))]
 }
 
-export function aclLines(acls: readonly NeededAcl[]): string[] {
-  return acls.map(({ principal }) => principal)
+function limitNote(what: string, limit: number): string {
+  return `The check has reached its limit of ${limit.toLocaleString('en-US')} ${what}, and may have missed something.`
 }

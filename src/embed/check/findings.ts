@@ -2,6 +2,7 @@
 
 /** Something that a client did, and that would hurt in production. */
 export interface Finding {
+  /** The name by which it can be allowed, such as `acks-zero`. */
   readonly kind: string
   /** A fault fails the run unless it is allowed. Advice fails nothing. */
   readonly severity: 'fault' | 'advice'
@@ -9,6 +10,12 @@ export interface Finding {
   readonly clientId: string | null
   readonly topic?: string
   readonly group?: string
+  /** How often it happened. `what` describes the first time. */
+  readonly count: number
+  readonly what: string
+  /** What would happen in production. */
+  readonly consequence: string
+  readonly remedy: string
 }
 
 export interface CheckReport {
@@ -17,7 +24,17 @@ export interface CheckReport {
   readonly notes: readonly string[]
 }
 
-/** An ACL that the clients needed. */
+/** An ACL that the clients needed. It allows the operation from any host. */
 export interface NeededAcl {
+  /** For example `User:ann`. */
   readonly principal: string
+  /** The name in Kafka, such as `TOPIC` or `TRANSACTIONAL_ID`. */
+  readonly resourceType: string
+  readonly resourceName: string
+  /** `PREFIXED` stands for names whose end looks random. */
+  readonly patternType: 'LITERAL' | 'PREFIXED'
+  /** The name in Kafka, such as `READ` or `DESCRIBE_CONFIGS`. */
+  readonly operation: string
+  /** True if the resource only appeared in a list of all, which the client may not have needed. */
+  readonly isOnlyListed: boolean
 }

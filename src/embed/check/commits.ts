@@ -1,0 +1,282 @@
+import { ErrorCode, KafkaError, type Requests } from '#protocol'
+import { bigBuffers } from '../../base/big-buffers.ts'
+import { groupBy } from '../../base/group-by.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
+import type { RequestContext } from '../../broker/api/request-context.ts'
+import { orKafkaError } from '../../broker/api/responses.ts'
+import type { Partition } from '../../broker/replica/partition.ts'
+import { readWhole } from '../../broker/tiered/reading/whole-log.ts'
+import { baseOffsetOf, lastOffsetOf } from '../../records/batch.ts'
+import { fetchedBatches, visibleBatches } from './batches.ts'
+import { CommitSteps } from './commit-steps.ts'
+import {
+  LimitedMap,
+  type Observation,
+  type OnResponse,
+  type Rule,
+  type RuleHost,
+  topicOf,
+  type Watches,
+} from './rule.ts'
+
+/** The most ranges, and ends of responses, that are kept for a client and partition. */
+const MAX_RANGES = 64
+const MAX_READERS = 100
+const READ_BYTES = 1024 * 1024
+
+type Range = readonly [from: number, to: number]
+
+/** What the consumers with one client id have fetched of one partition. */
+interface Reading {
+  /** The offsets that were asked for or sent, as sorted ranges that do not touch. */
+  ranges: Range[]
+  /** The offsets after the last records of the latest responses. */
+  readonly ends: number[]
+  /** The rule's counter at the latest fetch. */
+  fetchedAt: number
+}
+
+interface Group {
+  /** Fetch names no group, so the fetches of these client ids count as the group's. */
+  readonly readers: Set<string | null>
+  /** The rule's counter when a new member last joined. */
+  joinedAt: number
+  hasCommitted: boolean
+}
+
+interface Commit {
+  readonly clientId: string | null
+  readonly group: string
+  readonly topic: string
+  readonly topicId: string
+  readonly partition: number
+  readonly offset: number
+  readonly leaderEpoch: number
+}
+
+/** Finds commits that are one short, or that skip records which the group was never sent. */
+export class CommitRule implements Rule {
+  readonly #host: RuleHost
+  readonly #readings: LimitedMap<Reading>
+  readonly #groups: LimitedMap<Group>
+  readonly #steps: LimitedMap<{ readonly commit: Commit; readonly steps: CommitSteps }>
+  /** Skips by members that had not fetched yet. They count once the member does. */
+  readonly #early: LimitedMap<{ readonly commit: Commit; readonly skip: Observation }>
+  #counter = 0
+
+  constructor(host: RuleHost) {
+    this.#host = host
+    this.#readings = new LimitedMap(host, 'pairs of consumer and partition')
+    this.#groups = new LimitedMap(host, 'groups')
+    this.#steps = new LimitedMap(host, 'pairs of group and partition')
+    this.#early = new LimitedMap(host, 'commits before a fetch')
+  }
+
+  readonly inside: Watches = {
+    OffsetCommit: (context, request, onResponse) => this.#commits(context, request, onResponse),
+    TxnOffsetCommit: (context, request, onResponse) => this.#commits(context, request, onResponse),
+  }
+
+  readonly outside: Watches = {
+    JoinGroup: (context, { groupId, memberId }) => this.#reads(context, groupId, memberId === ''),
+    ConsumerGroupHeartbeat: (context, { groupId, memberEpoch }) =>
+      this.#reads(context, groupId, memberEpoch === 0),
+    StreamsGroupHeartbeat: (context, { groupId, memberEpoch }) =>
+      this.#reads(context, groupId, memberEpoch === 0),
+    LeaveGroup: (_, { groupId }) => {
+      for (const [key, { commit }] of this.#early)
+        if (commit.group === groupId) this.#early.delete(key)
+    },
+    Fetch: (context, { topics }, onResponse) => {
+      for (const { topic: name, topicId, partitions } of topics) {
+        const id = topicOf(context.broker, name, topicId)?.topicId
+        for (const { partition, fetchOffset } of id === undefined ? [] : partitions) {
+          this.#fetched(keyOf(id!, partition, context.clientId), [fetchOffset, fetchOffset])
+        }
+      }
+      onResponse((response) => {
+        for (const { topic, partition, bytes, positions } of fetchedBatches(context, response)) {
+          const end = lastOffsetOf(bytes, positions.at(-1)!) + 1
+          const key = keyOf(topic.topicId, partition, context.clientId)
+          const { ends = [] } = this.#fetched(key, [baseOffsetOf(bytes, 0), end]) ?? {}
+          if (!ends.includes(end) && ends.push(end) > MAX_RANGES) ends.shift()
+        }
+      })
+    },
+  }
+
+  #reads({ clientId }: RequestContext, groupId: string, isNew: boolean): Group | undefined {
+    const make = (): Group => ({ readers: new Set(), joinedAt: -1, hasCommitted: false })
+    const group = this.#groups.obtain(groupId, make)
+    if (group === undefined) return undefined
+    if (isNew) group.joinedAt = this.#counter++
+    if (group.readers.size < MAX_READERS || group.readers.has(clientId)) {
+      group.readers.add(clientId)
+      return group
+    }
+    this.#host.reachedLimit('client ids of a group', MAX_READERS)
+    return undefined
+  }
+
+  #fetched(key: string, range: Range): Reading | undefined {
+    const reading = this.#readings.obtain(key, () => ({ ranges: [], ends: [], fetchedAt: 0 }))
+    if (reading === undefined) return undefined
+    reading.fetchedAt = this.#counter++
+    reading.ranges = merged([...reading.ranges, range])
+    // Closing the oldest gap can hide a skip, but never invents one.
+    const [first, second] = reading.ranges
+    if (reading.ranges.length > MAX_RANGES) reading.ranges.splice(0, 2, [first![0], second![1]])
+    const early = this.#early.get(key)
+    if (early !== undefined && range[0] === early.commit.offset) this.#host.found(early.skip)
+    this.#early.delete(key)
+    return reading
+  }
+
+  #commits(
+    context: RequestContext,
+    { groupId, topics, generationIdOrMemberEpoch }: Requests['OffsetCommit' | 'TxnOffsetCommit'],
+    onResponse: OnResponse<'OffsetCommit' | 'TxnOffsetCommit'>,
+  ): void {
+    const { broker, clientId } = context
+    const group = this.#reads(context, groupId, false)
+    if (group === undefined || this.#readings.hasOverflowed || !this.#host.seesAll()) return
+    const commits = topics.flatMap(({ name, topicId: id, partitions }) => {
+      const { name: topic = '', topicId = '' } = topicOf(broker, name, id) ?? {}
+      return partitions.map((each): Commit => {
+        const { partitionIndex: partition, committedOffset: offset } = each
+        const leaderEpoch = each.committedLeaderEpoch
+        return { clientId, group: groupId, topic, topicId, partition, offset, leaderEpoch }
+      })
+    })
+    const reading = orKafkaError(broker.groups.committedOffsets(groupId, commits))
+    const isOfMember = generationIdOrMemberEpoch >= 0
+    onResponse((response) => {
+      const codes = response?.topics.flatMap(({ partitions }) => partitions) ?? []
+      const judge = async () => {
+        const before = await reading
+        if (before instanceof KafkaError || codes.length !== commits.length) return
+        group.hasCommitted = true
+        const accepted = [...commits.entries()].filter(
+          ([at]) => codes[at]!.errorCode === ErrorCode.NONE,
+        )
+        await Promise.all(
+          accepted.map(([at, commit]) =>
+            this.#judge(commit, group, before[at]?.offset, isOfMember),
+          ),
+        )
+      }
+      this.#host.inBackground(judge())
+    })
+  }
+
+  async #judge(commit: Commit, group: Group, before: number | undefined, isOfMember: boolean) {
+    const { clientId, topic, topicId, partition, offset } = commit
+    const key = keyOf(topicId, partition, clientId)
+    // A client that is no member and has fetched nothing is a tool that resets offsets.
+    if (offset < 0 || (!isOfMember && !this.#readings.has(key))) return
+    const readings = [...group.readers].flatMap(
+      (reader) => this.#readings.get(keyOf(topicId, partition, reader)) ?? [],
+    )
+    const ranges = merged(readings.flatMap((each) => each.ranges))
+    const hasFetched = readings.some(({ fetchedAt }) => fetchedAt > group.joinedAt)
+    // Without an earlier commit, the group began where it chose to, as by auto.offset.reset.
+    const start =
+      before ?? (hasFetched ? ranges.findLast(([from]) => from <= offset)?.[0] : undefined)
+    if (start === undefined) return
+    this.#step(
+      commit,
+      start,
+      readings.flatMap(({ ends }) => ends),
+    )
+    const replica = this.#host.replicaOf(topicId, partition)
+    // After retention has passed the group, auto.offset.reset decides again.
+    if (replica === undefined || start < replica.log.logStartOffset) return
+    const skipped = await orKafkaError(skippedIn(replica, gapsIn([start, offset], ranges)))
+    if (typeof skipped !== 'string') return
+    const what = `It committed offset ${offset} in partition ${partition}, but ${skipped}.`
+    const skip = { kind: 'skipped-records', clientId, group: commit.group, topic, what } as const
+    // The admin client of kafkajs resets offsets as a member that never fetches.
+    const isReader = (this.#readings.get(key)?.fetchedAt ?? -1) > group.joinedAt
+    if (hasFetched || isReader) this.#host.found(skip)
+    else this.#early.obtain(key, () => ({ commit, skip }))
+  }
+
+  #step(commit: Commit, start: number, ends: readonly number[]): void {
+    const end = Math.max(...ends)
+    // Some libraries commit their position before they get any record.
+    if (end <= start) return
+    const key = keyOf(commit.topicId, commit.partition, commit.group)
+    const { steps } =
+      this.#steps.obtain(key, () => ({ commit, steps: new CommitSteps(start) })) ?? {}
+    steps?.commit(commit.offset, { end, ends }, commit.leaderEpoch >= 0)
+  }
+
+  *judge(): Iterable<Observation> {
+    const byTopic = groupBy(
+      [...this.#steps.values()],
+      ({ commit }) => `${commit.topicId} ${commit.group}`,
+    )
+    for (const partitions of byTopic.values()) {
+      const suspects = partitions.filter(({ steps }) => steps.isSuspect)
+      if (suspects.length === 0 || partitions.some(({ steps }) => steps.isRight)) continue
+      const advanced = suspects.filter(({ steps }) => steps.hasAdvanced)
+      const isSure = advanced.length > 1 || advanced.some(({ steps }) => steps.isTelling)
+      const { commit, steps } = advanced[0] ?? suspects[0]!
+      const { clientId, group, topic, partition } = commit
+      const doubt = isSure ? '' : ' That is right only if it did not process that record.'
+      const what = `Its last commit in partition ${partition} is ${steps.offset}, the offset of the last record that it was sent.${doubt}`
+      yield { kind: 'commit-one-short', clientId, group, topic, what, isAdvice: !isSure }
+    }
+    if (!this.#host.seesAll() || this.#readings.hasOverflowed) return
+    const served = [...this.#readings].filter(([, { ends }]) => ends.length > 0)
+    const clientIds = new Set(served.map(([key]) => key.slice(key.indexOf(' ') + 1)))
+    for (const [group, { readers, hasCommitted }] of this.#groups) {
+      const clientId = [...readers].find((reader) => clientIds.has(String(reader)))
+      if (hasCommitted || clientId === undefined) continue
+      const what = 'It was sent records, and the group committed no offset.'
+      yield { kind: 'no-commits', clientId, group, what, isAdvice: true }
+    }
+  }
+}
+
+function keyOf(topicId: string, partition: number, owner: string | null): string {
+  return `${keyOfPartition(topicId, partition)} ${owner}`
+}
+
+function merged(ranges: readonly Range[]): Range[] {
+  const result: Range[] = []
+  for (const [from, to] of ranges.toSorted((one, other) => one[0] - other[0])) {
+    const last = result.at(-1)
+    if (last === undefined || from > last[1]) result.push([from, to])
+    else result[result.length - 1] = [last[0], Math.max(last[1], to)]
+  }
+  return result
+}
+
+/** Returns the parts of a range that the sorted `ranges` do not cover. */
+function gapsIn([start, end]: Range, ranges: readonly Range[]): Range[] {
+  const gaps: Range[] = []
+  let next = start
+  for (const [from, to] of [...ranges, [end, end] as const]) {
+    if (next < Math.min(from, end)) gaps.push([next, Math.min(from, end)])
+    next = Math.max(next, to)
+  }
+  return gaps
+}
+
+/** Says what is skipped in the gaps. Markers, aborted records and compacted ones are nothing. */
+async function skippedIn(replica: Partition, gaps: readonly Range[]): Promise<string | undefined> {
+  const { logEndOffset, highWatermark } = replica.log
+  for (const [from, to] of gaps) {
+    if (to > logEndOffset && replica.isLeader) return `the partition ends at ${logEndOffset}`
+    if (from >= highWatermark) continue
+    const wanted = { offset: from, maxBytes: READ_BYTES, upperOffset: highWatermark }
+    const { chunks, aborted } = await readWhole(replica, wanted, true)
+    const bytes = Buffer.concat(chunks)
+    bigBuffers.releaseAll(chunks)
+    const [at] = visibleBatches(bytes, aborted)
+    const first = at === undefined ? to : Math.max(from, baseOffsetOf(bytes, at))
+    if (first < to) return `the group was never sent the record at offset ${first}`
+  }
+  return undefined
+}
