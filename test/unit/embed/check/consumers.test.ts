@@ -1,0 +1,222 @@
+import { describe, expect, it, vi } from 'vitest'
+import { ErrorCode } from '#protocol'
+import type { EmbeddedKafka } from '../../../../src/embed/contract.ts'
+import { connected } from '../../../connected.ts'
+import { Consumer, checked, faultsOf, kafkajs } from './scene.ts'
+
+/** Stores a batch of each size. */
+async function fill(kafka: EmbeddedKafka, sizes: readonly number[], partition = 0): Promise<void> {
+  for (const length of sizes) {
+    await kafka.produce(
+      'orders',
+      Array.from({ length }, () => ({ value: 'x', partition })),
+    )
+  }
+}
+
+async function transact(kafka: EmbeddedKafka, length: number, end: 'commit' | 'abort') {
+  const producer = await connected(
+    kafkajs(kafka, 'writer').producer({ transactionalId: 'writer', idempotent: true }),
+  )
+  const transaction = await producer.transaction()
+  const messages = Array.from({ length }, () => ({ value: 'x', partition: 0 }))
+  await transaction.send({ topic: 'orders', messages })
+  await transaction[end]()
+  // A new producer is answered only when the marker is written.
+  await (
+    await connected(
+      kafkajs(kafka, 'writer').producer({ transactionalId: 'writer', idempotent: true }),
+    )
+  ).transaction()
+}
+
+describe('commit-one-short', () => {
+  const SHORT = ['commit-one-short app billing orders']
+
+  it.each([
+    ['each record, one short', [0, 1, 2, 3, 4, 5], SHORT],
+    ['the batch, one short', [5], SHORT],
+    ['every second record, one short', [1, 3, 5], SHORT],
+    ['each record', [1, 2, 3, 4, 5, 6], []],
+    ['each record, and is killed before the last', [1, 2, 3, 4, 5], []],
+    ['half, and stops', [3], []],
+    ['all but one, and later the rest', [5, 6], []],
+  ])('of six records, a consumer commits %s', async (_, offsets, faults) => {
+    const broker = await checked()
+    await fill(broker, [6])
+    const consumer = await (await Consumer.of(broker)).join()
+    await consumer.fetch(0)
+    await consumer.commit(offsets)
+    expect(await faultsOf(broker)).toEqual(faults)
+  })
+
+  it('is advice for one of two records, and a fault once two partitions show it', async () => {
+    const broker = await checked()
+    const consumer = await (await Consumer.of(broker)).join()
+    for (const [partition, severity] of ['advice', 'fault'].entries()) {
+      await fill(broker, [2], partition)
+      await consumer.fetch(0, { partition })
+      await consumer.commit([1], partition)
+      expect(await broker.findings()).toMatchObject([{ kind: 'commit-one-short', severity }])
+    }
+  })
+
+  it.each([
+    [4, SHORT],
+    [5, []],
+    [6, []],
+  ])('with a marker at offset 5, a commit of %i', async (offset, faults) => {
+    const broker = await checked()
+    await transact(broker, 5, 'commit')
+    const consumer = await (await Consumer.of(broker)).join()
+    await consumer.fetch(0, { isolationLevel: 1 })
+    await consumer.commit([offset])
+    expect(await faultsOf(broker)).toEqual(faults)
+  })
+})
+
+describe('skipped-records', () => {
+  const SKIPPED = ['skipped-records app billing orders']
+
+  it.each([
+    [2, []],
+    [4, SKIPPED],
+    [5, SKIPPED],
+  ])('after a fetch of two of four records, a commit of %i', async (offset, faults) => {
+    const broker = await checked()
+    await fill(broker, [2, 2])
+    await (await Consumer.of(broker, 'other')).fetch(0)
+    const consumer = await (await Consumer.of(broker)).join()
+    await consumer.fetch(0, { maxBytes: 1 })
+    await consumer.commit([offset])
+    expect(await faultsOf(broker)).toEqual(faults)
+  })
+
+  it('spares a start at the end, markers, aborted records, and resets by tools', async () => {
+    const broker = await checked()
+    await fill(broker, [2])
+    const consumer = await (await Consumer.of(broker)).join()
+    await consumer.commit([2])
+    await consumer.fetch(2)
+    await transact(broker, 2, 'abort')
+    await consumer.commit([5])
+    await consumer.leave()
+    await fill(broker, [2, 2])
+    await (await Consumer.of(broker, 'tool')).commit([7])
+    const admin = await connected(kafkajs(broker).admin())
+    await admin.setOffsets({
+      groupId: 'billing',
+      topic: 'orders',
+      partitions: [{ partition: 0, offset: '9' }],
+    })
+    expect(await faultsOf(broker)).toEqual([])
+  })
+
+  it('finds a member that begins by moving the group to the end', async () => {
+    const broker = await checked()
+    await fill(broker, [4])
+    await (await Consumer.of(broker, 'tool')).commit([1])
+    const consumer = await (await Consumer.of(broker)).join()
+    await consumer.commit([4])
+    await consumer.fetch(4)
+    expect(await faultsOf(broker)).toEqual(SKIPPED)
+  })
+})
+
+it('advises a group that reads and never commits', async () => {
+  const broker = await checked()
+  await fill(broker, [1])
+  const consumer = await (await Consumer.of(broker)).join()
+  await consumer.fetch(0)
+  expect(await broker.findings()).toMatchObject([{ kind: 'no-commits', group: 'billing' }])
+  await consumer.commit([1])
+  expect(await broker.findings()).toEqual([])
+})
+
+describe('mixed-subscriptions', () => {
+  const topics = ['orders', 'refunds']
+
+  it.each([
+    ['range', ['refunds'], ['mixed-subscriptions one billing', 'mixed-subscriptions two billing']],
+    ['range', topics, ['mixed-subscriptions two billing']],
+    ['range', ['orders'], []],
+    ['stream', ['refunds'], []],
+  ])('a classic member joins with %s and %j', async (protocol, other, faults) => {
+    const broker = await checked({ topics })
+    const one = await (await Consumer.of(broker, 'one')).join({ protocol })
+    const joining = (await Consumer.of(broker, 'two')).join({ protocol, topics: other })
+    await vi.waitUntil(async () => (await one.heartbeat()) === ErrorCode.REBALANCE_IN_PROGRESS)
+    await Promise.all([one.join({ protocol }), joining])
+    expect(await faultsOf(broker)).toEqual(faults)
+  })
+
+  it('spares members that follow each other, and those that come to agree (KIP-848)', async () => {
+    const broker = await checked({ topics })
+    const consumer = await (await Consumer.of(broker)).join()
+    await consumer.leave()
+    const beat = async (memberId: string, memberEpoch: number, name: string) => {
+      const joining = {
+        rebalanceTimeoutMs: 30_000,
+        topicPartitions: [],
+        subscribedTopicNames: [name],
+      }
+      const request = { groupId: 'billing', memberId, memberEpoch, ...joining }
+      const response = await consumer.send('ConsumerGroupHeartbeat', 1, request)
+      expect(response.errorCode).toBe(0)
+      return response.memberEpoch
+    }
+    let epoch = await beat('one', 0, 'refunds')
+    await beat('two', 0, 'orders')
+    expect(await faultsOf(broker)).toEqual([])
+    epoch = await beat('one', epoch, 'refunds')
+    expect(await faultsOf(broker)).toEqual(['mixed-subscriptions app billing'])
+    await beat('one', epoch, 'orders')
+    expect(await faultsOf(broker)).toEqual([])
+  })
+})
+
+describe('member-timeout', () => {
+  const TIMEOUT = ['member-timeout app billing']
+  const evicted = (kafka: EmbeddedKafka) =>
+    vi.waitUntil(async () => (await kafka.group('billing')).members.length === 0, 5_000)
+
+  it('finds a member that speaks again after its session, and not one that has ended', async () => {
+    const broker = await checked({ properties: { 'group.min.session.timeout.ms': '1' } })
+    const consumer = await (await Consumer.of(broker)).join({ sessionTimeoutMs: 300 })
+    await evicted(broker)
+    expect(await faultsOf(broker)).toEqual([])
+    expect(await consumer.heartbeat()).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    expect(await faultsOf(broker)).toEqual(TIMEOUT)
+  })
+
+  it('spares a member that the clock of the test evicts', async () => {
+    const broker = await checked()
+    const consumer = await (await Consumer.of(broker)).join()
+    await broker.clock.advance(60_000)
+    expect(await consumer.heartbeat()).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
+    expect(await faultsOf(broker)).toEqual([])
+  })
+
+  it.each([
+    ['consumer poll timeout has expired.', TIMEOUT],
+    ['the consumer is being closed', []],
+    [null, []],
+  ])('a member leaves with the reason %s, and rejoins', async (reason, faults) => {
+    const broker = await checked()
+    const consumer = await Consumer.of(broker)
+    await consumer.join()
+    await consumer.leave(reason)
+    await consumer.join()
+    expect(await faultsOf(broker)).toEqual(faults)
+  })
+
+  it('finds a member that leaves without a reason after its poll interval, and rejoins', async () => {
+    const broker = await checked()
+    const consumer = await (await Consumer.of(broker)).join({ pollMs: 200 })
+    const joinedMs = performance.now()
+    await vi.waitUntil(() => performance.now() - joinedMs > 200)
+    await consumer.leave()
+    await consumer.join()
+    expect(await faultsOf(broker)).toEqual(TIMEOUT)
+  })
+})

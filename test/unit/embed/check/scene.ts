@@ -1,0 +1,121 @@
+import { Kafka, logLevel } from 'kafkajs'
+import { expect, onTestFinished } from 'vitest'
+import type { ApiName, RequestDrafts, Responses } from '#protocol'
+import type { EmbeddedKafka, StartBrokerOptions } from '../../../../src/embed/contract.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
+import { HOST } from '../../../host.ts'
+import { RawClient, requestFrame, responseIn } from '../../../raw-client.ts'
+
+/** Starts a broker with the check and the topic `orders`, until the end of the test. */
+export async function checked(options: StartBrokerOptions = {}) {
+  const topics = [{ name: 'orders', partitions: 3 }]
+  const broker = await startBroker({ host: HOST, check: true, topics, ...options })
+  onTestFinished(async () => {
+    await broker.findings()
+    await broker.close()
+  })
+  return broker
+}
+
+export function kafkajs({ brokers }: EmbeddedKafka, clientId = 'app'): Kafka {
+  return new Kafka({
+    brokers,
+    clientId,
+    logLevel: logLevel.NOTHING,
+    retry: { initialRetryTime: 5 },
+  })
+}
+
+/** Returns each fault as its kind, client, group and topic. */
+export async function faultsOf(kafka: EmbeddedKafka): Promise<string[]> {
+  const faults = (await kafka.findings()).filter(({ severity }) => severity === 'fault')
+  return faults.map(({ kind, clientId, group, topic }) =>
+    [kind, clientId, group, topic].filter(Boolean).join(' '),
+  )
+}
+
+/** A consumer of `orders` that sends exactly the requests that a test asks for. */
+export class Consumer {
+  readonly #raw: RawClient
+  readonly #clientId: string
+  member = { groupId: 'billing', memberId: '', generationId: -1 }
+
+  static async of({ port }: { readonly port: number }, clientId = 'app'): Promise<Consumer> {
+    return new Consumer(await RawClient.connect(port, HOST), clientId)
+  }
+
+  constructor(raw: RawClient, clientId: string) {
+    this.#raw = raw
+    this.#clientId = clientId
+    onTestFinished(() => raw.destroy())
+  }
+
+  async send<Name extends ApiName>(
+    name: Name,
+    version: number,
+    request: RequestDrafts[Name],
+  ): Promise<Responses[Name]> {
+    const index = this.#raw.frames.length
+    this.#raw.send(requestFrame(name, version, index, request, this.#clientId))
+    await this.#raw.responses(index + 1)
+    return responseIn(name, version, this.#raw.frames[index]!)
+  }
+
+  async join({
+    topics = ['orders'],
+    protocol = 'range',
+    sessionTimeoutMs = 30_000,
+    pollMs = 30_000,
+  } = {}) {
+    const { groupId } = this.member
+    await this.send('FindCoordinator', 1, { key: groupId, keyType: 0 })
+    const names = topics.flatMap((name) => [0, name.length, ...Buffer.from(name)])
+    const metadata = Buffer.from([0, 0, 0, 0, 0, topics.length, ...names, 0, 0, 0, 0])
+    const { errorCode, memberId, generationId } = await this.send('JoinGroup', 3, {
+      ...{ groupId, memberId: this.member.memberId, protocolType: 'consumer' },
+      ...{
+        sessionTimeoutMs,
+        rebalanceTimeoutMs: pollMs,
+        protocols: [{ name: protocol, metadata }],
+      },
+    })
+    expect(errorCode).toBe(0)
+    this.member = { groupId, memberId, generationId }
+    await this.send('SyncGroup', 2, { ...this.member, assignments: [] })
+    return this
+  }
+
+  async heartbeat(): Promise<number> {
+    return (await this.send('Heartbeat', 2, this.member)).errorCode
+  }
+
+  async leave(reason: string | null = null): Promise<void> {
+    const { groupId, memberId } = this.member
+    await this.send('LeaveGroup', 5, { groupId, members: [{ memberId, reason }] })
+    this.member = { groupId, memberId: '', generationId: -1 }
+  }
+
+  async fetch(
+    fetchOffset: number,
+    { partition = 0, isolationLevel = 0, maxBytes = 1e6, topic = 'orders' } = {},
+  ) {
+    const topics = [
+      { topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: maxBytes }] },
+    ]
+    await this.send('Fetch', 11, { maxWaitMs: 0, minBytes: 0, isolationLevel, topics })
+  }
+
+  async commit(offsets: readonly number[], partitionIndex = 0): Promise<void> {
+    const { generationId: generationIdOrMemberEpoch, ...member } = this.member
+    await this.send('FindCoordinator', 1, { key: member.groupId, keyType: 0 })
+    for (const committedOffset of offsets) {
+      const topics = [{ name: 'orders', partitions: [{ partitionIndex, committedOffset }] }]
+      const response = await this.send('OffsetCommit', 7, {
+        generationIdOrMemberEpoch,
+        topics,
+        ...member,
+      })
+      expect(response.topics[0]?.partitions[0]?.errorCode).toBe(0)
+    }
+  }
+}
