@@ -59,10 +59,10 @@ export class ChaosAndCheck {
   }
 
   /** Must be called when the nodes are ready for clients. */
-  begin(): void {
+  begin({ hasAllNodes = false } = {}): void {
     this.#hasBegun = true
     this.chaos?.begin()
-    this.check?.begin()
+    this.check?.begin(hasAllNodes)
   }
 
   /** Must be called when the data of the cluster has been deleted or replaced. */

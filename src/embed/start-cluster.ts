@@ -104,7 +104,7 @@ export const startCluster: StartCluster = async (...given) => {
   try {
     await cluster.start(declared)
     await cluster.createGroups(options.groups ?? [])
-    instruments.chaosAndCheck?.begin()
+    instruments.chaosAndCheck?.begin({ hasAllNodes: true })
     return cluster
   } catch (error) {
     await cluster.close()

@@ -52,6 +52,8 @@ export interface ApiRow<Name extends ApiName> {
   /** A config key that must be true for the API to be served and advertised. */
   readonly enabledBy?: 'ottla.client.telemetry.enable'
   readonly handle: Handler<Name>
+  /** Is told of a request in a known version that is not served, before its connection closes. */
+  readonly onUnserved?: (context: RequestContext) => void
   /**
    * True for APIs reserved for other nodes of the cluster: not advertised, and served only on
    * listeners for nodes (`acceptsNodes`).

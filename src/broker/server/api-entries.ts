@@ -31,6 +31,7 @@ export interface ApiEntry {
   readonly bursty: boolean
   readonly repeatsResponses: boolean
   readonly admit: ((broker: BrokerContext) => Promise<void> | undefined) | undefined
+  readonly onUnserved: ((context: RequestContext) => void) | undefined
   // Methods rather than properties, so that an entry of one API is assignable to this type. An
   // entry only ever handles requests that its own codec has read.
   readRequest(bytes: Buffer, start: number, end: number, version: number): Requests[ApiName]
@@ -92,6 +93,7 @@ function entryOf(
     bursty: row.bursty ?? false,
     repeatsResponses: row.repeatsResponses ?? false,
     admit: row.admit,
+    onUnserved: row.onUnserved,
     readRequest: (bytes, start, end, version) => codec.readRequest(bytes, start, end, version),
     handle: row.handle,
     writeResponse: (writer, response, version) => codec.writeResponse(writer, response, version),

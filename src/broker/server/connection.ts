@@ -410,6 +410,10 @@ export class Connection implements SocketReceiver {
   #refuse(entry: ApiEntry | undefined): void {
     const { apiKey, apiVersion, correlationId } = this.#host.header
     if (entry?.apiKey !== ApiKey.ApiVersions) {
+      if (entry?.onUnserved !== undefined && apiVersion <= entry.highestVersion) {
+        const { bytes, start, end } = this.#decoder
+        entry.onUnserved(this.#dispatcher.readHeader(entry, bytes, start, end))
+      }
       this.#closeBehindResponses('unsupported api or version', { apiKey, apiVersion })
       return
     }

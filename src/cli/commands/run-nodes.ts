@@ -76,7 +76,7 @@ export async function startTogether(
   if (count > 1) await keptAlive(untilReady(brokers, note))
   await prepare?.()
   firstClient.hasCome = false
-  shared?.chaosAndCheck?.begin()
+  shared?.chaosAndCheck?.begin({ hasAllNodes: true })
   const hasHadClient = async () =>
     firstClient.hasCome ||
     (await Promise.all(all.map((node) => node.haveServicesHadClient()))).includes(true)

@@ -6,6 +6,7 @@ import type { BrokerContext, Handler, RequestContext } from '../../broker/api/re
 import { onResponse } from '../../broker/api/responses.ts'
 import { claimsToBeService } from '../../broker/api/services-of-nodes.ts'
 import { isSentByNode } from '../../broker/replica/partition-leaders.ts'
+import { factsOf } from '../../config/like/facts.ts'
 import type { Clock } from '../../env/env.ts'
 import { OWN_CLIENT_ID } from '../watched-apis.ts'
 import { CommitRule } from './commits.ts'
@@ -54,6 +55,7 @@ export class Check {
   /** The rules that remember data of the cluster, and are replaced with it. */
   #rules: readonly [ProducerRule & Rule, ...Rule[]]
   #hasBegun = false
+  #hasAllNodes = false
   #hasHadClient = false
 
   constructor({ allow, clock }: CheckOptions) {
@@ -74,9 +76,8 @@ export class Check {
         return replicas.find(({ isLeader }) => isLeader) ?? replicas[0]
       },
       seesAll: () =>
-        [...this.#brokers.values()].every(({ metadata }) =>
-          [...metadata.current.brokers.keys()].every((id) => this.#brokers.has(id)),
-        ),
+        this.#hasAllNodes ||
+        [...this.#brokers.values()].every(({ metadata }) => metadata.current.brokers.size <= 1),
       isKafkajs: (clientId) => this.#libraries.get(clientId ?? '') === 'kafkajs',
     }
     this.#libraries = new LimitedMap(this.#host, 'client ids')
@@ -110,12 +111,13 @@ export class Check {
     const { forwarding, nodesOnly } = row
     /** A request for the controller is watched on the node that has the client's connection. */
     const watched = new WeakSet<RequestContext>()
+    const meet = (context: RequestContext) =>
+      this.#isClient(context) && this.#meet(name, row, context)
     const watch: Watch<Name> = (context, request, on) => {
       this.#brokers.set(context.broker.brokerId, context.broker)
       if (nodesOnly || context.isForwarded || watched.has(context)) return
       // A service says that it is one in this request.
-      if (name === 'ApiVersions')
-        on(() => this.#isClient(context) && this.#meet(name, row, context))
+      if (name === 'ApiVersions') on(() => meet(context))
       else if (this.#isClient(context)) {
         this.#meet(name, row, context)
         this.#show('outside', name, context, request, on)
@@ -123,13 +125,14 @@ export class Check {
       }
     }
     const handle = this.#watching(row.handle, watch)
-    if (forwarding === undefined) return { ...row, handle }
+    const onUnserved = (context: RequestContext) => this.#guarded(() => meet(context))
+    if (forwarding === undefined) return { ...row, handle, onUnserved }
     const around: NonNullable<typeof forwarding.around> = (context, request, forward) => {
       this.#guarded(() => watch(context, request, () => undefined))
       watched.add(context)
       return forwarding.around?.(context, request, forward) ?? forward()
     }
-    return { ...row, handle, forwarding: { ...forwarding, around } }
+    return { ...row, handle, onUnserved, forwarding: { ...forwarding, around } }
   }
 
   #watching<Name extends ApiName>(handle: Handler<Name>, watch: Watch<Name>): Handler<Name> {
@@ -160,17 +163,15 @@ export class Check {
   }
 
   /** Notes a client, its library, and whether Kafka 4 serves the version of its request. */
-  #meet(
-    api: ApiName,
-    { modernFrom = 0 }: Pick<ApiRow<ApiName>, 'modernFrom'>,
-    context: RequestContext,
-  ): void {
+  #meet<Name extends ApiName>(api: Name, row: ApiRow<Name>, context: RequestContext): void {
     const { clientId, apiVersion } = context
     this.#hasHadClient = true
     const library = libraryOf(context)
     if (library !== undefined) this.#libraries.obtain(clientId ?? '', () => library)
-    if (apiVersion >= modernFrom) return
-    const what = `It sent ${api} in version ${apiVersion}, and Kafka 4 begins at version ${modernFrom}.`
+    // Kafka 4 advertises versions of Produce that it does not serve.
+    const lowest = Math.max(row.modernFrom ?? 0, factsOf('kafka-4.4').api.get(api)?.[0] ?? 0)
+    if (apiVersion >= lowest) return
+    const what = `It sent ${api} in version ${apiVersion}, and Kafka 4 begins at version ${lowest}.`
     this.#found.add({ kind: 'removed-version', clientId, what })
   }
 
@@ -189,7 +190,8 @@ export class Check {
   }
 
   /** Must be called when the nodes are in service. Earlier requests are not those of a client. */
-  begin(): void {
+  begin(hasAllNodes = false): void {
+    this.#hasAllNodes = hasAllNodes
     this.#hasBegun = true
   }
 

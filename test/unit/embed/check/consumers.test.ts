@@ -137,7 +137,7 @@ describe('mixed-subscriptions', () => {
   const topics = ['orders', 'refunds']
 
   it.each([
-    ['range', ['refunds'], ['mixed-subscriptions one billing', 'mixed-subscriptions two billing']],
+    ['range', ['refunds'], ['mixed-subscriptions one billing']],
     ['range', topics, ['mixed-subscriptions two billing']],
     ['range', ['orders'], []],
     ['stream', ['refunds'], []],
@@ -177,13 +177,11 @@ describe('mixed-subscriptions', () => {
 
 describe('member-timeout', () => {
   const TIMEOUT = ['member-timeout app billing']
-  const evicted = (kafka: EmbeddedKafka) =>
-    vi.waitUntil(async () => (await kafka.group('billing')).members.length === 0, 5_000)
 
   it('finds a member that speaks again after its session, and not one that has ended', async () => {
     const broker = await checked({ properties: { 'group.min.session.timeout.ms': '1' } })
     const consumer = await (await Consumer.of(broker)).join({ sessionTimeoutMs: 300 })
-    await evicted(broker)
+    await broker.waitForGroup('billing', 'Empty')
     expect(await faultsOf(broker)).toEqual([])
     expect(await consumer.heartbeat()).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     expect(await faultsOf(broker)).toEqual(TIMEOUT)

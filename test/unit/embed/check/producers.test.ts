@@ -4,8 +4,10 @@ import { Check, checkLines } from '../../../../src/embed/check/check.ts'
 import type { EmbeddedKafka } from '../../../../src/embed/contract.ts'
 import { startCluster } from '../../../../src/embed/index.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
+import { buildBatch } from '../../../../src/records/build.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
+import { RawClient, requestFrame } from '../../../raw-client.ts'
 import { Consumer, checked, faultsOf, kafkajs } from './scene.ts'
 
 const producerOf = (kafka: EmbeddedKafka, clientId = 'app', config: ProducerConfig = {}) =>
@@ -68,8 +70,13 @@ describe('split-key', () => {
 
   it('says when it remembers no more keys', async () => {
     const broker = await checked()
-    const many = Array.from({ length: 100_001 }, (_, index) => ({ key: `${index}`, value: null }))
-    await send(broker, many)
+    const records = Array.from({ length: 100_001 }, (_, key) => ({
+      key: Buffer.from(`${key}`),
+      value: null,
+    }))
+    const partitionData = [{ index: 0, records: buildBatch({ records, timestampMs: 0 }) }]
+    const request = { acks: -1, timeoutMs: 5_000, topicData: [{ name: 'orders', partitionData }] }
+    await (await Consumer.of(broker)).send('Produce', 7, request)
     const warning = new Promise((resolve) => process.once('warning', resolve))
     expect(await faultsOf(broker)).toEqual([])
     expect(String(await warning)).toContain('its limit of 100,000 keys')
@@ -206,12 +213,24 @@ describe('transactions', () => {
   })
 })
 
-it('finds versions that Kafka 4 has removed', async () => {
-  const broker = await checked()
-  await (await Consumer.of(broker, 'old')).send('ListOffsets', 0, { replicaId: -1, topics: [] })
-  await (await Consumer.of(broker, 'new')).send('ListOffsets', 1, { replicaId: -1, topics: [] })
-  expect(await faultsOf(broker)).toEqual(['removed-version old'])
-})
+it.each([{}, { like: 'kafka-4.4' } as const])(
+  'finds versions that Kafka 4 has removed, with %j',
+  async (options) => {
+    const broker = await checked(options)
+    await (await Consumer.of(broker, 'new')).send('ListOffsets', 1, { replicaId: -1, topics: [] })
+    const old = await RawClient.connect(broker.port, HOST)
+    onTestFinished(() => old.destroy())
+    old.send(requestFrame('ListOffsets', 0, 1, { replicaId: -1, topics: [] }, 'old'))
+    old.send(
+      requestFrame('CreateTopics', 1, 2, { topics: [], timeoutMs: 0, validateOnly: false }, 'old'),
+    )
+    await old.responses(2)
+    const count = 'like' in options ? 1 : 2
+    expect(await broker.findings()).toMatchObject([
+      { kind: 'removed-version', clientId: 'old', count },
+    ])
+  },
+)
 
 it('counts neither services nor the library as a client', async () => {
   const broker = await checked({ schemaRegistry: true })

@@ -109,7 +109,12 @@ export class Consumer {
     const { generationId: generationIdOrMemberEpoch, ...member } = this.member
     await this.send('FindCoordinator', 1, { key: member.groupId, keyType: 0 })
     for (const committedOffset of offsets) {
-      const topics = [{ name: 'orders', partitions: [{ partitionIndex, committedOffset }] }]
+      const topics = [
+        {
+          name: 'orders',
+          partitions: [{ partitionIndex, committedOffset, committedMetadata: '' }],
+        },
+      ]
       const response = await this.send('OffsetCommit', 7, {
         generationIdOrMemberEpoch,
         topics,
