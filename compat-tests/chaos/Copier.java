@@ -5,6 +5,7 @@ import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.clients.consumer.*;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.*;
+import org.apache.kafka.common.config.*;
 import org.apache.kafka.common.errors.*;
 import org.apache.kafka.common.serialization.*;
 
@@ -25,6 +26,10 @@ public class Copier {
       var topics = List.of("in", "out").stream();
       admin.createTopics(topics.map(name -> new NewTopic(name, Optional.of(3), Optional.empty())).toList()).all().get();
       for (int n = 0; n < COUNT; n++) producer.send(new ProducerRecord<>("in", "k" + n % 4, "" + n)).get();
+    }
+    if (mode.equals("share")) {
+      share(common);
+      return;
     }
     var writing = new HashMap<>(common);
     var reading = new HashMap<>(common);
@@ -56,6 +61,22 @@ public class Copier {
           if (!mode.equals("auto")) consumer.commitSync();
         } catch (CommitFailedException | RebalanceInProgressException rebalanced) {
           // The records come again.
+        }
+      }
+    }
+  }
+
+  static void share(Map<String, Object> common) throws Exception {
+    var reading = Map.of("bootstrap.servers", common.get("bootstrap.servers"), "group.id", "copier");
+    var text = new StringDeserializer();
+    try (var admin = Admin.create(common); var producer = producer(common);
+        var consumer = new KafkaShareConsumer<>(reading, text, text)) {
+      var earliest = new AlterConfigOp(new ConfigEntry("share.auto.offset.reset", "earliest"), AlterConfigOp.OpType.SET);
+      admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, "copier"), List.of(earliest))).all().get();
+      consumer.subscribe(List.of("in"));
+      for (var copied = new HashSet<String>(); copied.size() < COUNT; consumer.commitSync()) {
+        for (var record : consumer.poll(Duration.ofMillis(100))) {
+          if (copied.add(record.value())) producer.send(copyOf(record)).get();
         }
       }
     }

@@ -55,8 +55,8 @@ const inGo = (client: string) => program(goProgram('chaos', 'go/chaos'), client)
 const inNode = (): Copier => ({ copy: ({ brokers }, mode) => copyNumbers(brokers, mode), end() {} })
 
 const CLIENTS: readonly [string, (client: string) => Copier, string][] = [
-  ['kafkajs', inNode, 'auto manual transaction'],
-  ['Java', inJava, 'auto manual cooperative static kip-848 transaction'],
+  ['kafkajs', inNode, 'auto manual pair transaction'],
+  ['Java', inJava, 'auto manual cooperative static kip-848 share transaction'],
   ['confluent-kafka', inPython, 'auto manual cooperative kip-848 transaction'],
   ['kafka-python', inPython, 'auto manual'],
   ['aiokafka', inPython, 'auto manual transaction'],

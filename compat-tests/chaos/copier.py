@@ -1,9 +1,11 @@
 """The program that chaos.ts describes, with the client for Python that its argument names."""
 import asyncio
 import contextlib
+import logging
 import sys
 import time
 
+logging.disable()
 COUNT = 12
 NUMBERS = [(f"k{n % 4}".encode(), str(n).encode()) for n in range(COUNT)]
 

@@ -110,8 +110,11 @@ export class Chaos {
 export function chaosLines({ seed, counts, events, notes }: ChaosReport): string[] {
   const kinds = Object.entries(counts)
   if (kinds.length === 0) return [`chaos with --seed ${seed} has disturbed nothing`]
+  const distinct = [...new Map(events.map((event) => [event.text, event])).values()]
   const latest = new Set(
-    kinds.flatMap(([kind]) => events.filter((each) => each.kind === kind).slice(-PRINTED_OF_KIND)),
+    kinds.flatMap(([kind]) =>
+      distinct.filter((each) => each.kind === kind).slice(-PRINTED_OF_KIND),
+    ),
   )
   const lines = [
     `chaos with --seed ${seed}: ${kinds.map(([kind, count]) => `${count} ${kind}`).join(', ')}`,

@@ -5,6 +5,7 @@ import { orKafkaError } from '../../broker/api/responses.ts'
 import { coordinatorPartition } from '../../broker/coordinator/java-hash.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
 import { departs } from '../../config/like/departures.ts'
+import { loseResponse } from './clients.ts'
 import { type Call, type Disturber, run } from './disturber.ts'
 import { moveLeader } from './move-leader.ts'
 import { NOTES } from './notes.ts'
@@ -42,9 +43,7 @@ export class Coordinators {
     const isOfKafkajs = isKafkajs(context)
     if (isLossDue && !isOfKafkajs) {
       loss.hit()
-      const text = `the connection closed after a transaction of ${subject} ended`
-      this.#disturber.record('lost-commit-response', context, text)
-      return this.#disturber.apply({ drop: 'after' }, call)
+      return loseResponse(this.#disturber, call, `a transaction of ${subject} ended`)
     }
     if (!isMoveDue) return run(call)
     move.hit()

@@ -38,9 +38,9 @@ const LONGEST_GAP = 4096
 const FIRST_HITS = {
   rebalance: [3, 1, 2],
   'lost-produce-response': [3, 1, 2],
-  'lost-commit-response': [1, 2, 4],
-  'leader-move': [1, 4, 6],
-  'coordinator-move': [2, 5, 1],
+  'lost-commit-response': [1, 4, 8],
+  'leader-move': [1, 5, 9],
+  'coordinator-move': [3, 7, 1],
   'partition-lag': [1, 1, 1],
 } as const
 
@@ -61,7 +61,7 @@ export class Schedule {
   }
 
   hit(): void {
-    const gap = Math.min(5 * 6 ** this.#hits++, LONGEST_GAP)
+    const gap = Math.min(12 * 6 ** this.#hits++, LONGEST_GAP)
     this.#left = gap + (this.#draw(this.#hits) % gap)
   }
 }

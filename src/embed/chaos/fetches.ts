@@ -7,6 +7,7 @@ import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import type { PartitionFetched } from '../../broker/replica/fetch-response-builder.ts'
 import { isListedAsInternal } from '../../config/internal-topics.ts'
+import { clientOf } from './clients.ts'
 import {
   type Call,
   type Disturber,
@@ -48,7 +49,7 @@ export class Fetches {
     this.#disturber = disturber
     this.#groups = groups
     // A move costs sarama two seconds and kafkajs a rebalance, so consumers meet it later.
-    this.#movesOf = disturber.memory('consumers', () => disturber.schedule('leader-move', 4))
+    this.#movesOf = disturber.memory('consumers', () => disturber.schedule('leader-move', 8))
   }
 
   fetch(call: Call<'Fetch'>): Outcome<'Fetch'> {
@@ -69,8 +70,8 @@ export class Fetches {
       if (isOfKafkajs && fetched.some(({ errorCode }) => errorCode !== ErrorCode.NONE)) {
         this.#groups.noteRejoin(context)
       }
-      if (filled.some(hasRecords)) this.#groups.noteDelivery(context)
-      else if (filled.length > 0) await this.#disturber.pause(context, LAGGING_WAIT_MS)
+      if (filled.length > 0 && !filled.some(hasRecords))
+        await this.#disturber.pause(context, LAGGING_WAIT_MS)
       return response
     })
   }
@@ -84,10 +85,12 @@ export class Fetches {
     const reading = getOrMake(readings, name, (): Reading => {
       return { cuts: 0, lag: this.#disturber.schedule('partition-lag'), lagsUntilMs: undefined }
     })
-    if (this.#lags(context, reading, topic, index)) return []
+    if (this.#lags(context, reading, topic, index) || !this.#groups.mayDeliver(context, name))
+      return []
     const move = this.#movesOf(`${topic} ${context.clientId}`)
     // In a cluster, the leaders that producers write to really move.
-    if (move.isDue() && context.broker.metadata.current.brokers.size === 1) {
+    const isAlone = context.broker.metadata.current.brokers.size === 1
+    if (move.isDue() && isAlone && clientOf(context) !== 'franz-go') {
       move.hit()
       this.#disturber.record('leader-move', context, `Fetch of ${name} got NOT_LEADER_OR_FOLLOWER`)
       partition.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -24,6 +24,8 @@ export class GroupState {
   rebalancedMs = -Infinity
   /** True if a member has got records since the last commit or heartbeat. */
   hasNews = false
+  /** The time until which the members get no more records, unless a rebalance comes first. */
+  stallsUntilMs: number | undefined
   /** Members whose connection chaos has closed, and who must not leave for that. */
   readonly disconnected = new Set<string>()
   readonly #positions = new Map<string, Position>()

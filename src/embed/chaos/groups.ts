@@ -10,6 +10,7 @@ import { hasLeft, leaveOnDisconnect } from '../../broker/api/leave-on-disconnect
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
 import { UNSTABLE_OFFSET } from '../../broker/group/offsets/pending-offsets.ts'
+import { clientOf, loseResponse, losesConnection } from './clients.ts'
 import type { Coordinators } from './coordinators.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
 import { GroupState } from './group-state.ts'
@@ -17,6 +18,8 @@ import { NOTES } from './notes.ts'
 
 /** The least time between two rebalances of a group if one takes seconds, as with a heartbeat. */
 const SLOW_REBALANCES_MS = 15_000
+/** The longest wait for a heartbeat. Most clients send one every three seconds. */
+const STALL_MS = 3_500
 /** The most groups that are remembered for one client id. */
 const GROUPS_OF_CLIENT = 16
 
@@ -76,8 +79,26 @@ export class Groups {
     if (isCluster(context)) this.#disturber.note(NOTES.sleepingKafkajs)
   }
 
-  noteDelivery({ clientId }: RequestContext): void {
-    for (const group of this.#clientOf(clientId).groups) group.hasNews = true
+  /**
+   * Notes that a consumer gets records of a partition, or reports that it must wait for them. With
+   * one seed in three, a group gets no more after its first records until it has rebalanced. A
+   * short test of a consumer that commits by a timer would otherwise end before any heartbeat.
+   */
+  mayDeliver(context: RequestContext, partition: string): boolean {
+    const groups = [...this.#clientOf(context.clientId).groups].filter((each) =>
+      each.reads(partition),
+    )
+    const nowMs = this.#disturber.clock.monotonicMs()
+    const stalls =
+      this.#disturber.isOn('rebalance') && this.#disturber.seed % 3 === 1 && !isKafkajs(context)
+    const isStalled = ({ stallsUntilMs = 0, rebalancedMs }: GroupState) =>
+      nowMs < stallsUntilMs && rebalancedMs === -Infinity
+    if (groups.some(isStalled)) return false
+    for (const group of groups) {
+      group.hasNews = true
+      if (stalls) group.stallsUntilMs ??= nowMs + STALL_MS
+    }
+    return true
   }
 
   #enter({ clientId }: RequestContext, groupId: string): GroupState {
@@ -93,16 +114,15 @@ export class Groups {
     const { context, request } = call
     const { groupId, memberId } = request
     const group = this.#enter(context, groupId)
-    if (!isKafkajs(context)) return run(call)
     const former = this.#joined.get(context.caller)
     if (memberId === '' && former?.groupId === groupId) {
       // Two fetchers of kafkajs may each rejoin, and the group would wait for the forgotten id.
       await orKafkaError(context.broker.groups.leave(groupId, [former]))
-    } else if (memberId === '' && group.moves.isDue()) {
-      // kafkajs repeats a refused commit at the same node, so it meets the move when it joins.
+    } else if (memberId === '' && !meetsMoveAtCommit(context) && group.moves.isDue()) {
       group.moves.hit()
       return this.#coordinators.moveOfGroup(call, groupId)
     }
+    if (!isKafkajs(context)) return run(call)
     return runThen(call, (response) => {
       const member = { groupId, memberId: response.memberId, groupInstanceId: null }
       if (member.memberId !== '') this.#joined.set(context.caller, member)
@@ -166,7 +186,9 @@ export class Groups {
     const isOfKafkajs = isKafkajs(context)
     const isMember = request.generationIdOrMemberEpoch >= 0
     const isRebalanceDue = isMember && group.rebalances.isDue()
-    const [isLossDue, isMoveDue] = [group.losses.isDue(), !isOfKafkajs && group.moves.isDue()]
+    // aiokafka takes a lost response for a move.
+    const isLossDue = group.losses.isDue() && clientOf(context) !== 'unnamed'
+    const isMoveDue = meetsMoveAtCommit(context) && group.moves.isDue()
     // A producer's failure does not reach its consumer before the next heartbeat.
     if (isRebalanceDue && (await this.#remove(context, request, what, api !== 'OffsetCommit'))) {
       this.#disturber.note(isOfKafkajs ? NOTES.failedCommitOfKafkajs : NOTES.failedCommit)
@@ -176,13 +198,12 @@ export class Groups {
     }
     if (isLossDue) {
       group.losses.hit()
-      const text = `the connection closed after group ${groupId} stored ${what}`
-      this.#disturber.record('lost-commit-response', context, text)
-      if (api === 'OffsetCommit' && isMember && request.groupInstanceId === null) {
+      const isWatched = api === 'OffsetCommit' && isMember && request.groupInstanceId === null
+      if (isWatched && losesConnection(context)) {
         hasLeft(context, memberId)
         keepNewest(group.disconnected.add(memberId), GROUPS_OF_CLIENT)
       }
-      return this.#disturber.apply({ drop: 'after' }, call)
+      return loseResponse(this.#disturber, call, `group ${groupId} stored ${what}`)
     }
     if (!isMoveDue) return run(call)
     group.moves.hit()
@@ -273,4 +294,13 @@ function watchAgain(context: RequestContext, group: GroupState, { groupId, membe
 
 function isCluster({ broker }: RequestContext): boolean {
   return broker.metadata.current.brokers.size > 1
+}
+
+/**
+ * Reports whether a client gets over a coordinator's move at a commit. The others meet it when they
+ * join: kafkajs repeats a commit at the same node, librdkafka pauses for seconds, and aiokafka never
+ * closes if its last commit fails so.
+ */
+function meetsMoveAtCommit(context: RequestContext): boolean {
+  return ['Java', 'franz-go'].includes(clientOf(context))
 }

@@ -3,6 +3,7 @@ import type { Caller } from '../../broker/api/request-context.ts'
 import { ACKS_NONE } from '../../broker/replica/partition.ts'
 import { departs } from '../../config/like/departures.ts'
 import { baseSequenceOf, hasHeader, NO_PRODUCER_ID, producerIdOf } from '../../records/batch.ts'
+import { clientOf, loseResponse } from './clients.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
 import { canMove, moveLeader } from './move-leader.ts'
 import { NOTES } from './notes.ts'
@@ -56,21 +57,24 @@ export class Producers {
     const isIdempotent = first.sequence >= 0
     const isOfKafkajs = isKafkajs(context)
     // An idempotent kafkajs gives the sequence numbers of a failed request to the next `send`,
-    // whose records then pass for duplicates.
-    if (isLossDue && !(isOfKafkajs && isIdempotent) && this.#mayFail(clientId)) {
+    // whose records then pass for duplicates. franz-go pauses for seconds if its first batch fails.
+    const isSpared = isOfKafkajs
+      ? isIdempotent
+      : first.sequence === 0 && clientOf(context) === 'franz-go'
+    if (isLossDue && !isSpared && this.#mayFail(clientId)) {
       loss.hit()
-      const text = `the connection closed after records were stored in ${topic}-${index}`
-      this.#disturber.record('lost-produce-response', context, text)
       if (!isIdempotent) this.#disturber.note(NOTES.repeatedBatch)
-      return this.#disturber.apply({ drop: 'after' }, call)
+      return loseResponse(this.#disturber, call, `records were stored in ${topic}-${index}`)
     }
     if (!isMoveDue) return run(call)
     const isReal = canMove(broker, topic, index)
     // A partition that does not know a producer yet would accept the batch behind a refused one.
-    // kafkajs repeats only a part of a `send` that went to several nodes.
+    // kafkajs repeats only a part of a `send` that went to several nodes. franz-go pauses for five
+    // seconds unless it is told a new leader.
     const isUnsafe = isReal
       ? this.#topicOf(topic).hasAcksNone
       : batches.some(({ sequence }) => sequence === 0) ||
+        clientOf(context) === 'franz-go' ||
         (isOfKafkajs && broker.metadata.current.brokers.size > 1)
     if (isUnsafe || !this.#mayFail(clientId)) return run(call)
     move.hit()

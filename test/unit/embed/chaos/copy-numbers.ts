@@ -4,7 +4,8 @@ export const COUNT = 12
 
 /**
  * A right program of kafkajs. It writes numbers to the topic `in`, and copies them to `out` in a
- * group. It commits in a `transaction`, by itself after each record (`manual`), or as kafkajs does.
+ * group. It commits in a `transaction`, by itself after each record (`manual`), or as kafkajs does,
+ * alone (`auto`) or with a second member (`pair`).
  */
 export async function copyNumbers(brokers: string[], mode: string): Promise<void> {
   const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING })
@@ -17,8 +18,10 @@ export async function copyNumbers(brokers: string[], mode: string): Promise<void
     idempotent: true,
     createPartitioner,
   })
-  const consumer = kafka.consumer({ groupId: 'copier', maxWaitTimeInMs: 100 })
-  const clients = [admin, producer, consumer, ...(isExact ? [transactional] : [])]
+  const group = { groupId: 'copier', maxWaitTimeInMs: 100 }
+  const consumer = kafka.consumer(group)
+  const members = [consumer, ...(mode === 'pair' ? [kafka.consumer(group)] : [])]
+  const clients = [admin, producer, ...members, ...(isExact ? [transactional] : [])]
   const copied = new Set<string>()
   const copy = async ({
     topic,
@@ -53,11 +56,13 @@ export async function copyNumbers(brokers: string[], mode: string): Promise<void
         messages: [{ key: `k${number % 4}`, value: `${number}` }],
       })
     }
-    await consumer.subscribe({ topics: ['in'], fromBeginning: true })
+    for (const member of members) await member.subscribe({ topics: ['in'], fromBeginning: true })
     await new Promise<void>((resolve, reject) => {
-      consumer.on('consumer.crash', ({ payload }) => payload.restart || reject(payload.error))
-      consumer.on('consumer.fetch_start', () => copied.size === COUNT && resolve())
-      consumer.run({ autoCommit: mode === 'auto', eachMessage: copy }).catch(reject)
+      for (const member of members) {
+        member.on('consumer.crash', ({ payload }) => payload.restart || reject(payload.error))
+        member.on('consumer.fetch_start', () => copied.size === COUNT && resolve())
+        member.run({ autoCommit: !isExact && mode !== 'manual', eachMessage: copy }).catch(reject)
+      }
     })
   } finally {
     for (const client of clients.toReversed()) await client.disconnect()

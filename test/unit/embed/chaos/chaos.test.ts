@@ -1,0 +1,178 @@
+import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { CHAOS_KINDS, type ChaosKind } from '../../../../src/config/chaos-kinds.ts'
+import { type EmbeddedKafka, startBroker, startCluster } from '../../../../src/embed/index.ts'
+import { connected } from '../../../connected.ts'
+import { HOST } from '../../../host.ts'
+import { COUNT, copyNumbers } from './copy-numbers.ts'
+
+const WAIT = { timeout: 20_000, interval: 10 }
+const NUMBERS = Array.from({ length: COUNT }, (_, number) => `${number}`)
+
+/** Starts nodes whose chaos has only these kinds. */
+async function started(kinds: readonly ChaosKind[], seed: number, brokers = 1) {
+  const without = CHAOS_KINDS.filter((kind) => !kinds.includes(kind))
+  const options = { host: HOST, chaos: { without }, seed }
+  const kafka = await (brokers === 1 ? startBroker(options) : startCluster({ brokers, ...options }))
+  onTestFinished(() => kafka.close())
+  return kafka
+}
+
+function clientOf({ brokers }: EmbeddedKafka, clientId = 'tests'): Kafka {
+  return new Kafka({
+    clientId,
+    brokers,
+    logLevel: logLevel.NOTHING,
+    retry: { initialRetryTime: 10 },
+  })
+}
+
+function producerOf(kafka: EmbeddedKafka, clientId?: string) {
+  const options = { createPartitioner: Partitioners.DefaultPartitioner }
+  return connected(clientOf(kafka, clientId).producer(options))
+}
+
+/** Consumes in a group, and returns the list that the values of each batch are added to. */
+async function batchesOf(kafka: EmbeddedKafka, topics: string[], fromBeginning = true) {
+  const consumer = await connected(clientOf(kafka).consumer({ groupId: 'g', maxWaitTimeInMs: 50 }))
+  const batches: string[][] = []
+  const fetched = new Promise((resolve) => consumer.on('consumer.fetch', resolve))
+  await consumer.subscribe({ topics, fromBeginning })
+  await consumer.run({
+    eachBatch: async ({ batch }) =>
+      void batches.push(batch.messages.map(({ value }) => `${value}`)),
+  })
+  await fetched
+  return batches
+}
+
+async function valuesIn(kafka: EmbeddedKafka, topic: string) {
+  return (await kafka.records(topic)).map((record) => record.text())
+}
+
+describe('chaos', { timeout: 60_000 }, () => {
+  it.each([
+    ['auto', 1, 3],
+    ['manual', 1, 1],
+    ['transaction', 3, 2],
+  ])('lets a right program pass that commits by %s, on %i nodes', async (mode, brokers, seed) => {
+    const kafka = await started(CHAOS_KINDS, seed, brokers)
+    await copyNumbers(kafka.brokers, mode)
+    const copies = (await kafka.waitForRecords('out', { count: COUNT })).map((each) => each.text())
+    expect((mode === 'transaction' ? copies : [...new Set(copies)]).sort()).toEqual(
+      NUMBERS.toSorted(),
+    )
+    expect(Object.keys(kafka.chaos()?.counts ?? {}).length).toBeGreaterThan(4)
+  })
+
+  it('does nothing of a kind that is switched off', async () => {
+    const kafka = await started([], 1)
+    await copyNumbers(kafka.brokers, 'auto')
+    expect(kafka.chaos()?.text).toBe('chaos with --seed 1 has disturbed nothing')
+    expect(await valuesIn(kafka, 'out')).toHaveLength(COUNT)
+  })
+
+  it('delivers records again, from where a consumer of the latest ones began', async () => {
+    const kafka = await started(['rebalance', 'small-fetch'], 1)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', ['old'])
+    await kafka.clock.freeze()
+    const batches = await batchesOf(kafka, ['t'], false)
+    await kafka.produce('t', ['a', 'b'])
+    await kafka.caughtUp('g')
+    expect(batches.flat()).toEqual(['a', 'a', 'b'])
+    expect(kafka.chaos()?.text).toContain('group g lost its partitions before its commit of t-0')
+  })
+
+  it('stores a commit whose response it loses, and keeps the member in its group', async () => {
+    const kafka = await started(['lost-commit-response'], 3)
+    await kafka.createTopics(['t'])
+    const batches = await batchesOf(kafka, ['t'])
+    const before = await kafka.waitForGroup('g', 'Stable')
+    for (const value of ['a', 'b']) {
+      await kafka.produce('t', [value])
+      await kafka.caughtUp('g')
+    }
+    expect(kafka.chaos()?.counts).toEqual({ 'lost-commit-response': 1 })
+    expect(batches).toEqual([['a'], ['b']])
+    expect((await kafka.waitForGroup('g', 'Stable')).members).toEqual(before.members)
+  })
+
+  it('duplicates the same records for the same seed, whatever the names and the rules', async () => {
+    const duplicated = async (kafka: EmbeddedKafka, topic: string) => {
+      await kafka.reset()
+      await kafka.createTopics([topic])
+      const producer = await producerOf(kafka, `writer of ${topic}`)
+      kafka.faults.clear()
+      for (const value of NUMBERS) await producer.send({ topic, messages: [{ value }] })
+      expect(kafka.faults.log).toEqual([])
+      return (await valuesIn(kafka, topic)).filter((value, at, all) => all[at - 1] === value)
+    }
+    const kafka = await started(['lost-produce-response'], 2)
+    expect(await duplicated(kafka, 'one')).toEqual(['1'])
+    expect(await duplicated(kafka, 'two')).toEqual(['1'])
+    expect(await duplicated(await started(['lost-produce-response'], 3), 'one')).toEqual(['2'])
+  })
+
+  it('spares a producer with acks=0', async () => {
+    const kafka = await started(['lost-produce-response', 'leader-move'], 1)
+    await kafka.createTopics(['t'])
+    const producer = await producerOf(kafka)
+    for (const value of NUMBERS) await producer.send({ topic: 't', acks: 0, messages: [{ value }] })
+    await kafka.waitForRecords('t', { count: COUNT })
+    expect(kafka.chaos()?.counts).toEqual({})
+  })
+
+  it('really moves a leader in a cluster, and keeps the order of the replicas', async () => {
+    const kafka = await started(['leader-move'], 3, 3)
+    await kafka.createTopics(['t'])
+    const admin = await connected(clientOf(kafka).admin())
+    const partition = async () =>
+      (await admin.fetchTopicMetadata({ topics: ['t'] })).topics[0]!.partitions[0]!
+    const before = await partition()
+    await (await producerOf(kafka)).send({ topic: 't', messages: [{ value: 'a' }] })
+    const after = await partition()
+    expect([after.leader, after.replicas]).toEqual([before.replicas[1], before.replicas])
+  })
+
+  it.each([CompressionTypes.None, CompressionTypes.GZIP])(
+    'cuts a batch of codec %i',
+    async (compression) => {
+      const kafka = await started(['small-fetch'], 1)
+      const messages = NUMBERS.map((value) => ({ value }))
+      await (await producerOf(kafka)).send({ topic: 't', compression, messages })
+      const batches = await batchesOf(kafka, ['t'])
+      await kafka.caughtUp('g')
+      expect([batches[0], batches.flat()]).toEqual([['0'], NUMBERS])
+    },
+  )
+
+  it('delivers two topics in each order within three seeds', async () => {
+    const orders = [1, 2, 3].map(async (seed) => {
+      const kafka = await started(['partition-lag'], seed)
+      await kafka.createTopics(['a', 'b'])
+      for (const topic of ['a', 'b']) await kafka.produce(topic, [topic])
+      const batches = await batchesOf(kafka, ['a', 'b'])
+      await vi.waitFor(() => expect(batches).toHaveLength(2), WAIT)
+      return batches.join('')
+    })
+    expect(new Set(await Promise.all(orders))).toEqual(new Set(['ab', 'ba']))
+  })
+
+  it('lists a topic late, says what kafkajs makes of that, and escapes the client id', async () => {
+    const kafka = await started(['late-topic'], 1)
+    const admin = await connected(clientOf(kafka).admin())
+    const consumer = await connected(clientOf(kafka, '\u009b2J').consumer({ groupId: 'g' }))
+    await admin.createTopics({ topics: [{ topic: 'waited' }] })
+    await consumer.subscribe({ topics: ['waited'] })
+    expect(kafka.chaos()?.notes).toEqual([])
+    // A busy machine may take longer than one topic is late.
+    let count = 0
+    await vi.waitFor(async () => {
+      const topic = `new-${count++}`
+      await admin.createTopics({ topics: [{ topic }], waitForLeaders: false })
+      await expect(consumer.subscribe({ topics: [topic] })).rejects.toThrow('does not host')
+    }, WAIT)
+    expect(kafka.chaos()?.text).toMatch(/\\u009b2J.*kafkajs itself.*--chaos-without late-topic/s)
+  })
+})
