@@ -549,6 +549,20 @@ export const suites: readonly Suite[] = [
       return typescript('topic-checks/topic-checks.ts')
     },
   },
+  {
+    name: 'bugs',
+    what: 'applications with classic bugs, and their mended twins, under --chaos and --check',
+    guards: 'src/embed/{chaos,check}',
+    limitMs: minutes(40),
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('javac')
+      clientJars(kafkaVersion)
+      python()
+      return typescript('bugs/bugs.ts')
+    },
+  },
   eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
   {
     ...eventStore('event-store-long', 'the same with more kills', 12),
