@@ -45,5 +45,5 @@ export const applications: readonly Application[] = [
   python('early_commit', 'offsets', ['mails'], /all mails are sent/),
   python('shared_group', 'groups', ['orders', 'refunds'], 'different-subscriptions'),
   python('pinned_version', 'produce', ['logs'], 'removed-version'),
-  python('commit_the_end', 'offsets', ['rows'], 'commit-skips'),
+  python('commit_the_end', 'offsets', ['rows'], 'commit-skips', /never imported/),
 ]

@@ -34,6 +34,8 @@ interface Run {
   readonly seconds: number
   readonly error: string | undefined
   readonly faults: readonly Ottla.Finding[]
+  /** What chaos did. */
+  readonly events: string
 }
 
 const lanes = { free: AT_ONCE, waiting: [] as (() => void)[] }
@@ -59,7 +61,7 @@ async function runOnce(application: Application, variant: Variant, seed?: number
     const seconds = (performance.now() - start) / 1_000
     const findings = seed === undefined ? [] : await broker.findings()
     const faults = findings.filter((finding) => finding.severity === 'fault' && !finding.isAllowed)
-    return { seed, seconds, error, faults }
+    return { seed, seconds, error, faults, events: broker.chaos()?.text ?? '' }
   } finally {
     await broker.close()
   }
@@ -73,11 +75,11 @@ const upTo = (count: number) => Array.from({ length: count }, (_, index) => inde
 const say = (line: string) => process.stdout.write(`${line}\n`)
 
 function failuresOf(runs: readonly Run[]): string[] {
-  return runs.flatMap(({ seed, error, faults }) =>
-    [...(error === undefined ? [] : [error]), ...faults.map((fault) => JSON.stringify(fault))].map(
-      (reason) => `${seed === undefined ? 'calm' : `seed ${seed}`}: ${reason}`,
-    ),
-  )
+  return runs.flatMap(({ seed, error, faults, events }) => {
+    const reasons = [...(error ? [error] : []), ...faults.map((fault) => JSON.stringify(fault))]
+    const run = seed === undefined ? 'calm' : `seed ${seed}`
+    return reasons.length === 0 ? [] : [`${run}: ${reasons.join('\n')}\n${events}`]
+  })
 }
 
 /** Returns what has caught the bug in this run, if that was for the right reason. */
@@ -91,25 +93,33 @@ function meanSeconds(runs: readonly Run[]): number {
   return runs.reduce((sum, { seconds }) => sum + seconds, 0) / runs.length
 }
 
-async function examine(application: Application) {
+function expectNoFailure(runs: readonly Run[]): () => Promise<void> {
+  const failures = failuresOf(runs)
+  return async () => assert(failures.length === 0, failures.join('\n'))
+}
+
+/** Returns the seeds that catch the bug, each with what has caught it. */
+async function tryBuggy(application: Application): Promise<string[]> {
   const { name, area } = application
-  // The first run also loads the code of the client, so its time is not used.
-  const first = await runAll(application, 'buggy', [undefined])
-  const calm = await runAll(application, 'mended', [undefined, undefined])
-  const buggy = await runAll(application, 'buggy', upTo(SEEDS_TO_CATCH))
-  const twins = await runAll(application, 'mended', upTo(twinSeeds))
-  const expectNoFailure = (runs: Run[]) => async () => {
-    const failures = failuresOf(runs)
-    assert(failures.length === 0, failures.join('\n'))
-  }
-  await check(area, `${name} passes on a calm broker`, expectNoFailure([...first, ...calm]))
-  await check(area, `${name} passes with every seed when mended`, expectNoFailure(twins))
-  const catches = buggy.flatMap((run) => {
+  const runs = await runAll(application, 'buggy', [undefined, ...upTo(SEEDS_TO_CATCH)])
+  await check(area, `${name} passes on a calm broker`, expectNoFailure(runs.slice(0, 1)))
+  for (const failure of failuresOf(runs)) say(`${name}, ${failure}`)
+  return runs.slice(1).flatMap((run) => {
     const catcher = catcherOf(application, run)
     return catcher === undefined ? [] : [`seed ${run.seed} by ${catcher}`]
   })
-  for (const failure of failuresOf(buggy)) say(`${name}, ${failure}`)
-  return { name, catches, calm: meanSeconds(calm), rough: meanSeconds(twins) }
+}
+
+/** Returns the twin's mean times. Calm runs are mixed with the others, so both meet the same load. */
+async function tryMended(application: Application): Promise<{ calm: number; rough: number }> {
+  const { name, area } = application
+  const seeds = upTo(twinSeeds).flatMap((seed) => (seed <= 3 ? [undefined, seed] : [seed]))
+  const runs = await runAll(application, 'mended', seeds)
+  await check(area, `${name} passes when mended, calm and with each seed`, expectNoFailure(runs))
+  return {
+    calm: meanSeconds(runs.filter(({ seed }) => seed === undefined)),
+    rough: meanSeconds(runs.filter(({ seed }) => seed !== undefined)),
+  }
 }
 
 /** Runs an application as a user would, and returns the exit code with all that was printed. */
@@ -130,7 +140,10 @@ async function runCommand({ language, name, topics }: Application, variant: Vari
 }
 
 print({ client: 'applications with bugs in kafkajs, Java and Python', version: '' })
-const results = await Promise.all(chosen.map(examine))
+// The buggy ones come first, so that the clients' code is loaded when the twins are timed.
+const catches = await Promise.all(chosen.map(tryBuggy))
+const times = await Promise.all(chosen.map(tryMended))
+const results = chosen.map(({ name }, at) => ({ name, catches: catches[at]!, ...times[at]! }))
 
 for (const application of chosen.filter(({ name }) => THROUGH_THE_COMMAND.includes(name))) {
   await check(application.area, `ottla run fails ${application.name}, not its twin`, async () => {

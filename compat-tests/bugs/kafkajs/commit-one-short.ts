@@ -13,7 +13,8 @@ async function startProfiles(test: Test) {
     async eachMessage({ topic, partition, message }) {
       plans.set(`${message.key}`, `${message.value}`)
       const offset = test.mended ? `${Number(message.offset) + 1}` : message.offset
-      await consumer.commitOffsets([{ topic, partition, offset }])
+      // A commit fails in a rebalance, and kafkajs would stop if the handler threw that error.
+      await consumer.commitOffsets([{ topic, partition, offset }]).catch(consumer.logger().warn)
     },
   })
   return plans

@@ -4,6 +4,7 @@ After https://github.com/weiboad/kafka-php/pull/188
 """
 
 import asyncio
+import time
 from contextlib import suppress
 
 from aiokafka import AIOKafkaConsumer
@@ -14,7 +15,8 @@ from testing import names
 async def import_rows(test, table, count):
     settings = dict(group_id="importer", enable_auto_commit=False, auto_offset_reset="earliest")
     async with AIOKafkaConsumer("rows", bootstrap_servers=test.brokers, **settings) as consumer:
-        while len(table) < count:
+        deadline = time.monotonic() + 30
+        while len(table) < count and time.monotonic() < deadline:
             for partition, records in (await consumer.getmany(timeout_ms=100)).items():
                 table.update(record.value.decode() for record in records)
                 offset = records[-1].offset + 1 if test.mended else consumer.highwater(partition)
@@ -27,5 +29,5 @@ def test(test):
     table = set()
     rows = names("row", 20)
     test.send("rows", rows).result()
-    asyncio.run(asyncio.wait_for(import_rows(test, table, 20), 30))
-    assert table == set(rows)
+    asyncio.run(import_rows(test, table, 20))
+    assert table == set(rows), f"never imported: {set(rows) - table}"
