@@ -76,7 +76,10 @@ const say = (line: string) => process.stdout.write(`${line}\n`)
 
 function failuresOf(runs: readonly Run[]): string[] {
   return runs.flatMap(({ seed, error, faults, events }) => {
-    const reasons = [...(error ? [error] : []), ...faults.map((fault) => JSON.stringify(fault))]
+    const reasons = [
+      ...(error ? [error] : []),
+      ...faults.map(({ kind, what }) => `${kind}: ${what}`),
+    ]
     const run = seed === undefined ? 'calm' : `seed ${seed}`
     return reasons.length === 0 ? [] : [`${run}: ${reasons.join('\n')}\n${events}`]
   })
