@@ -10,16 +10,17 @@ interface AssignedGroup {
 /** When the targets of each group were last computed. Noted only under `ottla.like`. */
 const assignedMs = new WeakMap<AssignedGroup, number>()
 
+export function noteAssignment({ config, clock }: ProtocolOptions, group: AssignedGroup): void {
+  if (!departs(config, 'no assignment interval')) assignedMs.set(group, clock.monotonicMs())
+}
+
 /**
- * Reports whether a group may get new targets now, and if so notes the time. Kafka computes them at
- * most once per assignment interval (KIP-1263), and at once for the first member.
+ * Reports whether a group may get new targets now. Kafka computes them at most once per assignment
+ * interval (KIP-1263), and at once for the first member.
  */
-export function beginsAssignment(options: ProtocolOptions, group: AssignedGroup): boolean {
-  if (departs(options.config, 'no assignment interval')) return true
-  const nowMs = options.clock.monotonicMs()
-  const lastMs = group.members.size === 0 ? undefined : assignedMs.get(group)
+export function mayAssign(options: ProtocolOptions, group: AssignedGroup): boolean {
+  const lastMs = assignedMs.get(group)
+  if (lastMs === undefined || group.members.size === 0) return true
   const intervalMs = configOf(options, group)[`${group.type}.assignment.interval.ms`]
-  if (lastMs !== undefined && nowMs < lastMs + intervalMs) return false
-  assignedMs.set(group, nowMs)
-  return true
+  return options.clock.monotonicMs() >= lastMs + intervalMs
 }

@@ -1,7 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { departs } from '../../config/like/departures.ts'
 import {
-  baseSequenceOf,
   HEADER_BYTES,
   isTransactional,
   producerEpochOf,
@@ -72,12 +70,9 @@ export function appendDeferred(
   const partitions = [...new Set(deferred.map(({ partition }) => partition))]
   void whenInTransaction(host, writer, joining, partitions, (codes) => {
     const codeOf = new Map(partitions.map((partition, index) => [partition, codes[index]!]))
-    const needsZero = joining === 'add' && !departs(host.config, 'any first sequence')
-    const refusalOf = (partition: Partition, batch: Buffer) => {
+    const refusalOf = (partition: Partition) => {
       const code = codeOf.get(partition)!
-      if (code !== ErrorCode.NONE) return refusalOfWrite(code, joining, knowsAbortable)
-      const skips = needsZero && baseSequenceOf(batch, 0) !== 0 && !partition.knowsProducerOf(batch)
-      return skips ? ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER : code
+      return code === ErrorCode.NONE ? code : refusalOfWrite(code, joining, knowsAbortable)
     }
     resumeDeferred(host, appends, deferred, refusalOf, isAtOnce)
   })
@@ -88,12 +83,12 @@ function resumeDeferred(
   { replicas: { retryOrder } }: DeferredBatchesHost,
   appends: AppendRequest,
   deferred: readonly DeferredBatch[],
-  refusalOf: (partition: Partition, batch: Buffer) => ErrorCode,
+  refusalOf: (partition: Partition) => ErrorCode,
   isAtOnce: boolean,
 ): void {
   const refusal = isAtOnce ? firstKeyRefusal(deferred) : undefined
   for (const { append, topic, partition, batch, checked } of deferred) {
-    const code = refusalOf(partition, batch)
+    const code = refusalOf(partition)
     if (code !== ErrorCode.NONE) appends.refuseDeferred(append, code)
     else if (refusal !== undefined) {
       appends.refuseDeferred(append, refusal.errorCode, refusal.message)

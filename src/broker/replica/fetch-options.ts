@@ -32,6 +32,8 @@ export interface FetchOptions {
   readonly onlyNews: boolean
   /** Whether the connection can send records from the files of the log. */
   readonly sendsFiles: boolean
+  /** True if the start of the next batch fills the room after the last whole one, as in Kafka. */
+  readonly cutsLastBatch?: boolean
   /** The message format to convert to, for old clients that do not know record batches. */
   readonly messages?: MessageFormat | undefined
 }

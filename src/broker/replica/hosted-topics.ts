@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { departs } from '../../config/like/departures.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
@@ -121,6 +122,7 @@ export class HostedTopics {
       logger,
       events,
       lagTimeMaxMs: () => config.get('replica.lag.time.max.ms'),
+      awaitsIsr: !departs(config, 'error after append'),
       eligibleEpoch: (id) => {
         const broker = this.#registered(id)
         if (broker === undefined || broker.lacksRoom) return undefined

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { pushAll } from '../../base/push-all.ts'
+import { sizeOf } from '../../records/batch.ts'
 import type { LogSlice } from '../log/log.ts'
 import { isRemote } from '../tiered/reading/whole-log.ts'
 import { readMessages } from './down-conversion.ts'
@@ -169,7 +170,7 @@ function readRecords(
   target.readyBytes = 0
   target.bucketChangeCount = -1
   target.countedBytes = partition.committedBytes
-  const { maxBytes, messages, sendsFiles } = fetch.options
+  const { maxBytes, messages, sendsFiles, cutsLastBatch } = fetch.options
   const hasSome = target.fetchOffset < upTo
   const allowedBytes =
     hasSome && fetch.mustGiveWay() ? Math.min(maxBytes, MAX_BYTES_WHEN_MEMORY_FULL) : maxBytes
@@ -202,7 +203,7 @@ function readRecords(
   try {
     const hasMuch = fetch.heldBytes >= MUCH_BYTES || fetch.directory.fetchMemory.isMuch
     const located =
-      sendsFiles && !asksAgain(fetch.options, partition)
+      sendsFiles && !cutsLastBatch && !asksAgain(fetch.options, partition)
         ? partition.log.locate(target.fetchOffset, limit, upTo, hasMuch)
         : undefined
     if (located !== undefined) {
@@ -210,7 +211,11 @@ function readRecords(
       return fetch.addRecords(target, partition, located)
     }
     const slice = partition.reads.read(target.fetchOffset, turnLimit, upTo, fetch.bytes === 0)
-    if (slice instanceof Promise || isCutShort(slice, limit, upTo)) {
+    if (
+      slice instanceof Promise ||
+      isCutShort(slice, limit, upTo) ||
+      (cutsLastBatch && slice.nextOffset < upTo)
+    ) {
       return readOn(fetch, target, partition, limit, slice)
     }
     fetch.countRead(slice.sizeBytes)
@@ -269,6 +274,15 @@ async function readOn(
       slice = await partition.reads.read(slice.nextOffset, nextLimit, upTo, isFirst)
       if (slice.sizeBytes === 0 && nextLimit === left) break
     }
+    if (fetch.options.cutsLastBatch && sizeBytes > 0 && sizeBytes < limit && nextOffset < upTo) {
+      const start = startOf(
+        await partition.reads.read(nextOffset, 1, upTo, true),
+        limit - sizeBytes,
+      )
+      chunks.push(start)
+      sizeBytes += start.length
+      fetch.countRead(start.length)
+    }
   } catch (error) {
     const errorCode = failureOf(error, target, partition)
     // What was read before the failure is good. The client gets the error when it fetches the
@@ -283,6 +297,13 @@ async function readOn(
     return readPartition(fetch, target)
   }
   await fetch.addRecords(target, partition, { chunks, sizeBytes, nextOffset })
+}
+
+/** Releases the slice, and returns the first bytes of its first batch; none if that is all of it. */
+function startOf({ chunks }: LogSlice, sizeBytes: number): Buffer {
+  const bytes = Buffer.concat(chunks)
+  bigBuffers.releaseAll(chunks)
+  return bytes.subarray(0, bytes.length > 0 && sizeOf(bytes, 0) > sizeBytes ? sizeBytes : 0)
 }
 
 /** Reports whether more records may fit into `limit`, as the slice was cut at `TURN_BYTES`. */

@@ -17,6 +17,8 @@ export interface Replication {
   readonly events: PartitionEvents
   /** Returns the value of `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: () => number
+  /** True if appends that too few replicas have are left to time out, as in Kafka. */
+  readonly awaitsIsr: boolean
   /**
    * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced,
    * shutting down or short of disk space.

@@ -11,6 +11,7 @@ import {
 import { assert, BrokenInvariant } from '../../base/assert.ts'
 import { NODE, type Principal } from '../../security/principal.ts'
 import type { ApiTable } from '../api/api-row.ts'
+import { departsFor } from '../api/departs-for.ts'
 import type { BrokerContext, Caller, ControlReceiver } from '../api/request-context.ts'
 import { type ForwardedRequest, forwardFromWire } from '../controller/forwarded-request.ts'
 import type { ClientQuotas } from '../quota/client-quotas.ts'
@@ -74,7 +75,7 @@ export class ForwardedRequests implements ControlReceiver {
       entry.writeResponse(writer, addThrottleTime(response, usage?.throttleMs ?? 0), apiVersion)
       body = Buffer.concat(writer.finish())
       isFinal = entry.forwarding?.isFinal?.(response) ?? false
-      await controller.appliedEverywhere()
+      if (departsFor(context, 'applied everywhere')) await controller.appliedEverywhere()
     } catch (error) {
       if (error instanceof BrokenInvariant) throw error
       // The connection carries the requests of many clients, so it stays open when one fails.

@@ -2,6 +2,7 @@ import { type ApiName, ErrorCode, KafkaError, type Requests } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
+import { departsFor } from '../api/departs-for.ts'
 import type { HandlerResult, RequestContext } from '../api/request-context.ts'
 import type { Controller } from '../controller/controller.ts'
 import { type ControllerChannel, isLeaderless } from '../controller/controller-channel.ts'
@@ -63,7 +64,7 @@ export class Forwarder {
     if (entry.forwarding?.isLocal?.(request)) return entry.handle(context, request)
     if (controller.isActive) {
       const response = await entry.handle(context, request)
-      await controller.appliedEverywhere()
+      if (departsFor(context, 'applied everywhere')) await controller.appliedEverywhere()
       // Few clients retry NOT_CONTROLLER by themselves, so the request goes to the next controller
       // like any other.
       if (controller.isActive || !saysNotController(response)) return response

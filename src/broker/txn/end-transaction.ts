@@ -17,6 +17,8 @@ export interface EndRequest {
   readonly producerEpoch: number
   readonly committed: boolean
   readonly bumpsEpoch: boolean
+  /** True if a commit after the timeout gets INVALID_TXN_STATE, as in Kafka. */
+  readonly isLateInvalid?: boolean
 }
 
 /**
@@ -58,8 +60,9 @@ function judgeRepeated(state: TransactionState, committed: boolean): EndVerdict 
  * since no client commits after its own abort. The error is PRODUCER_FENCED, from which Kafka
  * Streams recovers, whereas it dies of INVALID_TXN_STATE (KAFKA-20785).
  */
-function judgeRetry(state: TransactionState, committed: boolean): EndVerdict {
-  if (committed && (state === 'PrepareAbort' || state === 'CompleteAbort')) throw fenced
+function judgeRetry(state: TransactionState, { committed, isLateInvalid }: EndRequest): EndVerdict {
+  const isLate = committed && (state === 'PrepareAbort' || state === 'CompleteAbort')
+  if (isLate && !isLateInvalid) throw fenced
   return judgeRepeated(state, committed)
 }
 
@@ -88,11 +91,11 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
       // happen.
       if (isCurrent) return 'being done'
       if (!isRetryOfBump) throw fenced
-      return judgeRetry(state, request.committed)
+      return judgeRetry(state, request)
     case 'CompleteCommit':
     case 'CompleteAbort': {
       if (!isRetryOfBump && !isRetryOfMove) break
-      const verdict = judgeRetry(state, request.committed)
+      const verdict = judgeRetry(state, request)
       // The transaction timed out in the producer's last usable epoch. No producer may have the
       // epoch that fenced it, so an empty transaction is ended to give the producer a new id.
       return producerEpoch === LAST_EPOCH ? 'prepare empty' : verdict

@@ -237,7 +237,7 @@ export const groupKeys = {
     dynamic: 'cluster',
     effect: 'moot',
     groupKey: 'consumer.assignment.interval.ms',
-    doc: 'Minimum time between two assignments of a consumer group. Here a new assignment is computed as soon as it is needed.',
+    doc: 'Minimum time between two assignments of a consumer group. Without `ottla.like`, a new one is computed as soon as it is needed.',
   },
   'group.consumer.min.assignment.interval.ms': {
     type: 'int',
@@ -258,7 +258,7 @@ export const groupKeys = {
     dynamic: 'cluster',
     effect: 'moot',
     groupKey: 'share.assignment.interval.ms',
-    doc: 'Minimum time between two assignments of a share group. Here a new assignment is computed as soon as it is needed.',
+    doc: 'Minimum time between two assignments of a share group. Without `ottla.like`, a new one is computed as soon as it is needed.',
   },
   'group.share.min.assignment.interval.ms': {
     type: 'int',
@@ -521,7 +521,7 @@ export const groupKeys = {
     dynamic: 'cluster',
     effect: 'moot',
     groupKey: 'streams.assignment.interval.ms',
-    doc: 'Minimum time between two assignments of a streams group. Here a new assignment is computed as soon as it is needed.',
+    doc: 'Minimum time between two assignments of a streams group. Without `ottla.like`, a new one is computed as soon as it is needed.',
   },
   'group.streams.min.assignment.interval.ms': {
     type: 'int',

@@ -16,6 +16,7 @@ export const KEPT = {
   'Kafka loses or repeats records, or leaves partitions unread': [
     'acknowledged once it is synced',
     'Some batches that Kafka stores',
+    'must have sequence 0',
     'last five batches',
     'Producers expire',
     'cannot delete or extend',
@@ -59,9 +60,6 @@ export const KEPT = {
   "Ottla has no code for Kafka's behaviour": [
     'Kerberos',
     'StreamsGroupTopologyDescriptionUpdate',
-    'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
-    'Responses contain whole batches',
-    'A change is acknowledged',
     'replaces pending transactional offsets',
     '`minBytes` above 1',
     'no warm-up tasks',

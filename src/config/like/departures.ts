@@ -13,8 +13,15 @@ const KAFKA_4 = ['kafka-4.4', 'kafka-4.0'] as const
 /** The departures that `ottla.like` drops, by name. departures-kept.ts has the others. */
 export const DROPPED = {
   'any client name': { item: 'ApiVersions accepts any' },
+  'share coordinators in any version': { item: 'coordinators of share groups' },
+  'fields beside an error': { item: 'Beside an error' },
   'leave on disconnect': { item: 'leaves its group at once' },
-  'any first sequence': { item: 'first batch of a transaction', releases: ['kafka-4.4'] },
+  'error after append': {
+    item: 'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
+    releases: [...KAFKA_4, 'kafka-3.9'],
+  },
+  'whole batches': { item: 'Responses contain whole batches' },
+  'applied everywhere': { item: 'A change is acknowledged' },
   'metadata waits': { item: 'Metadata waits' },
   'timeout of 0': { item: 'Requests with a timeout of 0' },
   'no creation of internal topics': { item: 'Clients cannot create internal' },
@@ -36,6 +43,7 @@ export const DROPPED = {
   'waits for markers': { item: 'waits up to 500 ms for the markers' },
   'init retry after failover': { item: 'retry of an InitProducerId' },
   'fenced producer aborts nothing': { item: 'A fenced producer' },
+  'late commit is fenced': { item: 'after its timeout', releases: KAFKA_4 },
   'batched AddPartitionsToTxn': { item: 'AddPartitionsToTxn v4' },
   'repeated ApiVersions': { item: 'repeat ApiVersions' },
   'reauthentication at any time': { item: 'reauthenticate at any time' },

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { completionWaitMs } from '../departs-for.ts'
+import { completionWaitMs, departsFor } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
@@ -21,6 +21,7 @@ export const endTxn: Handler<'EndTxn'> = async (context, request) => {
       producerEpoch,
       committed,
       bumpsEpoch,
+      isLateInvalid: !departsFor(context, 'late commit is fenced'),
     }
     const next = await context.broker.transactions.end(asked, completionWaitMs(context))
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...next }

@@ -11,6 +11,7 @@ import { HERE } from '../../replica/read-replica.ts'
 import type { FollowerIdentity } from '../../replica/replication.ts'
 import { accessOf, splitByAccess, topicName } from '../authorization/authorization.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
+import { departsFor } from '../departs-for.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import {
   CLOSE_CONNECTION,
@@ -81,6 +82,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     rackId: follower === undefined ? request.rackId : '',
     onlyNews: fetchContext.incremental,
     sendsFiles: context.caller.sendsFiles,
+    cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),
     messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,
   })
   const fetched = reading.run(context.caller)

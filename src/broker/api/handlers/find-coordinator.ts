@@ -53,6 +53,9 @@ async function coordinatorOf(
     case TRANSACTION:
       return transactions.coordinatorOf(key, waits)
     case SHARE:
+      if (context.apiVersion < 6 && !departsFor(context, 'share coordinators in any version')) {
+        throw invalid('share groups need version 6')
+      }
       if (SHARE_KEY.test(key)) return shareCoordinator.coordinatorOf(key, waits)
       throw invalid('the key is not group:topic id:partition')
     default:

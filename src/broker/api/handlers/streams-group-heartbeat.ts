@@ -6,6 +6,7 @@ import type { StreamsHeartbeatResponse } from '../../group/streams/streams-reque
 import { assignedTasks, tasksByRole } from '../../group/streams/streams-tasks.ts'
 import { accessOf } from '../authorization/authorization.ts'
 import { clientHostOf } from '../client-host.ts'
+import { departsFor } from '../departs-for.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 
@@ -47,8 +48,7 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
       memberId: '',
       memberEpoch: 0,
       heartbeatIntervalMs: 0,
-      ...UNUSED,
-      status: null,
+      ...(departsFor(context, 'fields beside an error') ? { ...UNUSED, status: null } : UNSET),
     }
     return { throttleTimeMs: 0, errorCode, errorMessage, ...nothing, endpointInformationEpoch: 0 }
   }
@@ -56,6 +56,7 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
 
 /** Kafka 4.4's values for two fields that concern only warm-up tasks, which are not assigned. */
 const UNUSED = { acceptableRecoveryLag: 10_000, taskOffsetIntervalMs: 60_000 }
+const UNSET = { acceptableRecoveryLag: -1, taskOffsetIntervalMs: 0, status: [] }
 
 function toldTo({ tasks, endpoints, endpointEpoch, ...response }: StreamsHeartbeatResponse) {
   return {

@@ -1,4 +1,6 @@
 import { type ConsumerProtocolSubscription, ErrorCode } from '#protocol'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { departs } from '../../../config/like/departures.ts'
 import type { Random } from '../../../env/env.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { isStorableText } from '../../coordinator/storable-text.ts'
@@ -26,6 +28,7 @@ import {
 } from './classic-responses.ts'
 
 export interface ClassicMembersOptions {
+  readonly config: BrokerConfig
   readonly random: Random
   readonly metadata: MetadataView
   readonly migration: GroupMigration
@@ -41,12 +44,14 @@ const PROTOCOL_TYPE = 'consumer'
  * assignment. Heartbeat returns REBALANCE_IN_PROGRESS when another step is due.
  */
 export class ClassicMembers {
+  readonly #config: BrokerConfig
   readonly #random: Random
   readonly #metadata: MetadataView
   readonly #migration: GroupMigration
   readonly #consumer: ConsumerProtocol
 
   constructor(options: ClassicMembersOptions) {
+    this.#config = options.config
     this.#random = options.random
     this.#metadata = options.metadata
     this.#migration = options.migration
@@ -57,7 +62,8 @@ export class ClassicMembers {
 
   join(group: ConsumerGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { memberId, groupInstanceId, requireKnownMemberId } = request
-    const inconsistent = respondWith(refusedJoin(memberId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
+    const refusedId = departs(this.#config, 'fields beside an error') ? memberId : ''
+    const inconsistent = respondWith(refusedJoin(refusedId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
     if (!this.#isWelcome(group, request)) return inconsistent
     if (memberId === '' && groupInstanceId === null && requireKnownMemberId) {
       // The new id need not be remembered: this group lets members join with ids of their own.
@@ -68,7 +74,7 @@ export class ClassicMembers {
     if (subscription === undefined) return inconsistent
     const sender = this.#admit(group, request)
     return typeof sender === 'number'
-      ? respondWith(refusedJoin(memberId, sender))
+      ? respondWith(refusedJoin(refusedId, sender))
       : this.#step(group, sender, request, subscription)
   }
 

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { type Assignment, heldBy, NOTHING_ASSIGNED } from '../assignment.ts'
-import { beginsAssignment } from '../assignment-interval.ts'
+import { mayAssign, noteAssignment } from '../assignment-interval.ts'
 import type { Targets } from '../assignor.ts'
 import type { LeavingMember } from '../classic/classic-requests.ts'
 import { currentHash, type GroupChange, GroupDraft, preferredAssignor } from '../group-draft.ts'
@@ -99,6 +99,7 @@ export class ConsumerProtocol {
     })
     if (isLoading) return
     if (record.type === 'group epoch') this.#pace.changed(group)
+    if (record.type === 'target epoch') noteAssignment(this.#options, group)
     if (record.type === 'current') this.#limitRevocation(group.members.get(record.memberId))
   }
 
@@ -330,7 +331,7 @@ export class ConsumerProtocol {
       const metadataHash = draft.metadataHash()
       records.push({ type: 'group epoch', groupId, value: { epoch, metadataHash } })
     }
-    if (epoch <= group.assignmentEpoch || !beginsAssignment(this.#options, group)) {
+    if (epoch <= group.assignmentEpoch || !mayAssign(this.#options, group)) {
       return { epoch: group.assignmentEpoch, targets: undefined }
     }
     const targets = draft.targets(this.#options.config.get('group.consumer.assignors'))

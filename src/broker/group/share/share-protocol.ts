@@ -3,7 +3,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { TopicImage } from '../../metadata/image.ts'
 import { type Assignment, isSame } from '../assignment.ts'
-import { beginsAssignment } from '../assignment-interval.ts'
+import { mayAssign, noteAssignment } from '../assignment-interval.ts'
 import type { AssignorMember } from '../assignor.ts'
 import type { GroupRecord } from '../group-records.ts'
 import { MemberDeadlines } from '../member-deadlines.ts'
@@ -55,6 +55,7 @@ export class ShareProtocol {
       if (!isLoading) this.#touch(group, member)
       return member
     })
+    if (!isLoading && record.type === 'share target epoch') noteAssignment(this.#options, group)
   }
 
   startSessions(group: ShareGroup): void {
@@ -184,10 +185,7 @@ export class ShareProtocol {
         records.push({ type: 'share epoch', groupId, value: { epoch, metadataHash } })
       }
     }
-    if (
-      epoch <= group.assignmentEpoch ||
-      (defersTargets && !beginsAssignment(this.#options, group))
-    ) {
+    if (epoch <= group.assignmentEpoch || (defersTargets && !mayAssign(this.#options, group))) {
       return { epoch: group.assignmentEpoch, target: group.target(memberId) }
     }
     const targets = targetsOf(group, draft, topicsByName)

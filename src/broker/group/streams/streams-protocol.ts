@@ -6,7 +6,7 @@ import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { Deadline } from '../../coordinator/deadlines.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
 import { type Assignment, NOTHING_ASSIGNED } from '../assignment.ts'
-import { beginsAssignment } from '../assignment-interval.ts'
+import { mayAssign, noteAssignment } from '../assignment-interval.ts'
 import type { Targets } from '../assignor.ts'
 import { STATIC_MEMBER_AWAY } from '../consumer/consumer-requests.ts'
 import type { GroupRecord } from '../group-records.ts'
@@ -89,6 +89,7 @@ export class StreamsProtocol {
     })
     if (isLoading) return
     if (record.type === 'streams epoch') this.#pace.changed(group)
+    if (record.type === 'streams target epoch') noteAssignment(this.#options, group)
     if (record.type !== 'streams current') return
     const member = group.members.get(record.memberId)
     member?.deadlines.limitRevocation(member)
@@ -261,7 +262,7 @@ export class StreamsProtocol {
     }
     const targetOf = (id: string) =>
       group.target(id === memberId ? (before?.memberId ?? memberId) : id)
-    if (epoch <= assignmentEpoch || !beginsAssignment(this.#options, group)) {
+    if (epoch <= assignmentEpoch || !mayAssign(this.#options, group)) {
       return { epoch: assignmentEpoch, target: targetOf(memberId) }
     }
     const members = new Map([...group.members].map(([id, member]) => [id, member.facts]))
