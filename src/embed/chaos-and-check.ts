@@ -1,7 +1,9 @@
 import { basename, dirname } from 'node:path'
 import { errorText } from '../base/error-text.ts'
+import { isOnlyVoter } from '../broker/quorum/quorum-config.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
+import { hasRole } from '../config/node-roles.ts'
 import type { Clock } from '../env/env.ts'
 import { writeArtefact } from '../env/node/artefact.ts'
 import { NodeRandom } from '../env/node/random.ts'
@@ -62,7 +64,8 @@ export class ChaosAndCheck {
   begin({ hasAllNodes = false } = {}): void {
     this.#hasBegun = true
     this.chaos?.begin()
-    this.check?.begin(hasAllNodes)
+    const mayBeAlone = hasRole(this.#config, 'broker') && isOnlyVoter(this.#config)
+    this.check?.begin({ hasAllNodes, mayBeAlone })
   }
 
   /** Must be called when the data of the cluster has been deleted or replaced. */

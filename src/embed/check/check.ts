@@ -37,6 +37,13 @@ export interface CheckOptions {
   readonly clock: Clock
 }
 
+interface Nodes {
+  /** True if this process has started the whole cluster. */
+  readonly hasAllNodes: boolean
+  /** True for a broker whose configuration names no other node. */
+  readonly mayBeAlone: boolean
+}
+
 const PARTIAL_VIEW =
   'Some brokers run in other processes, so the check sees only a part of the requests. It leaves out commit-one-short, skipped-records, no-commits, unread-topic, unwritten-topic, open-transaction and no-client, and may miss other findings and ACLs.'
 
@@ -54,8 +61,8 @@ export class Check {
   readonly #topics: TopicRule
   /** The rules that remember data of the cluster, and are replaced with it. */
   #rules: readonly [ProducerRule & Rule, ...Rule[]]
-  #hasBegun = false
-  #hasAllNodes = false
+  /** Undefined until the nodes are in service. */
+  #nodes: Nodes | undefined
   #hasHadClient = false
 
   constructor({ allow, clock }: CheckOptions) {
@@ -75,10 +82,8 @@ export class Check {
           .filter(({ closed }) => !closed)
         return replicas.find(({ isLeader }) => isLeader) ?? replicas[0]
       },
-      seesAll: () =>
-        this.#hasAllNodes ||
-        [...this.#brokers.values()].every(({ metadata }) => metadata.current.brokers.size <= 1),
-      isKafkajs: (clientId) => this.#libraries.get(clientId ?? '') === 'kafkajs',
+      guarded: (run) => this.#guarded(run),
+      seesAll: () => this.#seesAll(),
     }
     this.#libraries = new LimitedMap(this.#host, 'client ids')
     this.#acls = new NeededAcls(this.#host)
@@ -159,7 +164,7 @@ export class Check {
 
   #isClient({ caller, clientId }: RequestContext): boolean {
     const isOurs = clientId === OWN_CLIENT_ID || isSentByNode(clientId) || claimsToBeService(caller)
-    return this.#hasBegun && !isOurs
+    return this.#nodes !== undefined && !isOurs
   }
 
   /** Notes a client, its library, and whether Kafka 4 serves the version of its request. */
@@ -190,9 +195,14 @@ export class Check {
   }
 
   /** Must be called when the nodes are in service. Earlier requests are not those of a client. */
-  begin(hasAllNodes = false): void {
-    this.#hasAllNodes = hasAllNodes
-    this.#hasBegun = true
+  begin(nodes: Nodes): void {
+    this.#nodes = nodes
+  }
+
+  #seesAll(): boolean {
+    const [broker] = this.#brokers.values()
+    const isAlone = broker ? broker.metadata.current.brokers.size <= 1 : this.#nodes?.mayBeAlone
+    return this.#nodes?.hasAllNodes === true || isAlone === true
   }
 
   /** Judges the clients as if the run ended now. */
@@ -202,7 +212,7 @@ export class Check {
     const deferred = this.#judged([this.#topics, ...this.#rules])
     const list = new FindingList(this.#allow, this.#found)
     for (const observation of deferred) list.add(observation)
-    const seesAll = this.#host.seesAll()
+    const seesAll = this.#seesAll()
     if (seesAll && !this.#hasHadClient && !hasServiceHadClient) {
       list.add({ kind: 'no-client', clientId: null, what: 'No client sent a request.' })
     }

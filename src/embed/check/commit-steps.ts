@@ -1,12 +1,14 @@
 /** A commit that jumps this far and lands on the last record of a response is no coincidence. */
 const TELLING_STEP = 3
 
-/** What a group's consumers were sent of a partition. */
-export interface Sent {
-  /** The offset after the last record. */
-  readonly end: number
-  /** The offsets after the last records of the latest responses. */
+export interface Step {
+  readonly offset: number
+  /** The offsets after the last records of the latest responses that the group was sent. */
   readonly ends: readonly number[]
+  /** The end of the partition. */
+  readonly highWatermark: number
+  /** True for an offset with a leader epoch, which libraries add and programs rarely do. */
+  readonly isFromLibrary: boolean
 }
 
 /**
@@ -23,17 +25,20 @@ export class CommitSteps {
   #isOnLastRecord = false
   /** True once a commit was one that only a right consumer makes. */
   isRight = false
+  /** True once the program itself has moved the offset forward. */
+  hasAdvanced = false
 
   /** `start` is where the group began to read. */
   constructor(start: number) {
     this.offset = start
   }
 
-  /** `isFromLibrary` is true for an offset with a leader epoch, which programs rarely add. */
-  commit(offset: number, { end, ends }: Sent, isFromLibrary: boolean): void {
-    const step = offset - this.offset
+  commit({ offset, ends, highWatermark, isFromLibrary }: Step): void {
+    const [step, end] = [offset - this.offset, Math.max(...ends)]
     this.offset = offset
-    this.#isOnLastRecord = offset === end - 1
+    // Before the end of the partition, where a marker may follow, the record may be fetched ahead.
+    this.#isOnLastRecord = offset === end - 1 && highWatermark - end <= 1
+    this.hasAdvanced ||= step > 0 && !isFromLibrary
     const [isBehindResponse, isOnItsLast] = [ends.includes(offset), ends.includes(offset + 1)]
     if (offset >= end || (step > 1 && isBehindResponse && !isOnItsLast)) this.isRight = true
     if (step < 0 || (step === 0 && this.#steps.length > 0)) return
@@ -48,10 +53,6 @@ export class CommitSteps {
     const [first, second] = this.#steps
     // A right consumer that commits every n records takes steps of n from the start.
     return this.#isOnLastRecord && first !== undefined && first !== second
-  }
-
-  get hasAdvanced(): boolean {
-    return this.#steps.some((step) => step > 0)
   }
 
   /** True if the way to the latest commit shows the mistake too. */

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError, type Requests } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { keyOfPartition } from '../../base/partition-key.ts'
-import type { RequestContext } from '../../broker/api/request-context.ts'
+import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
 import type { Partition } from '../../broker/replica/partition.ts'
 import { readWhole } from '../../broker/tiered/reading/whole-log.ts'
@@ -34,12 +34,14 @@ interface Reading {
   readonly ends: number[]
   /** The rule's counter at the latest fetch. */
   fetchedAt: number
+  /** The connection of the latest fetch. */
+  caller: Pick<Caller, 'closed'>
 }
 
 interface Group {
   /** Fetch names no group, so the fetches of these client ids count as the group's. */
   readonly readers: Set<string | null>
-  /** The rule's counter when a new member last joined. */
+  /** The rule's counter when a new member last joined, or -1 if none has. */
   joinedAt: number
   hasCommitted: boolean
 }
@@ -51,7 +53,7 @@ interface Commit {
   readonly topicId: string
   readonly partition: number
   readonly offset: number
-  readonly leaderEpoch: number
+  readonly isFromLibrary: boolean
 }
 
 /** Finds commits that are one short, or that skip records which the group was never sent. */
@@ -90,15 +92,16 @@ export class CommitRule implements Rule {
     Fetch: (context, { topics }, onResponse) => {
       for (const { topic: name, topicId, partitions } of topics) {
         const id = topicOf(context.broker, name, topicId)?.topicId
-        for (const { partition, fetchOffset } of id === undefined ? [] : partitions) {
-          this.#fetched(keyOf(id!, partition, context.clientId), [fetchOffset, fetchOffset])
+        if (id === undefined) continue
+        for (const { partition, fetchOffset } of partitions) {
+          this.#fetched(context, id, partition, [fetchOffset, fetchOffset])
         }
       }
       onResponse((response) => {
         for (const { topic, partition, bytes, positions } of fetchedBatches(context, response)) {
           const end = lastOffsetOf(bytes, positions.at(-1)!) + 1
-          const key = keyOf(topic.topicId, partition, context.clientId)
-          const { ends = [] } = this.#fetched(key, [baseOffsetOf(bytes, 0), end]) ?? {}
+          const range = [baseOffsetOf(bytes, 0), end] as const
+          const { ends = [] } = this.#fetched(context, topic.topicId, partition, range) ?? {}
           if (!ends.includes(end) && ends.push(end) > MAX_RANGES) ends.shift()
         }
       })
@@ -118,10 +121,13 @@ export class CommitRule implements Rule {
     return undefined
   }
 
-  #fetched(key: string, range: Range): Reading | undefined {
-    const reading = this.#readings.obtain(key, () => ({ ranges: [], ends: [], fetchedAt: 0 }))
+  #fetched({ clientId, caller }: RequestContext, topicId: string, partition: number, range: Range) {
+    const key = keyOf(topicId, partition, clientId)
+    const make = (): Reading => ({ ranges: [], ends: [], fetchedAt: 0, caller })
+    const reading = this.#readings.obtain(key, make)
     if (reading === undefined) return undefined
     reading.fetchedAt = this.#counter++
+    reading.caller = caller
     reading.ranges = merged([...reading.ranges, range])
     // Closing the oldest gap can hide a skip, but never invents one.
     const [first, second] = reading.ranges
@@ -134,81 +140,71 @@ export class CommitRule implements Rule {
 
   #commits(
     context: RequestContext,
-    { groupId, topics, generationIdOrMemberEpoch }: Requests['OffsetCommit' | 'TxnOffsetCommit'],
+    request: Requests['OffsetCommit' | 'TxnOffsetCommit'],
     onResponse: OnResponse<'OffsetCommit' | 'TxnOffsetCommit'>,
   ): void {
-    const { broker, clientId } = context
+    const [{ broker, clientId }, { groupId }] = [context, request]
     const group = this.#reads(context, groupId, false)
     if (group === undefined || this.#readings.hasOverflowed || !this.#host.seesAll()) return
-    const commits = topics.flatMap(({ name, topicId: id, partitions }) => {
+    group.hasCommitted = true
+    const commits = request.topics.flatMap(({ name, topicId: id, partitions }) => {
       const { name: topic = '', topicId = '' } = topicOf(broker, name, id) ?? {}
       return partitions.map((each): Commit => {
         const { partitionIndex: partition, committedOffset: offset } = each
-        const leaderEpoch = each.committedLeaderEpoch
-        return { clientId, group: groupId, topic, topicId, partition, offset, leaderEpoch }
+        const isFromLibrary = each.committedLeaderEpoch >= 0
+        return { clientId, group: groupId, topic, topicId, partition, offset, isFromLibrary }
       })
     })
-    const reading = orKafkaError(broker.groups.committedOffsets(groupId, commits))
-    const isOfMember = generationIdOrMemberEpoch >= 0
+    // A tool that resets offsets is no member, and has no open connection on which it fetches.
+    const isOfMember = request.generationIdOrMemberEpoch >= 0
+    const isOfConsumer = ({ topicId, partition }: Commit) =>
+      group.joinedAt >= 0
+        ? isOfMember || 'transactionalId' in request
+        : this.#readings.get(keyOf(topicId, partition, clientId))?.caller.closed === false &&
+          !isOfMember
+    const earlier = orKafkaError(broker.groups.committedOffsets(groupId, commits))
+    this.#host.inBackground(earlier)
+    const judge = async (commit: Commit, at: number) => {
+      const offsets = await earlier
+      if (!(offsets instanceof KafkaError)) await this.#judge(commit, group, offsets[at]?.offset)
+    }
     onResponse((response) => {
       const codes = response?.topics.flatMap(({ partitions }) => partitions) ?? []
-      const judge = async () => {
-        const before = await reading
-        if (before instanceof KafkaError || codes.length !== commits.length) return
-        group.hasCommitted = true
-        const accepted = [...commits.entries()].filter(
-          ([at]) => codes[at]!.errorCode === ErrorCode.NONE,
-        )
-        await Promise.all(
-          accepted.map(([at, commit]) =>
-            this.#judge(commit, group, before[at]?.offset, isOfMember),
-          ),
-        )
+      for (const [at, commit] of codes.length === commits.length ? commits.entries() : []) {
+        const isAccepted = codes[at]!.errorCode === ErrorCode.NONE
+        if (isAccepted && isOfConsumer(commit)) this.#host.inBackground(judge(commit, at))
       }
-      this.#host.inBackground(judge())
     })
   }
 
-  async #judge(commit: Commit, group: Group, before: number | undefined, isOfMember: boolean) {
+  /** `before` is the offset that the commit has replaced, or negative if there was none. */
+  async #judge(commit: Commit, group: Group, before = -1): Promise<void> {
     const { clientId, topic, topicId, partition, offset } = commit
-    const key = keyOf(topicId, partition, clientId)
-    // A client that is no member and has fetched nothing is a tool that resets offsets.
-    if (offset < 0 || (!isOfMember && !this.#readings.has(key))) return
     const readings = [...group.readers].flatMap(
       (reader) => this.#readings.get(keyOf(topicId, partition, reader)) ?? [],
     )
     const ranges = merged(readings.flatMap((each) => each.ranges))
     const hasFetched = readings.some(({ fetchedAt }) => fetchedAt > group.joinedAt)
     // Without an earlier commit, the group began where it chose to, as by auto.offset.reset.
-    const start =
-      before ?? (hasFetched ? ranges.findLast(([from]) => from <= offset)?.[0] : undefined)
-    if (start === undefined) return
-    this.#step(
-      commit,
-      start,
-      readings.flatMap(({ ends }) => ends),
-    )
+    const start = before >= 0 ? before : ranges.findLast(([from]) => from <= offset)?.[0]
+    if (start === undefined || (before < 0 && !hasFetched)) return
     const replica = this.#host.replicaOf(topicId, partition)
     // After retention has passed the group, auto.offset.reset decides again.
     if (replica === undefined || start < replica.log.logStartOffset) return
+    const ends = readings.flatMap((each) => each.ends)
+    // Some libraries commit their position before they get any record.
+    if (hasFetched && ends.some((end) => end > start)) {
+      const make = () => ({ commit, steps: new CommitSteps(start) })
+      const { steps } = this.#steps.obtain(keyOf(topicId, partition, commit.group), make) ?? {}
+      steps?.commit({ ends, highWatermark: replica.log.highWatermark, ...commit })
+    }
     const skipped = await orKafkaError(skippedIn(replica, gapsIn([start, offset], ranges)))
     if (typeof skipped !== 'string') return
     const what = `It committed offset ${offset} in partition ${partition}, but ${skipped}.`
     const skip = { kind: 'skipped-records', clientId, group: commit.group, topic, what } as const
     // The admin client of kafkajs resets offsets as a member that never fetches.
-    const isReader = (this.#readings.get(key)?.fetchedAt ?? -1) > group.joinedAt
-    if (hasFetched || isReader) this.#host.found(skip)
-    else this.#early.obtain(key, () => ({ commit, skip }))
-  }
-
-  #step(commit: Commit, start: number, ends: readonly number[]): void {
-    const end = Math.max(...ends)
-    // Some libraries commit their position before they get any record.
-    if (end <= start) return
-    const key = keyOf(commit.topicId, commit.partition, commit.group)
-    const { steps } =
-      this.#steps.obtain(key, () => ({ commit, steps: new CommitSteps(start) })) ?? {}
-    steps?.commit(commit.offset, { end, ends }, commit.leaderEpoch >= 0)
+    if (hasFetched) this.#host.found(skip)
+    else this.#early.obtain(keyOf(topicId, partition, clientId), () => ({ commit, skip }))
   }
 
   *judge(): Iterable<Observation> {

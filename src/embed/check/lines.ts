@@ -20,7 +20,7 @@ export function checkLines({ findings, notes }: CheckReport): string[] {
       `  ${finding.what}`,
       `  In production: ${finding.consequence}`,
       `  Remedy: ${finding.remedy}`,
-      `  If it is meant, allow ${allowanceOf(finding)}`,
+      `  If it is meant: --check-allow ${allowanceOf(finding)} (check.allow in the library)`,
     ]),
     ...[...groupBy(advice, ({ kind }) => kind).values()].flatMap(([first, ...more]) => [
       `advice ${first!.kind}: ${subjectOf(first!)}${more.length > 0 ? `, and ${more.length} more` : ''}`,

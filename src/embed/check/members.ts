@@ -3,6 +3,7 @@ import { groupBy } from '../../base/group-by.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { readSubscribedTopics } from '../../broker/group/consumer/embedded-protocol.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
+import { type Library, libraryOf } from './remedies.ts'
 import {
   LimitedMap,
   type Observation,
@@ -15,6 +16,13 @@ import {
 
 /** Part of the reason with which Java's consumer leaves after `max.poll.interval.ms`. */
 const POLL_TIMEOUT = 'poll timeout has expired'
+/** The libraries that leave their group if the application does not poll in time. */
+const LEAVE_WITHOUT_POLL = new Set<Library | undefined>([
+  'java',
+  'librdkafka',
+  'kafka-python',
+  'aiokafka',
+])
 /** The most members of a group that are compared with each other. */
 const MAX_COMPARED = 200
 
@@ -87,8 +95,6 @@ export class MemberRule implements Rule {
       const { groupId, memberId, memberEpoch, rebalanceTimeoutMs: pollMs } = request
       const from = this.#counter++
       if (memberEpoch < 0) {
-        const { subscription } = this.#members.get(keyOf(groupId, memberId)) ?? {}
-        if (subscription !== undefined) subscription.to = from
         this.#leaves(context, groupId, memberId, null)
         return
       }
@@ -145,7 +151,8 @@ export class MemberRule implements Rule {
     const member = this.#members.get(keyOf(group, memberId))
     if (member === undefined) return
     const { clock } = this.#host
-    const { heard, sessionMs } = member
+    const { heard, sessionMs, subscription } = member
+    if (subscription !== undefined) subscription.to = this.#counter++
     // On another connection, the member may have been unable to reach its coordinator.
     const silentMs = heard?.connectionId === connectionId ? clock.monotonicMs() - heard.atMs : 0
     if (silentMs > sessionMs) {
@@ -169,7 +176,7 @@ export class MemberRule implements Rule {
     const isLate = pollMs > 0 && this.#host.clock.monotonicMs() - joinedMs >= pollMs
     if (reason?.includes(POLL_TIMEOUT)) {
       this.#timedOut(member, `It left the group because it did not poll for ${pollMs} ms.`)
-    } else if (!reason && isLate && !this.#host.isKafkajs(member.clientId)) {
+    } else if (!reason && isLate && LEAVE_WITHOUT_POLL.has(libraryOf(context))) {
       this.#leftLate.set(context.caller, member)
     }
   }
@@ -192,7 +199,7 @@ export class MemberRule implements Rule {
           (each) => each.from < one.to && one.from < each.to && lacks(each, one),
         )
         if (other === undefined) continue
-        const what = `It subscribed to ${shown(one.names.join(', '))} while ${shown(other.clientId)} subscribed to ${shown(other.names.join(', '))}.`
+        const what = `It subscribed to ${shown(one.names.join(', '))} while another member, ${shown(other.clientId)}, subscribed to ${shown(other.names.join(', '))}.`
         yield { kind: 'mixed-subscriptions', clientId: one.clientId, group, what }
         break
       }

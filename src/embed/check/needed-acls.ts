@@ -12,7 +12,6 @@ import {
 import { isListedAsInternal } from '../../config/internal-topics.ts'
 import {
   type Acl,
-  CLUSTER_NAME,
   Operation,
   PatternType,
   Permission,
@@ -90,10 +89,11 @@ export class NeededAcls {
       return true
     })
     let answer: ((response: HandlerResult<Name>) => void) | undefined
-    const wait = () => new Promise<HandlerResult<Name>>((resolve) => (answer = resolve))
-    let waiting: Promise<HandlerResult<Name>> | undefined
-    const result = authorization(access, context, request, () => (waiting = wait()))
-    if (result === waiting || !(result instanceof Promise)) return
+    const answered = new Promise<HandlerResult<Name>>((resolve) => {
+      answer = resolve
+    })
+    const result = authorization(access, context, request, () => answered)
+    if (result === answered || !(result instanceof Promise)) return
     onResponse((response) => {
       isAnswered = true
       answer?.(response ?? CLOSE_CONNECTION)
@@ -113,7 +113,7 @@ export class NeededAcls {
       const real = broker.authorizer?.accessOf(requester, acls)
       return new AskedAccess(requester, (operation, type, name) => {
         const isAllowed = allows(real, operation, type, name)
-        if (isAllowed) this.#note(requester, operation, type, name, false)
+        if (isAllowed) this.#host.guarded(() => this.#note(requester, operation, type, name, false))
         return isAllowed
       })
     }
@@ -164,7 +164,7 @@ export class NeededAcls {
         least.push({
           principal,
           resourceType: nameOf(ResourceType, resourceType),
-          resourceName: resourceType === CLUSTER ? CLUSTER_NAME : resourceName,
+          resourceName,
           patternType: isLiteral ? 'LITERAL' : 'PREFIXED',
           operation: nameOf(Operation, acl.operation),
           isOnlyListed,

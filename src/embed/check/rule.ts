@@ -49,13 +49,14 @@ export interface RuleHost {
   found(observation: Observation): void
   /** Tells the report that the check no longer sees all of `what`. */
   reachedLimit(what: string, limit: number): void
+  /** Runs a step of the check, whose failure becomes a finding. */
+  guarded(run: () => void): void
   /** Makes the next report wait for the work, and tell if it fails. */
   inBackground(work: Promise<unknown>): void
   /** Returns a replica in this process, which is the leader if that is here. */
   replicaOf(topicId: string, partition: number): Partition | undefined
   /** Reports whether all brokers are in this process, so that no request goes unseen. */
   seesAll(): boolean
-  isKafkajs(clientId: string | null): boolean
 }
 
 /** The most topics, partitions, groups, members, transactions or ACLs that a rule remembers. */

@@ -111,9 +111,11 @@ it('a suite passes with exactly the least ACLs, and fails without any one of the
   await runScript(guarded, acls, '--add')
   for (const acl of acls) {
     await runScript(guarded, [acl], '--force\t--remove')
-    await expect(suite(guarded), textOf(acl)).rejects.toThrow(/authoriz|include .archive/i)
+    await expect(suite(guarded), textOf(acl)).rejects.toThrow(
+      /authoriz|find group coordinator|creation errors|include .archive/i,
+    )
     await guarded.reset({ declared: true })
-    await runScript(guarded, acls, '--add')
+    await runScript(guarded, [acl], '--add')
   }
   await suite(guarded)
 })

@@ -50,6 +50,17 @@ describe('commit-one-short', () => {
     expect(await faultsOf(broker)).toEqual(faults)
   })
 
+  it('spares a consumer that stops midway, and has fetched one record ahead', async () => {
+    const broker = await checked()
+    await fill(broker, [1, 1, 1, 1, 1])
+    const consumer = await (await Consumer.of(broker)).join()
+    for (const offset of [0, 1, 2]) {
+      await consumer.fetch(offset, { maxBytes: 1 })
+      await consumer.commit([offset])
+    }
+    expect(await broker.findings()).toEqual([])
+  })
+
   it('is advice for one of two records, and a fault once two partitions show it', async () => {
     const broker = await checked()
     const consumer = await (await Consumer.of(broker)).join()
@@ -102,7 +113,7 @@ describe('skipped-records', () => {
     await consumer.commit([5])
     await consumer.leave()
     await fill(broker, [2, 2])
-    await (await Consumer.of(broker, 'tool')).commit([7])
+    await (await Consumer.of(broker)).commit([7])
     const admin = await connected(kafkajs(broker).admin())
     await admin.setOffsets({
       groupId: 'billing',
@@ -201,8 +212,7 @@ describe('member-timeout', () => {
     [null, []],
   ])('a member leaves with the reason %s, and rejoins', async (reason, faults) => {
     const broker = await checked()
-    const consumer = await Consumer.of(broker)
-    await consumer.join()
+    const consumer = await (await Consumer.of(broker, reason ? 'app' : 'rdkafka')).join()
     await consumer.leave(reason)
     await consumer.join()
     expect(await faultsOf(broker)).toEqual(faults)
@@ -210,11 +220,11 @@ describe('member-timeout', () => {
 
   it('finds a member that leaves without a reason after its poll interval, and rejoins', async () => {
     const broker = await checked()
-    const consumer = await (await Consumer.of(broker)).join({ pollMs: 200 })
+    const consumer = await (await Consumer.of(broker, 'rdkafka')).join({ pollMs: 200 })
     const joinedMs = performance.now()
     await vi.waitUntil(() => performance.now() - joinedMs > 200)
     await consumer.leave()
     await consumer.join()
-    expect(await faultsOf(broker)).toEqual(TIMEOUT)
+    expect(await faultsOf(broker)).toEqual(['member-timeout rdkafka billing'])
   })
 })

@@ -254,7 +254,7 @@ it('allows by kind and name, and notes an allowance that matched nothing', async
     '  It produced with acks=0.',
     '  In production: Records get lost, and the producer is not told.',
     '  Remedy: Wait for all in-sync replicas: acks: -1 in send().',
-    '  If it is meant, allow acks-zero:orders',
+    '  If it is meant: --check-allow acks-zero:orders (check.allow in the library)',
   ])
 })
 
