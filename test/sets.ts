@@ -38,7 +38,7 @@ export const SETS = {
       'broker/server': 'forwarding,limits,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',
-      cli: 'command-table,first-port,healthcheck,image-nodes,init,main,registry-access,run,services',
+      cli: 'chaos-and-check,command-table,first-port,healthcheck,image-nodes,init,main,registry-access,run,services',
       'cli/compose': 'commands',
       'cli/restore': 'restore-cluster,restore-command',
       'cli/tools':

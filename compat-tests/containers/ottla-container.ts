@@ -71,6 +71,18 @@ export async function ottlaContainer(): Promise<void> {
     await network.stop()
   })
 
+  await check(
+    'network',
+    'OttlaContainer with chaos and a check stops with its findings',
+    async () => {
+      const options = { like: 'kafka-4.4', chaos: true, seed: 3, check: true } as const
+      const container = await new OttlaContainer(image, options).start()
+      // Its health check is no client.
+      await container.exec(['healthcheck'])
+      await rejects(container.stop(), /no-client[\s\S]*--seed 3/)
+    },
+  )
+
   await check('network', 'OttlaContainer reports why a broker did not start', async () => {
     const properties = { 'num.partitions': 'many' }
     await rejects(new OttlaContainer(image, { properties }).start(), /num\.partitions=many must be/)

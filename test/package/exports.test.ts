@@ -147,6 +147,46 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     expect(text).toContain('"api":"Produce"')
   })
 
+  it('fails a test of Vitest and a whole run for a finding, and names the seed of chaos', async () => {
+    const options = `{ topics: ['orders'], check: true, chaos: true, seed: 41 }`
+    const send = `
+      import { Kafka, logLevel } from 'kafkajs'
+      import { test as plain } from 'ottla/vitest'
+      const test = plain.extend({ brokerOptions: ${options} })
+      async function send(brokers, acks) {
+        const producer = new Kafka({ brokers, logLevel: logLevel.NOTHING }).producer({ idempotent: acks < 0 })
+        await producer.connect()
+        await producer.send({ topic: 'orders', acks, messages: [{ value: 'tea' }] })
+        await producer.disconnect()
+      }`
+    write(
+      'each.finding.mjs',
+      `${send}
+       test('right', ({ broker }) => send(broker.brokers, -1))
+       test('careless', ({ broker }) => send(broker.brokers, 0))
+       test('red', async ({ broker }) => { await send(broker.brokers, -1); throw new Error('wrong sum') })`,
+    )
+    write('all.finding.mjs', `${send}\ntest('green', () => send([process.env.KAFKA_BROKERS], 0))`)
+    write(
+      'finding-setup.mjs',
+      `import { brokerForAllTests } from 'ottla/vitest-setup'
+       export default brokerForAllTests(${options})`,
+    )
+    const failureOf = (name, globalSetup) => {
+      const test = { include: [`${name}.finding.mjs`], testTimeout: 60_000, globalSetup }
+      const config = write(`${name}.config.mjs`, `export default ${JSON.stringify({ test })}`)
+      return node(vitest, 'run', '--config', config).then(
+        () => 'the run has passed',
+        ({ stdout, stderr }) => `${stdout}${stderr}`,
+      )
+    }
+    const each = await failureOf('each', [])
+    expect(each).toMatch(/2 failed.*1 passed/)
+    expect(each).toMatch(/> careless\n[\s\S]*acks-0/)
+    expect(each).toMatch(/wrong sum\n.*--seed 41/)
+    expect(await failureOf('all', ['./finding-setup.mjs'])).toMatch(/1 passed[\s\S]*acks-0/)
+  })
+
   it('provides Jest with a setup, which takes options, and a teardown for the whole run', async () => {
     const code = `
       const setup = require('ottla/jest'), teardown = require('ottla/jest-teardown')

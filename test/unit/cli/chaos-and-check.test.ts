@@ -1,0 +1,113 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { OttlaProcess } from './process.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'ottla-check-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+
+/** Sends a record with the given acks, to a further broker if asked to, and exits with a code. */
+const SENDER = `
+  import kafkajs from ${JSON.stringify(import.meta.resolve('kafkajs'))}
+  const [acks, code = 0, where] = process.argv.slice(2)
+  let servers = process.env.KAFKA_BROKERS
+  if (where === 'further') {
+    const request = { method: 'POST', body: '{"topics":["orders"]}' }
+    const added = await fetch(process.env.OTTLA_ADMIN_URL + '/v1/test/brokers', request)
+    servers = (await added.json()).bootstrapServers
+  }
+  const kafka = new kafkajs.Kafka({ clientId: 'shop', brokers: servers.split(','), logLevel: 0 })
+  const producer = kafka.producer({ idempotent: acks === '-1' })
+  await producer.connect()
+  await producer.send({ topic: 'orders', acks: Number(acks), messages: [{ value: 'tea' }] })
+  await producer.disconnect()
+  process.exit(Number(code))`
+writeFileSync(join(directory, 'send.mjs'), SENDER)
+
+function started(line: string, variables = {}): OttlaProcess {
+  const child = new OttlaProcess(
+    line.replace('node', process.execPath).split(' '),
+    directory,
+    variables,
+  )
+  onTestFinished(() => void child.process.kill())
+  return child
+}
+
+const run = (options: string, given: string) =>
+  started(`run -t orders ${options} -- node send.mjs ${given}`).end()
+
+describe('ottla run', () => {
+  it.each(['--check', '--check --nodes=3 --like kafka-4.4', '--check --log-level silent'])(
+    '%s fails a green program for a finding, which it prints',
+    async (options) => {
+      const { code, stderr } = await run(options, '0')
+      expect(stderr).toMatch(/acks-0[\s\S]*shop/)
+      expect(code).toBe(1)
+    },
+  )
+
+  it('keeps the exit code of a program that fails, and writes the findings as JSON', async () => {
+    expect((await run('--check --check-json out/check.json', '0 7')).code).toBe(7)
+    expect(JSON.parse(readFileSync(join(directory, 'out/check.json'), 'utf8'))).toMatchObject({
+      hasFailed: true,
+      findings: [{ kind: 'acks-0', clientId: 'shop', topic: 'orders' }],
+    })
+  })
+
+  it('passes with an allowed finding, and prints the ACLs', async () => {
+    const { code, stderr } = await run('--check --check-allow acks-0:orders --check-acls', '0')
+    expect(stderr).toMatch(/kafka-acls.* --add .*Write.* --topic orders/i)
+    expect(code).toBe(0)
+  })
+
+  it('fails for a client of a further broker of the admin port', async () => {
+    const { code, stderr } = await run('--check --admin-port 0', '0 0 further')
+    expect(stderr).toContain('acks-0')
+    expect(stderr).not.toContain('no-client')
+    expect(code).toBe(1)
+  })
+
+  it('fails if no client connects', async () => {
+    const { code, stderr } = await started('run --check -- node -e 0').end()
+    expect(stderr).toContain('no-client')
+    expect(code).toBe(1)
+  })
+
+  it('prints the seed of chaos only if the program fails', async () => {
+    const [passed, failed] = await Promise.all([
+      run('--chaos --check --seed 77', '-1'),
+      run('--chaos --seed 77', '-1 3'),
+    ])
+    expect(passed).toMatchObject({ code: 0, stderr: expect.not.stringContaining('77') })
+    expect(failed).toMatchObject({ code: 3, stderr: expect.stringContaining('--seed 77') })
+  })
+
+  it.each([
+    ['--like kafka-2.8', 'kafka-4.4, kafka-4.0, kafka-3.9, kafka-3.6'],
+    ['--seed 1', 'needs --chaos'],
+    ['--check-acls', 'needs --check'],
+    ['--check --check-allow acks0', 'did you mean acks-0?'],
+    ['--chaos --chaos-without rebalances', 'rebalance'],
+    ['--check --check-json send.mjs/report.json', 'cannot be written'],
+  ])('refuses %s before the program starts', async (options, message) => {
+    const { code, stdout, stderr } = await started(`run ${options} -- node -p 1`).end()
+    expect(stderr).toContain(message)
+    expect({ hasFailed: code !== 0, stdout }).toEqual({ hasFailed: true, stdout: '' })
+  })
+})
+
+it('ottla serve takes the variables of the image, offers its findings, and ends with them', async () => {
+  const variables = { OTTLA_CHECK: 'true', OTTLA_CHAOS: 'true', OTTLA_CHAOS_SEED: '5' }
+  const server = started('serve --memory --port 0 --admin-port 0 -t orders', variables)
+  const { addresses, admin, seed } = await server.ready()
+  expect(seed).toBe(5)
+  const sender = new OttlaProcess(['0'], directory, { KAFKA_BROKERS: addresses[0] }, 'send.mjs')
+  expect((await sender.end()).code).toBe(0)
+  const got = async (path) => (await fetch(`${admin}/v1/test/${path}`)).json()
+  await expect.poll(() => got('findings')).toMatchObject({ hasFailed: true })
+  expect(await got('chaos')).toMatchObject({ seed: 5 })
+  server.process.kill()
+  expect(await server.end()).toMatchObject({ code: 1, stderr: expect.stringContaining('acks-0') })
+})
