@@ -41,6 +41,9 @@ describe('with the installed package', { timeout }, () => {
 
   it('docs/guides/init.md works', () => run(stepsOf(readPage('docs/guides/init.md'))))
 
+  it('docs/guides/production-bugs.md works', () =>
+    run(stepsOf(readPage('docs/guides/production-bugs.md'))))
+
   // `compat-tests/run manual` has the other languages.
   it('docs/clients.md works in Node', () => {
     const page = readPage('docs/clients.md')

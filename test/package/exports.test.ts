@@ -182,9 +182,9 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     }
     const each = await failureOf('each', [])
     expect(each).toMatch(/2 failed.*1 passed/)
-    expect(each).toMatch(/> careless\n[\s\S]*acks-0/)
+    expect(each).toMatch(/> careless\n[\s\S]*acks-zero/)
     expect(each).toMatch(/wrong sum\n.*--seed 41/)
-    expect(await failureOf('all', ['./finding-setup.mjs'])).toMatch(/1 passed[\s\S]*acks-0/)
+    expect(await failureOf('all', ['./finding-setup.mjs'])).toMatch(/1 passed[\s\S]*acks-zero/)
   })
 
   it('provides Jest with a setup, which takes options, and a teardown for the whole run', async () => {

@@ -43,7 +43,7 @@ describe('ottla run', () => {
     '%s fails a green program for a finding, which it prints',
     async (options) => {
       const { code, stderr } = await run(options, '0')
-      expect(stderr).toMatch(/acks-0[\s\S]*shop/)
+      expect(stderr).toMatch(/acks-zero[\s\S]*shop/)
       expect(code).toBe(1)
     },
   )
@@ -52,19 +52,19 @@ describe('ottla run', () => {
     expect((await run('--check --check-json out/check.json', '0 7')).code).toBe(7)
     expect(JSON.parse(readFileSync(join(directory, 'out/check.json'), 'utf8'))).toMatchObject({
       hasFailed: true,
-      findings: [{ kind: 'acks-0', clientId: 'shop', topic: 'orders' }],
+      findings: [{ kind: 'acks-zero', clientId: 'shop', topic: 'orders' }],
     })
   })
 
   it('passes with an allowed finding, and prints the ACLs', async () => {
-    const { code, stderr } = await run('--check --check-allow acks-0:orders --check-acls', '0')
+    const { code, stderr } = await run('--check --check-allow acks-zero:orders --check-acls', '0')
     expect(stderr).toMatch(/kafka-acls.* --add .*Write.* --topic orders/i)
     expect(code).toBe(0)
   })
 
   it('fails for a client of a further broker of the admin port', async () => {
     const { code, stderr } = await run('--check --admin-port 0', '0 0 further')
-    expect(stderr).toContain('acks-0')
+    expect(stderr).toContain('acks-zero')
     expect(stderr).not.toContain('no-client')
     expect(code).toBe(1)
   })
@@ -88,7 +88,7 @@ describe('ottla run', () => {
     ['--like kafka-2.8', 'kafka-4.4, kafka-4.0, kafka-3.9, kafka-3.6'],
     ['--seed 1', 'needs --chaos'],
     ['--check-acls', 'needs --check'],
-    ['--check --check-allow acks0', 'did you mean acks-0?'],
+    ['--check --check-allow acks-zeros', 'did you mean acks-zero?'],
     ['--chaos --chaos-without rebalances', 'rebalance'],
     ['--check --check-json send.mjs/report.json', 'cannot be written'],
   ])('refuses %s before the program starts', async (options, message) => {
@@ -109,5 +109,5 @@ it('ottla serve takes the variables of the image, offers its findings, and ends 
   await expect.poll(() => got('findings')).toMatchObject({ hasFailed: true })
   expect(await got('chaos')).toMatchObject({ seed: 5 })
   server.process.kill()
-  expect(await server.end()).toMatchObject({ code: 1, stderr: expect.stringContaining('acks-0') })
+  expect(await server.end()).toMatchObject({ code: 1, stderr: expect.stringContaining('acks-zero') })
 })

@@ -25,7 +25,7 @@ describe.each([
   it('rejects its first close for a finding, and is closed all the same', async () => {
     const kafka = await started({ check: true })
     await sendWithoutAcks(kafka)
-    await expect(kafka.close()).rejects.toThrow('acks-0')
+    await expect(kafka.close()).rejects.toThrow('acks-zero')
     await expect(kafka.records('orders')).rejects.toThrow('closed')
   })
 
@@ -33,7 +33,7 @@ describe.each([
     const kafka = await started({ properties: { 'ottla.check': true } })
     await sendWithoutAcks(kafka)
     await kafka.reset()
-    expect(await kafka.findings()).toMatchObject([{ kind: 'acks-0', topic: 'orders' }])
+    expect(await kafka.findings()).toMatchObject([{ kind: 'acks-zero', topic: 'orders' }])
     await expect(kafka.close()).resolves.toBeUndefined()
   })
 
