@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import { errorText } from '../base/error-text.ts'
+import { keepNewest } from '../base/keep-newest.ts'
 import { isOnlyVoter } from '../broker/quorum/quorum-config.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
@@ -17,6 +18,10 @@ import type { FaultRules } from './faults/fault-rules.ts'
 /** A seed that is drawn stays below this number, so that it is easy to type. */
 const DRAWN_SEEDS = 1_000_000
 
+/** The latest warnings, so that the same advice is not printed for each test of a file. */
+const warned = new Set<string>()
+const REMEMBERED_WARNINGS = 100
+
 /** The content of `--check-json`, and of the admin port's /findings. */
 export interface WholeReport extends CheckReport {
   readonly hasFailed: boolean
@@ -27,6 +32,8 @@ export interface WholeReport extends CheckReport {
 export interface Verdict {
   readonly hasFailed: boolean
   readonly lines: readonly string[]
+  /** True if the lines only say that all is well. */
+  readonly isClean: boolean
 }
 
 /** Runs `--chaos` and `--check` for the nodes of one cluster in this process, and reports on them. */
@@ -111,14 +118,15 @@ export class ChaosAndCheck {
   /** Ends chaos, writes the JSON file, and returns the verdict. The nodes must still run. */
   async conclude(): Promise<Verdict> {
     this.chaos?.close()
-    if (this.check === undefined || !this.#hasBegun) return { hasFailed: false, lines: [] }
+    if (this.check === undefined || !this.#hasBegun)
+      return { hasFailed: false, lines: [], isClean: true }
     const whole = await this.report()
     this.#write(whole)
     const report = this.#notFetched(whole)
-    const isEmpty = report.findings.length + report.notes.length === 0
     const acls = this.#config.get('ottla.check.acls') ? aclLines([...whole.acls]) : []
-    const lines = [...(isEmpty ? [] : checkLines(report)), ...acls]
-    return { hasFailed: report.findings.some(failsRun), lines }
+    const { findings, notes } = report
+    const isClean = findings.every(({ isAllowed }) => isAllowed) && notes.length + acls.length === 0
+    return { hasFailed: findings.some(failsRun), lines: [...checkLines(report), ...acls], isClean }
   }
 
   /**
@@ -126,12 +134,13 @@ export class ChaosAndCheck {
    * for `close`. All else becomes a warning.
    */
   async concludeInLibrary(): Promise<Error | undefined> {
-    const { hasFailed, lines } = await this.conclude()
+    const { hasFailed, lines, isClean } = await this.conclude()
     const isSeedUnknown = this.#hasBegun && this.#isSeedDrawn && !this.#isSeedFetched
     const chaos = hasFailed || isSeedUnknown ? this.chaosReport()?.text : undefined
-    const text = [...lines, ...(chaos === undefined ? [] : [chaos])].join('\n')
+    const text = [...(isClean ? [] : lines), ...(chaos === undefined ? [] : [chaos])].join('\n')
     if (hasFailed) return new Error(text)
-    if (text !== '') warn(text)
+    if (text !== '' && !warned.has(text)) warn(text)
+    keepNewest(warned.add(text), REMEMBERED_WARNINGS)
     return undefined
   }
 

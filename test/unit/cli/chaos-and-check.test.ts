@@ -27,7 +27,7 @@ writeFileSync(join(directory, 'send.mjs'), SENDER)
 
 function started(line: string, variables = {}): OttlaProcess {
   const child = new OttlaProcess(
-    line.replace('node', process.execPath).split(' '),
+    line.split(' ').map((word) => (word === 'node' ? process.execPath : word)),
     directory,
     variables,
   )
@@ -80,7 +80,7 @@ describe('ottla run', () => {
       run('--chaos --check --seed 77', '-1'),
       run('--chaos --seed 77', '-1 3'),
     ])
-    expect(passed).toMatchObject({ code: 0, stderr: expect.not.stringContaining('77') })
+    expect(passed).toMatchObject({ code: 0, stderr: 'The check found no fault.\n' })
     expect(failed).toMatchObject({ code: 3, stderr: expect.stringContaining('--seed 77') })
   })
 
@@ -109,5 +109,8 @@ it('ottla serve takes the variables of the image, offers its findings, and ends 
   await expect.poll(() => got('findings')).toMatchObject({ hasFailed: true })
   expect(await got('chaos')).toMatchObject({ seed: 5 })
   server.process.kill()
-  expect(await server.end()).toMatchObject({ code: 1, stderr: expect.stringContaining('acks-zero') })
+  expect(await server.end()).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('acks-zero'),
+  })
 })
