@@ -80,7 +80,7 @@ async function copyOnce(copier: Copier, mode: string, brokers: number, seed: num
     const once = mode === 'transaction' ? numbers : [...new Set(numbers)]
     const byKey = (list: number[]) => list.toSorted((one, other) => (one % 4) - (other % 4))
     deepEqual(byKey(once), byKey([...Array(COUNT).keys()]))
-    ok(seed === undefined || Object.keys(kafka.chaos()?.counts ?? {}).length >= 3, 'chaos was calm')
+    ok(seed === undefined || Object.keys(kafka.chaos()?.counts ?? {}).length >= 2, 'chaos was calm')
     return elapsedMs
   } catch (error) {
     throw new Error(`${error}\n${kafka.chaos()?.text}`)

@@ -18,10 +18,12 @@ const consumer = kafka.consumer({ groupId: 'kitchen', maxWaitTimeInMs: 100 })
 await consumer.connect()
 await consumer.subscribe({ topic: 'orders', fromBeginning: true })
 await new Promise((resolve, reject) => {
-  let missing = orders.length
+  // A retry or a rebalance may deliver an order twice.
+  const served = new Set()
   const eachMessage = async ({ message }) => {
-    console.log(`${message.offset} ${message.key} ${message.value}`)
-    if (--missing === 0) resolve()
+    const order = `${message.key} ${message.value}`
+    if (!served.has(order)) console.log(`${message.offset} ${order}`)
+    if (served.add(order).size === orders.length) resolve()
   }
   consumer.run({ eachMessage }).catch(reject)
 })

@@ -26,6 +26,8 @@ export class GroupState {
   hasNews = false
   /** The time until which the members get no more records, unless a rebalance comes first. */
   stallsUntilMs: number | undefined
+  /** The offsets of the last commit whose response was lost, as text. */
+  lostCommit: string | undefined
   /** Members whose connection chaos has closed, and who must not leave for that. */
   readonly disconnected = new Set<string>()
   readonly #positions = new Map<string, Position>()
@@ -75,6 +77,10 @@ export class GroupState {
   isProgress(partition: string, offset: number): boolean {
     const position = this.#positions.get(partition)
     return offset > (position?.committed ?? position?.start ?? 0)
+  }
+
+  committedIn(partition: string): number {
+    return this.#positions.get(partition)?.committed ?? -1
   }
 
   noteCommit(partition: string, offset: number): void {

@@ -164,7 +164,8 @@ export class Groups {
       ]),
     )
     const progress = offsets.find(([partition, offset]) => group.isProgress(partition, offset))
-    if (progress === undefined) return run(call)
+    if (progress === undefined)
+      return run(`${offsets}` === group.lostCommit ? caughtUp(call, group) : call)
     const what = `its commit of ${progress[0]} at offset ${progress[1]}`
     // A later commit must not overtake one that waits here.
     context.nextWaits = 'for the response'
@@ -177,10 +178,15 @@ export class Groups {
         group.hasNews &&= !isStored
         return response
       })
-    return this.#disturbCommit({ ...call, handle: noted }, group, what)
+    return this.#disturbCommit({ ...call, handle: noted }, group, what, `${offsets}`)
   }
 
-  async #disturbCommit<Name extends Commit>(call: Call<Name>, group: GroupState, what: string) {
+  async #disturbCommit<Name extends Commit>(
+    call: Call<Name>,
+    group: GroupState,
+    what: string,
+    offsets: string,
+  ) {
     const { api, context, request } = call
     const { groupId, memberId } = request
     const isOfKafkajs = isKafkajs(context)
@@ -198,6 +204,7 @@ export class Groups {
     }
     if (isLossDue) {
       group.losses.hit()
+      group.lostCommit = offsets
       const isWatched = api === 'OffsetCommit' && isMember && request.groupInstanceId === null
       if (isWatched && losesConnection(context)) {
         hasLeft(context, memberId)
@@ -285,6 +292,22 @@ export class Groups {
     this.#disturber.record('rebalance', context, text)
     return this.#disturber.apply({ drop: 'before' }, call)
   }
+}
+
+/**
+ * Raises the offsets of a repeated commit to those that the group has by now. librdkafka repeats a
+ * commit behind later ones, and the group would look as if it never caught up.
+ */
+function caughtUp<Name extends Commit>(call: Call<Name>, group: GroupState): Call<Name> {
+  for (const { name, topicId, partitions } of call.request.topics) {
+    for (const partition of partitions) {
+      const committed = group.committedIn(
+        `${topicNameOf(call.context, name, topicId)}-${partition.partitionIndex}`,
+      )
+      partition.committedOffset = Math.max(partition.committedOffset, committed)
+    }
+  }
+  return call
 }
 
 /** Lets a member whose connection chaos has closed leave when its next connection closes. */

@@ -10,6 +10,8 @@ import { NOTES } from './notes.ts'
 const LATE_MS = 200
 /** The longest that a topic stays unlisted while it is being created. */
 const CREATION_MS = 2_000
+/** A creator misses its topic at a first look within this time, unless it is kafkajs. */
+const FIRST_LOOK_MS = 900
 const MAX_LATE_TOPICS = 10_000
 
 const UNKNOWN = {
@@ -21,8 +23,8 @@ const UNKNOWN = {
 /** Leaves new topics out of the metadata for a moment, as a broker does that lags behind. */
 export class LateTopics {
   readonly #disturber: Disturber
-  /** The time from which each late topic is listed. */
-  readonly #listedMs = new Map<string, number>()
+  /** When each new topic is complete, and its creator until that has looked for it. */
+  readonly #topics = new Map<string, { createdMs: number; creator: string | null | undefined }>()
   readonly #creators = new WeakSet<Caller>()
 
   constructor(disturber: Disturber) {
@@ -36,7 +38,7 @@ export class LateTopics {
     create: () => Result | Promise<Result>,
   ): Promise<Result> {
     this.#creators.add(context.caller)
-    return this.#creating(this.#missing(context, validateOnly ? [] : topics), create)
+    return this.#creating(context, this.#missing(context, validateOnly ? [] : topics), create)
   }
 
   async metadata(call: Call<'Metadata'>) {
@@ -45,14 +47,18 @@ export class LateTopics {
     const isOnDemand =
       request.allowAutoTopicCreation && context.broker.config.get('auto.create.topics.enable')
     const missing = this.#missing(context, isOnDemand ? named : [])
-    const handle = () => this.#creating(missing, () => call.handle(context, request))
+    const handle = () => this.#creating(context, missing, () => call.handle(context, request))
     return runThen({ ...call, handle }, async (response) => {
       // kafkajs gives up on a topic that it has just created, so it gets a late answer instead.
-      const isOfKafkajs = isKafkajs(context)
       const isCreator = missing.length > 0 || this.#creators.has(context.caller)
-      const late = named.find(({ name }) => this.#isLate(name))?.name
-      if (isOfKafkajs && isCreator && typeof late === 'string') {
-        this.#disturber.record('late-topic', context, `Metadata waited for the new topic ${late}`)
+      if (isKafkajs(context) && isCreator) {
+        const [late] = named.filter(({ name }) => this.#isMissed(context, name))
+        if (late === undefined) return response
+        this.#disturber.record(
+          'late-topic',
+          context,
+          `Metadata waited for the new topic ${late.name}`,
+        )
         await this.#disturber.pause(context, LATE_MS)
         return response
       }
@@ -77,25 +83,32 @@ export class LateTopics {
     )
   }
 
-  async #creating<Result>(names: readonly string[], create: () => Result | Promise<Result>) {
-    if (names.length === 0) return create()
-    const delay = (ms: number) => {
-      const nowMs = this.#disturber.clock.monotonicMs()
-      for (const [name, listedMs] of this.#listedMs)
-        if (listedMs <= nowMs) this.#listedMs.delete(name)
-      for (const name of names) this.#listedMs.set(name, nowMs + ms)
-      keepNewest(this.#listedMs, MAX_LATE_TOPICS)
+  async #creating<Result>(
+    { clientId: creator }: RequestContext,
+    names: readonly string[],
+    create: () => Result | Promise<Result>,
+  ) {
+    const createdIn = (delayMs: number) => {
+      const createdMs = this.#disturber.clock.monotonicMs() + delayMs
+      for (const name of names) this.#topics.set(name, { createdMs, creator })
+      keepNewest(this.#topics, MAX_LATE_TOPICS)
     }
-    delay(CREATION_MS)
+    createdIn(CREATION_MS)
     try {
       return await create()
     } finally {
-      delay(LATE_MS)
+      createdIn(0)
     }
   }
 
-  #isLate(name: string | null | undefined): boolean {
-    return (this.#listedMs.get(name ?? '') ?? -Infinity) > this.#disturber.clock.monotonicMs()
+  /** Reports whether a client that looks for the topic now misses it. */
+  #isMissed(context: RequestContext, name: string | null | undefined): boolean {
+    const topic = this.#topics.get(name ?? '')
+    if (topic === undefined) return false
+    const isFirstLook = topic.creator === context.clientId && !isKafkajs(context)
+    if (isFirstLook) topic.creator = undefined
+    const ageMs = this.#disturber.clock.monotonicMs() - topic.createdMs
+    return ageMs < (isFirstLook ? FIRST_LOOK_MS : LATE_MS)
   }
 
   /** Returns the topics of a response with the late ones unknown, or absent if none was named. */
@@ -105,13 +118,16 @@ export class LateTopics {
       readonly errorCode?: number | undefined
     },
   >(context: RequestContext, topics: readonly Topic[], areNamed: boolean): readonly Topic[] {
-    const isLate = ({ name, errorCode }: Topic) =>
-      errorCode === ErrorCode.NONE && this.#isLate(name)
-    const late = topics.find(isLate)
-    if (late === undefined) return topics
-    this.#disturber.record('late-topic', context, `the new topic ${late.name} was not listed yet`)
-    if (!areNamed) return topics.filter((topic) => !isLate(topic))
+    const late = new Set(
+      topics.filter(
+        ({ name, errorCode }) => errorCode === ErrorCode.NONE && this.#isMissed(context, name),
+      ),
+    )
+    const [first] = late
+    if (first === undefined) return topics
+    this.#disturber.record('late-topic', context, `the new topic ${first.name} was not listed yet`)
+    if (!areNamed) return topics.filter((topic) => !late.has(topic))
     this.#disturber.note(isKafkajs(context) ? NOTES.lateTopicOfKafkajs : NOTES.lateTopic)
-    return topics.map((topic) => (isLate(topic) ? { ...topic, ...UNKNOWN } : topic))
+    return topics.map((topic) => (late.has(topic) ? { ...topic, ...UNKNOWN } : topic))
   }
 }

@@ -49,6 +49,8 @@ export class Producers {
     }
     const [first] = batches
     if (first === undefined || this.#unacknowledged.has(caller)) return run(call)
+    // librdkafka hangs if it aborts a transaction while a batch waits for its retry.
+    if (request.transactionalId !== null && clientOf(context) === 'other') return run(call)
     if (this.#refusing.has(caller)) return this.#refuse(call)
     const { topic, index } = first
     if (!broker.replicas.find(topic, false, index)?.isLeader) return run(call)
