@@ -14,7 +14,8 @@ import {
   type TopicConfig,
   topicKeyRows,
 } from './keys.ts'
-import { releaseDefaults } from './like/defaults.ts'
+import { releaseDefaults, withCommonTimestampLimit } from './like/defaults.ts'
+import { departs } from './like/departures.ts'
 import { factsOf, type ReleaseFacts } from './like/facts.ts'
 import { EffectiveConfigs, type Overrides } from './overrides.ts'
 import { formatValue, parseValue } from './value.ts'
@@ -225,7 +226,11 @@ export class BrokerConfig {
    * a dynamic change.
    */
   topicConfig(overrides: Overrides = NO_OVERRIDES): TopicConfig {
-    this.#topics ??= new EffectiveConfigs(topicKeyRows, this.#inherited)
+    this.#topics ??= new EffectiveConfigs(
+      topicKeyRows,
+      this.#inherited,
+      departs(this, 'no common timestamp limit') ? undefined : withCommonTimestampLimit,
+    )
     return this.#topics.with(overrides)
   }
 

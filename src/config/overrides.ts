@@ -14,14 +14,22 @@ export type Overrides = ReadonlyMap<string, string>
  */
 export class EffectiveConfigs<Config extends object> {
   readonly #rows: Rows
+  readonly #inherited: Config
   readonly #defaults: Config
+  readonly #derive: (config: Config) => Config
   readonly #configs = new WeakMap<Overrides, Config>()
 
-  /** `inherited` returns the value of a key without an override. */
-  constructor(rows: Rows, inherited: (row: OverridingRow) => Value) {
+  /** `inherited` returns the value of a key without an override. `derive` has the last word. */
+  constructor(
+    rows: Rows,
+    inherited: (row: OverridingRow) => Value,
+    derive = (config: Config) => config,
+  ) {
     this.#rows = rows
+    this.#derive = derive
     const values = [...rows].map(([key, row]) => [key, inherited(row)])
-    this.#defaults = Object.fromEntries(values) as Config
+    this.#inherited = Object.fromEntries(values) as Config
+    this.#defaults = derive(this.#inherited)
   }
 
   /** Returns the config with these overrides. The same overrides yield the same object. */
@@ -29,7 +37,7 @@ export class EffectiveConfigs<Config extends object> {
     if (overrides.size === 0) return this.#defaults
     let config = this.#configs.get(overrides)
     if (config === undefined) {
-      config = applyOverrides(this.#defaults, overrides, this.#rows)
+      config = this.#derive(applyOverrides(this.#inherited, overrides, this.#rows))
       this.#configs.set(overrides, config)
     }
     return config

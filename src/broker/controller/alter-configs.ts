@@ -10,8 +10,7 @@ import {
   groupKeyRows,
   topicKeyRows,
 } from '../../config/keys.ts'
-import { refusalOfRelease } from '../../config/like/config-keys.ts'
-import { hasClientMetrics, type KeyKind, type ReleaseFacts } from '../../config/like/facts.ts'
+import type { ReleaseFacts } from '../../config/like/facts.ts'
 import { advertisedProblem } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import { validateTiering } from '../../config/tiering.ts'
@@ -27,6 +26,7 @@ import {
   MAX_GROUPS_WITH_CONFIGS,
   requireFewChanges,
 } from './limits.ts'
+import { checkBrokerChange, checkRelease, requireResourceType } from './release-configs.ts'
 
 /** A topic, group, client metrics subscription or broker. The broker '' is the whole cluster. */
 export interface ConfigResource {
@@ -148,7 +148,7 @@ function alter(
     const value = altered.configs.get(name)
     if (value !== undefined) set.set(name, value)
   }
-  if (release !== undefined && kind !== 'client metrics') checkRelease(release, kind, set)
+  if (release !== undefined && kind !== 'client metrics') checkRelease(config, release, kind, set)
   for (const [name, value] of set) {
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES)
       throw invalidConfig(name, 'has a value that is too long')
@@ -180,38 +180,10 @@ function alter(
   } else if (kind === 'broker') {
     checkForeign(altered.configs)
     checkAddresses(config, altered.configs)
+    if (release !== undefined)
+      checkBrokerChange(config, release, { resource, alterations, replaceAll }, set)
   }
   return altered.configs
-}
-
-/** Throws if the release has no configs for resources of this type. */
-export function requireResourceType(release: ReleaseFacts | undefined, type: number): void {
-  if (release === undefined) return
-  const isMissing =
-    (type === ConfigResourceType.GROUP && release.group.size === 0) ||
-    (type === ConfigResourceType.CLIENT_METRICS && !hasClientMetrics(release))
-  if (!isMissing) return
-  const reason = `there are no configs of resource type ${type} in ${release.name} (ottla.like)`
-  throw new KafkaError(ErrorCode.INVALID_REQUEST, reason)
-}
-
-/** Throws the error with which the release refuses one of the configs. */
-export function checkRelease(
-  release: ReleaseFacts,
-  kind: KeyKind,
-  configs: Iterable<readonly [string, string]>,
-): void {
-  const refusal = refusalOfRelease(release, kind, configs)
-  if (refusal === undefined) return
-  const { key, reason, fault } = refusal
-  const own = `${key} ${reason}`
-  if (kind === 'broker') {
-    const message = fault === 'static' ? phrased(Phrase.notDynamic, own) : own
-    throw new KafkaError(ErrorCode.INVALID_REQUEST, message)
-  }
-  const isUnknown = kind === 'topic' && fault === 'unknown'
-  const message = isUnknown ? phrased(Phrase.unknownTopicConfig(key), own) : own
-  throw new KafkaError(ErrorCode.INVALID_CONFIG, message)
 }
 
 const rowsOf = {

@@ -19,7 +19,7 @@ import {
   mayCollide,
 } from '../metadata/metadata-image.ts'
 import { refuseTopicName } from '../metadata/topic-name.ts'
-import { checkRelease, invalidTopicConfig } from './alter-configs.ts'
+import { invalidTopicConfig } from './alter-configs.ts'
 import { caseClashWith, topicInAnyCase } from './case-clash.ts'
 import {
   type ChargePartitions,
@@ -33,6 +33,7 @@ import { internalTopicConfigs } from './internal-topic-settings.ts'
 import { MAX_CHANGES_PER_REQUEST, MAX_CONFIG_VALUE_BYTES, requireFewChanges } from './limits.ts'
 import type { NewTopic } from './new-topic.ts'
 import { newPartitionRecord } from './partition-records.ts'
+import { checkRelease } from './release-configs.ts'
 import { cappedReplicas, checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
 
 export interface CreatedTopic {
@@ -133,7 +134,7 @@ function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, s
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES) {
       throw new KafkaError(ErrorCode.INVALID_CONFIG, `the value of ${name} is too long`)
     }
-    if (topic.release !== undefined) checkRelease(topic.release, 'topic', [[name, value]])
+    if (topic.release) checkRelease(config, topic.release, 'topic', new Map([[name, value]]))
     configs.set(name, value)
   }
   const refusal =

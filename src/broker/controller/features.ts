@@ -148,7 +148,9 @@ function checkRelease(
   level: number,
   current: number,
 ): void {
-  checkRange(feature, level, supportedIn(release).get(feature) ?? [0, 0], release.name)
+  const supported = supportedIn(release).get(feature)
+  if (supported === undefined) throw refusal(feature, level, `${release.name} has no such feature`)
+  checkRange(feature, level, supported, release.name)
   if (level === current || levelIn(release, feature, level) === level) return
   throw refusal(
     feature,

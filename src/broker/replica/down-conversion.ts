@@ -1,4 +1,6 @@
+import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
+import { baseOffsetOf, codecOf, sizeOf } from '../../records/batch.ts'
 import { MessageSetWriter } from '../../records/message-set-writer.ts'
 import { readIfLocal } from '../tiered/reading/whole-log.ts'
 import type { MessageFormat } from './fetch-options.ts'
@@ -9,6 +11,7 @@ import { awaitBucket } from './read-remote.ts'
 
 /** The bytes that a fetch reads at a time, and converts in one turn of the event loop. */
 const MESSAGES_TURN_BYTES = 128 * 1024
+const ZSTD = 4
 
 /**
  * Reads records and converts them for old clients. Markers cannot be converted and are skipped,
@@ -19,7 +22,7 @@ export async function readMessages(
   target: PartitionFetch,
   partition: Partition,
   maxBytes: number,
-  { magic, cuts, limits }: MessageFormat,
+  { magic, cuts, limits, refusesZstd }: MessageFormat,
 ): Promise<void> {
   const { fetchOffset, readUpTo } = target
   const oversize = cuts ? 'cut' : fetch.bytes === 0 ? 'whole' : 'left out'
@@ -45,8 +48,12 @@ export async function readMessages(
       nextOffset = slice.nextOffset
       const { chunks } = slice
       if (chunks.length === 0) continue
-      fetch.countRead(set.add(chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)))
+      const batches = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)
+      const end = refusesZstd ? firstWithZstd(batches) : batches.length
+      fetch.countRead(set.add(batches.subarray(0, end)))
+      if (end < batches.length) nextOffset = baseOffsetOf(batches, end)
       bigBuffers.releaseAll(chunks)
+      if (end < batches.length) throw new KafkaError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
     }
   } catch (error) {
     const errorCode = readFailure(error)
@@ -61,4 +68,11 @@ export async function readMessages(
     sizeBytes: set.sizeBytes,
     nextOffset,
   })
+}
+
+/** Returns the position of the first batch with zstd, or the end. */
+function firstWithZstd(batches: Buffer): number {
+  let at = 0
+  while (at < batches.length && codecOf(batches, at) !== ZSTD) at += sizeOf(batches, at)
+  return at
 }

@@ -2,6 +2,7 @@ import type { ErrorCode } from '#protocol'
 import type { DecompressionLimits } from '../../records/codecs/codec.ts'
 import type { FetchMemory } from './fetch-memory.ts'
 import type { Partition } from './partition.ts'
+import type { PartitionFetch } from './partition-fetch.ts'
 import type { FollowerIdentity } from './replication.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 
@@ -36,6 +37,8 @@ export interface FetchOptions {
   readonly cutsLastBatch?: boolean
   /** The message format to convert to, for old clients that do not know record batches. */
   readonly messages?: MessageFormat | undefined
+  /** Returns a further reason not to serve a consumer, or NONE. */
+  readonly refusal?: ((partition: Partition, target: PartitionFetch) => ErrorCode) | undefined
 }
 
 /** How records are converted for old clients. */
@@ -47,5 +50,7 @@ export interface MessageFormat {
    * complete, and only complete ones follow it.
    */
   readonly cuts: boolean
+  /** True if the conversion ends before a batch with zstd, as it does in Kafka 3. */
+  readonly refusesZstd: boolean
   readonly limits: DecompressionLimits
 }

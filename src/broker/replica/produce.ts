@@ -47,6 +47,9 @@ interface TopicAppends {
 /** What a batch waits for: a thread, or the checks that its topic asks for. */
 export type Pending = Check | CheckedBatch
 
+/** Returns an error for the batches of a partition, or NONE. */
+export type PartitionRefusal = (partition: Partition) => ErrorCode
+
 /** One Produce request: decides what becomes of each batch. `AppendQueue` decides when. */
 export class Produce {
   readonly context: ProduceContext
@@ -56,8 +59,10 @@ export class Produce {
   /** True if all batches are deferred, to be appended in the same moment. */
   isAtOnce = false
   readonly #deferred: DeferredBatch[] = []
+  readonly #refusal: PartitionRefusal | undefined
 
-  constructor(context: ProduceContext, request: ProduceRequest) {
+  constructor(context: ProduceContext, request: ProduceRequest, refusal?: PartitionRefusal) {
+    this.#refusal = refusal
     this.context = context
     this.request = request
     this.appends = new AppendRequest(request.acks, request.timeoutMs, context.broker.clock)
@@ -91,6 +96,7 @@ export class Produce {
     const nameOrId = byId ? topic.topicId : topic.name
     const partition = replicas.find(nameOrId, byId, index)
     const wrongMagic = hasBatches && records !== null ? magicDefectOf(records) : undefined
+    const refusal = (partition && this.#refusal?.(partition)) ?? ErrorCode.NONE
     let append: PartitionAppend | Pending
     if (!isValidAcks(request.acks)) {
       append = appends.refuse(index, ErrorCode.INVALID_REQUIRED_ACKS)
@@ -103,6 +109,8 @@ export class Produce {
     } else if (wrongMagic !== undefined) {
       // The branches below read the header of a batch, where a message has other fields.
       append = appends.refuse(index, wrongMagic.errorCode, wrongMagic.message)
+    } else if (refusal !== ErrorCode.NONE) {
+      append = appends.refuse(index, refusal)
     } else if (finished instanceof CheckedBatch) {
       append = this.#appendIfAllowed(nameOrId, finished)
     } else if (!hasBatches) {

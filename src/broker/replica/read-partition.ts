@@ -85,12 +85,14 @@ export function readPartition(
 
 /** Returns why this replica does not serve the fetch, or NONE. */
 export function refusalOfFetch(
-  { follower, rackId }: FetchOptions,
-  { currentLeaderEpoch }: PartitionFetch,
+  { follower, rackId, refusal: further }: FetchOptions,
+  target: PartitionFetch,
   partition: Partition,
 ): ErrorCode {
+  const { currentLeaderEpoch } = target
   if (follower === undefined) {
-    return partition.refusal(currentLeaderEpoch, rackId === '' ? 'client' : 'near consumer')
+    const code = partition.refusal(currentLeaderEpoch, rackId === '' ? 'client' : 'near consumer')
+    return code === ErrorCode.NONE && further !== undefined ? further(partition, target) : code
   }
   const refusal = partition.refusal(currentLeaderEpoch, 'follower')
   return refusal === ErrorCode.NONE ? partition.leaderState.refusalOf(follower) : refusal

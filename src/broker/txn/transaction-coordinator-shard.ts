@@ -59,6 +59,8 @@ export interface TransactionCoordinatorShardOptions {
 export interface InitRequest extends ProducerIdentity {
   readonly transactionalId: string
   readonly timeoutMs: number
+  /** True if a producer stays fenced once the coordinator has aborted its transaction (Kafka 3). */
+  readonly staysFenced?: boolean
 }
 
 export interface AddRequest extends ProducerIdentity {
@@ -219,6 +221,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       // when it tries again.
       const record = recordOf(fenceProducer(current, nowMs))
       return { records: [record], response: 'being completed' }
+    }
+    const wasAborted = current.state === 'CompleteAbort' && request.producerId !== NO_PRODUCER_ID
+    if (request.staysFenced && wasAborted && request.producerEpoch !== current.producerEpoch) {
+      throw new KafkaError(ErrorCode.PRODUCER_FENCED)
     }
     const needsId = needsNewProducerId(current, request)
     if (needsId && newProducerId === undefined) return NEEDS_ID

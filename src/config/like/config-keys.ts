@@ -18,20 +18,19 @@ export function refusalOfRelease(
   kind: KeyKind,
   configs: Iterable<readonly [key: string, value: string]>,
 ): ReleaseRefusal | undefined {
-  const where = `in ${release.name} (ottla.like)`
   for (const [key, value] of configs) {
     const recorded = release[kind].get(key)
     // Kafka stores unknown keys of brokers for its plugins.
     if (recorded === undefined && kind === 'broker') continue
     if (recorded === undefined) {
-      return { key, fault: 'unknown', reason: `is not a ${kind} configuration ${where}` }
+      return { key, fault: 'unknown', reason: `is not a ${kind} configuration` }
     }
     const [type, , { dynamic, ...bounds } = {}] = recorded
     if (kind === 'broker' && dynamic !== true) {
-      return { key, fault: 'static', reason: `cannot be changed while the broker runs ${where}` }
+      return { key, fault: 'static', reason: 'cannot be changed while the broker runs' }
     }
     const parsed = parseValue({ type, default: null, doc: '', ...bounds }, value)
-    if ('reason' in parsed) return { key, fault: 'value', reason: `${parsed.reason} ${where}` }
+    if ('reason' in parsed) return { key, fault: 'value', reason: parsed.reason }
   }
   return undefined
 }

@@ -1,5 +1,5 @@
-import type { KeyRow, Value } from '../keys/row.ts'
-import { type BrokerKey, brokerKeyRows } from '../keys.ts'
+import { type KeyRow, NO_LIMIT, type Value } from '../keys/row.ts'
+import { type BrokerKey, brokerKeyRows, type TopicConfig } from '../keys.ts'
 import { parseValue } from '../value.ts'
 import type { ReleaseFacts } from './facts.ts'
 
@@ -48,4 +48,14 @@ export function releaseDefaults(release: ReleaseFacts): ReadonlyMap<KeyRow, Valu
     defaults.set(row, parsed.value)
   }
   return defaults
+}
+
+/** In Kafka 3, the common limit on timestamps stands in for each direction that has none. */
+export function withCommonTimestampLimit(config: TopicConfig): TopicConfig {
+  const limit = (ms: number) => (ms < NO_LIMIT ? ms : config['message.timestamp.difference.max.ms'])
+  return {
+    ...config,
+    'message.timestamp.before.max.ms': limit(config['message.timestamp.before.max.ms']),
+    'message.timestamp.after.max.ms': limit(config['message.timestamp.after.max.ms']),
+  }
 }

@@ -1,3 +1,4 @@
+import { DROPPED_AND_COMPARED } from './departures-compared.ts'
 import { RELEASES, type Release } from './releases.ts'
 
 /** A departure from Kafka that `ottla.like` drops. */
@@ -52,6 +53,7 @@ export const DROPPED = {
   'presumed leaders': { item: 'names the probable successors' },
   'kafkajs follows moves': { item: 'Batches follow their partition' },
   'kafkajs is served to its pause': { item: 'serves it until it pauses' },
+  ...DROPPED_AND_COMPARED,
 } as const satisfies Record<string, DroppedDeparture>
 
 export type Departure = keyof typeof DROPPED

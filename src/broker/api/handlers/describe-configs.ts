@@ -17,7 +17,7 @@ import {
   describeTopic,
 } from '../../../config/describe.ts'
 import { entriesOfRelease } from '../../../config/like/config-keys.ts'
-import { requireResourceType } from '../../controller/alter-configs.ts'
+import { requireResourceType } from '../../controller/release-configs.ts'
 import { ConfigResourceType } from '../../metadata/metadata-image.ts'
 import { describeLoggers, requireThisBroker } from '../broker-loggers.ts'
 import { ConfigDrafts } from '../config-drafts.ts'

@@ -1,5 +1,6 @@
 import { ErrorCode, type FetchRequest, type FetchResponseDraft, ZERO_UUID } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
+import { departs } from '../../../config/like/departures.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { Fetch } from '../../replica/fetch.ts'
@@ -13,6 +14,7 @@ import { accessOf, splitByAccess, topicName } from '../authorization/authorizati
 import { decompressionLimits } from '../decompression-limits.ts'
 import { departsFor } from '../departs-for.ts'
 import { LeaderHints } from '../leader-hints.ts'
+import { fetchRefusal } from '../release-refusals.ts'
 import {
   CLOSE_CONNECTION,
   type Handler,
@@ -84,6 +86,7 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     sendsFiles: context.caller.sendsFiles,
     cutsLastBatch: follower === undefined && !departsFor(context, 'whole batches'),
     messages: context.apiVersion < FIRST_VERSION_WITH_BATCHES ? messagesFor(context) : undefined,
+    refusal: fetchRefusal(context, request),
   })
   const fetched = reading.run(context.caller)
   const refusals = refused.map(refusal)
@@ -178,6 +181,7 @@ function messagesFor({ apiVersion, broker }: RequestContext): MessageFormat {
   return {
     magic: apiVersion < FIRST_VERSION_WITH_TIMESTAMPS ? 0 : 1,
     cuts: apiVersion < FIRST_VERSION_WITH_MAX_BYTES,
+    refusesZstd: !departs(broker.config, 'conversion for any old client'),
     limits: decompressionLimits(broker.config),
   }
 }

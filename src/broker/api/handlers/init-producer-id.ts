@@ -1,6 +1,6 @@
 import { ErrorCode, type InitProducerIdRequest, KafkaError } from '#protocol'
 import type { ProducerIdentity } from '../../txn/epochs.ts'
-import { completionWaitMs } from '../departs-for.ts'
+import { completionWaitMs, departsFor } from '../departs-for.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
 
@@ -44,6 +44,7 @@ async function identity(
     timeoutMs: transactionTimeoutMs,
     producerId,
     producerEpoch,
+    staysFenced: !departsFor(context, 'new epoch after an abort'),
   }
   return broker.transactions.init(asked, completionWaitMs(context))
 }

@@ -3,6 +3,7 @@ import { ACKS_NONE } from '../../replica/partition.ts'
 import { Produce } from '../../replica/produce.ts'
 import { isCheckedAsWhole, refusalsOfWhole } from '../kafkajs/whole-requests.ts'
 import { LeaderHints } from '../leader-hints.ts'
+import { produceRefusal } from '../release-refusals.ts'
 import {
   CLOSE_CONNECTION,
   type Handler,
@@ -30,7 +31,7 @@ export const produce: Handler<'Produce'> = (context, request) => {
     const topics = request.topicData.map(({ name, topicId }) => (byId ? topicId : name))
     context.broker.topicClients.note(context, topics, byId, request)
   }
-  const work = new Produce(context, request)
+  const work = new Produce(context, request, produceRefusal(context, request))
   context.caller.appendQueue ??= new AppendQueue()
   const checkWhole = isCheckedAsWhole(context, request) ? refusalsOfWhole : undefined
   const settled = context.caller.appendQueue.append(work, checkWhole)
