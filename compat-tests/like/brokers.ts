@@ -7,14 +7,7 @@ import { NodeRandom } from '../../src/env/node/random.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { startRealKafka } from '../servers/real-kafka.ts'
 import type { Server, Settings } from '../servers/server.ts'
-
-/** The broker that stands for each release. */
-export const VERSIONS: Readonly<Record<Release, string>> = {
-  'kafka-4.4': '4.4.0',
-  'kafka-4.0': '4.0.2',
-  'kafka-3.9': '3.9.2',
-  'kafka-3.6': '3.6.2',
-}
+import { VERSIONS } from './versions.ts'
 
 /** What both brokers are given. The facts hold defaults, which these values do not hide. */
 export const SETTINGS: Settings = {

@@ -3,8 +3,9 @@
 import { writeFileSync } from 'node:fs'
 import { getOrMake } from '../../src/base/get-or-make.ts'
 import { RELEASES } from '../../src/config/like/releases.ts'
-import { connect, startRelease, VERSIONS } from './brokers.ts'
+import { connect, startRelease } from './brokers.ts'
 import { readFacts } from './read-facts.ts'
+import { VERSIONS } from './versions.ts'
 
 /** The releases that have each fact. */
 const facts = new Map<string, string[]>()

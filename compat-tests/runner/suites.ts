@@ -6,6 +6,7 @@ import { flinkClassPath } from '../flink/toolchain.ts'
 import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
 import { boto3, javaSdkClassPath, kclClassPath, moto } from '../kinesis/toolchain.ts'
 import { pyarrow } from '../lake/toolchain.ts'
+import { VERSIONS } from '../like/versions.ts'
 import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
 import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
@@ -685,6 +686,20 @@ export const suites: readonly Suite[] = [
       requireProgram('javac')
       kafkaJars()
       return typescript('connect-api/same-answers.ts')
+    },
+  },
+  {
+    name: 'like',
+    what: 'the facts and answers of Kafka 4.4, 4.0, 3.9 and 3.6 beside those of --like',
+    limitMs: minutes(30),
+    lane: 'busy',
+    ownBroker: true,
+    guards: 'src/config/{keys,like}, src/broker/api',
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      for (const version of Object.values(VERSIONS)) kafkaJars(version)
+      return typescript('like/like.ts')
     },
   },
   {

@@ -1,0 +1,64 @@
+import type { Release } from '../../src/config/like/releases.ts'
+import type { Difference } from './answers.ts'
+
+/**
+ * The differences that stay, as patterns for the release and the summary. No pattern excuses an
+ * answer that only Kafka refuses.
+ */
+const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
+  'Ottla refuses what could harm consumers, or has no meaning': [
+    /Produce \((append time|bytes behind|no epoch)\): Kafka NONE/,
+    /^kafka-3.6 ListOffsets \(timestamp -[5-7]\): Kafka NONE/,
+    /^kafka-3.6 TxnOffsetCommit: .*Ottla INVALID_(TXN_STATE|PRODUCER_)/,
+    /\((log.cleaner.io.buffer.load.factor|log.(flush.interval|retention|roll|roll.jitter).ms)\): Kafka NONE/,
+    /AlterShareGroupOffsets: .*Ottla INVALID_REQUEST/,
+    /ShareFetch: .*Ottla NOT_LEADER_OR_FOLLOWER/,
+    /^kafka-3.9 UpdateFeatures .*: Kafka NONE/,
+    /^kafka-4.* \(type 4, log.message.format.version\): Kafka NONE/,
+  ],
+  'Kafka answers for telemetry without advertising it': [
+    /GetTelemetrySubscriptions: .*Ottla closed/,
+  ],
+  'Kafka keeps the group of a JoinGroup that it has refused': [
+    /(DeleteGroups|OffsetDelete): Kafka NONE, Ottla GROUP_ID_NOT_FOUND/,
+  ],
+  'both refuse with different errors': [
+    /CreateTopics: Kafka (INVALID_REQUEST|TOPIC_AUTHORIZATION_FAILED), Ottla INVALID_TOPIC_EXCEPTION/,
+    /(Alter|Delete)ShareGroupOffsets: Kafka (?!NONE).*Ottla GROUP_ID_NOT_FOUND/,
+    /Share(Fetch|Acknowledge): Kafka INVALID_REQUEST, Ottla \w*SHARE_SESSION/,
+    /Produce \((cut off|format 3|no epoch|unknown codec)\): Kafka (?!NONE)/,
+  ],
+  'a request has two faults, and each broker names another': [
+    /Produce .*: Kafka (UNKNOWN_TOPIC|TRANSACTIONAL_ID)\w+, Ottla (INVALID_REQUIRED_ACKS|UNKNOWN_TOPIC)/,
+    /AlterConfigs .*: Kafka INVALID_CONFIG, Ottla UNKNOWN_TOPIC_OR_PARTITION/,
+    /DeleteTopics: Kafka INVALID_REQUEST, Ottla UNKNOWN_TOPIC_OR_PARTITION/,
+    /ListOffsets .*: Kafka UNSUPPORTED_VERSION, Ottla (UNKNOWN_TOPIC|UNKNOWN_LEADER_EPOCH)/,
+    /UpdateFeatures .*: Kafka INVALID_UPDATE_VERSION, Ottla INVALID_REQUEST/,
+    /^kafka-3.* TxnOffsetCommit: Kafka UNKNOWN_MEMBER_ID, Ottla ILLEGAL_GENERATION/,
+  ],
+  'the same error is in another place of the response, or is repeated': [
+    /(ListOffsets|UpdateFeatures).*: errorCode$/,
+  ],
+  'Kafka 3.9 knows the coordinators of share groups, without having any': [
+    /^kafka-3.9 FindCoordinator \(type 2\)/,
+  ],
+  'Kafka 4.4 sets min.insync.replicas for a new cluster': [
+    /^kafka-4.4 (CreateTopics|DescribeConfigs).*: configSource(,topicId|,configType,.*)?$/,
+  ],
+  'values that no client acts on': [
+    /CreateTopics.*: topicId$/,
+    /Produce \((idempotent|transactional).*: logAppendTimeMs$/,
+    /ConsumerGroup\w+: ((assignment|group|member)Epoch,?)+$/,
+    /DescribeTransactions: (transactionStartTimeMs,)?transactionState$/,
+    /^kafka-3.* DescribeGroups: groupState$/,
+    /DescribeGroups: memberAssignment$/,
+  ],
+  'of records with the highest timestamp, Kafka 3.6 names the last of a compressed batch': [
+    /^kafka-3.6 ListOffsets \(timestamp -3\): offset$/,
+  ],
+}
+
+export function isKnown(release: Release, { kind, summary }: Difference): boolean {
+  const patterns = kind === 'only Kafka refuses' ? [] : Object.values(KNOWN).flat()
+  return patterns.some((pattern) => pattern.test(`${release} ${summary}`))
+}
