@@ -47,6 +47,7 @@ export const SETS = {
       client: 'kafka-client,leases,share-consumer,transactional-producer',
       config: 'bitnami',
       embed: 'admin-port,compiled-code,faults,gateways,reset,slips,sql,start-cluster',
+      'embed/check': 'acls',
       'embed/init': 'init-file,loading',
       env: 'directory-lock,http-admission,http-server,network,object-stores,send-files',
       gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',

@@ -58,7 +58,7 @@ export function visibleBatches(bytes: Buffer, aborted: Aborted): number[] {
 
 const FIRST_FETCH_OF_BATCHES = 4
 
-/** Yields each partition for which the response has records, with the positions of their batches. */
+/** Yields each partition that has records in the response, with the positions of its batches. */
 export function* fetchedBatches(context: RequestContext, response: FetchResponseDraft | undefined) {
   if (context.apiVersion < FIRST_FETCH_OF_BATCHES) return
   for (const { topic: name, topicId, partitions } of response?.responses ?? []) {

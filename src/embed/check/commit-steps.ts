@@ -13,7 +13,7 @@ export interface Step {
 
 /**
  * Tells from a group's commits in one partition whether they name the last processed record in
- * place of the next. Ending on the last record is not enough, since a right consumer may stop there.
+ * place of the next. Ending on the last record is not enough: a right consumer may stop there.
  */
 export class CommitSteps {
   /** The latest committed offset. */

@@ -83,7 +83,8 @@ export class KeyRule implements Rule {
         // A client that sends the same record to several partitions broadcasts it on purpose.
         const isAdvice = first.clientId === clientId && first.valueHash === valueHash(cursor)
         const key = shown(cursor.key()!.toString('utf8', 0, SHOWN_KEY_BYTES))
-        const who = first.clientId === clientId ? 'a client with the same id' : shown(first.clientId)
+        const who =
+          first.clientId === clientId ? 'a client with the same id' : shown(first.clientId)
         const what = `It sent the key ${key} to partition ${partition}, which ${who} had sent to partition ${first.partition}.`
         this.#host.found({ kind: 'split-key', clientId, topic: topic.name, what, isAdvice })
       }

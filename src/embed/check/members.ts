@@ -134,7 +134,7 @@ export class MemberRule implements Rule {
       member.subscription = { names, existing, from, to: from }
     }
     member.subscription.to = this.#counter++
-    // Only Java's classic consumer says why it leaves. The others show it by coming back as they were.
+    // Only Java's classic consumer says why it leaves. The others show it by coming back unchanged.
     const left = this.#leftLate.get(context.caller)
     this.#leftLate.delete(context.caller)
     if (left?.group !== member.group || left.subscription?.names.join() !== names.join()) return

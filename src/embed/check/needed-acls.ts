@@ -200,10 +200,10 @@ function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
   return Object.keys(codes).find((name) => codes[name] === code) ?? 'UNKNOWN'
 }
 
-/** A UUID, a timestamp or another long number, or eight or more hexadecimal digits with a letter. */
+/** A UUID, a long number such as a timestamp, or eight mixed digits and letters a to f. */
 const RANDOM = /^(?:[\da-f]{8}-[\da-f]{4}-|\d{10}|(?=\d{0,7}[a-f])(?=[a-f]{0,7}\d)[\da-f]{8})/
 
-/** Returns the name up to a separator after which it looks different in each run, if there is one. */
+/** Returns the name up to the first separator after which it looks random, if there is one. */
 function beforeRandomPart(name: string): string | undefined {
   for (const { index } of name.matchAll(/[-_.:]/g)) {
     if (RANDOM.test(name.slice(index + 1, index + 15))) return name.slice(0, index + 1)

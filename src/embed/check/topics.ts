@@ -82,7 +82,9 @@ export class TopicRule implements Rule {
       const existing = [...(this.#broker?.metadata.current.topicsByName.keys() ?? [])]
       const unused = existing.filter((name) => !this.#uses.has(name))
       const hint = didYouMean(topic, [...others.map(([name]) => name), ...unused], '.')
-      const fate = wrote ? 'Nobody read what was written to it' : 'It was read, but nobody wrote to it'
+      const fate = wrote
+        ? 'Nobody read what was written to it'
+        : 'It was read, but nobody wrote to it'
       const what = `The topic was created on demand for this client. ${fate}${hint}`
       yield { kind: wrote ? 'unread-topic' : 'unwritten-topic', topic, what, ...maker }
     }

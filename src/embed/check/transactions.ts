@@ -1,6 +1,7 @@
-import { ErrorCode } from '#protocol'
+import { ErrorCode, KafkaError } from '#protocol'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
+import { orKafkaError } from '../../broker/api/responses.ts'
 import type { Partition } from '../../broker/replica/partition.ts'
 import { pause } from '../../env/pause.ts'
 import { baseOffsetOf, isTransactional, producerIdOf } from '../../records/batch.ts'
@@ -139,7 +140,10 @@ export class TransactionRule implements Rule {
         this.#earlyReads.obtain(key, () => ({ clientId, replica, producerId, offset }))
         continue
       }
-      const aborted = await log.abortedTransactions(offset, offset + 1)
+      const reading = async () => log.abortedTransactions(offset, offset + 1)
+      const aborted = await orKafkaError(reading())
+      // The topic has been deleted meanwhile.
+      if (aborted instanceof KafkaError) return
       if (!aborted.some((each) => each.producerId === producerId)) continue
       const what = `It was sent the record at offset ${offset} of partition ${index}, whose transaction was aborted.`
       this.#host.found({ kind: 'aborted-read', clientId, topic, what })
