@@ -30,6 +30,7 @@ export const SETS = {
       'broker/api': 'authorization,checked-batches,response-sizes',
       'broker/backup': 'clean-stop,copies',
       'broker/group': 'lost-responses,restart',
+      'broker/like': 'library',
       'broker/log': 'check-pool,cleaner-thread,compaction-model,damage-fuzz,inspection-wal',
       'broker/log/**': 'cut-crash,log-manager,model,read,truncation,two-disks',
       'broker/metrics': 'metrics,uncommitted-lag',

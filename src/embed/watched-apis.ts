@@ -8,14 +8,14 @@ import {
   type RequestContext,
 } from '../broker/api/request-context.ts'
 import { onResponse } from '../broker/api/responses.ts'
+import { OWN_CLIENT_ID } from '../broker/api/services-of-nodes.ts'
 import { isSentByNode } from '../broker/replica/partition-leaders.ts'
 import type { Clock } from '../env/env.ts'
 import type { FaultAction } from './contract.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 
-/** The client id of the library's own requests, which bypass fault rules and the recorder. */
-export const OWN_CLIENT_ID = '__ottla-library'
+export { OWN_CLIENT_ID }
 
 export interface Watchers {
   readonly faults: FaultRules

@@ -1,17 +1,12 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { type Departure, departs } from '../../config/like/departures.ts'
-import { isSentByNode } from '../replica/partition-leaders.ts'
 import { COMPLETION_WAIT_MS } from '../txn/limits.ts'
 import type { RequestContext } from './request-context.ts'
-import { claimsToBeService } from './services-of-nodes.ts'
-
-/** The client id of the library's own steps, and of the loading of init files. */
-const OWN_CLIENT_ID = '__ottla-library'
+import { isOwnRequest } from './services-of-nodes.ts'
 
 /** Like `departs`, but Ottla's own nodes, services and library keep the departure. */
-export function departsFor({ broker, caller, clientId }: RequestContext, name: Departure): boolean {
-  if (departs(broker.config, name)) return true
-  return claimsToBeService(caller) || isSentByNode(clientId) || clientId === OWN_CLIENT_ID
+export function departsFor(context: RequestContext, name: Departure): boolean {
+  return departs(context.broker.config, name) || isOwnRequest(context)
 }
 
 /** Returns the error for a request to the controller that leaves it no time, if it is refused. */

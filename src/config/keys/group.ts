@@ -163,7 +163,7 @@ export const groupKeys = {
     type: 'list',
     default: ['classic', 'consumer'],
     values: ['classic', 'consumer', 'share', 'streams'],
-    doc: 'The enabled group protocols. classic is always enabled. share and streams have no effect here, since features enable them.',
+    doc: 'The enabled group protocols. classic is always enabled. share has no effect here, nor has streams without `ottla.like`, since features enable them.',
   },
   'group.consumer.session.timeout.ms': {
     type: 'int',

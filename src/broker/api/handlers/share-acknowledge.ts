@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError, type ShareAcknowledgeResponseDraft } from '#protocol'
 import { groupBy } from '../../../base/group-by.ts'
+import { departsFor } from '../departs-for.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
 import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
@@ -39,6 +40,9 @@ export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
     return { ...common, errorCode: ErrorCode.NONE, responses, nodeEndpoints: hints.endpoints }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
-    return { ...common, ...errorFields(error), responses: [], nodeEndpoints: [] }
+    const unset = departsFor(context, 'fields beside an error')
+      ? {}
+      : { acquisitionLockTimeoutMs: 0 }
+    return { ...common, ...unset, ...errorFields(error), responses: [], nodeEndpoints: [] }
   }
 }

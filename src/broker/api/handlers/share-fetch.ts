@@ -1,13 +1,16 @@
 import {
   ErrorCode,
   KafkaError,
+  type ShareFetchRequest,
   type ShareFetchResponseDraft,
   type ShareFetchResponsePartitionDataDraft,
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { Operation } from '../../../security/acls/acl.ts'
+import type { AcquiredRange } from '../../share/delivery.ts'
 import type { FetchResponse } from '../../share/share-partition-manager.ts'
 import { accessOf, GROUP, groupRefused, TOPIC, topicName } from '../authorization/authorization.ts'
+import { departsFor } from '../departs-for.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
 import { CLOSE_CONNECTION, type Handler, type RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
@@ -60,10 +63,14 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
     if (response === undefined) return CLOSE_CONNECTION
     const chunks = response.taken.flatMap(({ records }) => records)
     context.usage?.acquired(chunks.reduce((sum, { length }) => sum + length, 0))
+    const isBare = departsFor(context, 'bare share fetches')
     return {
       errorCode: ErrorCode.NONE,
       ...common,
-      ...partitionResponses(new LeaderHints(context), response),
+      ...partitionResponses(
+        new LeaderHints(context),
+        isBare ? response : filled(response, request),
+      ),
     }
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
@@ -71,7 +78,10 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
       // The error is delayed, because the client would otherwise retry at once.
       await pause(context, request.maxWaitMs)
     }
-    return { ...common, ...errorFields(error), responses: [], nodeEndpoints: [] }
+    const unset = departsFor(context, 'fields beside an error')
+      ? {}
+      : { acquisitionLockTimeoutMs: 0 }
+    return { ...common, ...unset, ...errorFields(error), responses: [], nodeEndpoints: [] }
   }
 }
 
@@ -87,6 +97,33 @@ function pause({ caller, broker }: RequestContext, ms: number): Promise<void> {
       resolve()
     })
   })
+}
+
+/** Returns the response in Kafka's form: with all partitions of the request, and longer ranges. */
+function filled({ acknowledged, taken }: FetchResponse, request: ShareFetchRequest): FetchResponse {
+  const empty = { errorCode: ErrorCode.NONE, errorMessage: null, records: [], acquired: [] }
+  const plain = acknowledgementsIn(request.topics).filter(({ batches }) => batches.length === 0)
+  const named = plain.map(({ topicId, partition }) => ({
+    key: { groupId: request.groupId ?? '', topicId, partition },
+    ...empty,
+  }))
+  const joined = taken.map((one) => ({ ...one, acquired: merged(one.acquired, request.batchSize) }))
+  return { acknowledged, taken: [...named, ...joined] }
+}
+
+/** Joins adjacent ranges with the same delivery count until they have `batchSize` records. */
+function merged(ranges: readonly AcquiredRange[], batchSize: number): AcquiredRange[] {
+  const joined: AcquiredRange[] = []
+  for (const range of ranges) {
+    const last = joined.at(-1)
+    const continues =
+      last?.lastOffset === range.firstOffset - 1 &&
+      last.deliveryCount === range.deliveryCount &&
+      range.firstOffset - last.firstOffset < batchSize
+    if (continues) joined[joined.length - 1] = { ...last, lastOffset: range.lastOffset }
+    else joined.push(range)
+  }
+  return joined
 }
 
 const NOTHING = {

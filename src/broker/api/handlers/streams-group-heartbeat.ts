@@ -23,6 +23,10 @@ export const streamsGroupHeartbeat: Handler<'StreamsGroupHeartbeat'> = async (
   const { activeTasks, standbyTasks, warmupTasks, endpointInformationEpoch, ...said } = request
   try {
     requireFeature(context, 'streams.version')
+    const isListed = broker.config.get('group.coordinator.rebalance.protocols').includes('streams')
+    if (!isListed && !departsFor(context, 'streams without the protocol')) {
+      throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, 'The streams protocol is not enabled.')
+    }
     const heartbeat = {
       ...said,
       clientId: clientId ?? '',

@@ -70,7 +70,6 @@ export class ShareGroups {
     const beat = (prepared: readonly StatefulTopic[]) =>
       groups.run(groupId, (shard) => shard.share.heartbeat(request, prepared))
     const missing = () => groups.read(groupId, (shard) => shard.share.unprepared(request))
-    if (memberEpoch === 0 && request.defersState) return beat([])
     if (memberEpoch < 0 || (await missing()).length === 0) return beat([])
     const isMember = memberEpoch > 0
     // A member must not lose its session over partitions that it does not read yet: its next

@@ -53,7 +53,9 @@ export class ShareOperations {
    * would be refused.
    */
   unprepared(request: ShareHeartbeatRequest): StartingTopic[] {
-    return this.#protocol.unprepared(this.#groupFor(request), request)
+    const group = this.#groupFor(request)
+    if (request.defersState && !group.members.has(request.memberId)) return []
+    return this.#protocol.unprepared(group, request)
   }
 
   /** Returns those of the partitions that no share group with this id reads. */

@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest'
 import type { RequestDrafts } from '#protocol'
+import { buildBatch } from '../../../../src/records/build.ts'
 import { ownTopic, wordCount } from '../group/streams-client.ts'
 import { errorOf, type Settings, started, testBothWays } from './both-ways.ts'
 
@@ -92,10 +93,12 @@ testBothWays({
       const { client, consumer, streams } = await group(like)
       await consumer('m')
       const { memberId } = await client.send('JoinGroup', 3, { ...JOIN, memberId: 'classic' })
-      return [memberId, (await streams('m', 5)).status]
+      const session = { groupId, memberId: 'm', shareSessionEpoch: 5, topics: [] }
+      const { acquisitionLockTimeoutMs } = await client.send('ShareAcknowledge', 2, session)
+      return [memberId, (await streams('m', 5)).status, acquisitionLockTimeoutMs]
     },
-    ottla: ['classic', null],
-    kafka: ['', []],
+    ottla: ['classic', null, 30_000],
+    kafka: ['', [], 0],
   },
   'leave on disconnect': {
     async observe(like) {
@@ -197,12 +200,34 @@ testBothWays({
   'share state before joining': {
     async observe(like) {
       const { share } = await group(like)
-      const first = await share('m')
-      const beats = [first, await share('m', first.memberEpoch)]
+      const beats = [await share('m'), await share('m')]
       return beats.map(({ assignment }) => assignment?.topicPartitions.length)
     },
     ottla: [1, 1],
     kafka: [0, 1],
+  },
+  'bare share fetches': {
+    async observe(like) {
+      const { client, context, share } = await group(like)
+      await share('m', (await share('m')).memberEpoch)
+      const { topicId } = context.metadata.current.topicsByName.get('a')!
+      const partitions = [{ partitionIndex: 0, acknowledgementBatches: [] }]
+      const limits = { maxWaitMs: 20, minBytes: 1, maxBytes: 9_000, maxRecords: 9, batchSize: 2 }
+      const fetched = async (shareSessionEpoch: number) => {
+        const session = { groupId: 'share', memberId: 'm', shareSessionEpoch, ...limits }
+        const request = { topics: [{ topicId, partitions }], forgottenTopicsData: [], ...session }
+        const { responses } = await client.send('ShareFetch', 1, request)
+        return responses[0]?.partitions[0]?.acquiredRecords.map(({ lastOffset }) => lastOffset)
+      }
+      const first = await fetched(0)
+      const records = buildBatch({ records: [{ key: null, value: null }], timestampMs: 1 })
+      const topicData = [{ name: 'a', partitionData: [{ index: 0, records }] }]
+      for (const _ of [0, 1, 2])
+        await client.send('Produce', 9, { acks: -1, timeoutMs: 5_000, topicData })
+      return [first, await fetched(1)]
+    },
+    ottla: [undefined, [0, 1, 2]],
+    kafka: [[], [1, 2]],
   },
   'streams topics before joining': {
     async observe(like) {
@@ -213,6 +238,17 @@ testBothWays({
     },
     ottla: [1, 1],
     kafka: [0, 1],
+  },
+  'streams without the protocol': {
+    async observe(like) {
+      const { streams } = await group({
+        ...like,
+        'group.coordinator.rebalance.protocols': 'classic',
+      })
+      return errorOf(await streams('m'))
+    },
+    ottla: 'NONE',
+    kafka: 'UNSUPPORTED_VERSION',
   },
   'new topology': {
     async observe(like) {
