@@ -44,10 +44,11 @@ export class ChaosAndCheck {
   hasHadOtherClient = false
   readonly #config: BrokerConfig
   readonly #isSeedDrawn: boolean
-  /** The findings of further brokers that have closed. */
-  readonly #adopted: { findings: Finding[]; notes: Set<string> } = {
-    findings: [],
-    notes: new Set(),
+  /** What further brokers have found before they closed. Equal entries are kept once. */
+  readonly #adopted = {
+    findings: new Map<string, Finding>(),
+    notes: new Set<string>(),
+    acls: new Map<string, NeededAcl>(),
   }
   /** The findings and notes that the test has fetched, and that are therefore its own business. */
   readonly #fetched = new Set<string>()
@@ -91,10 +92,12 @@ export class ChaosAndCheck {
   /** Judges the clients as if the run ended now. */
   async report(): Promise<WholeReport> {
     const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
-    const findings = [...(own?.findings ?? []), ...this.#adopted.findings]
+    const findings = [...(own?.findings ?? []), ...this.#adopted.findings.values()]
     const notes = [...new Set([...(own?.notes ?? []), ...this.#adopted.notes])]
     const chaos = this.chaos && { chaos: this.chaos.report() }
-    const acls = this.check?.neededAcls() ?? []
+    const acls = [
+      ...new Map([...byContent(this.check?.neededAcls()), ...this.#adopted.acls]).values(),
+    ]
     return { hasFailed: findings.some(failsRun), findings, notes, acls, ...chaos }
   }
 
@@ -108,10 +111,16 @@ export class ChaosAndCheck {
 
   /** Takes over what the test has not fetched from a further broker, which is about to close. */
   async adopt(other: ChaosAndCheck): Promise<void> {
-    const { findings, notes } = other.#notFetched(await other.report())
+    const whole = await other.report()
+    const { findings, notes } = other.#notFetched(whole)
     // A worker of a suite may get a broker, and then have no test that needs it.
-    this.#adopted.findings.push(...findings.filter(({ kind }) => kind !== 'no-client'))
+    for (const finding of findings.filter(({ kind }) => kind !== 'no-client')) {
+      const known = this.#adopted.findings.get(identityOf(finding))
+      const count = finding.count + (known?.count ?? 0)
+      this.#adopted.findings.set(identityOf(finding), { ...(known ?? finding), count })
+    }
     for (const note of notes) this.#adopted.notes.add(note)
+    for (const [content, acl] of byContent(whole.acls)) this.#adopted.acls.set(content, acl)
     await other.fetch()
   }
 
@@ -123,7 +132,7 @@ export class ChaosAndCheck {
     const whole = await this.report()
     this.#write(whole)
     const report = this.#notFetched(whole)
-    const acls = this.#config.get('ottla.check.acls') ? aclLines([...whole.acls]) : []
+    const acls = this.#config.get('ottla.check.acls') ? aclLines(whole.acls) : []
     const { findings, notes } = report
     const isClean = findings.every(({ isAllowed }) => isAllowed) && notes.length + acls.length === 0
     return { hasFailed: findings.some(failsRun), lines: [...checkLines(report), ...acls], isClean }
@@ -166,6 +175,10 @@ export class ChaosAndCheck {
 
 function failsRun({ severity, isAllowed }: Finding): boolean {
   return severity === 'fault' && !isAllowed
+}
+
+function byContent(acls: readonly NeededAcl[] = []): [string, NeededAcl][] {
+  return acls.map((acl) => [JSON.stringify(acl), acl])
 }
 
 function identityOf({ kind, severity, clientId, topic, group }: Finding): string {

@@ -183,16 +183,8 @@ export async function start(
       throw error
     },
   )
-  const { adminUrl, metricsUrl } = ports
-  const facts = {
-    version,
-    addresses,
-    dataDirs: config.get('ottla.storage') === 'memory' ? [] : dataDirs,
-    ...(adminUrl === undefined ? {} : { admin: adminUrl }),
-    ...(metricsUrl === undefined ? {} : { metrics: metricsUrl }),
-    startMs: performance.now(),
-    seed: watching?.chaosAndCheck?.chaos?.report().seed,
-  }
+  const { adminUrl } = ports
+  const facts = { addresses, ...factsOf(config, dataDirs, ports, watching) }
   const announce = () =>
     announceReady({ log, format, hasColour, options, config, facts, clients, serviceUrls })
   const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
@@ -204,6 +196,23 @@ export async function start(
   }
   const handles = { haveServicesHadClient, toConclude, stop, readyFile, announce }
   return { broker, log, addresses, adminUrl, serviceUrls, ...handles }
+}
+
+/** Returns what the banner says of a node that is ready, besides its addresses. */
+function factsOf(
+  config: BrokerConfig,
+  dataDirs: readonly string[],
+  { adminUrl, metricsUrl }: ProbePorts,
+  instruments: Instruments | undefined,
+) {
+  return {
+    version,
+    dataDirs: config.get('ottla.storage') === 'memory' ? [] : dataDirs,
+    ...(adminUrl === undefined ? {} : { admin: adminUrl }),
+    ...(metricsUrl === undefined ? {} : { metrics: metricsUrl }),
+    startMs: performance.now(),
+    seed: instruments?.chaosAndCheck?.chaos?.report().seed,
+  }
 }
 
 function openLog({ options, logLevel: level }: Configuration, fileDescriptor: number) {

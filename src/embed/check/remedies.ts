@@ -42,7 +42,7 @@ const ALL_ACKS: Setting = {
 }
 const IDEMPOTENCE: Setting = {
   java: 'enable.idempotence=true',
-  kafkajs: 'idempotent: true in producer()',
+  kafkajs: 'idempotent: true in producer(), and await each send()',
   'kafka-python': 'enable_idempotence=True',
   aiokafka: 'enable_idempotence=True',
   'franz-go': 'leave out kgo.DisableIdempotentWrite()',

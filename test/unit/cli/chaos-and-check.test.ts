@@ -63,8 +63,8 @@ describe('ottla run', () => {
   })
 
   it('fails for a client of a further broker of the admin port', async () => {
-    const { code, stderr } = await run('--check --admin-port 0', '0 0 further')
-    expect(stderr).toContain('acks-zero')
+    const { code, stderr } = await run('--check --check-acls --admin-port 0', '0 0 further')
+    expect(stderr).toMatch(/acks-zero[\s\S]*--operation Write --topic orders/)
     expect(stderr).not.toContain('no-client')
     expect(code).toBe(1)
   })
