@@ -1,6 +1,6 @@
 // What Kafka refuses in Produce and Fetch, and Ottla only with `ottla.like`.
 import { ErrorCode, type FetchRequest, type ProduceRequest } from '#protocol'
-import { partitionKey } from '../../base/partition-key.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { hasHeader, isTransactional } from '../../records/batch.ts'
 import type { FetchOptions } from '../replica/fetch-options.ts'
 import { ACKS_ALL } from '../replica/partition.ts'
@@ -45,7 +45,7 @@ export function fetchRefusal(
     ? []
     : request.topics) {
     for (const { partition, partitionMaxBytes } of partitions) {
-      if (partitionMaxBytes < 0) negative.add(partitionKey(topic || topicId, partition))
+      if (partitionMaxBytes < 0) negative.add(keyOfPartition(topic || topicId, partition))
     }
   }
   const isStrict = !departsFor(context, 'conversion for any old client')
@@ -59,7 +59,7 @@ export function fetchRefusal(
       return ErrorCode.UNSUPPORTED_VERSION
     }
     const hasRecords = fetchOffset >= 0 && fetchOffset < highWatermark
-    return negative.size > 0 && hasRecords && negative.has(partitionKey(topic, index))
+    return negative.size > 0 && hasRecords && negative.has(keyOfPartition(topic, index))
       ? ErrorCode.UNKNOWN_SERVER_ERROR
       : ErrorCode.NONE
   }
