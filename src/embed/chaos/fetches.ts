@@ -70,9 +70,10 @@ export class Fetches {
       if (isOfKafkajs && fetched.some(({ errorCode }) => errorCode !== ErrorCode.NONE)) {
         this.#groups.noteRejoin(context)
       }
-      if (filled.length > 0 && !filled.some(hasRecords))
-        await this.#disturber.pause(context, LAGGING_WAIT_MS)
-      return response
+      if (filled.length === 0 || filled.some(hasRecords)) return response
+      await this.#disturber.pause(context, LAGGING_WAIT_MS)
+      // Only a throttled response may have no records at all although there are some (KIP-74).
+      return { ...response, throttleTimeMs: 1 }
     })
   }
 
@@ -97,7 +98,9 @@ export class Fetches {
       return []
     }
     if (!this.#disturber.isOn('small-fetch') || reading.cuts >= MAX_CUTS) return undefined
-    if (context.apiVersion < FIRST_VERSION_WITH_BATCHES) return undefined
+    // A mirror of Ottla stores batches as they come, and refuses one that overlaps the last.
+    const mayMirror = context.caller.software?.name === 'ottla'
+    if (context.apiVersion < FIRST_VERSION_WITH_BATCHES || mayMirror) return undefined
     const drawn = this.#disturber.draw('small-fetch', reading.cuts)
     // One of three consecutive seeds begins with a single record.
     const small = 1 + ((reading.cuts === 0 ? this.#disturber.seed + 2 : drawn) % 3)

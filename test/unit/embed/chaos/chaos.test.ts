@@ -1,9 +1,13 @@
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { alterConfigs, ResourceType } from '../../../../src/client/configs.ts'
 import { CHAOS_KINDS, type ChaosKind } from '../../../../src/config/chaos-kinds.ts'
 import { type EmbeddedKafka, startBroker, startCluster } from '../../../../src/embed/index.ts'
+import { scan } from '../../../../src/services/console/record-scan.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
+import { ShareConsumer } from '../../../share-consumer.ts'
+import { clientOf as ownClientOf, take } from '../../client/with-client.ts'
 import { COUNT, copyNumbers } from './copy-numbers.ts'
 
 const WAIT = { timeout: 20_000, interval: 10 }
@@ -84,6 +88,31 @@ describe('chaos', { timeout: 60_000 }, () => {
     expect(kafka.chaos()?.text).toContain('group g lost its partitions before its commit of t-0')
   })
 
+  it('delivers a record of a share group again although it was accepted', async () => {
+    const kafka = await started(['rebalance'], 1)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', ['a'])
+    const client = await ownClientOf(kafka)
+    await alterConfigs(client, { type: ResourceType.group, name: 'g' }, [
+      { name: 'share.auto.offset.reset', operation: 'set', value: 'earliest' },
+    ])
+    const consumer = new ShareConsumer(client, { groupId: 'g', topics: ['t'], maxWaitMs: 20 })
+    onTestFinished(() => consumer.close())
+    const [first] = await take(consumer, 1)
+    await consumer.acknowledge(first!).catch(() => undefined)
+    expect(await take(consumer, 1)).toMatchObject([{ offset: 0, deliveryCount: 2 }])
+  })
+
+  it.each([
+    [1, 'JoinGroup of group g got NOT_COORDINATOR'],
+    [3, 'took over group g'],
+  ])('moves the coordinator on %i nodes', async (brokers, text) => {
+    const kafka = await started(['coordinator-move'], 2, brokers)
+    await kafka.createTopics(['t'])
+    await batchesOf(kafka, ['t'])
+    expect(kafka.chaos()?.text).toContain(text)
+  })
+
   it('stores a commit whose response it loses, and keeps the member in its group', async () => {
     const kafka = await started(['lost-commit-response'], 3)
     await kafka.createTopics(['t'])
@@ -157,6 +186,19 @@ describe('chaos', { timeout: 60_000 }, () => {
       return batches.join('')
     })
     expect(new Set(await Promise.all(orders))).toEqual(new Set(['ab', 'ba']))
+  })
+
+  it('does not let a lagging partition pass for one whose end was compacted', async () => {
+    const kafka = await started(CHAOS_KINDS, 2)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', NUMBERS)
+    const client = await ownClientOf(kafka)
+    const offsets: number[] = []
+    for await (const { records } of scan(client, 't', [{ partition: 0, start: 0, end: COUNT }])) {
+      offsets.push(...records.map(({ offset }) => offset))
+    }
+    expect(offsets).toHaveLength(COUNT)
+    expect(kafka.chaos()?.counts).toEqual({ 'partition-lag': 1 })
   })
 
   it('lists a topic late, says what kafkajs makes of that, and escapes the client id', async () => {
