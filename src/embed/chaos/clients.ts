@@ -6,10 +6,11 @@ import { type Call, type Disturber, run } from './disturber.ts'
 /** The stock clients that events are shaped for. aiokafka is among those that send no name. */
 export function clientOf(
   context: RequestContext,
-): 'Java' | 'kafkajs' | 'franz-go' | 'unnamed' | 'other' {
+): 'Java' | 'kafkajs' | 'franz-go' | 'Ottla' | 'unnamed' | 'other' {
   const name = context.caller.software?.name
   if (!name) return isKafkajs(context) ? 'kafkajs' : 'unnamed'
   if (name === 'apache-kafka-java') return 'Java'
+  if (name === 'ottla') return 'Ottla'
   return name === 'kgo' ? 'franz-go' : 'other'
 }
 

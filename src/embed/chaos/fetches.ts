@@ -99,7 +99,7 @@ export class Fetches {
     }
     if (!this.#disturber.isOn('small-fetch') || reading.cuts >= MAX_CUTS) return undefined
     // A mirror of Ottla stores batches as they come, and refuses one that overlaps the last.
-    const mayMirror = context.caller.software?.name === 'ottla'
+    const mayMirror = clientOf(context) === 'Ottla'
     if (context.apiVersion < FIRST_VERSION_WITH_BATCHES || mayMirror) return undefined
     const drawn = this.#disturber.draw('small-fetch', reading.cuts)
     // One of three consecutive seeds begins with a single record.

@@ -3,6 +3,7 @@ import { keepNewest } from '../../base/keep-newest.ts'
 import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { MAX_TOPIC_NAME_LENGTH } from '../../broker/metadata/topic-name.ts'
+import { clientOf } from './clients.ts'
 import { type Call, type Disturber, runThen } from './disturber.ts'
 import { NOTES } from './notes.ts'
 
@@ -74,10 +75,12 @@ export class LateTopics {
     })
   }
 
-  #missing({ broker }: RequestContext, topics: readonly { readonly name: string | null }[]) {
+  #missing(context: RequestContext, topics: readonly { readonly name: string | null }[]) {
     // One of three seeds lists topics at once, so that tests get as far as the other events.
     if (!this.#disturber.isOn('late-topic') || this.#disturber.seed % 3 === 2) return []
-    const { topicsByName } = broker.metadata.current
+    // Scripts that prepare a test expect a topic of Ottla's tools to be there for the next command.
+    if (clientOf(context) === 'Ottla') return []
+    const { topicsByName } = context.broker.metadata.current
     return topics.flatMap(({ name }) =>
       !name || name.length > MAX_TOPIC_NAME_LENGTH || topicsByName.has(name) ? [] : [name],
     )
