@@ -314,7 +314,7 @@ export function javaChecks(): string {
 export function kafkaTests(): string {
   requireProgram('javac')
   const define = [`-Dkafka.version=${kafkaVersion}`]
-  const jars = installOnce(`kafka-tests-${kafkaVersion}`, (folder) =>
+  const jars = installOnce(`kafka-test-jars-${kafkaVersion}`, (folder) =>
     copyJars('kafka-tests-pom.xml', folder, define),
   )
   const sources = join(compatFolder, 'java/kafka-tests')

@@ -36,12 +36,7 @@ public final class KafkaTests implements TestExecutionListener {
    * Test classes by area. These also use a ClusterInstance, but are not included:
    *
    * <ul>
-   *   <li>OffsetCommit-, DeleteGroupsRequestTest: a member of a deleted group commits. Kafka answers GROUP_ID_NOT_FOUND, after which Java
-   *       consumers fail; Ottla answers UNKNOWN_MEMBER_ID, after which they rejoin.
-   *   <li>OffsetFetch-, ListGroups-, ConsumerGroupDescribeRequestTest: expect a certain order in answers that have none.
-   *   <li>StreamsGroupHeartbeat-, StreamsGroupDescribeRequestTest: expect other assignors, and the default values of fields next to an error.
-   *   <li>ShareFetchAcknowledgeRequestTest: expects answers to contain unchanged partitions, and records to be acquired in batches.
-   *   <li>(Sasl)ApiVersionsRequestTest: expects Kafka's numbers of APIs and features.
+   *   <li>(Sasl)ApiVersionsRequestTest: expects the APIs between Kafka's nodes too.
    *   <li>FeatureCommandTest, ClusterToolTest, BrokerApiVersionsCommandTest: compare the exact list of what Kafka supports.
    *   <li>ReassignPartitionsCommandTest: compares the text of an error, and times out on a busy machine.
    *   <li>DescribeQuorumRequestTest, and some tests of TopicCommandTest and MetadataQuorumCommandTest: need controllers that are not
@@ -59,14 +54,20 @@ public final class KafkaTests implements TestExecutionListener {
    */
   private static final Map<String, List<String>> CLASSES = Map.of(
       "groups", List.of(
+          CORE + "ConsumerGroupDescribeRequestTest",
           CORE + "ConsumerGroupHeartbeatRequestTest",
           CORE + "ConsumerProtocolMigrationTest",
+          CORE + "DeleteGroupsRequestTest",
           CORE + "DescribeGroupsRequestTest",
           CORE + "HeartbeatRequestTest",
           CORE + "JoinGroupRequestTest",
           CORE + "LeaveGroupRequestTest",
+          CORE + "ListGroupsRequestTest",
+          CORE + "ShareFetchAcknowledgeRequestTest",
           CORE + "ShareGroupDescribeRequestTest",
           CORE + "ShareGroupHeartbeatRequestTest",
+          CORE + "StreamsGroupDescribeRequestTest",
+          CORE + "StreamsGroupHeartbeatRequestTest",
           CORE + "SyncGroupRequestTest",
           TOOLS + "GroupsCommandTest",
           TOOLS + "consumer.group.DeleteConsumerGroupsTest",
@@ -76,7 +77,9 @@ public final class KafkaTests implements TestExecutionListener {
           TOOLS + "streams.DescribeStreamsGroupTest",
           TOOLS + "streams.ListStreamsGroupTest"),
       "offsets", List.of(
+          CORE + "OffsetCommitRequestTest",
           CORE + "OffsetDeleteRequestTest",
+          CORE + "OffsetFetchRequestTest",
           TOOLS + "GetOffsetShellTest",
           TOOLS + "consumer.ConsoleConsumerTest",
           TOOLS + "consumer.group.DeleteOffsetsConsumerGroupCommandIntegrationTest",
@@ -100,27 +103,52 @@ public final class KafkaTests implements TestExecutionListener {
       "transactions", List.of(CORE + "TxnOffsetCommitRequestTest", CORE + "WriteTxnMarkersRequestTest"));
 
   private static final String TIERED = "no tiered storage";
-  private static final String AT_ONCE = "expects the first answer to report a new topic as unknown";
   private static final String WORDS = "compares the text of an error";
   private static final String OLD_VERSION = "wants a metadata.version without the feature";
-  private static final String PACE = "expects the normal heartbeat interval for members that wait for partitions";
+  private static final String ORDER = "expects a certain order in an answer that has none";
+  private static final String ASSIGNOR = "loads an assignor into the broker";
+  private static final String STREAMS = CORE + "StreamsGroupHeartbeatRequestTest.test";
   private static final String CONSUMER = CORE + "ConsumerGroupHeartbeatRequestTest.test";
   private static final String SHARE = CORE + "ShareGroupHeartbeatRequestTest.test";
   private static final String MIGRATION = CORE + "ConsumerProtocolMigrationTest.testOnlineMigrationWith";
+  /** Classes and tests, by the start of their names, that expect an answer which only nodes with `ottla.like` give. */
+  private static final List<String> LIKE_KAFKA = List.of(
+      CORE + "ConsumerGroupDescribeRequestTest",
+      CORE + "DeleteGroupsRequestTest",
+      CORE + "ListGroupsRequestTest",
+      CORE + "OffsetCommitRequestTest",
+      CORE + "OffsetFetchRequestTest",
+      CORE + "ShareFetchAcknowledgeRequestTest",
+      CORE + "StreamsGroup",
+      CONSUMER + "UpdateConsumerGroupHeartbeatConfigSuccessful",
+      MIGRATION,
+      SERVER + "MetadataRequestTest.testAuto");
+
   /** Tests of these classes that cannot pass, with the reason. */
   private static final Map<String, String> LEFT_OUT = Map.ofEntries(
       entry(CONSUMER + "ConsumerGroupHeartbeatIsInaccessibleWhenDisabledByStaticConfig", WORDS),
       entry(CONSUMER + "ConsumerGroupHeartbeatIsInaccessibleWhenFeatureFlagNotEnabled", WORDS),
-      entry(CONSUMER + "ConsumerGroupHeartbeatRebalance", "expects partitions to be assigned after an interval"),
-      entry(CONSUMER + "ConsumerGroupHeartbeatWithRegularExpression", "expects topics to be found after the first answer"),
-      entry(CONSUMER + "UpdateConsumerGroupHeartbeatConfigSuccessful", PACE),
+      entry(CONSUMER + "ConsumerGroupHeartbeatRebalance", "expects another member to get the odd partition"),
+      entry(CONSUMER + "ConsumerGroupHeartbeatWithRegularExpression", "expects one epoch less before the topics are found"),
+      entry(CORE + "ConsumerGroupDescribeRequestTest.testConsumerGroupDescribeWhenFeatureFlagNotEnabled", WORDS),
+      entry(CORE + "ConsumerGroupDescribeRequestTest.testConsumerGroupDescribeWithNewGroupCoordinator", ORDER),
+      entry(CORE + "ListGroupsRequestTest.testListGroupsWithNewConsumerGroupProtocol", ORDER),
+      entry(CORE + "OffsetFetchRequestTest.testMultiGroupsOffsetFetchWithNewConsumerGroupProtocol", ORDER),
+      entry(CORE + "OffsetFetchRequestTest.testMultiGroupsOffsetFetchWithOldConsumerGroupProtocol", ORDER),
+      entry(CORE + "StreamsGroupDescribeRequestTest.testStreamsGroupDescribeWhenFeatureFlagNotEnabled", WORDS),
+      entry(STREAMS + "AlterRackAwareAssignmentTagsGroupConfig", "expects a check of tags, which have no effect in Ottla"),
+      entry(STREAMS + "AlterStreamsAssignorNameGroupConfig", WORDS),
+      entry(STREAMS + "AlterStreamsAssignorNameGroupConfigWithCustomAssignor", ASSIGNOR),
+      entry(STREAMS + "DescribeStreamsAssignorNameGroupConfigFallsBackToAssignorName", ASSIGNOR),
+      entry(STREAMS + "DynamicGroupConfig", "changes the settings of warm-up tasks"),
+      entry(STREAMS + "FencedMemberCanRejoinWithEpochZero", "expects the epoch of endpoints to begin at 0"),
+      entry(STREAMS + "InvalidMemberEpoch", WORDS),
+      entry(STREAMS + "StreamsGroupHeartbeatIsInaccessibleWhenDisabledByFeatureConfig", WORDS),
+      entry(STREAMS + "StreamsGroupHeartbeatIsInaccessibleWhenDisabledByStaticGroupCoordinatorProtocolConfig", WORDS),
+      entry(STREAMS + "StreamsGroupHeartbeatIsInaccessibleWhenOffsetTopicNotExist", WORDS),
       entry(SHARE + "PartitionAssignmentWithChangingTopics", "expects one epoch less after several topics have changed"),
       entry(SHARE + "ShareGroupHeartbeatIsInAccessibleWhenConfigsDisabled", WORDS),
       entry(CORE + "ShareGroupDescribeRequestTest.testShareGroupDescribeIsInAccessibleWhenConfigsDisabled", WORDS),
-      entry(MIGRATION + "CooperativeAssignmentStrategyAndDynamicMembers", PACE),
-      entry(MIGRATION + "CooperativeAssignmentStrategyAndStaticMembers", PACE),
-      entry(MIGRATION + "EagerAssignmentStrategyAndDynamicMembers", PACE),
-      entry(MIGRATION + "EagerAssignmentStrategyAndStaticMembers", PACE),
       entry(MIGRATION + "NonEmptyUserDataInAssignment", WORDS),
       entry(TOOLS + "GetOffsetShellTest.testGetOffsetsByEarliestLocalSpec", TIERED),
       entry(TOOLS + "GetOffsetShellTest.testGetOffsetsByEarliestTieredSpec", TIERED),
@@ -138,8 +166,6 @@ public final class KafkaTests implements TestExecutionListener {
           SERVER + "CordonedLogDirsIntegrationTest.testUpdateCordonedDirsViaController",
           "expects controllers to refuse directories that they cannot check"),
       entry(SERVER + "MetadataRequestTest.testAliveBrokersWithNoTopics", "stops the only controller"),
-      entry(SERVER + "MetadataRequestTest.testAutoCreateTopicWithInvalidReplicationFactor", AT_ONCE),
-      entry(SERVER + "MetadataRequestTest.testAutoTopicCreation", AT_ONCE),
       entry(SERVER + "quota.ClientQuotasRequestTest.testAlterClientQuotasBadIp", WORDS),
       entry(SERVER + "quota.ClientQuotasRequestTest.testAlterClientQuotasInvalidEntityCombination", WORDS),
       entry(SERVER + "quota.ClientQuotasRequestTest.testDescribeClientQuotasInvalidFilterCombination", WORDS),
@@ -173,6 +199,9 @@ public final class KafkaTests implements TestExecutionListener {
   @Override
   public void executionStarted(TestIdentifier test) {
     if (test.isTest()) start = System.nanoTime();
+    // Nodes are configured before their test starts, but after its method has.
+    String name = test.getSource().map(KafkaTests::nameOf).orElse("");
+    OttlaNode.like = LIKE_KAFKA.stream().anyMatch(name::startsWith) ? "kafka-4.4" : null;
   }
 
   @Override

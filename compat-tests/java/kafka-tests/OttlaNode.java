@@ -29,6 +29,9 @@ final class OttlaNode {
   private static final long START_MS = 120_000;
   private static final Set<Integer> GIVEN_PORTS = new HashSet<>();
 
+  /** The release that new nodes are to be like, or null. */
+  static String like;
+
   final int id;
   final int port;
   final int controllerPort;
@@ -66,6 +69,11 @@ final class OttlaNode {
     properties.put("ottla.cluster.id", CLUSTER_ID);
     properties.put("ottla.flush.policy", "os");
     properties.put("ottla.internal.topics.create.enable", "true");
+    if (like != null) {
+      properties.put("ottla.like", like);
+      // With an interval, tests expect their next heartbeat to fall within it, which fails on a busy machine.
+      properties.put("group.consumer.assignment.interval.ms", "0");
+    }
     properties.put("node.id", String.valueOf(id));
     properties.put("process.roles", isController ? "broker,controller" : "broker");
     properties.put("controller.quorum.voters", voters);
