@@ -1,5 +1,9 @@
 import { expect, it } from 'vitest'
-import { DROPPED, type DroppedDeparture } from '../../src/config/like/departures.ts'
+import {
+  DROPPED,
+  DROPPED_BY_FACTS,
+  type DroppedDeparture,
+} from '../../src/config/like/departures.ts'
 import { KEPT } from '../../src/config/like/departures-kept.ts'
 import { sourcesBelow, withoutComments } from '../repository/sources.ts'
 import { readPage } from './markdown.ts'
@@ -13,7 +17,10 @@ function markOf({ releases }: DroppedDeparture): string {
 }
 
 const rows = [
-  ...Object.values(DROPPED).map((row) => ({ item: row.item, mark: markOf(row) })),
+  ...[...Object.values(DROPPED), ...DROPPED_BY_FACTS].map((row) => ({
+    item: row.item,
+    mark: markOf(row),
+  })),
   ...Object.entries(KEPT).flatMap(([reason, kept]) =>
     kept.map((item) => ({ item, mark: reason.includes('has no code') ? '‡ ' : '' })),
   ),
@@ -39,4 +46,10 @@ it('the broker asks for each departure that `--like` drops', () => {
     ),
   )
   expect(Object.keys(DROPPED).filter((name) => !asked.includes(name))).toEqual([])
+})
+
+it('a test names each departure that `--like` drops', () => {
+  const tests = sourcesBelow('test/unit').filter(({ path }) => path.includes('/like/'))
+  const isTested = (name: string) => tests.some(({ text }) => text.includes(`'${name}'`))
+  expect(Object.keys(DROPPED).filter((name) => !isTested(name))).toEqual([])
 })

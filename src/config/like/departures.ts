@@ -58,6 +58,13 @@ export const DROPPED = {
   ...DROPPED_AND_COMPARED,
 } as const satisfies Record<string, DroppedDeparture>
 
+/** The departures that the recorded versions, keys and defaults of a release drop by themselves. */
+export const DROPPED_BY_FACTS: readonly DroppedDeparture[] = [
+  { item: 'Clients from before Kafka 0.11', releases: KAFKA_4 },
+  { item: '`segment.bytes` may be' },
+  { item: 'Memory storage has' },
+]
+
 export type Departure = keyof typeof DROPPED
 
 /** Reports whether the broker departs from Kafka in this, as it does without `ottla.like`. */
