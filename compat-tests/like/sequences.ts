@@ -70,6 +70,12 @@ export const THEMES: readonly Theme[] = [
     ],
   },
   {
+    name: 'unverified-batches',
+    area: 'transactions',
+    first: [records.initProducer(true), ...times(3, records.produceInSequence(true, 11))],
+    drawn: [...times(4, records.produceInSequence(true, 11)), records.addPartitions],
+  },
+  {
     name: 'transactions-2',
     area: 'transactions',
     first: [records.initProducer(true)],

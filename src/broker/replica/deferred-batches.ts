@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { departs } from '../../config/like/departures.ts'
 import {
   HEADER_BYTES,
   isTransactional,
@@ -80,7 +81,7 @@ export function appendDeferred(
 
 /** Appends or refuses each batch. With `isAtOnce`, all are refused if a key index refuses one. */
 function resumeDeferred(
-  { replicas: { retryOrder } }: DeferredBatchesHost,
+  { config, replicas: { retryOrder } }: DeferredBatchesHost,
   appends: AppendRequest,
   deferred: readonly DeferredBatch[],
   refusalOf: (partition: Partition) => ErrorCode,
@@ -89,10 +90,14 @@ function resumeDeferred(
   const refusal = isAtOnce ? firstKeyRefusal(deferred) : undefined
   for (const { append, topic, partition, batch, checked } of deferred) {
     const code = refusalOf(partition)
+    const isAhead =
+      !departs(config, 'first batch after an unverified one') &&
+      partition.needsVerification(batch) &&
+      partition.verifications.overtakesUnverified(batch, code === ErrorCode.NONE)
     if (code !== ErrorCode.NONE) appends.refuseDeferred(append, code)
     else if (refusal !== undefined) {
       appends.refuseDeferred(append, refusal.errorCode, refusal.message)
-    } else if (retryOrder.overtakes(topic, partition, batch)) {
+    } else if (isAhead || retryOrder.overtakes(topic, partition, batch)) {
       appends.refuseDeferred(append, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
     } else appends.resume(append, partition, batch, checked)
     if (append.errorCode !== ErrorCode.NONE) retryOrder.rejected(topic, partition, append, batch)

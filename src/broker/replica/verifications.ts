@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { assert } from '../../base/assert.ts'
+import { keepNewest } from '../../base/keep-newest.ts'
 import { baseSequenceOf, producerEpochOf, producerIdOf } from '../../records/batch.ts'
 
 /**
@@ -29,6 +30,9 @@ export class Verification {
   }
 }
 
+/** The most producers of a partition whose unverified batch is remembered. */
+const MAX_UNVERIFIED = 100
+
 /** A place in the queue of a producer's batches that wait for verification. */
 export interface Turn {
   /** Resolves when all earlier batches are done; undefined if there are none. */
@@ -46,6 +50,8 @@ export class Verifications {
   readonly #current = new Map<number, Verification>()
   /** For each producer id, a promise that resolves when its last queued batch is done. */
   readonly #queues = new Map<number, Promise<void>>()
+  /** For each producer id, the lowest batch that was not verified. Only `ottla.like` notes it. */
+  #unverified: Map<number, { readonly epoch: number; readonly sequence: number }> | undefined
 
   /** Reports whether batches of the producer are waiting, which later ones must not overtake. */
   isQueued(producerId: number): boolean {
@@ -100,10 +106,27 @@ export class Verifications {
   }
 
   /**
+   * Reports whether a verified batch has a higher sequence than one that failed its verification,
+   * which Kafka refuses. Must be called with each batch that was to be verified.
+   */
+  overtakesUnverified(batch: Buffer, isVerified: boolean): boolean {
+    const [producerId, epoch] = [producerIdOf(batch, 0), producerEpochOf(batch, 0)]
+    const sequence = baseSequenceOf(batch, 0)
+    this.#unverified ??= new Map()
+    const lowest = this.#unverified.get(producerId)
+    const isAhead = lowest !== undefined && epoch <= lowest.epoch && sequence > lowest.sequence
+    if (isAhead) return isVerified
+    if (isVerified) this.#unverified.delete(producerId)
+    else keepNewest(this.#unverified.set(producerId, { epoch, sequence }), MAX_UNVERIFIED)
+    return false
+  }
+
+  /**
    * Called when a marker of the producer is appended. Verifications of transactions from
    * `nextEpoch` on remain valid.
    */
   void(producerId: number, nextEpoch: number): void {
+    this.#unverified?.delete(producerId)
     const verification = this.#current.get(producerId)
     if (verification !== undefined && verification.producerEpoch < nextEpoch) this.end(verification)
   }

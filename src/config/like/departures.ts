@@ -21,6 +21,7 @@ export const DROPPED = {
     item: 'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
     releases: [...KAFKA_4, 'kafka-3.9'],
   },
+  'first batch after an unverified one': { item: 'was refused because its partition' },
   'whole batches': { item: 'Responses contain whole batches' },
   'applied everywhere': { item: 'A change is acknowledged' },
   'metadata waits': { item: 'Metadata waits' },
