@@ -1,6 +1,5 @@
 import { KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
-import { departsFor } from './departs-for.ts'
 import type { Caller, RequestContext } from './request-context.ts'
 
 /** The members that joined over each connection, with a function that cancels their removal. */
@@ -18,7 +17,6 @@ export function leaveOnDisconnect(
 ): void {
   const { caller, broker } = context
   if (!broker.config.get('ottla.group.leave.on.disconnect')) return
-  if (!departsFor(context, 'leave on disconnect')) return
   const members = getOrMake(watched, caller, () => new Map())
   // A rebalance must not register the member twice.
   if (members.has(memberId)) return

@@ -125,7 +125,7 @@ export const groupKeys = {
   'ottla.group.leave.on.disconnect': {
     type: 'boolean',
     default: false,
-    doc: 'Whether a dynamic member leaves its group as soon as the connection on which it joined closes, instead of when its session times out. It has no effect with `ottla.like`.',
+    doc: 'Whether a dynamic member leaves its group as soon as the connection on which it joined closes, instead of when its session times out.',
   },
   'ottla.dev': {
     type: 'boolean',

@@ -16,7 +16,6 @@ export const DROPPED = {
   'any client name': { item: 'ApiVersions accepts any' },
   'share coordinators in any version': { item: 'coordinators of share groups' },
   'fields beside an error': { item: 'Beside an error' },
-  'leave on disconnect': { item: 'leaves its group at once' },
   'error after append': {
     item: 'NOT_ENOUGH_REPLICAS_AFTER_APPEND',
     releases: [...KAFKA_4, 'kafka-3.9'],
@@ -64,6 +63,7 @@ export const DROPPED_BY_FACTS: readonly DroppedDeparture[] = [
   { item: 'Clients from before Kafka 0.11', releases: KAFKA_4 },
   { item: '`segment.bytes` may be' },
   { item: 'Memory storage has' },
+  { item: 'leaves its group at once' },
 ]
 
 export type Departure = keyof typeof DROPPED

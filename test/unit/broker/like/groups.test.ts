@@ -100,24 +100,6 @@ testBothWays({
     ottla: ['classic', null, 30_000],
     kafka: ['', [], 0],
   },
-  'leave on disconnect': {
-    async observe(like) {
-      const { context, connect } = await group({
-        'ottla.group.leave.on.disconnect': 'true',
-        ...like,
-      })
-      const [member, witness] = [await connect(), await connect()]
-      await member.send('JoinGroup', 3, JOIN)
-      // The library's client always leaves, which shows that the broker has seen both disconnect.
-      await witness.send('JoinGroup', 3, { ...JOIN, groupId: 'own' }, '__ottla-library')
-      member.close()
-      witness.close()
-      await expect.poll(() => context.groups.hasMembers('own'), { interval: 5 }).toBe(false)
-      return context.groups.hasMembers(groupId)
-    },
-    ottla: false,
-    kafka: true,
-  },
   'rebalance timeout of 0': {
     async observe(like) {
       const { client, context } = await group(like)

@@ -1,5 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { startBroker, startCluster } from '../../../../src/embed/index.ts'
+import { BrokerClient } from '../../../broker-client.ts'
 import { HOST } from '../../../host.ts'
 import { folderWith } from '../../embed/init/files.ts'
 
@@ -24,4 +25,23 @@ it.each([
     await kafka.caughtUp('billing')
     await kafka.reset({ declared: true })
   }
+})
+
+it.each([
+  [{}, 0],
+  [{ like: 'kafka-4.4' }, 1],
+  [{ like: 'kafka-4.4', dev: true }, 0],
+] as const)('with %j, a group keeps %i members that have disconnected', async (options, count) => {
+  const properties = { 'group.initial.rebalance.delay.ms': 0 }
+  await using broker = await startBroker({ host: HOST, properties, ...options })
+  const member = await BrokerClient.connect(broker.port)
+  const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }]
+  const times = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 }
+  const join = { groupId: 'billing', memberId: '', protocolType: 'other', protocols, ...times }
+  const { memberId, generationId } = await member.send('JoinGroup', 3, join)
+  await member.send('SyncGroup', 2, { groupId: 'billing', memberId, generationId, assignments: [] })
+  member.close()
+  const leaving = broker.waitForGroup('billing', 'Empty', count === 0 ? {} : { timeoutMs: 200 })
+  if (count === 0) await leaving
+  else await expect(leaving).rejects.toThrow('Stable')
 })
