@@ -10,8 +10,9 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
     /Produce \((append time|bytes behind|no epoch)\): Kafka NONE/,
     /^kafka-3.6 ListOffsets \(timestamp -[5-7]\): Kafka NONE/,
     /^kafka-3.6 TxnOffsetCommit: .*Ottla INVALID_(TXN_STATE|PRODUCER_)/,
-    /\((log.cleaner.io.buffer.load.factor|log.(flush.interval|retention|roll|roll.jitter).ms)\): Kafka NONE/,
-    /AlterShareGroupOffsets: .*Ottla INVALID_REQUEST/,
+    /[( ](log.cleaner.io.buffer.load.factor|log.(flush.interval|retention|roll|roll.jitter).ms)\): Kafka NONE/,
+    /(AlterShareGroupOffsets|AlterClientQuotas): .*Ottla INVALID_REQUEST/,
+    /ShareAcknowledge: Kafka NONE, Ottla INVALID_RECORD_STATE/,
     /ShareFetch: .*Ottla NOT_LEADER_OR_FOLLOWER/,
     /^kafka-3.9 UpdateFeatures .*: Kafka NONE/,
     /^kafka-4.* \(type 4, log.message.format.version\): Kafka NONE/,
@@ -30,7 +31,9 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'a request has two faults, and each broker names another': [
     /Produce .*: Kafka (UNKNOWN_TOPIC|TRANSACTIONAL_ID)\w+, Ottla (INVALID_REQUIRED_ACKS|UNKNOWN_TOPIC)/,
-    /AlterConfigs .*: Kafka INVALID_CONFIG, Ottla UNKNOWN_TOPIC_OR_PARTITION/,
+    /AlterConfigs .*: Kafka INVALID_(CONFIG|REQUEST), Ottla (UNKNOWN_TOPIC|INVALID_REQUEST)/,
+    /CreateTopics.*: Kafka INVALID_(CONFIG|REQUEST), Ottla (REQUEST_TIMED_OUT|INVALID_REQUEST)/,
+    /ShareFetch: Kafka INVALID_REQUEST, Ottla UNKNOWN_TOPIC/,
     /DeleteTopics: Kafka INVALID_REQUEST, Ottla UNKNOWN_TOPIC_OR_PARTITION/,
     /ListOffsets .*: Kafka UNSUPPORTED_VERSION, Ottla (UNKNOWN_TOPIC|UNKNOWN_LEADER_EPOCH)/,
     /UpdateFeatures .*: Kafka INVALID_UPDATE_VERSION, Ottla INVALID_REQUEST/,
@@ -45,12 +48,16 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'Kafka 4.4 sets min.insync.replicas for a new cluster': [
     /^kafka-4.4 (CreateTopics|DescribeConfigs).*: configSource(,topicId|,configType,.*)?$/,
   ],
+  'Kafka repeats a switch as it was spelled': [
+    /CreateTopics \(.*\): (configSource,)?(topicId,)?value$/,
+  ],
   'values that no client acts on': [
     /CreateTopics.*: topicId$/,
     /Produce \((idempotent|transactional).*: logAppendTimeMs$/,
     /ConsumerGroup\w+: ((assignment|group|member)Epoch,?)+$/,
     /DescribeTransactions: (transactionStartTimeMs,)?transactionState$/,
     /^kafka-3.* DescribeGroups: groupState$/,
+    /^kafka-4.* DescribeGroups: clientId,.*groupState,.*protocolType$/,
     /DescribeGroups: memberAssignment$/,
   ],
   'of records with the highest timestamp, Kafka 3.6 names the last of a compressed batch': [

@@ -1,6 +1,8 @@
 // Asks a broker for the facts that src/config/like/recorded holds, through Kafka's protocol alone.
 import { ApiKey, type Responses } from '#protocol'
 import type { BrokerConnection } from '../../src/client/broker-connection.ts'
+import { groupKeyRows, topicKeyRows } from '../../src/config/keys.ts'
+import { formatValue } from '../../src/config/value.ts'
 import { until } from '../servers/until.ts'
 
 type Entry = Responses['DescribeConfigs']['results'][number]['configs'][number]
@@ -47,6 +49,17 @@ export async function readFacts(broker: BrokerConnection): Promise<string[]> {
       lines.push(`${kind} ${entry.name} ${JSON.stringify(fact)}`)
     }
   }
+  for (const [kind, rows] of [
+    ['topic', topicKeyRows],
+    ['group', groupKeyRows],
+  ] as const) {
+    for (const [name, row] of rows) {
+      if (lines.some((line) => line.startsWith(`${kind} ${name} `))) continue
+      const value = formatValue(row, row.default) ?? ''
+      if ((await refusalOf(broker, RESOURCES[kind], name, value)) !== undefined) continue
+      lines.push(`${kind} ${name} ${JSON.stringify([row.type, null, { hidden: true }])}`)
+    }
+  }
   return lines.sort()
 }
 
@@ -89,15 +102,24 @@ async function boundsOf(
 ): Promise<{ min?: number; max?: number }> {
   const bounds: { min?: number; max?: number } = {}
   for (const value of EXTREMES[type] ?? []) {
-    const { responses } = await broker.request('IncrementalAlterConfigs', {
-      resources: [{ ...resource, configs: [{ name, configOperation: 0, value }] }],
-      validateOnly: true,
-    })
-    const said = responses[0]?.errorMessage ?? ''
+    const said = (await refusalOf(broker, resource, name, value)) ?? ''
     const [, min] = /must be at least (-?[\d.]+)$/.exec(said) ?? []
     const [, max] = /must be (?:no more than|at most) (-?[\d.]+)$/.exec(said) ?? []
     if (min !== undefined) bounds.min = Number(min)
     if (max !== undefined) bounds.max = Number(max)
   }
   return bounds
+}
+
+async function refusalOf(
+  broker: BrokerConnection,
+  resource: Resource,
+  name: string,
+  value: string,
+): Promise<string | undefined> {
+  const { responses } = await broker.request('IncrementalAlterConfigs', {
+    resources: [{ ...resource, configs: [{ name, configOperation: 0, value }] }],
+    validateOnly: true,
+  })
+  return responses[0]?.errorCode === 0 ? undefined : (responses[0]?.errorMessage ?? '')
 }

@@ -84,7 +84,7 @@ function produce(
 ) {
   const request = {
     transactionalId: isTransactional ? session.mostly(session.name, null) : null,
-    acks: session.random.oneIn(30) ? 2 : session.random.pick([1, -1]),
+    acks: session.random.oneIn(30) && note === '' ? 2 : session.random.pick([1, -1]),
     timeoutMs: 10_000,
     topicData: [{ ...topicOf(session), partitionData: [{ index, records }] }],
   }
@@ -104,9 +104,10 @@ export const produceOdd: Step = (session) => {
 
 /** The id and epoch of the session's producer, or wrong ones. */
 function producerOf(session: Session) {
-  const { producerId, producerEpoch } = session.producer
+  const { producerId } = session.producer
+  const producerEpoch = Math.max(0, session.producer.producerEpoch)
   return {
-    producerId: session.random.oneIn(30) ? 900_003 : producerId,
+    producerId: session.random.oneIn(30) || producerId < 0 ? 900_003 : producerId,
     producerEpoch: session.mostly(producerEpoch, Math.max(0, producerEpoch - 1), producerEpoch + 1),
   }
 }
@@ -120,9 +121,11 @@ export const produceInSequence =
       ? session.random.pick([0, Math.max(0, next - 2), next + 1, next + 10])
       : next
     const producer = producerOf(session)
-    const transactional = session.random.oneIn(15) ? !isTransactional : isTransactional
+    const epoch = producer.producerEpoch - Math.max(0, session.producer.producerEpoch)
+    // Outside a transaction nobody checks a later epoch, and Kafka 3 then never writes its markers.
+    const isSwapped = session.random.oneIn(15) && epoch <= 0
+    const transactional = isSwapped ? !isTransactional : isTransactional
     const records = batchOf({ ...producer, baseSequence, transactional })
-    const epoch = producer.producerEpoch - session.producer.producerEpoch
     const note = [
       transactional ? 'transactional' : 'idempotent',
       ...(baseSequence === next ? [] : [baseSequence < next ? 'earlier sequence' : 'gap']),

@@ -132,11 +132,12 @@ export class Session {
 
   /** Waits until the markers of the transaction are written. */
   async markersWritten(): Promise<void> {
-    await until('the transaction ends', async () => {
+    const isWritten = async () => {
       const request = { transactionalIds: [this.name] }
       const described = await (await this.broker()).request('DescribeTransactions', request)
       return !described.transactionStates[0]?.transactionState.startsWith('Prepare')
-    })
+    }
+    await until('the transaction ends', isWritten)
   }
 
   close(): void {

@@ -1,5 +1,5 @@
-// What Kafka refuses in Produce and Fetch, and Ottla only with `ottla.like`.
-import { ErrorCode, type FetchRequest, type ProduceRequest } from '#protocol'
+// What Kafka refuses of producers and consumers, and Ottla only with `ottla.like`.
+import { ErrorCode, type FetchRequest, KafkaError, type ProduceRequest } from '#protocol'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { hasHeader, isTransactional } from '../../records/batch.ts'
 import type { FetchOptions } from '../replica/fetch-options.ts'
@@ -10,6 +10,7 @@ import type { RequestContext } from './request-context.ts'
 
 const FIRST_FETCH_WITH_BATCHES = 4
 const FIRST_FETCH_WITH_ZSTD = 10
+const MAX_SHARE_MEMBER_ID_LENGTH = 36
 
 export function produceRefusal(
   context: RequestContext,
@@ -63,4 +64,10 @@ export function fetchRefusal(
       ? ErrorCode.UNKNOWN_SERVER_ERROR
       : ErrorCode.NONE
   }
+}
+
+export function requireShareMemberId(context: RequestContext, memberId: string | null): void {
+  if ((memberId ?? '').length <= MAX_SHARE_MEMBER_ID_LENGTH) return
+  if (departsFor(context, 'odd share requests')) return
+  throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the member id is too long (ottla.like)')
 }

@@ -2,7 +2,7 @@
 import { ErrorCode, KafkaError, Phrase, phrased } from '#protocol'
 import type { Alteration } from '../../config/alter.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { MIB, NO_LIMIT } from '../../config/keys/row.ts'
+import { MIB } from '../../config/keys/row.ts'
 import { isBrokerKey } from '../../config/keys.ts'
 import { refusalOfRelease } from '../../config/like/config-keys.ts'
 import { departs } from '../../config/like/departures.ts'
@@ -85,13 +85,15 @@ function faultOf(
   isOfCluster: boolean,
 ): string | undefined {
   const current = (name: string) =>
-    Number(isBrokerKey(name) ? config.get(name) : release.broker.get(name)?.[1])
+    Number(
+      isBrokerKey(name) && config.isSet(name) ? config.get(name) : release.broker.get(name)?.[1],
+    )
   const outside = (low: number, high: number) =>
     Number(text) < low || Number(text) > high ? `must be between ${low} and ${high}` : undefined
   if (isOfCluster && /^(sasl|ssl)\./.test(key)) return 'can only be set for individual brokers'
   if (THREAD_POOL.test(key)) return outside(Math.max(1, current(key) >> 1), 2 * current(key))
   if (key === 'log.cleaner.dedupe.buffer.size') {
-    return outside(MIB * current('log.cleaner.threads'), NO_LIMIT)
+    return outside(MIB * current('log.cleaner.threads'), Infinity)
   }
   if (!key.endsWith('.assignment.interval.ms')) return undefined
   const bound = (which: string) => current(key.replace('.assignment', `.${which}.assignment`))

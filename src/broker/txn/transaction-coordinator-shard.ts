@@ -229,8 +229,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     const needsId = needsNewProducerId(current, request)
     if (needsId && newProducerId === undefined) return NEEDS_ID
     const epochs = nextEpochs(current, request, needsId ? newProducerId : undefined)
-    if (epochs === undefined) return { records: [], response: { response: identityOf(current) } }
-    const next = ready(current, epochs, request.timeoutMs, nowMs)
+    if (epochs === undefined && (!wasAborted || departs(this.#config, 'abort after a new epoch'))) {
+      return { records: [], response: { response: identityOf(current) } }
+    }
+    const next = ready(current, epochs ?? current, request.timeoutMs, nowMs)
     return { records: [recordOf(next)], response: { response: identityOf(next) } }
   }
 

@@ -25,7 +25,7 @@ export function refusalOfRelease(
     if (recorded === undefined) {
       return { key, fault: 'unknown', reason: `is not a ${kind} configuration` }
     }
-    const [type, , { dynamic, ...bounds } = {}] = recorded
+    const [type, , { dynamic, hidden: _, ...bounds } = {}] = recorded
     if (kind === 'broker' && dynamic !== true) {
       return { key, fault: 'static', reason: 'cannot be changed while the broker runs' }
     }
@@ -50,13 +50,14 @@ export function entriesOfRelease(
   if (release === undefined) return entries
   return getOrMake(adjusted, entries, () => {
     const own = new Map(entries.map((entry) => [entry.name, entry]))
-    const recorded = [...release[kind]].map(([name, key]) => {
+    const listed = new Map([...release[kind]].filter(([, [, , rules]]) => !rules?.hidden))
+    const recorded = [...listed].map(([name, key]) => {
       const entry = own.get(name) ?? defaultEntry(kind, name, key)
       const readOnly = entry.readOnly || (kind === 'broker' && key[2]?.dynamic !== true)
       return { ...entry, readOnly, typeCode: TYPE_CODES[key[0]] }
     })
     const set = entries.filter(
-      ({ name, source }) => source !== ConfigSource.default && !release[kind].has(name),
+      ({ name, source }) => source !== ConfigSource.default && !listed.has(name),
     )
     return [...recorded, ...set].sort((left, right) => (left.name < right.name ? -1 : 1))
   })

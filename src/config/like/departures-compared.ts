@@ -11,4 +11,9 @@ export const DROPPED_AND_COMPARED = {
   'minimum above the replicas': { item: 'counts at most as', releases: ['kafka-3.6'] },
   'negative fetch size': { item: 'A negative size limit' },
   'new epoch after an abort': { item: 'whose transaction the coordinator', releases: KAFKA_3 },
+  'abort after a new epoch': {
+    item: 'may still end that transaction',
+    releases: ['kafka-4.4', 'kafka-4.0'],
+  },
+  'odd share requests': { item: 'may have ids of any', releases: ['kafka-4.4'] },
 } as const

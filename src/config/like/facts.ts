@@ -2,7 +2,8 @@
 // that it holds for (`*` for all), a kind, a name, and JSON:
 //   api                   [lowest version, highest version]
 //   feature               [lowest level, highest level, level of a new cluster]
-//   broker, topic, group  [type, default, { dynamic, min, max }]
+//   broker, topic, group  [type, default, { dynamic, hidden, min, max }]
+// A hidden key can be set, but is not described.
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { ValueType } from '../keys/row.ts'
 import { APIS_AND_RESOURCES } from './recorded/apis-and-resources.ts'
@@ -14,7 +15,12 @@ export type KeyKind = 'broker' | 'topic' | 'group'
 export type RecordedKey = readonly [
   type: ValueType,
   value: string | null,
-  rules?: { readonly dynamic?: true; readonly min?: number; readonly max?: number },
+  rules?: {
+    readonly dynamic?: true
+    readonly hidden?: true
+    readonly min?: number
+    readonly max?: number
+  },
 ]
 
 export interface ReleaseFacts extends Readonly<Record<KeyKind, ReadonlyMap<string, RecordedKey>>> {

@@ -89,7 +89,8 @@ describe.each(RELEASES)('like %s', (release) => {
     const { described } = await start(release)
     const differing = async (kind: 'topic' | 'group', type: number) => {
       const shown = await described(type, 'orders')
-      expect([...shown.keys()]).toEqual([...facts[kind].keys()].sort())
+      const listed = [...facts[kind]].filter(([, [, , rules]]) => !rules?.hidden)
+      expect([...shown.keys()]).toEqual(listed.map(([name]) => name).sort())
       return [...shown].filter(([name, value]) => facts[kind].get(name)?.[1] !== value)
     }
     // Memory is scarce, so its segments stay small and go at once.

@@ -8,6 +8,7 @@ import {
 import { eachInChunks } from '../../../env/time-budget.ts'
 import type { ShareProgress } from '../../group/share/share-requests.ts'
 import type { ShareKey } from '../../share/state-records.ts'
+import { departsFor } from '../departs-for.ts'
 import { eachElement } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { ResponseBudget } from '../response-budget.ts'
@@ -51,6 +52,10 @@ async function describe(
   context: RequestContext,
   { groupId, topics }: Requested,
 ): Promise<Described> {
+  const isNegative = topics?.some(({ partitions }) => partitions.some((index) => index < 0))
+  if (isNegative && !departsFor(context, 'odd share requests')) {
+    throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, 'a partition is negative (ottla.like)')
+  }
   const wanted = topics && new Map(topics.map((topic) => [topic.topicName, topic.partitions]))
   const found = await context.broker.groups.shares.progress(groupId, wanted ?? undefined)
   const described = await eachInChunks(

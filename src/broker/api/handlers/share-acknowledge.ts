@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError, type ShareAcknowledgeResponseDraft } from '#prot
 import { groupBy } from '../../../base/group-by.ts'
 import { departsFor } from '../departs-for.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
+import { requireShareMemberId } from '../release-refusals.ts'
 import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
@@ -22,6 +23,7 @@ export const shareAcknowledge: Handler<'ShareAcknowledge'> = async (
   const common = { throttleTimeMs: 0, acquisitionLockTimeoutMs }
   try {
     requireFeature(context, 'share.version')
+    requireShareMemberId(context, request.memberId)
     const acknowledged = await sharePartitionManager.acknowledge({
       groupId,
       memberId: request.memberId ?? '',

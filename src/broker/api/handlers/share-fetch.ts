@@ -12,6 +12,7 @@ import type { FetchResponse } from '../../share/share-partition-manager.ts'
 import { accessOf, GROUP, groupRefused, TOPIC, topicName } from '../authorization/authorization.ts'
 import { departsFor } from '../departs-for.ts'
 import { LeaderHints, NO_HINT } from '../leader-hints.ts'
+import { requireShareMemberId } from '../release-refusals.ts'
 import { CLOSE_CONNECTION, type Handler, type RequestContext } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
@@ -43,6 +44,7 @@ export const shareFetch: Handler<'ShareFetch'> = async (context, request) => {
   }
   try {
     requireFeature(context, 'share.version')
+    requireShareMemberId(context, request.memberId)
     const response = await sharePartitionManager.fetch(
       {
         groupId,

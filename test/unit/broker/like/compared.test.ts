@@ -182,4 +182,28 @@ testBothWays({
     like: 'kafka-3.9',
     keptBy: 'kafka-4.0',
   },
+  'abort after a new epoch': {
+    async observe(like) {
+      const { client, init, producer } = await inTransaction(like)
+      const { producerId, producerEpoch } = await init(producer)
+      const request = { transactionalId: 't', producerId, producerEpoch, committed: false }
+      return errorOf(await client.send('EndTxn', 3, request))
+    },
+    ottla: 'NONE',
+    kafka: 'INVALID_TXN_STATE',
+  },
+  'odd share requests': {
+    async observe(like) {
+      const { client } = await started(like)
+      const member = { groupId: 'g', memberId: 'a'.repeat(37), shareSessionEpoch: 1, topics: [] }
+      const groups = [{ groupId: 'g', topics: [{ topicName: 'a', partitions: [-1] }] }]
+      const described = await client.send('DescribeShareGroupOffsets', 1, { groups })
+      return [
+        errorOf(await client.send('ShareAcknowledge', 1, member)),
+        errorOf(described.groups[0]),
+      ]
+    },
+    ottla: ['SHARE_SESSION_NOT_FOUND', 'NOT_COORDINATOR'],
+    kafka: ['INVALID_REQUEST', 'UNKNOWN_SERVER_ERROR'],
+  },
 })
