@@ -38,7 +38,7 @@ export const join: Step = async (session) => {
     joined = await session.tell('JoinGroup', { ...request, memberId: joined.memberId }, { version })
   }
   if (joined?.errorCode !== ErrorCode.NONE) return
-  session.member = { memberId: joined.memberId, generationId: joined.generationId }
+  await session.joined(joined)
 }
 
 /** Joins as a static member, which replaces itself if it comes without a member id. */
@@ -56,7 +56,7 @@ export const joinAsInstance: Step = async (session) => {
     version: session.version('JoinGroup', 5),
   })
   if (joined === undefined) return
-  session.member = { memberId: joined.memberId, generationId: joined.generationId }
+  await session.joined(joined)
 }
 
 export const sync: Step = (session) =>

@@ -14,6 +14,7 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
     /(AlterShareGroupOffsets|AlterClientQuotas): .*Ottla INVALID_REQUEST/,
     /ShareAcknowledge: Kafka NONE, Ottla INVALID_RECORD_STATE/,
     /ShareFetch: .*Ottla NOT_LEADER_OR_FOLLOWER/,
+    /^kafka-4.0 Produce \(transactional, gap.*: Kafka NONE, Ottla OUT_OF_ORDER/,
     /^kafka-3.9 UpdateFeatures .*: Kafka NONE/,
     /^kafka-4.* \(type 4, log.message.format.version\): Kafka NONE/,
   ],
@@ -51,13 +52,15 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'Kafka repeats a switch as it was spelled': [
     /CreateTopics \(.*\): (configSource,)?(topicId,)?value$/,
   ],
+  'Ottla lists a topic that was added to a transaction without partitions': [
+    /DescribeTransactions: topic$/,
+  ],
   'values that no client acts on': [
     /CreateTopics.*: topicId$/,
     /Produce \((idempotent|transactional).*: logAppendTimeMs$/,
     /ConsumerGroup\w+: ((assignment|group|member)Epoch,?)+$/,
-    /DescribeTransactions: (transactionStartTimeMs,)?transactionState$/,
+    /DescribeTransactions: (transaction(StartTimeMs|State),?)+$/,
     /^kafka-3.* DescribeGroups: groupState$/,
-    /^kafka-4.* DescribeGroups: clientId,.*groupState,.*protocolType$/,
     /DescribeGroups: memberAssignment$/,
   ],
   'of records with the highest timestamp, Kafka 3.6 names the last of a compressed batch': [

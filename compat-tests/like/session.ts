@@ -97,7 +97,8 @@ export class Session {
         await new Promise((resolve) => setTimeout(resolve, 10 * retry))
       }
     } catch (error) {
-      if (!(error instanceof NetworkError) || error.code === 'ETIMEDOUT') throw error
+      if (!(error instanceof NetworkError)) throw error
+      if (error.code === 'ETIMEDOUT') throw new Error(`${this.name}, ${name}: ${error.message}`)
     }
     const answer = answerOf({ name, version, note, request, response })
     this.answers.push(errorsOnly ? { ...answer, fields: {} } : answer)
@@ -138,6 +139,17 @@ export class Session {
       return !described.transactionStates[0]?.transactionState.startsWith('Prepare')
     }
     await until('the transaction ends', isWritten)
+  }
+
+  /** Notes the member. Kafka 4 describes a new group only once its record is committed. */
+  async joined({ memberId, generationId }: Session['member']): Promise<void> {
+    this.member = { memberId, generationId }
+    await until('the group shows', async () => {
+      const described = await (await this.broker()).request('DescribeGroups', {
+        groups: [this.name],
+      })
+      return described.groups[0]?.members.length === 1
+    })
   }
 
   close(): void {

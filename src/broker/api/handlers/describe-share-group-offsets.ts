@@ -52,9 +52,13 @@ async function describe(
   context: RequestContext,
   { groupId, topics }: Requested,
 ): Promise<Described> {
-  const isNegative = topics?.some(({ partitions }) => partitions.some((index) => index < 0))
-  if (isNegative && !departsFor(context, 'odd share requests')) {
-    throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, 'a partition is negative (ottla.like)')
+  const { topicsByName } = context.broker.metadata.current
+  const isOdd = topics?.some(
+    ({ topicName, partitions }) =>
+      topicsByName.has(topicName) && partitions.some((index) => index < 0 || groupId === ''),
+  )
+  if (isOdd && !departsFor(context, 'odd share requests')) {
+    throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, 'no such share partition (ottla.like)')
   }
   const wanted = topics && new Map(topics.map((topic) => [topic.topicName, topic.partitions]))
   const found = await context.broker.groups.shares.progress(groupId, wanted ?? undefined)
