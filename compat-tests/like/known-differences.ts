@@ -8,7 +8,7 @@ import type { Difference } from './answers.ts'
 const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'Ottla refuses what could harm consumers, or has no meaning': [
     /Produce \((append time|bytes behind|no epoch)\): Kafka NONE/,
-    /^kafka-3.6 ListOffsets \(timestamp -[5-7]\): Kafka NONE/,
+    /^kafka-3.6 ListOffsets \(timestamp -[3-7]\): Kafka NONE/,
     /^kafka-3.6 TxnOffsetCommit: .*Ottla INVALID_(TXN_STATE|PRODUCER_)/,
     /[( ](log.cleaner.io.buffer.load.factor|log.(flush.interval|retention|roll|roll.jitter).ms)\): Kafka NONE/,
     /(AlterShareGroupOffsets|AlterClientQuotas): .*Ottla INVALID_REQUEST/,
@@ -26,6 +26,7 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'both refuse with different errors': [
     /CreateTopics: Kafka (INVALID_REQUEST|TOPIC_AUTHORIZATION_FAILED), Ottla INVALID_TOPIC_EXCEPTION/,
+    /^kafka-3.9 OffsetCommit: Kafka ILLEGAL_GENERATION, Ottla GROUP_ID_NOT_FOUND/,
     /(Alter|Delete)ShareGroupOffsets: Kafka (?!NONE).*Ottla GROUP_ID_NOT_FOUND/,
     /Share(Fetch|Acknowledge): Kafka INVALID_REQUEST, Ottla \w*SHARE_SESSION/,
     /Produce \((cut off|format 3|no epoch|unknown codec)\): Kafka (?!NONE)/,
@@ -55,12 +56,14 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'Ottla lists a topic that was added to a transaction without partitions': [
     /DescribeTransactions: topic$/,
   ],
+  'Kafka 3 in KRaft mode calls no config a default in version 0': [
+    /^kafka-3.* DescribeConfigs .*: isDefault$/,
+  ],
   'values that no client acts on': [
     /CreateTopics.*: topicId$/,
     /Produce \((idempotent|transactional).*: logAppendTimeMs$/,
     /ConsumerGroup\w+: ((assignment|group|member)Epoch,?)+$/,
     /DescribeTransactions: (transaction(StartTimeMs|State),?)+$/,
-    /^kafka-3.* DescribeGroups: groupState$/,
     /DescribeGroups: memberAssignment$/,
   ],
   'of records with the highest timestamp, Kafka 3.6 names the last of a compressed batch': [

@@ -122,7 +122,7 @@ export const produceInSequence =
       : next
     const producer = producerOf(session)
     const epoch = producer.producerEpoch - Math.max(0, session.producer.producerEpoch)
-    // Outside a transaction nobody checks a later epoch, and Kafka 3 then never writes its markers.
+    // A later epoch outside a transaction is stored, which would fence the transaction's markers.
     const isSwapped = session.random.oneIn(15) && epoch <= 0
     const transactional = isSwapped ? !isTransactional : isTransactional
     const records = batchOf({ ...producer, baseSequence, transactional })
@@ -176,8 +176,14 @@ export const commitInTransaction =
   (session) => {
     const partition = { partitionIndex: partitionOf(session), committedMetadata: '' }
     const partitions = [{ ...partition, committedOffset: session.random.below(9) }]
+    const transaction = transactionOf(session)
     const request = {
-      ...transactionOf(session),
+      ...transaction,
+      // Kafka 3 stores a commit with a later epoch, and can then never write the markers.
+      producerEpoch: Math.min(
+        transaction.producerEpoch,
+        Math.max(0, session.producer.producerEpoch),
+      ),
       ...session.mostly({}, { memberId: 'nobody', generationIdOrMemberEpoch: 3 }),
       groupId: session.name,
       topics: [{ ...topicOf(session), partitions }],

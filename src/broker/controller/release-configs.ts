@@ -95,6 +95,10 @@ function faultOf(
   if (key === 'log.cleaner.dedupe.buffer.size') {
     return outside(MIB * current('log.cleaner.threads'), Infinity)
   }
+  if (key.startsWith('log.local.retention.') && Number(text) !== -2) {
+    const total = current(key.replace('local.', ''))
+    return total < 0 ? undefined : outside(0, total)
+  }
   if (!key.endsWith('.assignment.interval.ms')) return undefined
   const bound = (which: string) => current(key.replace('.assignment', `.${which}.assignment`))
   return outside(bound('min'), bound('max'))

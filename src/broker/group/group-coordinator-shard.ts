@@ -1,6 +1,8 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { departs } from '../../config/like/departures.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
@@ -456,9 +458,19 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     const codes = partitions.map(({ topic }) =>
       topicsRead.has(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
     )
-    const records = partitions
-      .filter((each, index) => codes[index] === ErrorCode.NONE && this.offsets.has(groupId, each))
-      .map(({ topic, partition }) => offsetTombstone(groupId, topic, partition))
+    const gone = partitions.filter(
+      (each, index) => codes[index] === ErrorCode.NONE && this.offsets.has(groupId, each),
+    )
+    const records: GroupRecord[] = gone.map((each) =>
+      offsetTombstone(groupId, each.topic, each.partition),
+    )
+    const isIdle = group.type === 'classic' && group.state === 'Empty' && group.pendingCount === 0
+    if (isIdle && !departs(this.#config, 'group without offsets')) {
+      const count = new Set(gone.map(({ topic, partition }) => keyOfPartition(topic, partition)))
+        .size
+      if (count === this.offsets.tombstones(groupId).length)
+        pushAll(records, this.#tombstones(group))
+    }
     return { records, mayBeSplit: true, canBeRefused: true, response: codes }
   }
 

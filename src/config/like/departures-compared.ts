@@ -15,5 +15,6 @@ export const DROPPED_AND_COMPARED = {
     item: 'may still end that transaction',
     releases: ['kafka-4.4', 'kafka-4.0'],
   },
+  'group without offsets': { item: 'outlives its last offset', releases: KAFKA_3 },
   'odd share requests': { item: 'may have ids of any', releases: ['kafka-4.4'] },
 } as const

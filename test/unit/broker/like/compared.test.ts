@@ -1,4 +1,5 @@
 // The departures that the suite `like` of compat-tests compares with real brokers.
+import { expect } from 'vitest'
 import { HEADER_BYTES } from '../../../../src/records/batch.ts'
 import { type BatchToBuild, buildBatch } from '../../../../src/records/build.ts'
 import { compressedAs } from '../../../../src/records/decompress.ts'
@@ -191,6 +192,32 @@ testBothWays({
     },
     ottla: 'NONE',
     kafka: 'INVALID_TXN_STATE',
+  },
+  'group without offsets': {
+    async observe(like) {
+      const { client } = await started(like)
+      await client.send('FindCoordinator', 3, { key: 'g', keyType: 0 })
+      const offsets = [0, 1].map((partitionIndex) => ({
+        partitionIndex,
+        committedOffset: 1,
+        committedMetadata: '',
+      }))
+      const commit = { groupId: 'g', topics: [{ name: 'a', partitions: offsets }] }
+      const committed = async () =>
+        errorOf((await client.send('OffsetCommit', 8, commit)).topics[0]?.partitions[0])
+      await expect.poll(committed).toBe('NONE')
+      const remove = async (...indexes: number[]) => {
+        const topics = [
+          { name: 'a', partitions: indexes.map((partitionIndex) => ({ partitionIndex })) },
+        ]
+        return errorOf(await client.send('OffsetDelete', 0, { groupId: 'g', topics }))
+      }
+      return [await remove(0, 0), await remove(1), await remove(1)]
+    },
+    ottla: ['NONE', 'NONE', 'NONE'],
+    kafka: ['NONE', 'NONE', 'GROUP_ID_NOT_FOUND'],
+    like: 'kafka-3.9',
+    keptBy: 'kafka-4.0',
   },
   'odd share requests': {
     async observe(like) {
