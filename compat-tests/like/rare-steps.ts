@@ -135,7 +135,9 @@ export const OF_SHARE_GROUPS: Step[] = [
   step('ShareAcknowledge', shareSessionOf),
   step('DescribeShareGroupOffsets', (session) => {
     const { name: topicName, index } = named(session)
-    return { groups: [{ groupId: groupOf(session), topics: [{ topicName, partitions: [index] }] }] }
+    // Kafka takes half a minute to give up on a partition that does not exist.
+    const topics = [{ topicName, partitions: [Math.min(index, 1)] }]
+    return { groups: [{ groupId: groupOf(session), topics }] }
   }),
   step('AlterShareGroupOffsets', (session) => {
     const { name: topicName, index: partitionIndex } = named(session)
