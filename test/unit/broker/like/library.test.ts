@@ -34,7 +34,7 @@ it.each([
 ] as const)('with %j, a group keeps %i members that have disconnected', async (options, count) => {
   const properties = { 'group.initial.rebalance.delay.ms': 0 }
   await using broker = await startBroker({ host: HOST, properties, ...options })
-  const member = await BrokerClient.connect(broker.port)
+  const member = await BrokerClient.connect(broker.port, HOST)
   const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }]
   const times = { sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 }
   const join = { groupId: 'billing', memberId: '', protocolType: 'other', protocols, ...times }
