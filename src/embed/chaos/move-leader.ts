@@ -5,19 +5,35 @@ import { NetworkError } from '../../env/env.ts'
 const TIMEOUT_MS = 2_000
 
 /**
- * Hands a partition that this node leads to its next replica in sync, and resolves to that node's
- * id, or to undefined if the leader stays. The node asks itself as an administrator would, since
- * the controller may be in another process. The order of the replicas is restored afterwards.
+ * Moves a partition's leader away from this node, which gets another partition of the topic in
+ * return: kafkajs pauses for seconds if a node leads none of its partitions.
+ */
+export async function swapLeaders(broker: BrokerContext, topic: string, index: number) {
+  const partitions = broker.metadata.current.topicsByName.get(topic)?.partitions ?? []
+  const next = await moveLeader(broker, topic, index)
+  const other = partitions.findIndex(({ leaderId }) => leaderId === next)
+  if (next !== undefined) await moveLeader(broker, topic, other, broker.brokerId)
+  return next
+}
+
+/**
+ * Hands a partition to the replica `to`, or else from this node to the next one in sync. Resolves
+ * to the new leader, or to undefined if it stays. The node asks itself as an administrator would,
+ * since the controller may be in another process. The order of the replicas is restored afterwards.
  */
 export async function moveLeader(
   { brokerId, metadata, coordinatorAt }: BrokerContext,
   topic: string,
   index: number,
+  to?: number,
 ): Promise<number | undefined> {
   const partition = metadata.current.topicsByName.get(topic)?.partitions[index]
-  if (partition?.leaderId !== brokerId) return undefined
+  if (partition === undefined || (partition.leaderId === brokerId) !== (to === undefined))
+    return undefined
   const { replicas, inSyncReplicas, addingReplicas, removingReplicas } = partition
-  const next = replicas.find((id) => id !== brokerId && inSyncReplicas.includes(id))
+  const next = replicas.find(
+    (id) => (to === undefined ? id !== brokerId : id === to) && inSyncReplicas.includes(id),
+  )
   if (next === undefined || addingReplicas.length + removingReplicas.length > 0) return undefined
   const timeoutMs = TIMEOUT_MS
   const reorder = (order: readonly number[]) => {

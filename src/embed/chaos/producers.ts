@@ -5,7 +5,7 @@ import { departs } from '../../config/like/departures.ts'
 import { baseSequenceOf, hasHeader, NO_PRODUCER_ID, producerIdOf } from '../../records/batch.ts'
 import { clientOf, loseResponse } from './clients.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
-import { canMove, moveLeader } from './move-leader.ts'
+import { canMove, swapLeaders } from './move-leader.ts'
 import { NOTES } from './notes.ts'
 
 /** A client fails at most twice in this time, because sarama retries only three times. */
@@ -96,7 +96,7 @@ export class Producers {
   #moveAfter(call: Call<'Produce'>, topic: string, index: number): Outcome<'Produce'> {
     const { context } = call
     return runThen(call, async (response) => {
-      const next = await moveLeader(context.broker, topic, index)
+      const next = await swapLeaders(context.broker, topic, index)
       if (next === undefined) return response
       this.#disturber.record('leader-move', context, `node ${next} took over ${topic}-${index}`)
       const isUnshielded = !departs(context.broker.config, 'kafkajs follows moves')

@@ -152,16 +152,22 @@ describe('chaos', { timeout: 60_000 }, () => {
     expect(kafka.chaos()?.counts).toEqual({})
   })
 
-  it('really moves a leader in a cluster, and keeps the order of the replicas', async () => {
+  it('really swaps two leaders in a cluster, and keeps the order of the replicas', async () => {
     const kafka = await started(['leader-move'], 3, 3)
-    await kafka.createTopics(['t'])
+    await kafka.createTopics([{ name: 't', partitions: 3 }])
     const admin = await connected(clientOf(kafka).admin())
-    const partition = async () =>
-      (await admin.fetchTopicMetadata({ topics: ['t'] })).topics[0]!.partitions[0]!
-    const before = await partition()
-    await (await producerOf(kafka)).send({ topic: 't', messages: [{ value: 'a' }] })
-    const after = await partition()
-    expect([after.leader, after.replicas]).toEqual([before.replicas[1], before.replicas])
+    const placed = async () => {
+      const { partitions } = (await admin.fetchTopicMetadata({ topics: ['t'] })).topics[0]!
+      return {
+        leaders: partitions.map(({ leader }) => leader),
+        replicas: partitions.map(({ replicas }) => replicas),
+      }
+    }
+    const { replicas } = await placed()
+    await (await producerOf(kafka)).send({ topic: 't', messages: [{ partition: 0, value: 'a' }] })
+    const after = await placed()
+    expect([after.leaders[0], new Set(after.leaders).size]).toEqual([replicas[0]![1], 3])
+    expect(after.replicas).toEqual(replicas)
   })
 
   it.each([CompressionTypes.None, CompressionTypes.GZIP])(
@@ -188,18 +194,21 @@ describe('chaos', { timeout: 60_000 }, () => {
     expect(new Set(await Promise.all(orders))).toEqual(new Set(['ab', 'ba']))
   })
 
-  it('does not let a lagging partition pass for one whose end was compacted', async () => {
-    const kafka = await started(CHAOS_KINDS, 2)
-    await kafka.createTopics(['t'])
-    await kafka.produce('t', NUMBERS)
-    const client = await ownClientOf(kafka)
-    const offsets: number[] = []
-    for await (const { records } of scan(client, 't', [{ partition: 0, start: 0, end: COUNT }])) {
-      offsets.push(...records.map(({ offset }) => offset))
-    }
-    expect(offsets).toHaveLength(COUNT)
-    expect(kafka.chaos()?.counts).toEqual({ 'partition-lag': 1 })
-  })
+  it.each([1, 3])(
+    'lets no lagging partition pass for a compacted one, on %i nodes',
+    async (brokers) => {
+      const kafka = await started(CHAOS_KINDS, 2, brokers)
+      await kafka.createTopics(['t'])
+      await kafka.produce('t', NUMBERS)
+      const client = await ownClientOf(kafka)
+      const offsets: number[] = []
+      for await (const { records } of scan(client, 't', [{ partition: 0, start: 0, end: COUNT }])) {
+        offsets.push(...records.map(({ offset }) => offset))
+      }
+      expect(offsets).toHaveLength(COUNT)
+      expect(kafka.chaos()?.counts).toEqual({ 'partition-lag': 1 })
+    },
+  )
 
   it('lists a topic late, says what kafkajs makes of that, and escapes the client id', async () => {
     const kafka = await started(['late-topic'], 1)
