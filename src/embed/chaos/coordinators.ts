@@ -29,7 +29,8 @@ export class Coordinators {
    */
   async moveOfGroup<Name extends ApiName>(call: Call<Name>, groupId: string) {
     const subject = `group ${groupId}`
-    const isAlone = await hasCoordinatorAlone(call.context.broker, groupId)
+    const senders = call.api === 'JoinGroup' ? 0 : 1
+    const isAlone = await hasCoordinatorAlone(call.context.broker, groupId, senders)
     if (isAlone && (await this.#move(call, OFFSETS_TOPIC, groupId, subject))) return run(call)
     return this.#feignMove(call, subject)
   }
@@ -76,8 +77,15 @@ function partitionOf({ metadata }: BrokerContext, topic: string, key: string): n
   return coordinatorPartition(key, metadata.current.topicsByName.get(topic)?.partitions.length ?? 1)
 }
 
-/** Reports whether the group has at most one member, and no other in its partition has any. */
-async function hasCoordinatorAlone(broker: BrokerContext, groupId: string): Promise<boolean> {
+/**
+ * Reports whether the group is settled with at most `members`, and no other in its partition has
+ * any. In a rebalance, the next coordinator would wait for members that have left.
+ */
+async function hasCoordinatorAlone(
+  broker: BrokerContext,
+  groupId: string,
+  members: number,
+): Promise<boolean> {
   const { groups } = broker
   const found = await orKafkaError(
     Promise.all([groups.list(), groups.describe(groupId), groups.describeConsumer(groupId)]),
@@ -91,5 +99,6 @@ async function hasCoordinatorAlone(broker: BrokerContext, groupId: string): Prom
       other.state !== 'Empty' &&
       partitionOf(broker, OFFSETS_TOPIC, other.groupId) === own,
   )
-  return !isShared && ((classic ?? consumer)?.members.length ?? 0) <= 1
+  const { state = 'Empty', members: { length } = [] } = classic ?? consumer ?? {}
+  return !isShared && ['Empty', 'Stable'].includes(state) && length <= members
 }

@@ -113,6 +113,20 @@ describe('chaos', { timeout: 60_000 }, () => {
     expect(kafka.chaos()?.text).toContain(text)
   })
 
+  it('leaves the coordinator where it is while the group has another member', async () => {
+    const kafka = await started(['coordinator-move'], 3, 3)
+    await kafka.createTopics(['t'])
+    const group = { groupId: 'g', maxWaitTimeInMs: 50, heartbeatInterval: 50 }
+    for (let count = 0; count < 3; count++) {
+      const consumer = await connected(clientOf(kafka).consumer(group))
+      await consumer.subscribe({ topics: ['t'] })
+      await consumer.run({ eachMessage: async () => undefined })
+      // The second member leaves, so that the third finds only one.
+      if (count === 1) await consumer.disconnect()
+    }
+    expect(kafka.chaos()?.text).toContain('JoinGroup of group g got NOT_COORDINATOR')
+  })
+
   it('stores a commit whose response it loses, and keeps the member in its group', async () => {
     const kafka = await started(['lost-commit-response'], 3)
     await kafka.createTopics(['t'])
