@@ -2,8 +2,8 @@ import type { Release } from '../../src/config/like/releases.ts'
 import type { Difference } from './answers.ts'
 
 /**
- * The differences that stay, as patterns for the release and the summary. No pattern excuses an
- * answer that only Kafka refuses.
+ * The differences that stay, as patterns for the release and the summary. None of them excuses
+ * an answer that only Kafka refuses.
  */
 const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   'Ottla refuses what could harm consumers, or has no meaning': [
@@ -15,6 +15,7 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
     /ShareAcknowledge: Kafka NONE, Ottla INVALID_RECORD_STATE/,
     /ShareFetch: .*Ottla NOT_LEADER_OR_FOLLOWER/,
     /^kafka-4.0 Produce \(transactional, gap.*: Kafka NONE, Ottla OUT_OF_ORDER/,
+    /^kafka-3.* Produce .*later epoch\): .*Ottla INVALID_PRODUCER_EPOCH/,
     /^kafka-3.9 UpdateFeatures .*: Kafka NONE/,
     /^kafka-4.* \(type 4, log.message.format.version\): Kafka NONE/,
   ],
@@ -71,7 +72,17 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
   ],
 }
 
-export function isKnown(release: Release, { kind, summary }: Difference): boolean {
-  const patterns = kind === 'only Kafka refuses' ? [] : Object.values(KNOWN).flat()
-  return patterns.some((pattern) => pattern.test(`${release} ${summary}`))
+/**
+ * The one answer that only Kafka refuses. After a batch has failed its verification, Kafka may keep
+ * refusing that producer, also for batches that are in sequence or outside the transaction.
+ */
+const AFTER_UNVERIFIED = /^Produce \((idempotent.*|transactional)\): Kafka OUT_OF_ORDER_SEQUENCE/
+
+export function isKnown(release: Release, { kind, summary, story }: Difference): boolean {
+  if (kind === 'only Kafka refuses') {
+    return AFTER_UNVERIFIED.test(summary) && story.includes('unverified-batches')
+  }
+  return Object.values(KNOWN)
+    .flat()
+    .some((pattern) => pattern.test(`${release} ${summary}`))
 }

@@ -84,10 +84,11 @@ function faultOf(
   text: string,
   isOfCluster: boolean,
 ): string | undefined {
-  const current = (name: string) =>
-    Number(
-      isBrokerKey(name) && config.isSet(name) ? config.get(name) : release.broker.get(name)?.[1],
-    )
+  const current = (name: string) => {
+    const recorded = release.broker.get(name)?.[1] ?? null
+    const isOwn = isBrokerKey(name) && (config.isSet(name) || recorded === null)
+    return Number(isOwn ? config.get(name) : recorded)
+  }
   const outside = (low: number, high: number) =>
     Number(text) < low || Number(text) > high ? `must be between ${low} and ${high}` : undefined
   if (isOfCluster && /^(sasl|ssl)\./.test(key)) return 'can only be set for individual brokers'

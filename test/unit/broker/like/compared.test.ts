@@ -101,10 +101,12 @@ testBothWays({
         await set(client, BROKER, '1', 'num.io.threads', '17'),
         await set(client, BROKER, '', 'group.consumer.assignment.interval.ms', '15001'),
         await set(client, BROKER, '', 'sasl.login.refresh.window.factor', '1'),
+        await set(client, BROKER, '', 'log.local.retention.ms', '1000'),
+        await set(client, BROKER, '', 'log.local.retention.ms', '-1'),
       ]
     },
-    ottla: ['NONE', 'NONE', 'NONE', 'NONE'],
-    kafka: ['NONE', 'INVALID_REQUEST', 'INVALID_REQUEST', 'INVALID_REQUEST'],
+    ottla: Array(6).fill('NONE'),
+    kafka: ['NONE', ...Array(3).fill('INVALID_REQUEST'), 'NONE', 'INVALID_REQUEST'],
   },
   'any format version': {
     async observe(like) {
