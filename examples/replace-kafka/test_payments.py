@@ -2,7 +2,7 @@ import os
 import uuid
 
 import pytest
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 
 KAFKA = {"bootstrap.servers": os.environ["KAFKA_BROKERS"]}
@@ -26,8 +26,11 @@ def take_one(topic):
         assert message is not None and message.error() is None
         consumer.commit(message, asynchronous=False)
         return message.value()
+    except KafkaException:
+        pass  # The commit has failed in a rebalance, so the message comes again.
     finally:
         consumer.close()
+    return take_one(topic)
 
 
 def test_a_group_goes_on_after_its_last_commit(topic):
