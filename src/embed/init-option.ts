@@ -1,3 +1,4 @@
+import { OWN_CLIENT_ID } from '../broker/api/services-of-nodes.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { warn } from '../env/node/warning.ts'
 import { StartProgress } from '../launch/start-progress.ts'
@@ -8,7 +9,6 @@ import type { Target } from './init/target.ts'
 import { loggerOf } from './logger.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
 import { allServed, createTopics } from './topics.ts'
-import { OWN_CLIENT_ID } from './watched-apis.ts'
 
 /** Reads the file of the option `init`, and returns the options with its users added. */
 export async function withInit<Options extends StartOptions>(

@@ -1,9 +1,9 @@
+import { OWN_CLIENT_ID } from '../broker/api/services-of-nodes.ts'
 import { NetworkError } from '../env/env.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import type { NodesInProcess } from '../launch/client-in-process.ts'
 import type { ClusterView } from './cluster-view.ts'
-import { OWN_CLIENT_ID } from './watched-apis.ts'
 
 /** Returns what the library's own client needs to reach the nodes. Throws if all are stopped. */
 export function nodesInProcess({ clock, nodes, newest }: ClusterView): NodesInProcess {

@@ -15,8 +15,6 @@ import type { FaultAction } from './contract.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
 import type { RequestRing } from './flight-recorder.ts'
 
-export { OWN_CLIENT_ID }
-
 export interface Watchers {
   readonly faults: FaultRules
   readonly recorder: RequestRing

@@ -2,9 +2,7 @@ import type { ApiName } from '#protocol'
 import { escapeControls } from '../../base/escape-controls.ts'
 import { type ApiRow, type ApiTable, type Forwarding, withRows } from '../../broker/api/api-row.ts'
 import type { Handler, RequestContext } from '../../broker/api/request-context.ts'
-import { claimsToBeService } from '../../broker/api/services-of-nodes.ts'
-import { isSentByNode } from '../../broker/replica/partition-leaders.ts'
-import { OWN_CLIENT_ID } from '../watched-apis.ts'
+import { isOwnRequest } from '../../broker/api/services-of-nodes.ts'
 import type { ChaosReport } from './chaos-report.ts'
 import { Coordinators } from './coordinators.ts'
 import { type Call, type ChaosOptions, Disturber, type Outcome } from './disturber.ts'
@@ -81,9 +79,8 @@ export class Chaos {
     return { ...row, handle }
   }
 
-  #isSpared({ clientId, caller, isForwarded }: RequestContext): boolean {
-    const isOwn = clientId === OWN_CLIENT_ID || isSentByNode(clientId) || claimsToBeService(caller)
-    return !this.#isActive || isOwn || isForwarded === true
+  #isSpared(context: RequestContext): boolean {
+    return !this.#isActive || isOwnRequest(context) || context.isForwarded === true
   }
 
   /** Must be called when the nodes are in service. Until then nothing is disturbed. */

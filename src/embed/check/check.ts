@@ -4,11 +4,10 @@ import { pushAll } from '../../base/push-all.ts'
 import { type ApiRow, type ApiTable, withRows } from '../../broker/api/api-row.ts'
 import type { BrokerContext, Handler, RequestContext } from '../../broker/api/request-context.ts'
 import { onResponse } from '../../broker/api/responses.ts'
-import { claimsToBeService } from '../../broker/api/services-of-nodes.ts'
+import { isOwnRequest } from '../../broker/api/services-of-nodes.ts'
 import { isSentByNode } from '../../broker/replica/partition-leaders.ts'
 import { factsOf } from '../../config/like/facts.ts'
 import type { Clock } from '../../env/env.ts'
-import { OWN_CLIENT_ID } from '../watched-apis.ts'
 import { CommitRule } from './commits.ts'
 import { DuplicateRule } from './duplicates.ts'
 import { FindingList, MAX_FINDINGS } from './finding-list.ts'
@@ -162,9 +161,8 @@ export class Check {
     for (const rule of this.#rules) rule[side]?.[name]?.(context, request, on)
   }
 
-  #isClient({ caller, clientId }: RequestContext): boolean {
-    const isOurs = clientId === OWN_CLIENT_ID || isSentByNode(clientId) || claimsToBeService(caller)
-    return this.#nodes !== undefined && !isOurs
+  #isClient(context: RequestContext): boolean {
+    return this.#nodes !== undefined && !isOwnRequest(context)
   }
 
   /** Notes a client, its library, and whether Kafka 4 serves the version of its request. */
