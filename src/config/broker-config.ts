@@ -351,6 +351,8 @@ export class BrokerConfig {
 
   #isUnheeded({ key, value }: Setting): boolean {
     const row = rowOf(key)
+    const isCommonLimit = key === 'log.message.timestamp.difference.max.ms'
+    if (isCommonLimit && !departs(this, 'no common timestamp limit')) return false
     return row.effect === 'none' && value !== formatValue(row, this.#defaultOf(row))
   }
 

@@ -193,6 +193,13 @@ describe('configs', () => {
     expect(await old.set(BROKER, '1', 'zookeeper.connect', 'a')).toBe(ErrorCode.INVALID_REQUEST)
   })
 
+  it('that only an old release heeds are not reported as without effect there', () => {
+    const limit = { 'log.message.timestamp.difference.max.ms': '60000' }
+    const unheeded = (like: Release) =>
+      BrokerConfig.of({ 'ottla.like': like, ...limit }).notices.withoutEffect.length
+    expect([unheeded('kafka-3.9'), unheeded('kafka-4.0')]).toEqual([0, 1])
+  })
+
   it('that are set, or that --dev sets, win over the defaults of the release', () => {
     const like = { 'ottla.like': 'kafka-3.9', 'ottla.storage': 'memory' }
     const [delay, after] = [
