@@ -33,11 +33,17 @@ describe('keys and the modules that read them', () => {
     // kafka-metadata-quorum reads the first one in the files of Apache Kafka; the other goes to the
     // codec, which has only one level.
     const exceptions = ['metadata.log.dir', 'compression.lz4.level']
+    // These only decide what `ottla.like` refuses.
+    exceptions.push(
+      'log.cleaner.threads',
+      'log.message.downconversion.enable',
+      'log.message.format.version',
+    )
     const read = [...brokerKeyRows].filter(
       ([key, row]) =>
         row.effect !== undefined &&
         [key, row.topicKey, row.groupKey].some((name) => name && isRead(name)),
     )
-    expect(read.map(([key]) => key)).toEqual(exceptions)
+    expect(read.map(([key]) => key).sort()).toEqual(exceptions.sort())
   })
 })
