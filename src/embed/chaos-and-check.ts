@@ -9,6 +9,7 @@ import type { Clock } from '../env/env.ts'
 import { writeArtefact } from '../env/node/artefact.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { warn } from '../env/node/warning.ts'
+import { othersTurn } from '../env/pause.ts'
 import { Chaos, chaosLines } from './chaos/chaos.ts'
 import type { ChaosReport } from './chaos/chaos-report.ts'
 import { aclLines, Check, checkLines } from './check/check.ts'
@@ -17,6 +18,9 @@ import type { FaultRules } from './faults/fault-rules.ts'
 
 /** A seed that is drawn stays below this number, so that it is easy to type. */
 const DRAWN_SEEDS = 1_000_000
+
+/** The turns of the event loop in which a node accepts a connection, and reads its requests. */
+const READING_TURNS = 4
 
 /** The latest warnings, so that the same advice is not printed for each test of a file. */
 const warned = new Set<string>()
@@ -43,6 +47,7 @@ export class ChaosAndCheck {
   /** Set once anybody has used a service, or a further broker of the admin port. */
   hasHadOtherClient = false
   readonly #config: BrokerConfig
+  readonly #clock: Clock
   readonly #isSeedDrawn: boolean
   /** What further brokers have found before they closed. Equal entries are kept once. */
   readonly #adopted = {
@@ -61,6 +66,7 @@ export class ChaosAndCheck {
     const seed = given ?? new NodeRandom().below(DRAWN_SEEDS)
     const [without, allow] = [config.get('ottla.chaos.without'), config.get('ottla.check.allow')]
     this.#config = config
+    this.#clock = clock
     this.#isSeedDrawn = given === undefined
     this.chaos = config.get('ottla.chaos') ? new Chaos({ seed, without, faults, clock }) : undefined
     this.check = config.get('ottla.check') ? new Check({ allow, clock }) : undefined
@@ -91,6 +97,8 @@ export class ChaosAndCheck {
 
   /** Judges the clients as if the run ended now. */
   async report(): Promise<WholeReport> {
+    // A request with acks=0 may still be in its socket, and that may not even be accepted yet.
+    for (let turn = 0; turn < READING_TURNS; turn++) await othersTurn(this.#clock)
     const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
     const findings = [...(own?.findings ?? []), ...this.#adopted.findings.values()]
     const notes = [...new Set([...(own?.notes ?? []), ...this.#adopted.notes])]

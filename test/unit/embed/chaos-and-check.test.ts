@@ -8,7 +8,6 @@ async function sendWithoutAcks(kafka) {
   const producer = client.producer()
   await producer.connect()
   await producer.send({ topic: 'orders', acks: 0, messages: [{ value: 'tea' }] })
-  await kafka.waitForRecords('orders')
   await producer.disconnect()
 }
 
