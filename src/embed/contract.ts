@@ -165,15 +165,6 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * Its topics are those that it has offsets for, and those that its members subscribe to.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
-  /**
-   * Resolves to what the clients have done so far that would hurt in production. Needs `check`. The
-   * findings that it returns are left to the test, and no longer make `close` reject.
-   */
-  findings(): Promise<Finding[]>
-  /** Returns the least ACLs that the clients have needed so far. Needs `check`. */
-  neededAcls(): NeededAcl[]
-  /** Returns the seed of `chaos` and what it has done, also as `text`, or undefined without it. */
-  chaos(): (ChaosReport & { readonly text: string }) | undefined
   /** Calls the listener for each event. Returns a function that removes the listener. */
   on<Name extends keyof BrokerEvents>(
     name: Name,
@@ -187,8 +178,21 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   close(): Promise<void>
 }
 
+/** What a broker and a cluster report with the options `check` and `chaos`. */
+export interface Reports {
+  /**
+   * Resolves to what the clients have done so far that would hurt in production. Needs `check`. The
+   * findings that it returns are left to the test, and no longer make `close` reject.
+   */
+  findings(): Promise<Finding[]>
+  /** Returns the least ACLs that the clients have needed so far. Needs `check`. */
+  neededAcls(): NeededAcl[]
+  /** Returns the seed of `chaos` and what it has done, also as `text`, or undefined without it. */
+  chaos(): (ChaosReport & { readonly text: string }) | undefined
+}
+
 /** A broker in this process. */
-export interface EmbeddedBroker extends EmbeddedKafka {
+export interface EmbeddedBroker extends EmbeddedKafka, Reports {
   readonly host: string
   readonly port: number
   /**
@@ -604,7 +608,7 @@ export interface BrokerEvents {
 }
 
 /** A cluster in this process. Each node is both broker and controller. */
-export interface EmbeddedCluster extends EmbeddedKafka {
+export interface EmbeddedCluster extends EmbeddedKafka, Reports {
   /** The nodes, indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**

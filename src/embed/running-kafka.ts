@@ -21,6 +21,7 @@ import type {
   ProduceOptions,
   ReadOptions,
   RecordPosition,
+  Reports,
   ResetOptions,
   ResettableClock,
   StartOptions,
@@ -54,7 +55,7 @@ interface ServiceHost extends Pick<EmbeddedNode, 'state'> {
   readonly services: RunningServices | undefined
 }
 
-export abstract class RunningKafka implements EmbeddedKafka {
+export abstract class RunningKafka implements EmbeddedKafka, Reports {
   abstract readonly bootstrapServers: string
   abstract readonly brokers: string[]
   abstract readonly clusterId: string
@@ -221,7 +222,7 @@ export abstract class RunningKafka implements EmbeddedKafka {
     return requireCheck('neededAcls', this.#chaosAndCheck).check?.neededAcls() ?? []
   }
 
-  chaos(): ReturnType<EmbeddedKafka['chaos']> {
+  chaos(): ReturnType<Reports['chaos']> {
     return this.#chaosAndCheck?.chaosReport()
   }
 

@@ -89,7 +89,7 @@ export const PRODUCE: OptionKinds<Api.ProduceOptions> = { keySchema: SCHEMA, val
 const GET: OptionKinds<Api.GetOptions> = { asOf: TIME, keySchema: SCHEMA }
 const KEY = required({ is: 'a key', accepts: (value) => value !== undefined && value !== null })
 
-const KAFKA: Signatures<Api.EmbeddedKafka> = {
+const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports> = {
   createTopics: { takes: { topics: required(TOPICS) } },
   reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
   produce: {

@@ -12,7 +12,7 @@ const STRICT = '--noEmit --strict --module nodenext --target es2022'.split(' ')
 const vitest = join(root, 'node_modules/vitest/vitest.mjs')
 
 /** Only the package implements these, so they may gain members. */
-const GROWING = ['EmbeddedBroker', 'EmbeddedCluster', 'StartBroker', 'StartCluster']
+const GROWING = ['EmbeddedBroker', 'EmbeddedCluster', 'Reports', 'StartBroker', 'StartCluster']
 
 /** For the types that cannot be named without arguments. */
 const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { CheckedName: "<'Fetch', 'Fetch'>" }
@@ -175,7 +175,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const failureOf = (name, globalSetup) => {
       const test = { include: [`${name}.finding.mjs`], testTimeout: 60_000, globalSetup }
       const config = write(`${name}.config.mjs`, `export default ${JSON.stringify({ test })}`)
-      return node(vitest, 'run', '--config', config).then(
+      return project.node([vitest, 'run', '--config', config], { NO_COLOR: '1' }).then(
         () => 'the run has passed',
         ({ stdout, stderr }) => `${stdout}${stderr}`,
       )
@@ -215,7 +215,7 @@ describe('the declarations of the package', { timeout: TIMEOUT_MS }, () => {
     extract(release, 'types', project.path(release))
     // Fixtures are both given and taken, so a program has those of `test` with today's broker.
     const fixtures = readFileSync(project.path(release, 'vitest.d.mts'), 'utf8')
-    write(join(release, 'vitest.d.mts'), fixtures.replace("'./contract.js'", "'ottla'"))
+    write(join(release, 'vitest.d.mts'), fixtures.replace(/'\.\/(contract|index)\.js'/, "'ottla'"))
     // Protected members would make a class differ from every other, even from its own copy.
     const container = readFileSync(project.path(release, 'testcontainers.d.ts'), 'utf8')
     write(join(release, 'testcontainers.d.ts'), container.replace(/^ *protected .*$/gm, ''))

@@ -2,6 +2,7 @@ import {
   type EmbeddedBroker,
   type EmbeddedCluster,
   type EmbeddedKafka,
+  type Reports,
   type StartBrokerOptions,
   type StartClusterOptions,
   startBroker,
@@ -48,7 +49,7 @@ export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures
   },
 })
 
-async function finish(kafka: EmbeddedKafka, task: TestContext['task']): Promise<void> {
+async function finish(kafka: EmbeddedKafka & Reports, task: TestContext['task']): Promise<void> {
   try {
     // A failed test's matchers are not awaited, since one that timed out may still be waiting.
     if (task.result?.state !== 'fail') await finishMatchers(kafka)
@@ -60,7 +61,7 @@ async function finish(kafka: EmbeddedKafka, task: TestContext['task']): Promise<
 }
 
 /** Adds what chaos did to the error of a failed test, and keeps its recording. */
-function explain(kafka: EmbeddedKafka, task: TestContext['task']): void {
+function explain(kafka: EmbeddedKafka & Reports, task: TestContext['task']): void {
   const [chaos, error] = [kafka.chaos()?.text, task.result?.errors?.[0]]
   if (chaos !== undefined && error?.message.includes(chaos) === false) error.message += `\n${chaos}`
   keepRecording(kafka, task)

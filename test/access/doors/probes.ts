@@ -32,6 +32,9 @@ const OF_BROKER: HttpRow[] = [
   ],
   ['GET /faults', 'cluster'],
   ['DELETE /faults', 'cluster'],
+  // The node has neither a check nor chaos.
+  ['GET /findings', 'cluster', undefined, { served: 400 }],
+  ['GET /chaos', 'cluster', undefined, { served: 400 }],
   ['GET /recorder', 'cluster'],
   ['DELETE /recorder', 'cluster'],
   ['POST /snapshots', 'cluster', { name: '$id' }],

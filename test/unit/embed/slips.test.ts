@@ -33,6 +33,7 @@ const RULE = { api: 'Heartbeat', topic: 'orders', nth: 1, probability: 1, action
 const PRODUCED = { key: 'k', value: { id: 1 }, partition: 0 }
 const SCHEMA = { valueSchema: { schema: '"int"', type: 'AVRO' } }
 const RESET = { clock: true, faults: true, recorder: true, declared: true }
+const WATCHED = { check: true, chaos: true, seed: 1 }
 /** Their content is the user's own. */
 const DATA = new Set(['key', 'value', 'configs', 'headers'])
 
@@ -42,13 +43,13 @@ let snapshot: Buffer
 
 beforeAll(async () => {
   const { topics, groups } = START
-  broker = await startBroker({ topics, groups, http: true })
+  broker = await startBroker({ topics, groups, http: true, ...WATCHED })
   cluster = await startCluster({ host: HOST, brokers: 1, topics })
   await broker.produce('orders', [PRODUCED])
   await broker.subscriptions.create({ name: 'hook', topic: 'other', url: broker.httpUrl })
   snapshot = broker.snapshot()
 })
-afterAll(() => Promise.all([broker.close(), cluster.close()]))
+afterAll(() => broker.findings().then(() => Promise.all([broker.close(), cluster.close()])))
 
 const matcher =
   (name) =>
@@ -81,6 +82,7 @@ const API = {
       on: ['closed', () => {}],
     },
   ],
+  Reports: [() => broker, { findings: [], neededAcls: [], chaos: [] }],
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
   EmbeddedCluster: [
     () => cluster,
@@ -266,7 +268,10 @@ describe('the admin port', () => {
     const http = await openHttpPort({ http: nodeHttp, logger: quietLogger }, api, place)
     onTestFinished(() => http.close().then(() => brokers.close()))
     brokers.snapshots.keep('orders', snapshot)
-    await brokers.add({ snapshot: 'orders' })
+    await brokers.add({
+      snapshot: 'orders',
+      properties: { 'ottla.check': true, 'ottla.chaos': true },
+    })
     await broker.restore(snapshot)
     return http.url
   }
