@@ -2,7 +2,7 @@ import { onTestFinished } from 'vitest'
 import { Broker } from '../src/broker/broker.ts'
 import { BrokerConfig, type BrokerKey } from '../src/config/broker-config.ts'
 import type { Env } from '../src/env/env.ts'
-import { freePorts } from '../src/env/free-ports.ts'
+import { reservedPorts } from '../src/env/free-ports.ts'
 import { MemoryDisk } from '../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../src/env/node/clock.ts'
 import { NodeNetwork } from '../src/env/node/network.ts'
@@ -18,9 +18,9 @@ import { noHttp } from './no-http.ts'
 export const CLUSTER_ID = 'nodes-of-a-test'
 const network = new NodeNetwork({ logger: quietLogger })
 
-/** Returns a free port of `HOST`. */
+/** Returns a free port of `HOST`, which later calls do not return again. */
 export async function freePort(): Promise<number> {
-  const [port = 0] = await freePorts(network, HOST, 1)
+  const [port = 0] = await reservedPorts(network, HOST, 1)
   return port
 }
 
