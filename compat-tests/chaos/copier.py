@@ -1,6 +1,7 @@
 """The program that chaos.ts describes, with the client for Python that its argument names."""
 import asyncio
 import contextlib
+import functools
 import logging
 import sys
 import time
@@ -45,7 +46,7 @@ def confluent(servers, mode):
             continue
         if record.error():
             raise KafkaException(record.error())
-        at = lambda offset: TopicPartition("in", record.partition(), offset)
+        at = functools.partial(TopicPartition, "in", record.partition())
         if exact:
             producer.begin_transaction()
             try:

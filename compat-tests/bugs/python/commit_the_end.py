@@ -13,7 +13,11 @@ from testing import names
 
 
 async def import_rows(test, table, count):
-    settings = dict(group_id="importer", enable_auto_commit=False, auto_offset_reset="earliest")
+    settings = {
+        "group_id": "importer",
+        "enable_auto_commit": False,
+        "auto_offset_reset": "earliest",
+    }
     async with AIOKafkaConsumer("rows", bootstrap_servers=test.brokers, **settings) as consumer:
         deadline = time.monotonic() + 30
         while len(table) < count and time.monotonic() < deadline:

@@ -8,10 +8,10 @@ from importlib import import_module
 from testing import Test
 
 
-def run(key, application, variant, brokers=os.environ.get("KAFKA_BROKERS")):
+def run(key, application, variant, brokers=None):
     outcome = "passed"
     try:
-        with Test(brokers, variant == "mended") as test:
+        with Test(brokers or os.environ["KAFKA_BROKERS"], variant == "mended") as test:
             application.test(test)
     except Exception as error:
         outcome = " ".join(repr(error).split())
