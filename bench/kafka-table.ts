@@ -1,15 +1,17 @@
 import type { Replay } from './cold-consumer.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
+import type { Sent } from './order-clients.ts'
 
 /** Shorter turns are trials. */
-export const FULL_SECONDS = 20
+export const FULL_SECONDS = 10
 /** A JVM is warm when its compilers use no more than this share of its processor time in a turn. */
 export const WARM_JIT_SHARE = 0.1
 
-export interface Figures {
+export interface Figures extends Sent {
   readonly rate: number
-  readonly p99Ms: number
+  /** The rate that the disk allows with the same requests; measured after turns of `sync`. */
+  readonly limit?: number | undefined
   readonly cpuSecondsPerGB: number
   readonly brokerCores: number
   readonly clientCores: number
@@ -65,13 +67,14 @@ const isClientBound = ({ clientCores, brokerCores }: Figures) =>
 
 /** Describes a turn in one line. */
 export function summary(figures: Figures): string {
-  const { brokerCores, clientCores, jitShare, rolled, deleted, cold } = figures
+  const { brokerCores, clientCores, jitShare, rolled, deleted, cold, limit } = figures
   const [rate, p99, cpu] = ofProducer(figures).map(digits)
   const reason = whyVoid(figures)
   const parts = [
-    `${rate}/s, p99 ${p99} ms, ${cpu} CPU s/GB`,
+    `${rate}/s, p50 ${digits(figures.p50Ms)} ms, p99 ${p99} ms, ${cpu} CPU s/GB`,
     `cores: broker ${brokerCores.toFixed(2)}, clients ${clientCores.toFixed(2)}`,
     `rolled ${percent(rolled)}, deleted ${percent(deleted)}`,
+    limit && `the disk allows ${digits(limit)}/s`,
     jitShare > 0 && `compilers ${percent(jitShare)}`,
     cold && `cold ${digits(cold.rate)}/s, ${percent(cold.diskBytes / cold.bytes)} from disk`,
     reason && `void: ${reason}`,
@@ -121,39 +124,72 @@ function compare(
   return { cell: texts.join(', '), rounds: valid.length }
 }
 
-/** Returns the medians in Markdown. Either all turns are trials, or none is. */
-export function table(turns: readonly Turn[]): string {
-  const names = distinct(turns.map(({ contender }) => contender))
-  if (names.length === 0) return 'There are no turns.'
+/** Returns the figures of a contender that count. */
+function figuresOf(turns: readonly Turn[], name: string): Figures[] {
+  return turns.flatMap(({ contender, figures, isTrial }) =>
+    contender === name && figures && (isTrial || !whyVoid(figures)) ? [figures] : [],
+  )
+}
+
+function markdown(head: readonly string[], lines: readonly string[][]): string[] {
+  const rule = head.map((_, column) => (column === 0 ? '---' : '---:'))
+  return [...[head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`), '']
+}
+
+/** Compares the contenders in each row in which the broker sets the rate. */
+function ratioTable(turns: readonly Turn[], names: readonly string[]): string[] {
   const comparisons = comparisonsOf(names)
   const first = names.includes('sync') ? 'sync' : (comparisons[0] ?? names)[0]!
   const line = (title: string, ofRow: readonly Turn[], columns: Columns) => {
-    const own = ofRow.flatMap(({ contender, figures, isTrial }) =>
-      contender === first && figures && (isTrial || !whyVoid(figures)) ? [columns(figures)] : [],
-    )
-    const [rate = '', p99 = '', cpu = ''] = medians(own).map(digits)
+    const own = figuresOf(ofRow, first)
+    const [rate = '', p99 = '', cpu = ''] = medians(own.map(columns)).map(digits)
+    const shares = own.flatMap(({ rate, limit }) => (limit ? [rate / limit] : []))
+    const ofLimit = shares.length > 0 && columns === ofProducer ? median(shares).toFixed(2) : ''
     const compared = comparisons.map((pair) => compare(ofRow, pair, columns))
     const counts = compared.map(({ rounds }) => rounds)
     const rounds = distinct(counts).length > 1 ? counts.join('/') : `${counts[0] ?? own.length}`
-    return [title, rate, p99, cpu, ...compared.map(({ cell }) => cell), rounds]
+    return [title, rate, p99, cpu, ofLimit, ...compared.map(({ cell }) => cell), rounds]
   }
-  const lines = allRows.flatMap(({ name, title, hasColdConsumer }) => {
+  const lines = allRows.flatMap(({ name, title, hasColdConsumer, isPaced }) => {
     const ofRow = turns.filter(({ row }) => row === name)
-    if (ofRow.length === 0) return []
+    if (ofRow.length === 0 || isPaced) return []
     const cold = hasColdConsumer ? [line('that cold consumer', ofRow, ofColdConsumer)] : []
     return [line(title, ofRow, ofProducer), ...cold]
   })
   const head = [
     turns[0]!.isTrial ? 'load (trial)' : 'load',
-    ...[`${titleOf(first)}: records/s`, 'p99 ms', 'CPU s/GB'],
+    ...[`${titleOf(first)}: records/s`, 'p99 ms', 'CPU s/GB', 'rate / limit'],
     ...comparisons.map((pair) => `${pair.map(titleOf).join(' / ')}: rate, p99, CPU`),
     'rounds',
   ]
-  const rule = head.map((_, column) => (column === 0 ? '---' : '---:'))
+  return lines.length === 0 ? [] : markdown(head, lines)
+}
+
+/** Gives the latencies of each contender in a row in which the client sets the rate. */
+function latencyTable(title: string, ofRow: readonly Turn[], names: readonly string[]): string[] {
+  const lines = names.flatMap((name) => {
+    const own = figuresOf(ofRow, name)
+    if (own.length === 0) return []
+    const all = medians(own.map((one) => [one.p50Ms, one.p99Ms, one.p999Ms, one.brokerCores]))
+    const eachP99 = own.map(({ p99Ms }) => digits(p99Ms)).join(', ')
+    return [[titleOf(name), ...all.map(digits), eachP99]]
+  })
+  const head = [title, 'p50 ms', 'p99 ms', 'p99.9 ms', 'cores', 'p99 of each round']
+  return lines.length === 0 ? [] : markdown(head, lines)
+}
+
+/** Returns the medians in Markdown. Either all turns are trials, or none is. */
+export function table(turns: readonly Turn[]): string {
+  const names = distinct(turns.map(({ contender }) => contender))
+  if (names.length === 0) return 'There are no turns.'
+  const latencies = allRows.flatMap(({ name, title, isPaced }) => {
+    const ofRow = turns.filter(({ row }) => row === name)
+    return isPaced ? latencyTable(title, ofRow, names) : []
+  })
   const failed = turns.filter(({ failure }) => failure !== undefined)
   return [
-    ...[head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`),
-    '',
+    ...ratioTable(turns, names),
+    ...latencies,
     `† The clients limit Ottla's rate. Measured at ${distinct(turns.map(({ commit }) => commit)).join(', ')}.`,
     ...failed.map(({ row, contender, failure }) => `Failed: ${row} on ${contender}: ${failure}`),
   ].join('\n')

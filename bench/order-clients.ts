@@ -1,4 +1,4 @@
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process'
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -6,10 +6,11 @@ import { fileURLToPath } from 'node:url'
 import { run } from '../compat-tests/runner/command.ts'
 import { clientJars, kafkaVersion, requireProgram } from '../compat-tests/runner/toolchains.ts'
 import type { Settings } from '../compat-tests/servers/server.ts'
+import { compileC } from './compile-c.ts'
 import { temporaryFolder } from './measuring.ts'
 import { writeOrders } from './orders.ts'
 
-const source = (name: string) => fileURLToPath(new URL(`./clients/${name}`, import.meta.url))
+const javaSource = fileURLToPath(new URL('./clients/OrderClients.java', import.meta.url))
 
 /** The programs in `clients/` say what each load does, and what its latency is. */
 export type Client =
@@ -18,7 +19,9 @@ export type Client =
       readonly load: 'produce' | 'follow' | 'replay'
       readonly properties: Settings
     }
-  | { readonly library: 'java'; readonly load: 'produce' | 'group' | 'round-trips' }
+  | { readonly library: 'java'; readonly load: JavaLoad }
+
+export type JavaLoad = 'produce' | 'group' | 'round-trips' | 'kilobytes' | 'paced'
 
 /** A client sends until it reaches either limit, and then waits for all acknowledgements. */
 export interface Target {
@@ -37,8 +40,10 @@ export interface Sent {
   readonly cpuSeconds: number
   readonly p50Ms: number
   readonly p99Ms: number
-  /** Only librdkafka counts them. */
+  readonly p999Ms: number
+  /** The number and the total size of the requests, where each is for one partition. */
   readonly requests?: number
+  readonly requestBytes?: number
 }
 
 /** The clients that send orders. Each is compiled or started when it is first needed. */
@@ -62,7 +67,7 @@ export class OrderClients {
       if (!this.#java?.isRunning) this.#java = new JavaProcess(this.#orders)
       return JSON.parse(await this.#java.ask([client.load, address, topic, ...limits])) as Sent
     }
-    this.#program ??= compile(this.#folder)
+    this.#program ??= compileC('clients/order-clients.c', this.#folder, 'rdkafka')
     const properties = Object.entries({
       'bootstrap.servers': address,
       acks: 'all',
@@ -79,17 +84,6 @@ export class OrderClients {
   }
 }
 
-function compile(folder: string): string {
-  const program = join(folder, 'order-clients')
-  const options = ['-O2', '-o', program, source('order-clients.c'), '-lrdkafka', '-pthread']
-  try {
-    execFileSync('gcc', options, { stdio: ['ignore', 'ignore', 'inherit'] })
-  } catch (cause) {
-    throw new Error('the C client needs gcc and librdkafka-dev', { cause })
-  }
-  return program
-}
-
 class JavaProcess {
   readonly #child: ChildProcessWithoutNullStreams
   readonly #lines: AsyncIterator<string>
@@ -98,7 +92,7 @@ class JavaProcess {
 
   constructor(orders: string) {
     const options = ['-Xms1g', '-Xmx1g', '-cp', join(clientJars(kafkaVersion), '*')]
-    this.#child = spawn(requireProgram('java'), [...options, source('OrderClients.java'), orders])
+    this.#child = spawn(requireProgram('java'), [...options, javaSource, orders])
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]()
     this.#child.stderr.on('data', (bytes: Buffer) => {
       this.#errors = `${this.#errors}${bytes}`.slice(-2_000)

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { until } from '../compat-tests/servers/until.ts'
 import { coldConsumer, type Replay } from './cold-consumer.ts'
 import type { Cluster, Contender } from './contenders.ts'
-import { busiestRow, type Row } from './kafka-rows.ts'
+import { busiestRowLike, type Row } from './kafka-rows.ts'
 import { type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
 import { jitCompilerMs, pause, processorMs } from './measuring.ts'
 import type { OrderClients } from './order-clients.ts'
@@ -11,7 +11,8 @@ import { countRecords, createTopic, deleteTopic } from './topics.ts'
 
 /** The longest warm-up of a JVM, in turns: after its start, and for each row. */
 const FIRST_WARM_UP = 9
-const LATER_WARM_UP = 1.5
+const LATER_WARM_UP = 2
+const RETENTION_MS = 2_500
 /** Sizes the Java client's array of latencies. */
 const MAX_JAVA_RECORDS = 50_000_000
 /** A cluster is idle when no node uses more than one tick of processor time in this period. */
@@ -42,7 +43,7 @@ export class Turns {
     if (row.hasColdConsumer) {
       this.#replay ??= await coldConsumer(this.cluster, this.#clients, this.#seconds)
     }
-    await this.#warmUp(busiestRow, contender, FIRST_WARM_UP)
+    await this.#warmUp(busiestRowLike(row), contender, FIRST_WARM_UP)
     await this.#warmUp(row, contender, LATER_WARM_UP)
     const replay = row.hasColdConsumer ? this.#replay : undefined
     return this.#inNewTopic(row, contender, (topic) =>
@@ -74,12 +75,12 @@ export class Turns {
     const { cluster } = this
     const topic = `turn${++this.#topics}`
     // A partition that fills no segment rolls by time: once, and early enough for retention.
-    const rollSeconds = Math.max(4, Math.min(this.#seconds, FULL_SECONDS) - 8)
+    const turnMs = 1000 * Math.max(this.#seconds, FULL_SECONDS) * (row.timeFactor ?? 1)
     createTopic(cluster, topic, row.partitions, {
       'segment.bytes': `${64 * 1024 * 1024}`,
-      'segment.ms': `${rollSeconds * 1000}`,
-      'segment.jitter.ms': '2000',
-      'retention.ms': '6000',
+      'segment.ms': `${Math.round(0.55 * turnMs)}`,
+      'segment.jitter.ms': `${Math.round(0.1 * turnMs)}`,
+      'retention.ms': `${RETENTION_MS}`,
       // Otherwise, a record could expire while it waits in the producer's queue.
       'message.timestamp.type': 'LogAppendTime',
       ...row.topicConfig,

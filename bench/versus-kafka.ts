@@ -6,8 +6,8 @@
  * --rows NAME,NAME        names from kafka-rows.ts
  * --contenders TEXT,TEXT  kafka,sync,flushed,os by default. contenders.ts says what may follow a
  *                         name, as in 'os,os checkout=../release --cpu-prof'.
- * --rounds 5              with 0, it only prints the table
- * --seconds 20            the length of a turn; shorter ones are trials
+ * --rounds 3              with 0, it only prints the table
+ * --seconds 10            the length of a turn; shorter ones are trials
  * --file PATH             gets a line of JSON for each turn
  *
  * The table has all full turns of the file, or else the trials of its last run. The exit code is 1
@@ -19,8 +19,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { type Contender, parseContender, startContender } from './contenders.ts'
+import { DiskLimit } from './disk-limit.ts'
 import { defaultRows, type Row, rowsNamed } from './kafka-rows.ts'
-import { FULL_SECONDS, summary, type Turn, table, WARM_JIT_SHARE } from './kafka-table.ts'
+import {
+  type Figures,
+  FULL_SECONDS,
+  summary,
+  type Turn,
+  table,
+  WARM_JIT_SHARE,
+} from './kafka-table.ts'
 import { OrderClients } from './order-clients.ts'
 import { progress, Turns } from './turns.ts'
 
@@ -28,7 +36,7 @@ const { values: options } = parseArgs({
   options: {
     rows: { type: 'string' },
     contenders: { type: 'string', default: 'kafka,sync,flushed,os' },
-    rounds: { type: 'string', default: '5' },
+    rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: `${FULL_SECONDS}` },
     file: { type: 'string', default: join(tmpdir(), 'ottla-beside-kafka.jsonl') },
   },
@@ -43,6 +51,7 @@ const run = new Date().toISOString()
 const git = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'])
 const commit = git.status === 0 ? `${git.stdout}`.trim() : 'an unknown commit'
 const clients = new OrderClients()
+const diskLimit = new DiskLimit()
 const running = new Map<string, Turns>()
 
 /** Contenders that differ only in their topics share a cluster, so that one JVM has to be warmed. */
@@ -57,7 +66,13 @@ async function turnsOf(contender: Contender, nodes: number): Promise<Turns> {
 
 async function takeTurn(round: number, row: Row, contender: Contender): Promise<Turn> {
   const turns = await turnsOf(contender, row.nodes)
-  const outcome = await turns.measure(row, contender).then(
+  const measure = async (): Promise<Figures> => {
+    const figures = await turns.measure(row, contender)
+    if (contender.name !== 'sync') return figures
+    const limitSeconds = (seconds * (row.timeFactor ?? 1)) / 2
+    return { ...figures, limit: await diskLimit.beside(row, figures, limitSeconds) }
+  }
+  const outcome = await measure().then(
     (figures) => ({ figures }),
     (error: Error) => ({ failure: error.message.trim() }),
   )
@@ -89,8 +104,8 @@ appendFileSync(options.file, '')
 progress(`${rounds * rows.length * contenders.length} turns of ${seconds} s go to ${options.file}`)
 // An interrupted run prints its table too.
 process.once('exit', printTable)
-for (let round = 1; round <= rounds; round++) {
-  for (const row of rows) {
+for (const [index, row] of rows.entries()) {
+  for (let round = 1; round <= rounds; round++) {
     for (const place of contenders.keys()) {
       // The order rotates, so that every contender gets every place.
       const contender = contenders[(place + round - 1) % contenders.length]!
@@ -99,6 +114,8 @@ for (let round = 1; round <= rounds; round++) {
       if (wasCompiling && !isTrial) await takeTurn(round, row, contender)
     }
   }
+  if (rows[index + 1]?.nodes === row.nodes) continue
+  await Promise.all([...running.values()].map(({ cluster }) => cluster.stop()))
+  running.clear()
 }
-await Promise.all([...running.values()].map(({ cluster }) => cluster.stop()))
 process.exit()

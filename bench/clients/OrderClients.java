@@ -31,14 +31,23 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * Latency counts from the call of send(): for "produce" until the acknowledgement, for "group" and
  * "round-trips" until a consumer has the record. The first two send as fast as they can, so their
  * latency includes the wait in the producer's buffer.
+ *
+ * "kilobytes" is "produce" with records of 1 KB and without keys, as Kafka's tool
+ * ProducerPerformance sends them. "paced" sends 5,000 of those a second, and counts latency from
+ * the time at which a record was due.
  */
 public class OrderClients {
   static final Duration TIMEOUT = Duration.ofSeconds(60);
   static final int GROUP_MEMBERS = 2;
+  static final int KILOBYTE = 1024;
+  static final long PACE_NANOS = 1_000_000_000 / 5_000;
+  /** What a Produce request with a single record has besides its key and value. */
+  static final int REQUEST_OVERHEAD_BYTES = 130;
 
   record Order(byte[] key, byte[] value) {}
 
   static final List<Order> orders = new ArrayList<>();
+  static final List<Order> kilobytes = new ArrayList<>();
   /** By address. A group lasts as long as its topic, since a new one waits 3 s for members. */
   static final Map<String, Group> groups = new HashMap<>();
 
@@ -47,6 +56,9 @@ public class OrderClients {
     for (String line : Files.readAllLines(Path.of(arguments[0]))) {
       String[] parts = line.split("\t");
       orders.add(new Order(utf8(parts[0]), utf8(parts[1])));
+    }
+    for (Order order : orders.subList(0, 1000)) {
+      kilobytes.add(new Order(null, Arrays.copyOf(order.value, KILOBYTE)));
     }
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
@@ -64,25 +76,27 @@ public class OrderClients {
     Turn turn =
         new Turn(words[1], words[2], Double.parseDouble(words[3]), Integer.parseInt(words[4]));
     return switch (words[0]) {
-      case "produce" -> produce(turn);
+      case "produce" -> produce(turn, orders, 0);
+      case "kilobytes" -> produce(turn, kilobytes, 0);
+      case "paced" -> produce(turn, kilobytes, PACE_NANOS);
       case "group" -> produceToGroup(turn);
       case "round-trips" -> roundTrips(turn);
       default -> throw new IllegalArgumentException("unknown load " + words[0]);
     };
   }
 
-  static String produce(Turn turn) throws Exception {
+  static String produce(Turn turn, List<Order> source, long paceNanos) throws Exception {
     try (var producer = producer(turn.address, Map.of())) {
       turn.start(producer);
       while (turn.continues()) {
-        long sentAt = System.nanoTime();
-        producer.send(turn.next(), (metadata, error) -> {
+        long sentAt = paceNanos > 0 ? turn.awaitDue(paceNanos) : System.nanoTime();
+        producer.send(turn.next(source), (metadata, error) -> {
           if (error != null) fail(error);
           turn.complete((System.nanoTime() - sentAt) / 1e6);
         });
       }
       producer.flush();
-      return turn.result();
+      return turn.result("");
     }
   }
 
@@ -95,13 +109,13 @@ public class OrderClients {
       turn.awaitCompleted(1);
       turn.restart();
       while (turn.continues()) {
-        producer.send(turn.next(), (metadata, error) -> {
+        producer.send(turn.next(orders), (metadata, error) -> {
           if (error != null) fail(error);
         });
       }
       producer.flush();
       turn.awaitCompleted(turn.records);
-      return turn.result();
+      return turn.result("");
     }
   }
 
@@ -117,7 +131,7 @@ public class OrderClients {
       consumer.poll(TIMEOUT);
       turn.restart();
       while (turn.continues()) {
-        var record = turn.next();
+        var record = turn.next(orders);
         long sentAt = System.nanoTime();
         producer.send(record).get();
         var received = consumer.poll(TIMEOUT);
@@ -127,7 +141,8 @@ public class OrderClients {
           throw new IllegalStateException("the consumer did not get exactly the record sent");
         }
       }
-      return turn.result();
+      long requestBytes = turn.bytes + (long) REQUEST_OVERHEAD_BYTES * turn.records;
+      return turn.result(",\"requests\":" + turn.records + ",\"requestBytes\":" + requestBytes);
     }
   }
 
@@ -170,9 +185,16 @@ public class OrderClients {
       return records == 0 || (records < latenciesMs.length && elapsedSeconds() < seconds);
     }
 
-    ProducerRecord<byte[], byte[]> next() {
-      Order order = orders.get(records++ % orders.size());
-      bytes += order.key.length + order.value.length;
+    /** Waits until the next record is due, and returns that time. */
+    long awaitDue(long paceNanos) throws InterruptedException {
+      long dueAt = startedAt + records * paceNanos;
+      while (System.nanoTime() < dueAt) Thread.sleep(1);
+      return dueAt;
+    }
+
+    ProducerRecord<byte[], byte[]> next(List<Order> source) {
+      Order order = source.get(records++ % source.size());
+      bytes += (order.key == null ? 0 : order.key.length) + order.value.length;
       return new ProducerRecord<>(topic, order.key, order.value);
     }
 
@@ -197,7 +219,7 @@ public class OrderClients {
       return (System.nanoTime() - startedAt) / 1e9;
     }
 
-    String result() {
+    String result(String furtherFields) {
       double elapsed = elapsedSeconds();
       double cpu = cpuSeconds() - cpuSecondsBefore;
       requireCompleted(records);
@@ -205,9 +227,10 @@ public class OrderClients {
       return String.format(
           Locale.ROOT,
           "{\"records\":%d,\"bytes\":%d,\"seconds\":%f,\"cpuSeconds\":%f,"
-              + "\"p50Ms\":%f,\"p99Ms\":%f}",
+              + "\"p50Ms\":%f,\"p99Ms\":%f,\"p999Ms\":%f%s}",
           records, bytes, elapsed, cpu,
-          latenciesMs[records / 2], latenciesMs[(int) (records * 0.99)]);
+          latenciesMs[records / 2], latenciesMs[(int) (records * 0.99)],
+          latenciesMs[(int) (records * 0.999)], furtherFields);
     }
   }
 

@@ -38,7 +38,7 @@ static struct order {
 
 /* Written by librdkafka's threads, of which there is one per broker. */
 static int64_t latencies_us[MAX_TIMED_REQUESTS];
-static atomic_long requests;
+static atomic_long requests, request_bytes;
 static int timed_api_key = PRODUCE_API_KEY;
 
 static long sent, sent_bytes;
@@ -83,6 +83,13 @@ static void on_delivery(rd_kafka_t *producer, const rd_kafka_message_t *message,
   check("delivery", message->err);
 }
 
+static rd_kafka_resp_err_t on_request(rd_kafka_t *client, int socket, const char *broker,
+                                      int32_t broker_id, int16_t api_key, int16_t version,
+                                      int32_t correlation_id, size_t size, void *opaque) {
+  if (api_key == timed_api_key) request_bytes += size;
+  return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
 static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int socket, const char *broker,
                                        int32_t broker_id, int16_t api_key, int16_t version,
                                        int32_t correlation_id, size_t size, int64_t latency_us,
@@ -95,6 +102,7 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int socket, const cha
 
 static rd_kafka_resp_err_t on_new(rd_kafka_t *client, const rd_kafka_conf_t *conf, void *opaque,
                                   char *error, size_t error_size) {
+  check("interceptor", rd_kafka_interceptor_add_on_request_sent(client, "size", on_request, NULL));
   return rd_kafka_interceptor_add_on_response_received(client, "latency", on_response, NULL);
 }
 
@@ -199,9 +207,10 @@ static void report(long records, long bytes, double start, double cpu_start) {
   long timed = requests < MAX_TIMED_REQUESTS ? requests : MAX_TIMED_REQUESTS;
   qsort(latencies_us, timed, sizeof *latencies_us, ascending);
   printf("{\"records\":%ld,\"bytes\":%ld,\"seconds\":%f,\"cpuSeconds\":%f,\"p50Ms\":%f,"
-         "\"p99Ms\":%f,\"requests\":%ld}\n",
+         "\"p99Ms\":%f,\"p999Ms\":%f,\"requests\":%ld,\"requestBytes\":%ld}\n",
          records, bytes, seconds, cpu, latencies_us[timed / 2] / 1e3,
-         latencies_us[timed * 99 / 100] / 1e3, (long)requests);
+         latencies_us[timed * 99 / 100] / 1e3, latencies_us[timed * 999 / 1000] / 1e3,
+         (long)requests, (long)request_bytes);
 }
 
 static void replay(const char *name, double seconds, long max_records, char **properties) {
@@ -231,7 +240,7 @@ int main(int argc, char **argv) {
   send_order(producer, topic, &orders[0]);
   check("first record", rd_kafka_flush(producer, TIMEOUT_MS));
   if (is_followed) await_consumer(1);
-  requests = sent = sent_bytes = consumed = consumed_bytes = 0;
+  requests = request_bytes = sent = sent_bytes = consumed = consumed_bytes = 0;
 
   double start = now_seconds(), cpu_start = seconds_of(CLOCK_PROCESS_CPUTIME_ID);
   do {
