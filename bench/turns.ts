@@ -12,7 +12,6 @@ import { countRecords, createTopic, deleteTopic } from './topics.ts'
 /** The longest warm-up of a JVM, in turns: after its start, and for each row. */
 const FIRST_WARM_UP = 9
 const LATER_WARM_UP = 2
-const RETENTION_MS = 2_500
 /** Sizes the Java client's array of latencies. */
 const MAX_JAVA_RECORDS = 50_000_000
 /** A cluster is idle when no node uses more than one tick of processor time in this period. */
@@ -80,7 +79,7 @@ export class Turns {
       'segment.bytes': `${64 * 1024 * 1024}`,
       'segment.ms': `${Math.round(0.55 * turnMs)}`,
       'segment.jitter.ms': `${Math.round(0.1 * turnMs)}`,
-      'retention.ms': `${RETENTION_MS}`,
+      'retention.ms': `${Math.round(0.2 * turnMs)}`,
       // Otherwise, a record could expire while it waits in the producer's queue.
       'message.timestamp.type': 'LogAppendTime',
       ...row.topicConfig,
