@@ -24,6 +24,9 @@ export class WalFile {
   readonly logs = new Map<string, { readonly log: SyncedLog; sizeBytes: number }>()
   /** The most bytes that one log has in this file. */
   mostBytesOfLog = 0
+  openedAtMs = 0
+  /** How long a frame has been on its way to the disk since the file was opened. */
+  busyMs = 0
   /** An `open` file takes frames, a `sealed` one waits for its checkpoint to free it. */
   state: 'free' | 'open' | 'sealed' = 'free'
   /** Position of the next frame. */
@@ -58,6 +61,8 @@ export class WalFile {
     this.state = 'open'
     this.position = PAGE_BYTES
     this.mostBytesOfLog = 0
+    this.openedAtMs = this.#context.env.clock.monotonicMs()
+    this.busyMs = 0
     this.#salt = this.#context.env.random.bytes(SALT_BYTES)
     this.#header = encodeHeader({ sequence, salt: this.#salt })
   }

@@ -4,6 +4,14 @@ import { endOfTurn } from '../../../env/pause.ts'
 import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { SerialQueue } from '../serial-queue.ts'
+import { CheckpointPauses } from './checkpoint-pauses.ts'
+import {
+  hasFullLog,
+  IDLE_MS,
+  isDueEarly,
+  isWorthIdleCheckpoint,
+  spreadMsOf,
+} from './checkpoint-timing.ts'
 import { WalFile } from './file.ts'
 import { MAX_FRAME_BYTES, PAGE_BYTES, WAL_FILES } from './format.ts'
 import { Frame, type SyncedLog, type WalClient } from './frame.ts'
@@ -11,16 +19,6 @@ import type { FoundWalFile } from './reader.ts'
 
 /** From this size on, writing the bytes twice costs more than a sync of their segment. */
 const MAX_ENTRY_BYTES = 256 * 1024
-/**
- * A checkpoint is due when one log has this much in the file, since frames wait while the device
- * stores a segment. Otherwise a file is used until it is full: each log costs a sync.
- */
-const CHECKPOINT_BYTES_OF_LOG = 16 * 1024 * 1024
-/** A pause this long is used for a checkpoint, so that the next burst finds an empty file. */
-const IDLE_MS = 100
-/** An idle checkpoint is worth its syncs only from this many bytes in the file, and per log. */
-const IDLE_BYTES = 8 * 1024 * 1024
-const IDLE_BYTES_PER_LOG = 32 * 1024
 /** The most syncs that a checkpoint runs at a time, which leaves threads for those of producers. */
 const SYNCS_AT_ONCE = 3
 /** If a log has more than this in the file, logs are synced one by one, with frames in between. */
@@ -59,6 +57,8 @@ export class WriteAheadLog {
   /** Called when the frame that is being filled is durable, or could not be written. */
   #frameWaiters: (() => void)[] = []
   readonly #checkpoints = new SerialQueue()
+  /** The pauses of the latest checkpoint that is spread out. */
+  #pauses: CheckpointPauses | undefined
   /** Runs after a lack of space or descriptors. No entries are taken until this timer fires. */
   #retryTimer: Timer | undefined
   /** When space or descriptors were last lacking; undefined once that is over. */
@@ -136,9 +136,12 @@ export class WriteAheadLog {
   async #store(frame: Frame): Promise<boolean> {
     const file = this.#isStopped ? undefined : this.#fileFor(frame.sizeBytes)
     if (file === undefined) return false
+    const { clock } = this.#context.env
+    const startMs = clock.monotonicMs()
     try {
       const isDurable = await file.write(frame, this.#maxFileBytes)
       if (!isDurable) await this.#sync(file)
+      file.busyMs += clock.monotonicMs() - startMs
       if (this.#idleTimer === undefined) this.#checkpointWhenIdle()
       if (this.#shortAtMs !== undefined) this.#reportRecovery(this.#shortAtMs)
       return true
@@ -162,12 +165,16 @@ export class WriteAheadLog {
   #fileFor(frameBytes: number): WalFile | undefined {
     const open = this.#open
     const fits = open !== undefined && this.#fits(open, open.position + frameBytes)
-    if (fits && open.mostBytesOfLog < CHECKPOINT_BYTES_OF_LOG) return open
+    const nowMs = this.#context.env.clock.monotonicMs()
+    const isFull = !fits || hasFullLog(open)
+    if (!isFull && !isDueEarly(open, nowMs)) return open
+    if (isFull) this.#pauses?.end()
     const free = this.#files.find(
       (file) => file.state === 'free' && this.#fits(file, PAGE_BYTES + frameBytes),
     )
     if (fits && free === undefined) return open
-    if (open !== undefined) void this.tryCheckpoint()
+    if (open !== undefined)
+      void this.tryCheckpoint(free === undefined ? 0 : spreadMsOf(open, nowMs))
     free?.open(++this.#sequence)
     this.#open = free
     return free
@@ -200,10 +207,13 @@ export class WriteAheadLog {
     return this.#files.some(({ logs }) => logs.has(key))
   }
 
-  /** Syncs the segments of all entries so far, and erases these. It is repeated if it fails. */
-  async tryCheckpoint(): Promise<void> {
+  /**
+   * Syncs the segments of all entries so far, and erases these. It is repeated if it fails. The
+   * syncs are spread over `spreadMs`, unless another checkpoint is asked for.
+   */
+  async tryCheckpoint(spreadMs = 0): Promise<void> {
     try {
-      await this.#checkpoint()
+      await this.#checkpoint(undefined, spreadMs)
     } catch (error) {
       this.#tolerate(error)
     }
@@ -234,8 +244,8 @@ export class WriteAheadLog {
   #checkpointWhenIdle(): void {
     const open = this.#open
     if (open === undefined || this.#isStopped) return
+    if (!isWorthIdleCheckpoint(open)) return
     const { position } = open
-    if (position < Math.max(IDLE_BYTES, open.logs.size * IDLE_BYTES_PER_LOG)) return
     this.#idleTimer = this.#context.env.clock.after(IDLE_MS, () => {
       this.#idleTimer = undefined
       const isIdle = !this.#isBusy && this.#open === open && open.position === position
@@ -245,7 +255,10 @@ export class WriteAheadLog {
   }
 
   /** Frees the sealed files, and the open one too unless it lacks entries with `key`. */
-  #checkpoint(key?: string): Promise<void> {
+  #checkpoint(key?: string, spreadMs = 0): Promise<void> {
+    this.#pauses?.end()
+    const pauses = spreadMs > 0 ? new CheckpointPauses(this.#context.env, spreadMs) : undefined
+    this.#pauses = pauses
     const open = this.#open
     if (open !== undefined && (key === undefined || open.logs.has(key))) {
       open.state = 'sealed'
@@ -255,18 +268,22 @@ export class WriteAheadLog {
     if (sealed.length === 0) return Promise.resolve()
     return this.#checkpoints.run(async () => {
       // The state is checked again, since an earlier checkpoint may have freed the file.
-      for (const file of sealed) if (file.state === 'sealed') await this.#free(file)
+      for (const file of sealed) if (file.state === 'sealed') await this.#free(file, pauses)
     })
   }
 
-  async #free(file: WalFile): Promise<void> {
+  async #free(file: WalFile, pauses: CheckpointPauses | undefined): Promise<void> {
     // A frame may still be on its way into this file.
     await this.#framesDone()
     const logs = file.logs.values()
     const work = async () => {
-      for (const { log } of logs) if (!this.#isStopped) await log.sync()
+      for (const { log } of logs) {
+        if (pauses !== undefined) await pauses.oneOf(file.logs.size)
+        if (!this.#isStopped) await log.sync()
+      }
     }
-    const length = file.mostBytesOfLog > SMALL_SYNC_BYTES ? 1 : SYNCS_AT_ONCE
+    const isOneByOne = pauses !== undefined || file.mostBytesOfLog > SMALL_SYNC_BYTES
+    const length = isOneByOne ? 1 : SYNCS_AT_ONCE
     const results = await Promise.allSettled(Array.from({ length }, work))
     for (const result of results) if (result.status === 'rejected') throw result.reason
     if (this.#isStopped) throw storageError()
@@ -324,6 +341,7 @@ export class WriteAheadLog {
     this.#isStopped = true
     this.#retryTimer?.cancel()
     this.#idleTimer?.cancel()
+    this.#pauses?.end()
     this.#nextWipe?.timer.cancel()
   }
 

@@ -29,6 +29,20 @@ const appends: Script = async (machine) => {
   await machine.step('clean stop', () => machine.logs.manager.close())
 }
 
+/** The syncs of a checkpoint are spread out, while frames and a truncation come in between. */
+const lightLoad: Script = async (machine) => {
+  const [a] = await machine.start('a', 'b', 'c')
+  const slowly = async (count: number) => {
+    for (let round = 0; round < count; round++) {
+      await machine.world.sleep(50)
+      await machine.rounds(1)
+    }
+  }
+  await machine.step('both files in turn', () => slowly(10))
+  await machine.step('truncate in a pause', () => a.truncate(3))
+  await machine.step('append', () => slowly(1))
+}
+
 const truncation: Script = async (machine) => {
   const [a, b] = await machine.start('a', 'b')
   await machine.step('append', () => machine.rounds(4))
@@ -235,6 +249,7 @@ const failures = Object.entries({ 'first file': FIRST, 'second file': SECOND }).
 
 export const SCRIPTS: Readonly<Record<string, Script>> = {
   ...{ appends, truncation, restarts, deletions, trimming, compaction, moves, gaps },
+  'light load': lightLoad,
   'full disk': fullDisk(0),
   'nearly full disk': fullDisk(3_000),
   'full disk at the start': fullAtTheStart,
