@@ -35,6 +35,8 @@ export class Flusher {
   #wanted: 'nothing' | 'sealed' | 'all' = 'nothing'
   #target = 0
   #stopped = false
+  /** Ends the wait of a sealed segment for those of other logs. */
+  #skipQueue: (() => void) | undefined
   /**
    * Settles when the last round of syncs ends. It rejects only because of a bug, which ends the
    * process unless somebody is waiting.
@@ -66,6 +68,7 @@ export class Flusher {
   request(what: 'sealed' | 'all'): void {
     if (this.#stopped) return
     if (this.#wanted !== 'all') this.#wanted = what
+    if (what === 'all') this.#skipQueue?.()
     if (this.#running) return
     this.#running = true
     this.#rounds = this.#run()
@@ -109,15 +112,27 @@ export class Flusher {
       const sync = async () => {
         if (!segment.removed) await this.#sync(segment)
       }
-      // Sealed segments of all logs are synced one at a time, as nothing waits for them. Logs often
-      // roll together, and their syncs would occupy all threads for file I/O and stall every log.
-      await (all ? sync() : this.#context.sealedSyncs.run(sync))
+      await (all || this.#wanted === 'all' ? sync() : this.#inTurn(sync))
     }
     if (this.#directoriesChanged) {
       this.#directoriesChanged = false
       await this.#files.syncDirectories()
     }
     if (!this.#stopped) host.synced(this.#target)
+  }
+
+  /**
+   * Sealed segments of all logs are synced one at a time, while nothing waits for them. Logs often
+   * roll together, and their syncs would occupy all threads for file I/O and stall every log.
+   */
+  async #inTurn(sync: () => Promise<void>): Promise<void> {
+    let syncing: Promise<void> | undefined
+    const once = () => (syncing ??= sync())
+    const awaited = new Promise<void>((resolve) => {
+      this.#skipQueue = resolve
+    })
+    await Promise.race([this.#context.sealedSyncs.run(once), awaited.then(once)])
+    this.#skipQueue = undefined
   }
 
   async #sync(segment: Segment): Promise<void> {
