@@ -53,6 +53,8 @@ export interface Disk {
    * them; `read` is read-only.
    */
   open(path: string, mode: 'create' | 'existing' | 'read'): DiskFile
+  /** Like `open` with `create`, on another thread. Missing where calls cannot block. */
+  create?(path: string): Promise<DiskFile>
   /** Returns the content of a small file, or undefined if it does not exist. */
   readWhole(path: string): Buffer | undefined
   /**
@@ -131,6 +133,8 @@ export interface DiskFile {
    * whether the page cache has it.
    */
   canSend(position: number, length: number): boolean
+  /** Reports whether it is known that a read of this part would wait for the device. */
+  isUncached?(position: number, length: number): boolean
   /** Writes the whole chunk at `position`, or throws. */
   writeSync(chunk: Buffer, position: number): void
   /**

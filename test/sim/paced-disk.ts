@@ -28,6 +28,8 @@ export function pacedDisk(world: World, machine: string, pace: () => DiskPace): 
   })
   return Object.assign(disk, {
     isSlow: () => pace() !== NORMAL_PACE,
+    create: (path: string) =>
+      disk.complete('write', path, () => undefined).then(() => disk.open(path, 'create')),
     whenWritable: (directory: string) => disk.complete('write', directory, () => undefined),
   })
 }

@@ -7,6 +7,7 @@ import {
 import { DiskPace } from './disk-pace.ts'
 import { KeyIndexResources } from './keys/shared.ts'
 import { ProducerIds } from './producers/producer-ids.ts'
+import { FolderSyncs } from './segments/folder-syncs.ts'
 import { OpenFiles } from './segments/open-files.ts'
 import { SerialQueue } from './serial-queue.ts'
 import { BlockPool } from './writing/block-pool.ts'
@@ -17,6 +18,7 @@ export type LogEnv = Pick<Env, 'clock' | 'random' | 'disk' | 'logger'>
 export interface LogContext {
   readonly env: LogEnv
   readonly openFiles: OpenFiles
+  readonly folderSyncs: FolderSyncs
   readonly blocks: BlockPool
   readonly pace: DiskPace
   readonly writes: TickQueue
@@ -64,6 +66,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
       count: limits.maxOpenFiles ?? DEFAULT_MAX_OPEN_FILES,
       indexBytes: limits.maxIndexBytes ?? DEFAULT_MAX_INDEX_BYTES,
     }),
+    folderSyncs: new FolderSyncs(env.disk),
     blocks: new BlockPool(),
     pace: new DiskPace(env.clock, env.disk),
     writes: new TickQueue(env.clock),

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts'
 import { inChunks } from '../../base/in-chunks.ts'
 import { DiskError } from '../../env/env.ts'
-import { within } from '../../env/pause.ts'
+import { endOfTurn, within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
 import { cordonedProblem } from './directories/cordoned-directories.ts'
@@ -311,14 +311,26 @@ export class LogManager {
         .finally(() => this.#inRetention.delete(log))
       bytes += freed
     }
+    const running = new Set<Promise<void>>()
+    const waitForRunning = async () => {
+      // Logs whose disk hangs must not keep the others from freeing space.
+      await within(clock, longestMs, Promise.all(running), () => {
+        longestMs /= 2
+      })
+      running.clear()
+    }
     const budget = new TimeBudget(clock)
     for (const logs of inChunks([...this.all()], RETENTION_LOGS)) {
       if (budget.isOver(true)) await budget.pause()
-      // Logs whose disk hangs must not keep the others from freeing space.
-      await within(clock, longestMs, Promise.all(logs.map(trim)), () => {
-        longestMs /= 2
-      })
+      for (const log of logs) {
+        const trimming = trim(log).then(() => void running.delete(trimming))
+        running.add(trimming)
+      }
+      // After a turn, only the logs that have something to delete are still at work.
+      await Promise.race([Promise.all(running), endOfTurn(clock)])
+      if (running.size >= RETENTION_LOGS) await waitForRunning()
     }
+    if (running.size > 0) await waitForRunning()
     return bytes
   }
 

@@ -1,6 +1,7 @@
 import fs from 'node:fs'
 import os from 'node:os'
 import path from 'node:path'
+import { promisify } from 'node:util'
 import {
   type DirectoryEntry,
   type DirectoryLock,
@@ -62,6 +63,15 @@ export class NodeDisk implements Disk {
     }
   }
 
+  async create(file: string): Promise<NodeDiskFile> {
+    try {
+      const open = () => promisify(fs.open)(file, OPEN_FLAGS.create)
+      return new NodeDiskFile(file, await this.#callFor(file, 'write', open), this.#deviceOf(file))
+    } catch (error) {
+      throw diskError(error, file, 'open')
+    }
+  }
+
   readWhole(file: string): Buffer | undefined {
     try {
       // Check first: many of these files do not exist, and a stat costs a tenth of an exception.
@@ -109,8 +119,11 @@ export class NodeDisk implements Disk {
   async remove(target: string): Promise<void> {
     try {
       // Queued like a sync, since freeing the blocks of a large file takes as long.
+      // Most targets are files, for which `rm` would make three trips to a thread.
       await this.#callFor(target, 'sync', () =>
-        fs.promises.rm(target, { recursive: true, force: true }),
+        fs.promises
+          .unlink(target)
+          .catch(() => fs.promises.rm(target, { recursive: true, force: true })),
       )
     } catch (error) {
       throw diskError(error, target, 'remove')

@@ -57,10 +57,13 @@ export class LogFiles {
   #unstoredTopicId: string | undefined
   /** Whether the folder survives a power failure. */
   #isFolderDurable: boolean
+  /** A mark of `FolderSyncs` from a time at which the folder existed. */
+  readonly #openedAt: number
 
   constructor(context: LogContext, directory: string, found: RecoveredLog) {
     this.#context = context
     this.#directory = directory
+    this.#openedAt = context.folderSyncs.mark()
     this.#epochs = found.epochs
     this.#damaged = found.damaged
     this.snapshots = found.snapshots
@@ -88,17 +91,20 @@ export class LogFiles {
     await this.syncDirectories()
   }
 
-  /** Stores the topic id, which must precede any segment. Returns undefined if it is stored. */
-  prepareFolder(): Promise<void> | undefined {
+  /**
+   * Stores the topic id, which must precede any segment. Returns undefined if it is stored.
+   * `durably` makes the folder durable at the same time.
+   */
+  prepareFolder(durably = false): Promise<void> | undefined {
     const topicId = this.#unstoredTopicId
-    return topicId === undefined ? undefined : this.#storeTopicId(topicId)
+    return topicId === undefined ? undefined : this.#storeTopicId(topicId, durably)
   }
 
   /**
    * Writes and syncs `partition.metadata`. If a power cut left records without their topic id, a
    * later topic of the same name would adopt them.
    */
-  async #storeTopicId(topicId: string): Promise<void> {
+  async #storeTopicId(topicId: string, durably: boolean): Promise<void> {
     const writable = this.#context.pace.whenWritable(this.#directory)
     if (writable !== undefined) await writable
     if (this.#isClosed) return
@@ -107,11 +113,12 @@ export class LogFiles {
       const content = formatPartitionMetadata(topicId)
       file.writeSync(content, 0)
       file.truncate(content.length)
-      await file.sync()
+      await allDone([file.sync(), durably ? this.#syncNames() : undefined])
     } finally {
       file.close()
     }
     this.#unstoredTopicId = undefined
+    this.#isFolderDurable ||= durably
   }
 
   /** True once a power failure leaves the folder with its topic id, as replay needs it. */
@@ -120,13 +127,18 @@ export class LogFiles {
   }
 
   async syncDirectories(): Promise<void> {
-    const { disk } = this.#context.env
-    const syncs = [disk.syncDirectory(this.#directory)]
-    // Both directories are synced at once: the first record of a partition waits for both, and file
-    // systems commit concurrent syncs together.
-    if (!this.#isFolderDurable) syncs.push(disk.syncDirectory(dirname(this.#directory)))
-    await Promise.all(syncs)
+    await this.#syncNames()
     this.#isFolderDurable = true
+  }
+
+  /** Syncs the folder and its parent at once, since file systems commit such syncs together. */
+  #syncNames(): Promise<void> {
+    const { env, folderSyncs } = this.#context
+    const parent = dirname(this.#directory)
+    return allDone([
+      env.disk.syncDirectory(this.#directory),
+      this.#isFolderDurable ? undefined : folderSyncs.since(this.#openedAt, parent),
+    ])
   }
 
   /**
@@ -315,5 +327,12 @@ export class LogFiles {
       for (const segment of segments) this.#context.openFiles.close(segment)
     }
     this.#removals.clear()
+  }
+}
+
+/** Like `Promise.all`, but also a failure waits for the rest, whose files must stay open. */
+async function allDone(work: readonly (Promise<void> | undefined)[]): Promise<void> {
+  for (const result of await Promise.allSettled(work)) {
+    if (result.status === 'rejected') throw result.reason
   }
 }

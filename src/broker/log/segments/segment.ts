@@ -1,4 +1,3 @@
-import { dirname } from 'node:path'
 import { type Disk, DiskError, type DiskFile } from '../../../env/env.ts'
 import {
   HEADER_BYTES,
@@ -393,8 +392,7 @@ async function flushTable(
   durably: boolean,
 ): Promise<void> {
   if (table === undefined) return
-  if (disk.whenWritable !== undefined) await disk.whenWritable(dirname(path))
-  const file = disk.open(path, 'create')
+  const file = disk.create === undefined ? disk.open(path, 'create') : await disk.create(path)
   try {
     const { flushedBytes } = table
     const entries = table.unflushed()

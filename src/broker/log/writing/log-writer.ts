@@ -84,7 +84,7 @@ export class LogWriter {
     this.writtenOffset = endOffset
     this.endOffset = endOffset
     this.#appender = new Appender(context, {
-      prepareFolder: () => files.prepareFolder(),
+      prepareFolder: () => files.prepareFolder(this.#usesWal),
       fileOf: (segment) => this.#fileOf(segment),
       written: (batches) => this.#written(batches),
       writesDone: () => this.#writesDone(),
@@ -107,6 +107,10 @@ export class LogWriter {
       sync: () => this.syncWritten(),
       progress: () => this.#host.progress(),
     })
+  }
+
+  get #usesWal(): boolean {
+    return this.#wal !== undefined && this.#host.flushPolicy() === 'sync'
   }
 
   /** Erases this log's batches from the write-ahead log. The log must be paused. */

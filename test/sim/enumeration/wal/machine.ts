@@ -44,7 +44,7 @@ export class Machine {
     return this.#logs
   }
 
-  /** Starts with these logs. Each gets a batch, as the first one avoids the write-ahead log. */
+  /** Starts with these logs, each of which gets a batch. */
   async start<const Topics extends readonly string[]>(...topics: Topics) {
     this.#replicas.push(...topics.map((topic) => new Replica(topic)))
     await this.#startProcess()
@@ -109,8 +109,10 @@ export class Machine {
     const { manager } = this.logs
     const directory = manager.directories.find((each) => each.path === path)!
     await manager.moves.begin(replica.log, directory)
-    for (let turn = 0; !replica.log.isOpen || manager.directoryOf(replica.log) !== directory; ) {
-      if (turn++ < 3) replica.append()
+    const isMoved = () => replica.log.isOpen && manager.directoryOf(replica.log) === directory
+    // A log refuses appends during the last step of its move.
+    for (let appended = 0; appended < 3 || !isMoved(); ) {
+      if (appended < 3 && replica.append()) appended++
       await this.world.sleep(3)
     }
   }

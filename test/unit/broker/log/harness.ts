@@ -80,6 +80,14 @@ export function append(log: Log, value: string, timestampMs = NOW_MS, epoch = 0)
   return result.baseOffset
 }
 
+/** Appends a record and syncs it in its segment: a paused log avoids the write-ahead log. */
+export async function storeInSegment(log: Log, value: string): Promise<void> {
+  append(log, value)
+  log.pause()
+  await log.flush()
+  log.resume()
+}
+
 /** Returns the files with this suffix in the folder of the log that `openLog` opens. */
 export function files(disk: Disk, suffix: string): string[] {
   const names = disk.list('/data/t-0').map(({ name }) => name)

@@ -11,7 +11,17 @@ import { buildBatch } from '../../../../src/records/build.ts'
 import { recordsOf } from '../../../../src/records/decompress.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { NOW_MS } from '../../manual-clock.ts'
-import { append, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn, until } from './harness.ts'
+import {
+  append,
+  batchOf,
+  readAll,
+  storeInSegment,
+  TOPIC_ID,
+  testEnv,
+  topicConfig,
+  turn,
+  until,
+} from './harness.ts'
 
 const WAL = '/data/ottla-0.wal'
 const SEGMENT = '/data/t-0/00000000000000000000.log'
@@ -79,10 +89,15 @@ class Machine {
 const valueAt = (offset: number) => `value ${offset}.`
 const upTo = (end: number) => Array.from({ length: end }, (_, offset) => offset)
 
-/** Appends records one by one, and waits until each could be acknowledged. */
+/**
+ * Appends records one by one, and waits until each could be acknowledged. Offset 0 is synced in its
+ * segment.
+ */
 async function store(log: Log, count: number, sizeBytes = 0, epoch = 0): Promise<void> {
   for (let done = 0; done < count; done++) {
-    append(log, valueAt(log.logEndOffset).padEnd(sizeBytes), NOW_MS, epoch)
+    const value = valueAt(log.logEndOffset).padEnd(sizeBytes)
+    if (log.logEndOffset === 0) await storeInSegment(log, value)
+    else append(log, value, NOW_MS, epoch)
     await until(() => log.durableOffset === log.logEndOffset)
   }
 }
@@ -129,6 +144,16 @@ describe.each(['kept', 'lost', 'torn', 'zeroed', 'random'] as const)(
       expect(code).toBe(0)
       await machine.start(3)
       for (const log of machine.logs) expect(await offsetsOf(log)).toEqual(upTo(20))
+    })
+
+    it.each(['verify --deep', 'repair'])('%s keeps the first record of a log', async (command) => {
+      const machine = new Machine()
+      const log = await machine.start()
+      append(log, valueAt(0))
+      await until(() => log.durableOffset === 1)
+      machine.disk.cutPower(lostWrite)
+      expect((await machine.run(`logs ${command} /data`)).code).toBe(0)
+      expect(await offsetsOf(await machine.start())).toEqual([0])
     })
 
     it.each([

@@ -531,6 +531,36 @@ describe('partitions', () => {
     expect(length).toBeLessThan(20)
   })
 
+  it('share them also if only a few among many have something to delete', async () => {
+    const env = testEnv(new HeldDisk())
+    const logs = await openLogs(env)
+    const settings = owner({ 'retention.ms': '30000' })
+    const all = await Promise.all(
+      Array.from({ length: 1_000 }, (_, index) => logs.create('t', index, TOPIC_ID, settings)),
+    )
+    const due = all.filter((_, index) => index % 50 === 0)
+    const timestampMs = env.clock.now() - 60_000
+    for (const log of due) log.append(batchOf(['x'], { timestampMs }), 'client', 0)
+    await Promise.all(due.map((log) => log.flush()))
+    let resolve: (value?: unknown) => void = () => undefined
+    const slow = new Promise((done) => {
+      resolve = done
+    })
+    const { replaceWhole } = HeldDisk.prototype
+    let writes = 0
+    env.disk.replaceWhole = async (path, content) => {
+      if (path.endsWith('log-start-offset-checkpoint')) writes++
+      await slow
+      return replaceWhole.call(env.disk, path, content)
+    }
+    const retention = logs.applyRetention()
+    for (let count = 0; count < 100; count++) await turn()
+    resolve()
+    await retention
+    expect(due.map(({ logStartOffset }) => logStartOffset)).toEqual(due.map(() => 1))
+    expect(writes).toBe(2)
+  })
+
   it('are distributed over the directories', async () => {
     const env = testEnv(new MemoryDisk())
     const logs = await openLogs(env, { directories: ['/a', '/b', '/c'] })
@@ -921,7 +951,7 @@ describe('a directory that fails', () => {
     const inA = all.filter(({ directory }) => directory.startsWith('/a'))
     const inB = all.filter(({ directory }) => directory.startsWith('/b'))
     expect([inA.length, inB.length]).toEqual([2, 2])
-    env.disk.inject({ operation: 'sync', path: /^\/a\/t-\d+\/.*\.log$/, code: 'EIO', times: 1 })
+    env.disk.inject({ operation: 'sync', path: /^\/a\/.*\.wal$/, code: 'EIO', times: 1 })
     append(inA[0]!, 'a')
     await until(() => failed.length > 0)
     expect(failed).toEqual(['/a'])

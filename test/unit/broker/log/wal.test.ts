@@ -5,7 +5,17 @@ import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { crc32c } from '../../../../src/records/crc32c.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
-import { append, batchOf, readAll, TOPIC_ID, testEnv, topicConfig, turn, until } from './harness.ts'
+import {
+  append,
+  batchOf,
+  readAll,
+  storeInSegment,
+  TOPIC_ID,
+  testEnv,
+  topicConfig,
+  turn,
+  until,
+} from './harness.ts'
 
 const OTHER_ID = 'BBBBBBBBQACBBBBBBBBBBB'
 const WAL = /\.wal$/
@@ -58,10 +68,10 @@ class Machine {
     return this.logs.create('t', partition, topicId, owner(overrides))
   }
 
-  /** Returns a log whose first record, which makes its folder durable, is in its segment. */
+  /** Returns a log whose first record is in its segment. */
   async used(partition = 0, topicId = TOPIC_ID, overrides = {}): Promise<Log> {
     const log = await this.open(partition, topicId, overrides)
-    await store(log, 'first')
+    await storeInSegment(log, 'first')
     return log
   }
 
@@ -130,6 +140,19 @@ describe('syncs', () => {
     expect(await syncsPerRound(12, { [LIMIT]: '0' })).toBe(12)
   })
 
+  it('are two for each new partition, besides those that all share', async () => {
+    const machine = await Machine.start()
+    const logs = await Promise.all(Array.from({ length: 20 }, (_, at) => machine.open(at)))
+    machine.syncs.length = 0
+    for (const log of logs) await store(log, 'a')
+    expect(machine.syncs.filter((path) => path.startsWith('/data/t-7'))).toEqual([
+      '/data/t-7/partition.metadata',
+      '/data/t-7',
+    ])
+    // One is for the folders, and one for the file of the write-ahead log.
+    expect(machine.syncs.filter((path) => path === '/data')).toHaveLength(2)
+  })
+
   it('go to the segment for a large append, which is written only once', async () => {
     const machine = await Machine.start()
     const log = await machine.used()
@@ -137,6 +160,21 @@ describe('syncs', () => {
     await store(log, 'x'.repeat(900_000))
     expect(machine.syncs).toEqual(['/data/t-0/00000000000000000000.log'])
     expect(machine.walFiles).toEqual([])
+  })
+
+  it('of a large append do not wait for the sealed segments of other logs', async () => {
+    const machine = await Machine.start()
+    const small = { 'segment.bytes': '500000' }
+    const [slow, log] = [
+      await machine.used(0, TOPIC_ID, small),
+      await machine.used(1, TOPIC_ID, small),
+    ]
+    machine.holdSyncs(/t-0\/\d+\.log$/)
+    const value = 'x'.repeat(200_000)
+    for (const each of [slow, log]) await store(each, value, value, value)
+    expect([slow.segmentCount, log.segmentCount]).toEqual([2, 2])
+    await store(log, 'x'.repeat(280_000))
+    expect([slow.recoveryPoint, log.recoveryPoint]).toEqual([1, 5])
   })
 
   it('of a small append do not count before that of a large one before it', async () => {
@@ -169,6 +207,15 @@ describe('a start after a power cut', () => {
     const log = await machine.open()
     expect([log.logEndOffset, log.recoveryPoint, log.epochAt(4)]).toEqual([5, 5, 5])
     expect(log.append(idempotent(), 'client', 5)).toMatchObject({ duplicate: true, baseOffset: 4 })
+  })
+
+  it('has the first records of partitions, also of one that was created later', async () => {
+    const machine = await Machine.start()
+    await store(await machine.open(0), 'a')
+    await store(await machine.open(1), 'b')
+    await machine.cutPower()
+    await expectValues(await machine.open(0), ['a'])
+    await expectValues(await machine.open(1), ['b'])
   })
 
   it('does not bring back truncated records', async () => {
@@ -282,6 +329,57 @@ describe('a start after a power cut', () => {
     await machine.disk.replaceWhole('/data/ottla-0.wal', content)
     await expect(machine.start()).rejects.toThrow('later format')
     expect(machine.disk.readWhole('/data/ottla-0.wal')!.equals(content)).toBe(true)
+  })
+})
+
+describe('checkpoints', () => {
+  const value = 'x'.repeat(100_000)
+
+  /** Gives each of eight logs 1.1 MB. The disk is busy for `busyMs` of every 100. */
+  async function loaded(busyMs: number) {
+    const machine = await Machine.start()
+    const logs = await Promise.all(Array.from({ length: 8 }, (_, at) => machine.used(at)))
+    for (let round = 0; round < 11; round++) {
+      const release = machine.holdSyncs(WAL)
+      for (const log of logs) append(log, value)
+      await until(() => machine.heldSyncs > 0)
+      machine.env.clock.advance(busyMs)
+      release()
+      await until(() => logs.every(isDurable))
+      machine.env.clock.advance(100 - busyMs)
+    }
+    await store(logs[0]!, 'last')
+    await turns()
+    const synced = () => logs.filter((log) => log.recoveryPoint > 1).length
+    return { machine, logs, synced }
+  }
+
+  it('come early under a light load, with pauses between their syncs', async () => {
+    const { machine, synced } = await loaded(10)
+    const counts = new Set([synced()])
+    for (let step = 0; step < 120; step++) {
+      machine.env.clock.advance(10)
+      await turns()
+      counts.add(synced())
+    }
+    expect([...counts]).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8])
+  })
+
+  it('wait under a heavy load', async () => {
+    const { machine, logs, synced } = await loaded(95)
+    expect(machine.walFiles).toHaveLength(1)
+    expect(synced()).toBe(0)
+    expect(logs.every(isDurable)).toBe(true)
+  })
+
+  it.each([
+    ['a truncation', (_: Machine, log: Log) => log.truncateTo(5)],
+    ['a stop', (machine: Machine) => machine.logs.close()],
+  ])('skip their pauses for %s', async (_, act) => {
+    const { machine, logs, synced } = await loaded(10)
+    expect(synced()).toBe(0)
+    await act(machine, logs[7]!)
+    expect(synced()).toBe(8)
   })
 })
 
