@@ -126,6 +126,8 @@ export interface Caller {
    * be refused.
    */
   isEnding?: boolean
+  /** The monotonic time before which the connection's next fetch does not read. */
+  nextFetchAtMs?: number
   /** The queue of the connection's batches, which its first Produce request creates. */
   appendQueue?: AppendQueue
   /** Closes the connection after the response to this request. `why` is logged. */

@@ -24,6 +24,8 @@ export interface FetchOptions {
   readonly readCommitted: boolean
   /** The follower that fetches, if any. Its fetch offsets acknowledge what it has stored. */
   readonly follower?: FollowerIdentity | undefined
+  /** True if a follower may learn of a new high watermark a moment later, with the next records. */
+  readonly delaysHighWatermark?: boolean
   /**
    * Rack that a consumer has named, or empty. Such a consumer may be sent to a follower, or have
    * been sent here (KIP-392).

@@ -81,6 +81,10 @@ export class FetchResponseBuilder {
    * download again.
    */
   #urgent = false
+  /** True if a follower has yet to learn of a high watermark that is not urgent. */
+  protected hasNewHighWatermark = false
+  /** True if a partition has more records than the response takes. */
+  protected isCutShort = false
   /** How long the fetch may wait for records that are being downloaded, or 0 if none are. */
   protected bucketWaitMs = 0
   /** The partitions whose next records are in a bucket that cannot be reached. */
@@ -168,6 +172,7 @@ export class FetchResponseBuilder {
     // The first batch is always returned. If there is none, compaction has removed the records up
     // to `readUpTo`.
     const hasMore = slice.nextOffset < target.readUpTo && this.bytes + slice.sizeBytes > 0
+    this.isCutShort ||= hasMore
     this.#availableBytes += hasMore ? Math.max(slice.sizeBytes, limit) : slice.sizeBytes
     if (slice.sizeBytes === 0) {
       this.addWithoutRecords(target, partition)
@@ -214,7 +219,10 @@ export class FetchResponseBuilder {
   addWithoutRecords(target: PartitionFetch, partition: Partition): void {
     const { follower, onlyNews } = this.options
     const hasNewBound = this.hasNewBound(target, partition)
-    if (follower !== undefined && hasNewBound) this.#urgent = true
+    if (follower !== undefined && hasNewBound) {
+      if (this.hasUrgentBound(target, partition)) this.#urgent = true
+      else this.hasNewHighWatermark = true
+    }
     // A follower's entry is made at once: when the response is built, this broker may have stopped
     // leading, and a follower must learn the high watermark from a leader.
     const isForFollower = follower !== undefined && !onlyNews
@@ -222,16 +230,23 @@ export class FetchResponseBuilder {
       this.#fetched.push(this.#partitionResponse(target, partition, undefined))
   }
 
-  /**
-   * Reports whether the high watermark, the log start offset or the cleaned offset has changed,
-   * which followers learn at once, not with the next record.
-   */
+  /** Reports whether the high watermark, the log start offset or the cleaned offset has changed. */
   protected hasNewBound(target: PartitionFetch, partition: Partition): boolean {
+    if (!this.options.onlyNews) return false
     return (
-      this.options.onlyNews &&
-      (partition.highWatermark !== target.sentHighWatermark ||
-        partition.log.logStartOffset !== target.sentLogStartOffset ||
-        this.#cleanedOffsetOf(partition) !== target.sentCleanedOffset)
+      partition.highWatermark !== target.sentHighWatermark || this.#hasNewStart(target, partition)
+    )
+  }
+
+  /** Of a new bound, reports whether a follower must learn it at once. */
+  protected hasUrgentBound(target: PartitionFetch, partition: Partition): boolean {
+    return !this.options.delaysHighWatermark || this.#hasNewStart(target, partition)
+  }
+
+  #hasNewStart(target: PartitionFetch, partition: Partition): boolean {
+    return (
+      partition.log.logStartOffset !== target.sentLogStartOffset ||
+      this.#cleanedOffsetOf(partition) !== target.sentCleanedOffset
     )
   }
 

@@ -9,20 +9,32 @@ import type { ParkedFetch } from './waiting-fetches.ts'
 export class FetchWakeups {
   readonly #clock: Clock
   #marked = new Set<Partition>()
+  #isBehindAcks = false
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
-  mark(partition: Partition): void {
+  /**
+   * `isBehindAcks` says that producers are being answered. Their responses then leave before the
+   * fetches read, since a producer sends nothing more until it has them.
+   */
+  mark(partition: Partition, isBehindAcks = false): void {
     if (partition.waiting.first === undefined && partition.watchers.size === 0) return
-    if (this.#marked.size === 0) this.#clock.endOfTick(() => this.#run())
+    if (this.#marked.size === 0) this.#clock.endOfTick(this.#afterAcks)
     this.#marked.add(partition)
+    this.#isBehindAcks ||= isBehindAcks
+  }
+
+  readonly #afterAcks = (): void => {
+    if (this.#isBehindAcks) this.#clock.endOfTick(() => this.#run())
+    else this.#run()
   }
 
   #run(): void {
     const marked = this.#marked
     this.#marked = new Set()
+    this.#isBehindAcks = false
     // Collect all fetches before waking any, since waking changes the lists.
     const ready = new Set<ParkedFetch>()
     for (const partition of marked) {

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import type { Timer } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
 import { FetchResponseBuilder, type PartitionFetched } from './fetch-response-builder.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
@@ -10,7 +11,24 @@ import { hasBucketNews } from './read-remote.ts'
 export interface FetchCaller {
   /** Calls `run` when the connection closes. Returns a function that cancels this. */
   onClose(run: () => void): () => void
+  /** The monotonic time before which the connection's next fetch does not read. */
+  nextFetchAtMs?: number
 }
+
+/**
+ * A new high watermark waits this long for records to go with. A response of its own would double
+ * the requests of a follower.
+ */
+const HIGH_WATERMARK_DELAY_MS = 20
+/**
+ * A consumer that keeps up with a busy topic fetches again at once, and each fetch looks at all its
+ * partitions. With hundreds of them, that would take most of the event loop from the producers. So
+ * its fetches begin at least this many times as far apart as a round of reading takes, and at most
+ * `MAX_SPACING_MS_PER_PARTITION`. Timers cannot wait less than `MIN_SPACING_MS`.
+ */
+const SPACING_FACTOR = 20
+const MAX_SPACING_MS_PER_PARTITION = 0.02
+const MIN_SPACING_MS = 1
 
 /**
  * One Fetch request. It reads in rounds until it has `minBytes`, has something to report, or
@@ -25,13 +43,14 @@ export class Fetch extends FetchResponseBuilder {
   /** Upper estimate of the bytes that another round would find, over all partitions. */
   #readyBytes = 0
   #timer: Timer | undefined
+  #highWatermarkTimer: Timer | undefined
   #forgetCaller: (() => void) | undefined
   #resolve: ((fetched: PartitionFetched[] | undefined) => void) | undefined
   #reject: ((error: unknown) => void) | undefined
 
   /** Runs the fetch, and returns its partitions, or undefined if the connection has closed. */
   run(caller: FetchCaller): PartitionFetched[] | Promise<PartitionFetched[] | undefined> {
-    const reading = this.#round()
+    const reading = this.#firstRound(caller)
     if (reading === undefined && this.#isComplete()) {
       this.releaseMemory()
       const fetched = this.build()
@@ -46,6 +65,23 @@ export class Fetch extends FetchResponseBuilder {
     })
   }
 
+  /** Begins to read, but not sooner than the caller's last fetch allows. */
+  #firstRound(caller: FetchCaller): Promise<void> | undefined {
+    const { follower, maxWaitMs } = this.options
+    const mostMs = Math.min(this.targets.length * MAX_SPACING_MS_PER_PARTITION, maxWaitMs)
+    if (follower !== undefined || mostMs < MIN_SPACING_MS) return this.#round()
+    const read = () => {
+      const startMs = this.clock.monotonicMs()
+      const reading = this.#round()
+      const spacingMs = Math.min(SPACING_FACTOR * (this.clock.monotonicMs() - startMs), mostMs)
+      const isBehind = reading !== undefined || this.isCutShort
+      caller.nextFetchAtMs = isBehind ? 0 : startMs + spacingMs
+      return reading
+    }
+    const waitMs = Math.min((caller.nextFetchAtMs ?? 0) - this.clock.monotonicMs(), mostMs)
+    return waitMs < MIN_SPACING_MS ? read() : pause(this.clock, waitMs).then(read)
+  }
+
   /**
    * Called for a parked fetch when the partition of `target` may have more to read or has changed
    * its role. Reports whether another round is worthwhile.
@@ -53,7 +89,10 @@ export class Fetch extends FetchResponseBuilder {
   hasNews(target: PartitionFetch, partition: Partition): boolean {
     if (refusalOfFetch(this.options, target, partition) !== ErrorCode.NONE) return true
     if (target.bucketChangeCount >= 0) return hasBucketNews(target, partition)
-    if (this.options.follower !== undefined && this.hasNewBound(target, partition)) return true
+    if (this.options.follower !== undefined && this.hasNewBound(target, partition)) {
+      if (this.hasUrgentBound(target, partition)) return true
+      this.#tellHighWatermarkSoon()
+    }
     // If the broker recompresses batches, their stored size differs from the accepted one.
     const isCountable = partition.config['compression.type'] === 'producer'
     if (this.options.minBytes <= 1 || !isCountable || target.isHeldUp || this.#isDue) {
@@ -69,6 +108,11 @@ export class Fetch extends FetchResponseBuilder {
       target.readyBytes = ready
     }
     return this.#readyBytes >= this.options.minBytes
+  }
+
+  #tellHighWatermarkSoon(): void {
+    const delayMs = Math.min(HIGH_WATERMARK_DELAY_MS, this.options.maxWaitMs / 2)
+    this.#highWatermarkTimer ??= this.clock.after(delayMs, () => this.expire())
   }
 
   /** Starts another round if the fetch is still parked. */
@@ -117,6 +161,7 @@ export class Fetch extends FetchResponseBuilder {
 
   #finish(fetched: PartitionFetched[] | undefined): void {
     this.#timer?.cancel()
+    this.#highWatermarkTimer?.cancel()
     this.#timer = undefined
     this.#forgetCaller?.()
     this.#forgetCaller = undefined
@@ -130,6 +175,7 @@ export class Fetch extends FetchResponseBuilder {
 
   #fail(error: unknown): void {
     this.#timer?.cancel()
+    this.#highWatermarkTimer?.cancel()
     this.#forgetCaller?.()
     this.releaseMemory()
     this.#resolve = undefined
@@ -148,6 +194,7 @@ export class Fetch extends FetchResponseBuilder {
         return
       }
     }
+    if (this.hasNewHighWatermark) this.#tellHighWatermarkSoon()
     this.#parked = true
     this.#readyBytes = this.bytes
     for (const target of this.targets) {

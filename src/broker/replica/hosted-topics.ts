@@ -373,7 +373,7 @@ export class HostedTopics {
       mirrored: () => topic.image.mirrored,
       partitionCount: () => topic.image.partitions.length,
       replication: this.#replication,
-      onProgress: (progressed) => this.#wakeups.mark(progressed),
+      onProgress: (progressed, isBehindAcks) => this.#wakeups.mark(progressed, isBehindAcks),
     })
     topic.partitions[index] = partition
     partition.remoteLog = this.#remoteLogOf(partition)

@@ -22,5 +22,5 @@ export interface PartitionOptions<Partition> {
    * Called when the high watermark has advanced, or when parked fetches must check the partition
    * again for another reason.
    */
-  readonly onProgress: (partition: Partition) => void
+  readonly onProgress: (partition: Partition, isBehindAcks?: boolean) => void
 }

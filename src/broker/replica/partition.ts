@@ -109,7 +109,7 @@ export class Partition {
   /** What the key index needs from this partition. An internal topic has none. */
   readonly #keySource: KeySource | undefined
   readonly #replication: Replication
-  readonly #onProgress: (partition: Partition) => void
+  readonly #onProgress: PartitionOptions<Partition>['onProgress']
   readonly #awaitingLeader = new PendingAppends()
   readonly #awaitingCommit = new PendingAppends()
 
@@ -530,8 +530,9 @@ export class Partition {
       this.#markBytes = this.acceptedBytes
     }
     if (offset === this.log.logEndOffset) this.committedBytes = this.acceptedBytes
+    const isBehindAcks = !this.#awaitingCommit.isEmpty && this.#flushPolicy() === 'sync'
     this.#awaitingCommit.settleUpTo(offset, ErrorCode.NONE)
-    this.#onProgress(this)
+    this.#onProgress(this, isBehindAcks)
   }
 
   /**

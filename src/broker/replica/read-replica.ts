@@ -9,6 +9,11 @@ const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSel
 /** The preferred read replica that means that the consumer should stay with this broker. */
 export const HERE = -1
 
+/** Reports whether consumers may be sent to followers. */
+export function selectsReplicas(config: BrokerConfig): boolean {
+  return config.get('replica.selector.class') === RACK_AWARE_SELECTOR
+}
+
 /**
  * Returns the broker from which a consumer in that rack should read a partition led by this broker
  * (KIP-392). That is the in-sync follower in the same rack that has the offset and most records. It
@@ -28,7 +33,7 @@ export function readReplicaFor(
   fetchOffset: number,
   rackId: string,
 ): number {
-  if (rackId === '' || config.get('replica.selector.class') !== RACK_AWARE_SELECTOR) return HERE
+  if (rackId === '' || !selectsReplicas(config)) return HERE
   const { brokers } = metadata.current
   if (!partition.isLeader || brokers.get(brokerId)?.rack === rackId) return HERE
   let best: FollowerState | undefined

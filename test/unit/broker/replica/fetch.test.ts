@@ -3,10 +3,11 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../../../src/base/big-buffers.ts'
 import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
 import { Fetch } from '../../../../src/broker/replica/fetch.ts'
-import { ACKS_NONE } from '../../../../src/broker/replica/partition.ts'
+import { ACKS_ALL, ACKS_NONE } from '../../../../src/broker/replica/partition.ts'
 import { PartitionFetch } from '../../../../src/broker/replica/partition-fetch.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { turns } from '../../manual-clock.ts'
+import { UncachedDisk } from '../log/uncached-disk.ts'
 import { batchOf, World } from './world.ts'
 
 const FOLLOWER = { brokerId: 2, brokerEpoch: 1 }
@@ -68,6 +69,78 @@ it('reads the records of hundreds of partitions in several turns of the event lo
   const responses = await answering
   expect(responses?.map(({ partitionIndex }) => partitionIndex)).toEqual(indexes)
   expect(responses?.every(({ records }) => records.length === 1)).toBe(true)
+})
+
+/** Fetches twice on one connection, with reads that are slow. Returns how long the second waits. */
+async function waitOfSecondFetch(partitions: number, options = {}): Promise<number> {
+  const world = await World.with({})
+  await world.create('t', partitions)
+  for (const value of ['a', 'b']) append(world, 't', value.repeat(1_000))
+  await turns()
+  const find = world.replicas.find.bind(world.replicas)
+  const slow = vi.spyOn(world.replicas, 'find').mockImplementation((topic, byId, index) => {
+    if (index === 0) world.clock.pause(1)
+    return find(topic, byId, index)
+  })
+  const caller = world.caller()
+  const fetch = () => {
+    const targets = Array.from({ length: partitions }, (_, index) => target('t', index))
+    const all = { ...AT_ONCE, maxWaitMs: 500, ...options }
+    return new Fetch(world.replicas, world.clock, targets, all).run(caller)
+  }
+  await fetch()
+  slow.mockRestore()
+  let isAnswered = false
+  void Promise.resolve(fetch()).then(() => {
+    isAnswered = true
+  })
+  for (let waitedMs = 0; ; waitedMs++) {
+    await turns()
+    if (isAnswered) return waitedMs
+    world.clock.pause(1)
+  }
+}
+
+it.each([
+  ['leaves room for others between two fetches of many partitions', 300, {}, 5],
+  ['does so for no longer than the client wants to wait', 300, { maxWaitMs: 3 }, 2],
+  ['does not slow down a consumer of few partitions', 12, {}, 0],
+  ['does not slow down a consumer that is behind', 300, { maxBytes: 1_500 }, 0],
+])('%s', async (_, partitions, options, waitMs) => {
+  expect(await waitOfSecondFetch(partitions, options)).toBe(waitMs)
+})
+
+it('lets the response to a producer leave before waiting fetches read its records', async () => {
+  const world = await World.with({}, { config: { 'ottla.flush.policy': 'sync' } })
+  await world.create('t', 1)
+  const order: string[] = []
+  const options = { ...AT_ONCE, maxWaitMs: 500 }
+  const fetching = new Fetch(world.replicas, world.clock, [target('t')], options).run(
+    world.caller(),
+  )
+  const request = new AppendRequest(ACKS_ALL, 1_000, world.clock)
+  request.append(world.partition('t'), batchOf(['a']))
+  // A server sends the responses of a turn at its end.
+  void request.whenSettled()!.then(() => world.clock.endOfTick(() => order.push('acknowledged')))
+  await fetching
+  order.push('fetched')
+  expect(order).toEqual(['acknowledged', 'fetched'])
+})
+
+it('counts the memory of reads that wait for the disk', async () => {
+  const disk = new UncachedDisk()
+  const world = await World.with({ t: 1 }, { disk })
+  for (let count = 0; count < 40; count++) append(world, 't', 'x'.repeat(20_000))
+  await turns()
+  const letGo = disk.hold('read')
+  const fetches = Array.from({ length: 500 }, () =>
+    new Fetch(world.replicas, world.clock, [target('t')], AT_ONCE).run(world.caller()),
+  )
+  expect(world.replicas.fetchMemory.isFull).toBe(true)
+  expect(disk.waiting).toBeLessThan(300)
+  letGo()
+  await Promise.all(fetches)
+  expect(world.replicas.fetchMemory.isMuch).toBe(false)
 })
 
 it('releases the memory of an abandoned response once, even if the list of aborted transactions fails', async () => {

@@ -1,10 +1,11 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { keyed, recordsIn } from '../log/compacted-log.ts'
 import { ReplicaCluster, type ReplicaNode } from './replica-cluster.ts'
 import { batchOf } from './world.ts'
 
 const THREE = [[1, 2, 3]]
+const RACK_AWARE = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
 const MIN_TWO = { 'min.insync.replicas': '2' }
 
 async function bytesOfAll(cluster: ReplicaCluster, topic: string): Promise<Buffer[]> {
@@ -56,6 +57,21 @@ describe('replication', () => {
     // Much less than a fetch waits for records.
     await cluster.until(() => cluster.isInSync('t'), 'followers know the high watermark', 50)
     expect((await expectEqual(cluster, 't')).length).toBeGreaterThan(10_000)
+  })
+
+  it.each([
+    ['with the next records', {}, 2],
+    ['at once, if consumers may read from them', { 'replica.selector.class': RACK_AWARE }, 4],
+  ])('followers learn the high watermark %s', async (_, settings, fetchesPerBatch) => {
+    const cluster = await created(1, {}, settings)
+    await cluster.pass(1_000)
+    const open = vi.spyOn(cluster.node(1).process.sessions, 'open')
+    for (let round = 0; round < 50; round++) {
+      await cluster.finish(cluster.node(1).produce('t', ['a']), 'append')
+      await cluster.pass(10)
+    }
+    expect(Math.round(open.mock.calls.length / 50)).toBe(fetchesPerBatch)
+    await cluster.until(() => cluster.isInSync('t'), 'followers know the high watermark', 25)
   })
 
   it('only the leader counts records as produced, so that the metrics do not jump when it changes', async () => {
