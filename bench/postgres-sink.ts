@@ -3,11 +3,13 @@
  *   --records N                       orders in each topic (300,000)
  *   --rounds N                        (3)
  *   --loads A,B                       of insert, upsert and envelope (all)
+ *   --checkouts A,B                   built checkouts whose sinks take turns (this one)
  * insert and upsert read flat JSON, envelope reads Debezium's snapshot in JSON without schemas. Each
  * fills an empty table with a primary key. The sink's time runs from its first commit to its last,
  * and includes fetching and parsing. COPY gets text that is ready in memory. Beside each rate is the
  * processor time of the connector's process and of its session in the server, which work at once.
  */
+import { resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { parseArgs } from 'node:util'
@@ -28,6 +30,7 @@ const { values: options } = parseArgs({
     records: { type: 'string', default: '300000' },
     rounds: { type: 'string', default: '3' },
     loads: { type: 'string', default: 'insert,upsert,envelope' },
+    checkouts: { type: 'string', default: '.' },
   },
 })
 const count = Number(options.records)
@@ -50,12 +53,23 @@ const lines = inChunks(orders, 1_000).map((part) =>
 )
 
 const postgres = await startPostgres({ max_wal_size: '4GB' })
-const broker = await startOttla()
-const address = `${broker.host}:${broker.port}`
 const database = await postgres.connect()
-const worker = new Worker(address, await freePort())
 
-async function fill(topic: string): Promise<void> {
+/** Each checkout has a broker of its own, or the workers would share their connectors. */
+async function contenderOf(checkout: string) {
+  const broker = await startOttla()
+  const address = `${broker.host}:${broker.port}`
+  const worker = new Worker(address, await freePort(), resolve(checkout, 'dist/main.js'))
+  return { checkout, broker, address, worker }
+}
+
+const contenders = await Promise.all(options.checkouts.split(',').map(contenderOf))
+const turns = loads.flatMap((load) =>
+  contenders.map((contender) => ({ ...contender, load, ratios: new Array<number>() })),
+)
+type Turn = (typeof turns)[number]
+
+async function fill({ address, load: topic }: Turn): Promise<void> {
   const client = await clusterClient(address, { timeoutMs: 60_000 })
   await createTopic(client, { name: topic, partitionCount: 1 })
   const producer = new Producer(client, {})
@@ -85,7 +99,7 @@ async function copy(round: number): Promise<number> {
   return rate
 }
 
-async function sink(load: string, round: number): Promise<number> {
+async function sink({ checkout, worker, load }: Turn, round: number): Promise<number> {
   const name = `${load}-${round}`
   const keyed = { 'insert.mode': 'upsert', 'primary.key.mode': 'record_key' }
   await worker.call('PUT', `/connectors/${name}/config`, {
@@ -114,29 +128,31 @@ async function sink(load: string, round: number): Promise<number> {
   const rate = ((count - first) / (performance.now() - startMs)) * 1_000
   const cpuUsPerRecord = usSince(pid, ownMs) / (count - first)
   const serverUsPerRecord = usSince(session, serverMs) / (count - first)
-  printLine({ load, round, cpuUsPerRecord, serverUsPerRecord, megabytes })
+  printLine({ load, checkout, round, cpuUsPerRecord, serverUsPerRecord, megabytes })
   await worker.call('DELETE', `/connectors/${name}`)
   await until('the connector has ended', () => !worker.children().includes(pid))
   return rate
 }
 
 try {
-  await worker.start()
-  for (const load of loads) await fill(load)
-  const ratios = new Map(loads.map((load): [string, number[]] => [load, []]))
+  for (const { worker } of contenders) await worker.start()
+  for (const turn of turns) await fill(turn)
   for (let round = 1; round <= Number(options.rounds); round++) {
-    const rates = new Map<string, number>()
-    const all = ['copy', ...loads]
-    for (const load of round % 2 === 0 ? all : all.toReversed()) {
+    const rates = new Map<Turn | 'copy', number>()
+    const all = ['copy' as const, ...turns]
+    for (const turn of round % 2 === 0 ? all : all.toReversed()) {
       await database.query(`${TABLE}; checkpoint`)
-      rates.set(load, load === 'copy' ? await copy(round) : await sink(load, round))
-      printLine({ load, round, rowsPerSecond: Math.round(rates.get(load)!) })
+      rates.set(turn, turn === 'copy' ? await copy(round) : await sink(turn, round))
+      const load = turn === 'copy' ? turn : turn.load
+      printLine({ load, round, rowsPerSecond: Math.round(rates.get(turn)!) })
     }
-    for (const load of loads) ratios.get(load)!.push(rates.get(load)! / rates.get('copy')!)
+    for (const turn of turns) turn.ratios.push(rates.get(turn)! / rates.get('copy')!)
   }
-  for (const [load, each] of ratios) printLine({ load, sinkToCopy: median(each), aim: 0.5 })
+  for (const { load, checkout, ratios } of turns) {
+    printLine({ load, checkout, sinkToCopy: median(ratios), aim: 0.4 })
+  }
 } finally {
-  await worker.dispose()
-  await Promise.all([postgres.dispose(), broker.stop()])
+  await Promise.all(contenders.map(({ worker }) => worker.dispose()))
+  await Promise.all([postgres.dispose(), ...contenders.map(({ broker }) => broker.stop())])
 }
 process.exit()

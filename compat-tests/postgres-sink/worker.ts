@@ -28,12 +28,14 @@ export class Worker {
   readonly port: number
   log = ''
   readonly #broker: string
+  readonly #main: string
   #child: ChildProcess | undefined
   /** Also of earlier starts, whose connectors may have outlived them. */
   readonly #groups: number[] = []
 
-  constructor(broker: string, port: number) {
+  constructor(broker: string, port: number, main = ottlaMain) {
     this.#broker = broker
+    this.#main = main
     this.port = port
     process.once('exit', this.#endAll)
   }
@@ -49,7 +51,7 @@ export class Worker {
   }
 
   async start(): Promise<void> {
-    const words = [ottlaMain, 'connect', '-b', this.#broker, '--port', `${this.port}`]
+    const words = [this.#main, 'connect', '-b', this.#broker, '--port', `${this.port}`]
     const child = spawn(process.execPath, words, { detached: true })
     this.#child = child
     if (child.pid !== undefined) this.#groups.push(child.pid)
