@@ -14,6 +14,10 @@ const MINUS = 0x2d
 const ZERO = 0x30
 const BYTE_ORDER_MARK = 0xfeff
 
+const MAX_KNOWN_NAME = 64
+/** Recent names of members by their hash. V8 would look up each new string in its own table. */
+const knownNames: string[] = new Array(1_024).fill('')
+
 const isDigit = (code: number) => code >= ZERO && code <= 0x39
 
 /** Thrown for text that is not valid JSON, as opposed to JSON that does not fit a schema. */
@@ -102,9 +106,28 @@ export class JsonScanner {
 
   /** Reads the name of a member, and its colon. */
   name(): string {
-    const name = this.string()
+    const name = this.#knownName() ?? this.string()
     this.expect(COLON)
     return name
+  }
+
+  /** Reads a short name without escapes. Otherwise it returns undefined. */
+  #knownName(): string | undefined {
+    if (this.peek() !== QUOTE) return undefined
+    const { text } = this
+    const start = this.at + 1
+    const limit = Math.min(text.length, start + MAX_KNOWN_NAME)
+    let hash = 0
+    for (let end = start; end < limit; end++) {
+      const code = text.charCodeAt(end)
+      if (code === BACKSLASH || code < 0x20) break
+      if (code === QUOTE) {
+        this.at = end + 1
+        return nameAt(text, start, end, hash)
+      }
+      hash = (hash * 31 + code) & (knownNames.length - 1)
+    }
+    return undefined
   }
 
   numberText(): string {
@@ -193,4 +216,17 @@ export class JsonScanner {
   #expected(what: string): JsonSyntaxError {
     return new JsonSyntaxError(`not valid JSON: expected ${what} at character ${this.at + 1}`)
   }
+}
+
+function nameAt(text: string, start: number, end: number, hash: number): string {
+  const known = knownNames[hash] ?? ''
+  let isSame = known.length === end - start
+  for (let at = start; isSame && at < end; at++) {
+    isSame = text.charCodeAt(at) === known.charCodeAt(at - start)
+  }
+  if (isSame) return known
+  // The key of an object is a copy, whereas a slice would keep the whole text alive.
+  const [name = ''] = Object.keys({ [text.slice(start, end)]: null })
+  knownNames[hash] = name
+  return name
 }

@@ -46,6 +46,14 @@ describe('JsonConverter', () => {
     expect(new Set(read.map(({ schema }) => schema)).size).toBe(1)
   })
 
+  it('tells more names apart than it remembers', () => {
+    const names = Array.from({ length: 5_000 }, (_, at) => `${'é'.repeat(at % 70)}${at}`)
+    const object = Object.fromEntries(['', ...names].map((name) => [name, name]))
+    for (let round = 0; round < 2; round++) {
+      expect(parseSchemaless(JSON.stringify(object))).toEqual(object)
+    }
+  })
+
   it('keeps the digits and names of JSON without a schema', async () => {
     const converter = await converterOf('JsonConverter', { 'schemas.enable': 'false' })
     const text = '{"__proto__":{"a":1.10},"id":18446744073709551617,"list":[-0,1E+400,null]}'
