@@ -11,6 +11,7 @@ const AS_V8_CHOOSES = 0
 const LOOK_MS = 3_000
 
 let isLooking = false
+let current = AS_V8_CHOOSES
 
 /**
  * Lets a small heap grow further between two full collections. V8 counts dead buffers as heap, and
@@ -22,12 +23,22 @@ let isLooking = false
 export function keepHeapRoom(): void {
   if (isLooking) return
   isLooking = true
-  let current = AS_V8_CHOOSES
-  const look = () => {
-    const isSmall = getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES
-    const percent = isSmall ? GROWING_PERCENT : AS_V8_CHOOSES
-    if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
-    current = percent
-  }
   setInterval(look, LOOK_MS).unref()
+}
+
+/**
+ * For a worker, which has no compile cache, and whose objects mostly die young. V8 would conclude
+ * from one batch that is kept that all later ones belong in the old generation.
+ */
+export function expectShortLivedObjects(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring')
+  keepHeapRoom()
+  look()
+}
+
+function look(): void {
+  const isSmall = getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES
+  const percent = isSmall ? GROWING_PERCENT : AS_V8_CHOOSES
+  if (percent !== current) setFlagsFromString(`--heap-growing-percent=${percent}`)
+  current = percent
 }

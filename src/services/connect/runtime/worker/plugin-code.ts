@@ -1,3 +1,4 @@
+import { expectShortLivedObjects } from '../../../../env/node/heap-room.ts'
 import { ConnectError } from '../../errors.ts'
 import { s3Sink } from '../../files/definition.ts'
 import { confluentPostgresSink, postgresSink } from '../../postgres/sink/definition.ts'
@@ -13,6 +14,7 @@ export const loadPlugin: WorkerDependencies['load'] = async (className) => {
       return { sink: (await import('../../files/task.ts')).startS3Sink }
     case postgresSink.className:
     case confluentPostgresSink.className:
+      expectShortLivedObjects()
       return { sink: (await import('../../postgres/sink/task.ts')).startPostgresSink }
     default:
       throw new ConnectError(`there is no connector ${className}`)
