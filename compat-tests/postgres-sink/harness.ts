@@ -26,6 +26,8 @@ export interface Given {
 export interface Start {
   readonly isTolerant?: boolean
   readonly partitions?: number
+  /** False hands over each batch whole. By default the sink may draft it, as in a worker. */
+  readonly usesDrafts?: boolean
   /** Of the group, and the version of each partition. */
   readonly offsets?: readonly (readonly [offset: number, version: string])[]
   /** Runs while the transaction is open. */
@@ -74,6 +76,9 @@ export class Sink {
   readonly dead: { readonly offset: number; readonly message: string }[] = []
   readonly stored = new Map<string, number>()
   progress: object = {}
+  /** The number of batches with records that the sink has taken as drafts. */
+  drafts = 0
+  #usesDrafts = true
   readonly #next = new Map<string, number>()
   readonly #partitions: number
   #task: SinkTask | undefined
@@ -82,7 +87,9 @@ export class Sink {
     this.#partitions = partitions
   }
 
-  async start(config: Config, { isTolerant, offsets, onReject }: Start): Promise<void> {
+  async start(config: Config, start: Start): Promise<void> {
+    const { isTolerant, offsets, onReject, usesDrafts = true } = start
+    this.#usesDrafts = usesDrafts
     const { problems, settings } = validate(config)
     ok(settings, JSON.stringify(problems))
     const unused = () => {
@@ -122,7 +129,8 @@ export class Sink {
     for (let round = 0; round < 2; round++) await this.send([])
   }
 
-  async send(given: readonly Given[]): Promise<void> {
+  /** `onDrafted` runs between the last record of a draft and its `put`. */
+  async send(given: readonly Given[], onDrafted?: () => Promise<void>): Promise<void> {
     const records: SinkRecord[] = []
     const positions = new Map<string, Position>()
     for (const { topic = 't', partition = 0, key, value, headers = {} } of given) {
@@ -143,7 +151,14 @@ export class Sink {
         origin: { topic, partition, offset },
       })
     }
-    const stored = await this.#task!.put({ records, positions: [...positions.values()] })
+    const batch = { records, positions: [...positions.values()] }
+    const draft = this.#usesDrafts ? this.#task!.draft?.() : undefined
+    const isDrafted = draft !== undefined && records.every((record) => draft.add(record))
+    if (isDrafted && records.length > 0) this.drafts++
+    await onDrafted?.()
+    const stored = await (isDrafted
+      ? draft.put(batch.positions, async () => records)
+      : this.#task!.put(batch))
     for (const position of stored) this.stored.set(partitionKey(position), position.offset)
   }
 

@@ -1,6 +1,7 @@
 // The Postgres sink on a real server, batch by batch. An argument chooses checks by their names.
 import { print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
+import { draftChecks } from './drafts.ts'
 import { runChecks } from './harness.ts'
 import { checkInWorker } from './in-worker.ts'
 import { offsetChecks } from './offsets.ts'
@@ -20,6 +21,7 @@ try {
     ...standInChecks,
     ...orderChecks,
     ...offsetChecks,
+    ...draftChecks,
   }
   await runChecks(server, checks, process.argv[2])
   if ('random'.includes(process.argv[2] ?? '')) {

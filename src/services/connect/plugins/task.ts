@@ -92,6 +92,20 @@ export interface SinkBatch {
   readonly positions: readonly Position[]
 }
 
+/**
+ * A batch that a sink gets one record at a time. Nobody keeps its converted records, which spares
+ * the garbage collector most of its work.
+ */
+export interface SinkDraft {
+  /** Returns false to give the draft up. The task's `put` then gets the whole batch. */
+  add(record: SinkRecord): boolean
+  /** Takes the place of the task's `put`. `records` converts the added records again. */
+  put(
+    positions: readonly Position[],
+    records: () => Promise<readonly SinkRecord[]>,
+  ): Promise<readonly Position[]>
+}
+
 export interface OpenedPartition extends TopicPartition {
   /** An id that changes when a user alters the offset, or the topic is created again. */
   readonly offsetsVersion: string
@@ -111,6 +125,8 @@ export interface SinkTask {
    * Resolves to the positions below which everything is stored, which are then committed.
    */
   put(batch: SinkBatch): Promise<readonly Position[]>
+  /** Begins the next batch, if the sink can take it one record at a time. */
+  draft?(): SinkDraft | undefined
   close(): Promise<void>
 }
 

@@ -29,7 +29,7 @@ export function withKeyChanges(
   records: readonly SinkRecord[],
   hasOnePartition: (topic: string) => boolean,
 ): Ordered {
-  const deletes = records.filter((record) => headerOf(record, NEW_KEY) !== undefined)
+  const deletes = records.filter(hasNewKey)
   const apart = deletes.filter(({ origin }) => !hasOnePartition(origin.topic))
   const partners = apart.length === 0 ? new Map<SinkRecord, SinkRecord>() : pairs(apart, records)
   const ordered = partners.size === 0 ? records : interleaved(records, partners)
@@ -40,6 +40,10 @@ export function withKeyChanges(
     if (key !== undefined) newKeys.set(record, key)
   }
   return { records: ordered, newKeys }
+}
+
+export function hasNewKey(record: SinkRecord): boolean {
+  return headerOf(record, NEW_KEY) !== undefined
 }
 
 function headerOf({ headers }: SinkRecord, name: string): string | undefined {

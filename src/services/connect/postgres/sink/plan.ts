@@ -6,6 +6,7 @@
  * statement, the last is kept, unless a trigger may want to see each.
  */
 import { getOrMake } from '../../../../base/get-or-make.ts'
+import { Rows } from './rows.ts'
 import type { Column, Row, Table } from './table.ts'
 import type { Change } from './target.ts'
 
@@ -15,15 +16,16 @@ export interface Statement {
   readonly key: readonly Column[]
   /** The columns that the rows have values for, including the key. */
   readonly columns: readonly Column[]
-  readonly rows: Row[]
+  readonly rows: Rows
   /** For a move: the new key of each row. */
-  readonly newKeys: Row[]
+  readonly newKeys: Rows
   /** For a truncate: the tables that it empties. */
   readonly tables: Table[]
 }
 
 interface Planned extends Statement {
   readonly position: number
+  readonly firstRow: Row
   /** True if a row of this statement cannot affect any row with another key. */
   readonly commutes: boolean
 }
@@ -54,7 +56,7 @@ export function plan(changes: readonly Change[], maxRows: number): Statement[] {
   return planner.statements
 }
 
-class Planner {
+export class Planner {
   readonly statements: Planned[] = []
   readonly #states = new Map<string, TableState>()
   readonly #maxRows: number
@@ -99,7 +101,7 @@ class Planner {
       const isRepeated = lastOfKey === statement.position && kind !== 'insert'
       const fits = statement.position >= Math.max(floor, lastOfKey)
       if (fits && isRepeated && kind !== 'move' && !table.hasTriggers) {
-        statement.rows[last.row] = row
+        statement.rows.put(row, last.row)
         return
       }
       if (!fits || isRepeated || statement.rows.length >= this.#limitOf(statement)) {
@@ -116,9 +118,9 @@ class Planner {
     if (key !== undefined) state.ofKey.set(key, place)
     if (newKey !== undefined) {
       state.ofKey.set(newKey, place)
-      statement.newKeys.push(change.newKey ?? row)
+      statement.newKeys.put(change.newKey ?? row)
     }
-    statement.rows.push(row)
+    statement.rows.put(row)
   }
 
   /**
@@ -137,15 +139,17 @@ class Planner {
       key.every((column) => column.hasCanonicalText && table.primaryKey.includes(column))
     const isFree =
       kind === 'insert' ? !table.hasSequence && (isPrimary || key.length === 0) : isPrimary
+    const columns = table.columns.filter(({ index }) => row[index] !== undefined)
     const statement: Planned = {
       kind,
       table,
       key,
-      columns: table.columns.filter(({ index }) => row[index] !== undefined),
-      rows: [],
-      newKeys: [],
+      columns,
+      rows: new Rows(columns),
+      newKeys: new Rows(columns),
       tables: [],
       position: this.statements.length,
+      firstRow: row,
       commutes: isFree && !table.hasDependentRows && !this.#keepsAllOrder,
     }
     this.statements.push(statement)
@@ -174,11 +178,10 @@ function shapeOf(kind: Statement['kind'], { table, key, row }: Change): string {
 
 /** True if a change has the statement's kind and columns. It is quicker than `shapeOf`. */
 function isLike(statement: Planned | undefined, kind: Statement['kind'], change: Change): boolean {
-  const first = statement?.rows[0]
-  if (first === undefined || statement?.kind !== kind || statement.key !== change.key) return false
+  if (statement?.kind !== kind || statement.key !== change.key) return false
   const { row } = change
   for (let index = 0; index < row.length; index++) {
-    if ((row[index] === undefined) !== (first[index] === undefined)) return false
+    if ((row[index] === undefined) !== (statement.firstRow[index] === undefined)) return false
   }
   return true
 }

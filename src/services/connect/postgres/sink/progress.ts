@@ -1,7 +1,7 @@
 /** The task's status: counts of the records that the config has it skip, and its warnings. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import type { TaskContext } from '../../plugins/task.ts'
-import type { Bisected } from './bisect.ts'
+import type { Ready } from './draft.ts'
 import { shown } from './names.ts'
 import { WARNINGS, type Warn, type Warning } from './warnings.ts'
 
@@ -28,7 +28,7 @@ export class Progress {
     this.#context = context
   }
 
-  add({ done, unmatched }: Bisected): void {
+  add(done: Ready['entries'], unmatched: number): void {
     for (const { outcome } of done) {
       if (outcome === 'delete') this.#skip('skippedDeletes', 1)
       else if (outcome === 'truncate') this.#skip('skippedTruncates', 1)

@@ -1,8 +1,7 @@
 /** The SQL of a statement. Names are those of the catalog, and each column is one parameter. */
 import { quoteName } from './names.ts'
 import type { Statement } from './plan.ts'
-import type { Column, Row, Table } from './table.ts'
-import { item } from './values/literals.ts'
+import type { Column, Table } from './table.ts'
 
 export interface Query {
   readonly statement: Statement
@@ -12,16 +11,14 @@ export interface Query {
 
 /** These types are read as others: timestamp ignores an offset, and money depends on the locale. */
 const READ_AS: Readonly<Record<string, string>> = { timestamp: 'timestamptz', money: 'numeric' }
-/** Values of these types need no quotes, as they are checked to be digits or a UUID. */
-const NEVER_QUOTED = new Set(['int2', 'int4', 'int8', 'uuid'])
 
 export function queryOf(statement: Statement): Query {
-  const { columns, rows, newKeys } = statement
+  const { rows, newKeys } = statement
   if (statement.kind === 'truncate') {
     return { statement, text: truncateText(statement.tables), values: [] }
   }
-  const values = columns.map((column) => parameterOf(column, rows))
-  if (statement.kind === 'move') values.push(...columns.map((each) => parameterOf(each, newKeys)))
+  const values = rows.arrays()
+  if (statement.kind === 'move') values.push(...newKeys.arrays())
   return { statement, text: textOf(statement), values }
 }
 
@@ -81,20 +78,4 @@ function unnested({ type, isArray }: Column, index: number): string {
   // Boxes are sent as text, because arrays of boxes have another delimiter.
   const [first, ...rest] = type.name === 'box' ? ['text', ...casts] : casts
   return [`unnest($${index + 1}::${first}[])`, ...rest].join('::')
-}
-
-function parameterOf({ index, type, isArray }: Column, rows: readonly Row[]): string {
-  const texts = rows.map((row) => row[index] ?? null)
-  if (texts.includes(null)) return `{${texts.map(item)}}`
-  if (!isArray && NEVER_QUOTED.has(type.name)) return `{${texts}}`
-  // Most columns have nothing to escape: their only quotes are those between the items.
-  const joined = texts.join('","')
-  const isPlain = !joined.includes('\\') && quotesIn(joined) === 2 * (texts.length - 1)
-  return isPlain ? `{"${joined}"}` : `{${texts.map(item)}}`
-}
-
-function quotesIn(text: string): number {
-  let count = 0
-  for (let at = text.indexOf('"'); at !== -1; at = text.indexOf('"', at + 1)) count++
-  return count
 }

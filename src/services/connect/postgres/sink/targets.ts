@@ -36,6 +36,7 @@ export class TargetTables {
   /** The tables by topic and the `source` fields in their name. Null if a table does not exist. */
   readonly #known = new Map<string, TargetTable | null>()
   #readAtMs = 0
+  #version = 0
 
   constructor(context: TaskContext, connection: Connection, options: Options, warn: Warn) {
     this.#context = context
@@ -52,8 +53,14 @@ export class TargetTables {
     return this.#context.clock.monotonicMs() - this.#readAtMs > MAX_AGE_MS
   }
 
+  /** This number rises whenever the cache changes. */
+  get version(): number {
+    return this.#version
+  }
+
   forget(): void {
     this.#known.clear()
+    this.#version++
     this.#readAtMs = this.#context.clock.monotonicMs()
   }
 
@@ -134,6 +141,7 @@ export class TargetTables {
     }
     const target = table && new TargetTable(table, this.#options, this.#placeholder, this.#warn)
     this.#known.set(this.#idOf(topic, event), target)
+    this.#version++
     return target
   }
 

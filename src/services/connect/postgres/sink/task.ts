@@ -1,17 +1,19 @@
 import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
+import type { SinkRecord } from '../../data/record.ts'
 import type {
   OpenedPartition,
   SinkBatch,
   SinkContext,
+  SinkDraft,
   SinkTask,
   StartSink,
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
-import { withKeyChanges } from './key-changes.ts'
+import { type Ordered, withKeyChanges } from './key-changes.ts'
 import { Offsets } from './offsets.ts'
 import { optionsOf } from './options.ts'
 import { openSession } from './session.ts'
-import { Writer, type Written } from './writer.ts'
+import { type Prepared, Writer, type Written } from './writer.ts'
 
 export const startPostgresSink: StartSink = async (context) =>
   new PostgresSink(context, await openSession(context))
@@ -47,12 +49,31 @@ class PostgresSink implements SinkTask {
   }
 
   async put({ records, positions }: SinkBatch): Promise<readonly Position[]> {
-    const ordered = withKeyChanges(records, (topic) => !this.#partitionedTopics.has(topic))
-    const batch = positions.length === 0 ? undefined : this.#writer.prepare(ordered, positions)
+    return this.#write(this.#writer.prepare(this.#ordered(records), positions))
+  }
+
+  draft(): SinkDraft | undefined {
+    const draft = this.#writer.draft()
+    return (
+      draft && {
+        add: (record) => draft.add(record),
+        put: async (positions, records) => {
+          const ordered = async () => this.#ordered(await records())
+          return this.#write({ ordered, positions, ready: draft.finish() })
+        },
+      }
+    )
+  }
+
+  #ordered(records: readonly SinkRecord[]): Ordered {
+    return withKeyChanges(records, (topic) => !this.#partitionedTopics.has(topic))
+  }
+
+  async #write(batch: Prepared): Promise<readonly Position[]> {
     await this.#writing
     // What was stored before a failure is returned first, so that the group shows where it is.
     if (this.#failure && this.#stored.size === 0) throw this.#failure.error
-    if (batch !== undefined && !this.#failure) {
+    if (batch.positions.length > 0 && !this.#failure) {
       await new Promise<void>((sent) => {
         this.#writing = this.#writer
           .write(batch, sent)

@@ -1,4 +1,5 @@
 import type { SinkRecord } from '../../data/record.ts'
+import type { Data } from '../../data/schema.ts'
 import { DataError } from '../../errors.ts'
 import { eventOf, type Skipped } from './events.ts'
 import type { Ordered } from './key-changes.ts'
@@ -43,19 +44,20 @@ export class Translator {
   withKnownTables({ records, newKeys }: Ordered): TranslatedRecord[] | undefined {
     if (this.#targets.areStale) return undefined
     const entries: TranslatedRecord[] = []
+    for (const record of records) {
+      const outcome = this.withKnownTable(record, newKeys.get(record))
+      if (outcome === undefined) return undefined
+      entries.push({ record, outcome })
+    }
+    return entries
+  }
+
+  /** Returns undefined unless the record fits a cached table. */
+  withKnownTable(record: SinkRecord, newKey?: Data): Change | Skipped | undefined {
     try {
-      for (const record of records) {
-        const event = eventOf(record, this.#options)
-        if (typeof event === 'string') {
-          entries.push({ record, outcome: event })
-          continue
-        }
-        const target = this.#targets.known(record.topic, event)
-        if (!target) return undefined
-        const newKey = newKeys.size === 0 ? undefined : newKeys.get(record)
-        entries.push({ record, outcome: target.changeOf(event, record.topic, newKey) })
-      }
-      return entries
+      const event = eventOf(record, this.#options)
+      if (typeof event === 'string') return event
+      return this.#targets.known(record.topic, event)?.changeOf(event, record.topic, newKey)
     } catch (error) {
       if (error instanceof DataError) return undefined
       throw error

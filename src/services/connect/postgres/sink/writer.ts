@@ -6,27 +6,23 @@ import type { SinkContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { sqlStateOf } from '../failures.ts'
 import { bisect } from './bisect.ts'
+import { Draft, type Ready } from './draft.ts'
 import { execute, queriesOf } from './execute.ts'
 import type { Ordered } from './key-changes.ts'
 import type { Offsets } from './offsets.ts'
 import type { Options } from './options.ts'
 import { Progress } from './progress.ts'
-import type { Query } from './queries.ts'
 import { classifyError, Refusal } from './refusals.ts'
 import { inTransaction } from './session.ts'
 import { TargetTables } from './targets.ts'
 import { isMismatch, type TranslatedRecord, Translator } from './translator.ts'
 
 export interface Prepared {
-  readonly ordered: Ordered
+  /** Returns the records, which are needed only if the queries are missing or fail. */
+  readonly ordered: () => Promise<Ordered>
   readonly positions: readonly Position[]
   /** The queries of the batch, if all its records fit the cached tables. */
   readonly ready: Ready | undefined
-}
-
-interface Ready {
-  readonly entries: readonly TranslatedRecord[]
-  readonly queries: readonly Query[]
 }
 
 export interface Written {
@@ -47,6 +43,7 @@ export class Writer {
   readonly #context: SinkContext
   readonly #connection: Connection
   readonly #offsets: Offsets
+  readonly #targets: TargetTables
   readonly #translator: Translator
   readonly #progress: Progress
   readonly #maxRows: number
@@ -56,15 +53,20 @@ export class Writer {
     this.#connection = connection
     this.#offsets = offsets
     this.#progress = new Progress(context)
-    const targets = new TargetTables(context, connection, options, this.#progress.warn)
-    this.#translator = new Translator(targets, options)
+    this.#targets = new TargetTables(context, connection, options, this.#progress.warn)
+    this.#translator = new Translator(this.#targets, options)
     this.#maxRows = options.batchSize
   }
 
   /** Converts a batch. It sends nothing, so it can run while the server writes the batch before. */
   prepare(ordered: Ordered, positions: readonly Position[]): Prepared {
     const entries = this.#translator.withKnownTables(ordered)
-    return { ordered, positions, ready: entries && this.#readyOf(entries) }
+    return { ordered: async () => ordered, positions, ready: entries && this.#readyOf(entries) }
+  }
+
+  draft(): Draft | undefined {
+    if (this.#targets.areStale) return undefined
+    return new Draft(this.#translator, this.#targets, this.#maxRows)
   }
 
   /** Writes a batch, and calls `onSent` once its statements have been sent to the server. */
@@ -85,7 +87,7 @@ export class Writer {
     } catch (error) {
       if (!OUTDATED.test(sqlStateOf(error) ?? '')) throw error
     }
-    const entries = await this.#translator.withCurrentTables(ordered)
+    const entries = await this.#translator.withCurrentTables(await ordered())
     const mayFit = ready === undefined && !entries.some(({ outcome }) => isMismatch(outcome))
     if (mayFit && (await this.#writeWhole(this.#readyOf(entries), positions, onSent)))
       return { positions }
@@ -110,7 +112,7 @@ export class Writer {
         return executed
       })
       this.#offsets.committed(positions)
-      this.#progress.add({ done: ready.entries, unmatched })
+      this.#progress.add(ready.entries, unmatched)
       return true
     } catch (error) {
       // A deferred constraint is checked only by the commit.
@@ -133,7 +135,7 @@ export class Writer {
       return { bisected, positions }
     })
     this.#offsets.committed(positions)
-    this.#progress.add(bisected)
+    this.#progress.add(bisected.done, bisected.unmatched)
     return bisected.stop ? { positions, failure: bisected.stop } : { positions }
   }
 }

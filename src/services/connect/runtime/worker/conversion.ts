@@ -63,6 +63,18 @@ export class Conversion {
     return this.#decodeValue(raw, key)
   }
 
+  /** Decodes records a second time. It leaves `stage` alone, so it may run beside `decode`. */
+  async decodeAgain(raws: readonly ReceivedRecord[]): Promise<SinkRecord[]> {
+    const conversion = new Conversion(this.#steps, this.#clock)
+    const records: SinkRecord[] = []
+    for (const raw of raws) {
+      const result = conversion.decode(raw)
+      const record = result instanceof Promise ? await result : result
+      if (record !== undefined) records.push(record)
+    }
+    return records
+  }
+
   /** Gives a record the timestamp that it will have in its topic, so that transforms see it. */
   #timed(record: ConnectRecord): ConnectRecord {
     const { topic, partition, key, value, headers, timestampMs = this.#clock.now() } = record

@@ -4,12 +4,13 @@ import { type Position, partitionKey } from '../../../../client/topic-partition.
 import { ProducerFencedError } from '../../../../client/transactional-producer.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import { DataError, FencedError } from '../../errors.ts'
-import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../../plugins/task.ts'
+import type { SinkContext, SinkTask, StartSink } from '../../plugins/task.ts'
 import type { OffsetTopicEntry } from '../entries.ts'
 import { isolationOf } from './client-options.ts'
 import { runAndClose } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { DeadLetters } from './dead-letters.ts'
+import { NextBatch } from './next-batch.ts'
 import { OriginalRecords } from './original-records.ts'
 import type { RunContext } from './run.ts'
 import { SinkPositions } from './sink-positions.ts'
@@ -24,7 +25,6 @@ const COMMIT_INTERVAL_MS = 500
 /** New topics are looked for often after a change, since more tend to follow, then seldom. */
 const MIN_REFRESH_MS = 200
 const MAX_REFRESH_MS = 5_000
-const NOTHING: SinkBatch = { records: [], positions: [] }
 
 /** Hands the records of its topics to a sink, until it is stopped. */
 export async function runSink(run: RunContext, start: StartSink): Promise<void> {
@@ -86,7 +86,7 @@ class SinkRun {
       await this.#refreshPartitions(sink)
       reporter.start()
       for (let isBusy = true; !stopping.aborted; ) isBusy = await this.#step(sink, isBusy)
-      await this.#put(sink, NOTHING)
+      await this.#putNothing(sink)
     } catch (error) {
       await Promise.allSettled([this.#positions.commit()])
       throw error
@@ -98,19 +98,21 @@ class SinkRun {
 
   /** Resolves to whether there was something to read. */
   async #step(sink: SinkTask, wasBusy: boolean): Promise<boolean> {
-    const { context, reporter, stopping } = this.#run
+    const { context, conversion, reporter, stopping } = this.#run
     const { clock } = context
     const waitMs = Math.min(wasBusy ? SETTLE_MS : IDLE_MS, this.#refreshMs - clock.monotonicMs())
     const read = await this.#reader.read(Math.max(1, waitMs)).catch(async (error: unknown) => {
-      await this.#put(sink, NOTHING)
+      await this.#putNothing(sink)
       // If the topic was created again, the refresh throws an error that explains this better.
       if (error instanceof OutOfRange) await this.#refreshPartitions(sink)
       throw error
     })
-    const { batch, failure } = await this.#convert(read)
-    await this.#put(sink, batch)
+    const batch = new NextBatch(sink, conversion)
+    const { positions, failure } = await this.#convert(read, batch)
+    this.#positions.stored(await batch.put(positions))
+    reporter.counts.written += batch.length
     if (failure !== undefined) {
-      await this.#put(sink, NOTHING)
+      await this.#putNothing(sink)
       throw failure
     }
     const isBusy = read.positions.length > 0
@@ -126,9 +128,8 @@ class SinkRun {
     return isBusy
   }
 
-  async #put(sink: SinkTask, batch: SinkBatch): Promise<void> {
-    this.#positions.stored(await sink.put(batch))
-    this.#run.reporter.counts.written += batch.records.length
+  async #putNothing(sink: SinkTask): Promise<void> {
+    this.#positions.stored(await sink.put({ records: [], positions: [] }))
   }
 
   /** Opens new partitions, and reads the end offsets of all partitions for the lag. */
@@ -151,12 +152,11 @@ class SinkRun {
   }
 
   /** Converts records and stores dead letters. An intolerable error ends the batch there. */
-  async #convert({
-    parts,
-    positions,
-  }: ReadResult): Promise<{ batch: SinkBatch; failure?: unknown }> {
+  async #convert(
+    { parts, positions }: ReadResult,
+    batch: NextBatch,
+  ): Promise<{ positions: readonly Position[]; failure?: unknown }> {
     const { conversion, reporter } = this.#run
-    const records: SinkRecord[] = []
     const letters: Promise<void>[] = []
     for (const part of parts) {
       this.#deadLetters?.originals.keep(part)
@@ -165,12 +165,12 @@ class SinkRun {
         try {
           const result = conversion.decode(raw)
           const record = result instanceof Promise ? await result : result
-          if (record !== undefined) records.push(record)
+          if (record !== undefined) batch.add(raw, record)
         } catch (error) {
           const failure = this.#skip(raw, error, letters)
           if (failure !== undefined) {
             await Promise.all(letters)
-            return { batch: { records, positions: positionsBefore(parts, raw) }, failure }
+            return { positions: positionsBefore(parts, raw), failure }
           }
         }
         reporter.counts.read++
@@ -178,7 +178,7 @@ class SinkRun {
       }
     }
     await Promise.all(letters)
-    return { batch: { records, positions } }
+    return { positions }
   }
 
   /** Skips a bad record if that is tolerated. Otherwise it returns the error for the task. */

@@ -286,6 +286,41 @@ describe('a sink', () => {
     expect(reports.includes('"warnings":["Records have a schema')).toBe(warns)
   })
 
+  it.each([
+    ['drafted', '', 'draft'],
+    ['given-up', 'b', 'task'],
+  ])('gets each good record once and in order: %s', async (name, refused, receiver) => {
+    await broker.produce(name, ['"a"', 'no JSON', '"b"', '"c"'])
+    const stopping = new AbortController()
+    const got: unknown[] = []
+    const put = async (by: string, { records, positions }: SinkBatch) => {
+      got.push(...records.map(({ value, origin }) => [by, origin.offset, value.value]))
+      if (positions[0]?.offset === 4) stopping.abort()
+      return positions
+    }
+    const sink: StartSink = async () => ({
+      open: async () => [],
+      put: (batch) => put('task', batch),
+      draft: () => ({
+        add: ({ value }) => value.value !== refused,
+        put: async (positions, records) => put('draft', { records: await records(), positions }),
+      }),
+      close: async () => undefined,
+    })
+    const config = {
+      ...{ name, 'connector.class': 'Lines', topics: name, ...deadLettersIn(`${name}-dead`) },
+      ...{ 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' },
+    }
+    await run(config, { sink }, stopping.signal)
+    expect(got).toEqual([
+      [receiver, 0, 'a'],
+      [receiver, 2, 'b'],
+      [receiver, 3, 'c'],
+    ])
+    expect(await broker.records(`${name}-dead`)).toHaveLength(1)
+    expect(await groupOffset(name)).toBe(4)
+  })
+
   it('reads an aborted record with read_uncommitted', async () => {
     await broker.createTopics([{ name: 'aborted' }])
     const writer = await Writer.takeOver(client, 'aborting')
