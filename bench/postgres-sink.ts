@@ -65,7 +65,7 @@ async function contenderOf(checkout: string) {
 
 const contenders = await Promise.all(options.checkouts.split(',').map(contenderOf))
 const turns = loads.flatMap((load) =>
-  contenders.map((contender) => ({ ...contender, load, ratios: new Array<number>() })),
+  contenders.map((contender) => ({ ...contender, load, ratios: [] as number[] })),
 )
 type Turn = (typeof turns)[number]
 
