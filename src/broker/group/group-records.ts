@@ -9,6 +9,7 @@ import {
   writeOffsetCommitValue,
   ZERO_UUID,
 } from '#protocol'
+import { ownBytes } from '../../base/own-bytes.ts'
 import type { RecordCodec } from '../coordinator/coordinator-shard.ts'
 import type { StoredRecord } from '../coordinator/partition-store.ts'
 import { KEY_VERSION, prefixOf, withPrefix } from '../coordinator/prefixed.ts'
@@ -17,7 +18,6 @@ import {
   decodeConsumerRecord,
   encodeConsumerRecord,
 } from './consumer/consumer-records.ts'
-import { ownBytes } from './member.ts'
 import {
   decodeShareRecord,
   encodeShareRecord,

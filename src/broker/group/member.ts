@@ -1,3 +1,4 @@
+import { ownBytes } from '../../base/own-bytes.ts'
 export interface MemberProtocol {
   readonly name: string
   /** The member's metadata. The broker reads from it only the topics of consumers. */
@@ -5,13 +6,6 @@ export interface MemberProtocol {
 }
 
 export const NO_BYTES = Buffer.alloc(0)
-
-/** Copies bytes to a buffer of their own, since a slice would keep its whole frame alive. */
-export function ownBytes(bytes: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(bytes.length)
-  bytes.copy(copy)
-  return copy
-}
 
 export function ownProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
   return protocols.map(({ name, metadata }) => ({ name, metadata: ownBytes(metadata) }))

@@ -6,6 +6,7 @@ import {
   writeShareSnapshotKey,
   writeShareSnapshotValue,
 } from '#protocol'
+import { ownBytes } from '../../base/own-bytes.ts'
 import type { RecordCodec } from '../coordinator/coordinator-shard.ts'
 import { KEY_VERSION, prefixOf, withPrefix } from '../coordinator/prefixed.ts'
 import { Delivery, type ParkedKey, type StateBatch } from './delivery.ts'
@@ -42,7 +43,7 @@ export function ownFields(
   lostCount = 0,
   parked: readonly ParkedKey[] = [],
 ): Pick<ShareState, 'lostCount' | 'parkedKeys'> {
-  const parkedKeys = parked.map((each) => ({ ...each, key: Buffer.from(each.key) }))
+  const parkedKeys = parked.map((each) => ({ ...each, key: ownBytes(each.key) }))
   return { ...(lostCount > 0 && { lostCount }), ...(parked.length > 0 && { parkedKeys }) }
 }
 

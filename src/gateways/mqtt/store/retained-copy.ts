@@ -1,3 +1,4 @@
+import { ownBytes } from '../../../base/own-bytes.ts'
 import type { RecordToPublish } from '../../../client/publisher.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Position } from '../../../client/topic-partition.ts'
@@ -59,13 +60,13 @@ export function copyIn({ offset, value, headers, timestampMs }: ReceivedRecord):
   const [first] = headers
   const source = first?.key === SOURCE_HEADER ? decode<Source>(first.value?.toString()) : undefined
   if (source === undefined) return undefined
-  const own = (bytes: Buffer | null) => bytes && Buffer.from(bytes)
+  const own = (bytes: Buffer | null) => bytes && ownBytes(bytes)
   const record = {
     topic: source.topic,
     partition: source.partition,
     offset: source.offset,
     timestampMs,
-    key: source.key === null ? null : Buffer.from(source.key, 'base64'),
+    key: source.key === null ? null : ownBytes(Buffer.from(source.key, 'base64')),
     value: own(value),
     headers: headers
       .filter(({ key }) => key.startsWith(':'))

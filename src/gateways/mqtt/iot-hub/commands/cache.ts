@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { ownBytes } from '../../../../base/own-bytes.ts'
 import { BrokerError } from '../../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { Reader } from '../../../../client/reader.ts'
@@ -47,8 +48,7 @@ export class CommandCache {
 
   keep(record: ReceivedRecord): Command {
     const to = textHeader('$.to', `/devices/${record.key}/messages/deviceBound`)
-    // The payload is copied, so that it does not keep the whole fetch response in memory.
-    const payload = Buffer.from(record.value ?? [])
+    const payload = ownBytes(record.value ?? Buffer.alloc(0))
     const command = { bag: bagOf([to, ...record.headers]), payload }
     if (this.#recentBytes > GENERATION_BYTES) {
       this.#older = this.#recent
