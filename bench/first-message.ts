@@ -1,15 +1,18 @@
 /**
- * tsx bench/first-message.ts [--rounds 15] [--node PATH] Measures the time from the spawn of `ottla
- * serve --memory` until its port is open (also for a server that does nothing else), until the
- * broker is ready, and until kafkajs consumes the first message in a new group; and the memory
- * after an idle second. `--node` selects the Node for the broker.
+ * tsx bench/first-message.ts [--rounds 15] [--node PATH] [DIR…] Measures the time from the spawn of
+ * `ottla serve --memory` until its port is open (also for a server that does nothing else), until
+ * the broker is ready, and until kafkajs consumes the first message in a new group; and the memory
+ * after an idle second. `--node` selects the Node for the broker. With other checkouts, it measures
+ * only the first message, in turns, and prints the median ratio of this build's time to theirs.
  */
+import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Kafka, logLevel } from 'kafkajs'
-import { median } from './measuring.ts'
+import { median, printLine } from './measuring.ts'
 import { measureOpening, measureStart, startOttla } from './processes.ts'
 
-const { values: options } = parseArgs({
+const { values: options, positionals: checkouts } = parseArgs({
+  allowPositionals: true,
   options: {
     rounds: { type: 'string', default: '15' },
     node: { type: 'string', default: process.execPath },
@@ -17,9 +20,9 @@ const { values: options } = parseArgs({
 })
 const rounds = Number(options.rounds)
 
-async function firstMessageMs(): Promise<number> {
+async function firstMessageMs(main?: string): Promise<number> {
   const began = performance.now()
-  const server = await startOttla({ memory: true, node: options.node })
+  const server = await startOttla({ memory: true, node: options.node, main })
   const brokers = [`${server.host}:${server.port}`]
   const kafka = new Kafka({ brokers, logLevel: logLevel.ERROR })
   const producer = kafka.producer()
@@ -29,8 +32,8 @@ async function firstMessageMs(): Promise<number> {
     await producer.send({ topic: 'first', messages: [{ value: 'message' }] })
     await consumer.connect()
     await consumer.subscribe({ topic: 'first', fromBeginning: true })
-    await new Promise<void>((resolve, reject) => {
-      consumer.run({ eachMessage: async () => resolve() }).catch(reject)
+    await new Promise<void>((consumed, reject) => {
+      consumer.run({ eachMessage: async () => consumed() }).catch(reject)
     })
     return performance.now() - began
   } finally {
@@ -39,27 +42,46 @@ async function firstMessageMs(): Promise<number> {
   }
 }
 
-await firstMessageMs() // fills the compile caches, which a new installation does not have
-const messages: number[] = []
-const listening: number[] = []
-const baseline: number[] = []
-const ready: number[] = []
-const resident: number[] = []
-for (let round = 0; round < rounds; round++) {
-  messages.push(await firstMessageMs())
-  const start = await measureStart('ottla', options.node)
-  ready.push(start.ms)
-  listening.push(await measureOpening('ottla', options.node))
-  baseline.push(await measureOpening('min-listen', options.node))
-  resident.push(start.residentMegabytes)
+async function compare(): Promise<void> {
+  const builds = ['.', ...checkouts].map((checkout) => ({ checkout, times: [] as number[] }))
+  // The round before the first fills the compile caches.
+  for (let round = -1; round < rounds; round++) {
+    for (const { checkout, times } of round % 2 === 0 ? builds : builds.toReversed()) {
+      const ms = await firstMessageMs(resolve(checkout, 'dist/main.js'))
+      if (round >= 0) times.push(ms)
+    }
+  }
+  for (const { checkout, times } of builds) {
+    const ratio = median(times.map((ms, round) => builds[0]!.times[round]! / ms))
+    printLine({ checkout, firstMessageMs: median(times), ratio })
+  }
 }
-const outcome = {
-  name: 'first-message',
-  rounds,
-  firstMessageMs: Math.round(median(messages)),
-  readyMs: Math.round(median(ready)),
-  listeningMs: Math.round(median(listening)),
-  emptyListenerMs: Math.round(median(baseline)),
-  idleMegabytes: Math.round(median(resident)),
+
+async function measure(): Promise<void> {
+  await firstMessageMs() // fills the compile caches, which a new installation does not have
+  const messages: number[] = []
+  const listening: number[] = []
+  const baseline: number[] = []
+  const ready: number[] = []
+  const resident: number[] = []
+  for (let round = 0; round < rounds; round++) {
+    messages.push(await firstMessageMs())
+    const start = await measureStart('ottla', options.node)
+    ready.push(start.ms)
+    listening.push(await measureOpening('ottla', options.node))
+    baseline.push(await measureOpening('min-listen', options.node))
+    resident.push(start.residentMegabytes)
+  }
+  const outcome = {
+    name: 'first-message',
+    rounds,
+    firstMessageMs: Math.round(median(messages)),
+    readyMs: Math.round(median(ready)),
+    listeningMs: Math.round(median(listening)),
+    emptyListenerMs: Math.round(median(baseline)),
+    idleMegabytes: Math.round(median(resident)),
+  }
+  process.stdout.write(`${JSON.stringify(outcome)}\n`)
 }
-process.stdout.write(`${JSON.stringify(outcome)}\n`)
+
+await (checkouts.length > 0 ? compare() : measure())
