@@ -24,6 +24,8 @@ export interface ClusterNode {
 export interface ClusterOptions {
   readonly kind?: 'ottla' | 'kafka'
   readonly nodes?: number
+  /** The program of another build of Ottla. */
+  readonly main?: string
   /** Without this, Kafka and Ottla get the same sessions of 3 s. */
   readonly hasDefaultSessions?: boolean
   /** Settings that differ between nodes, such as the port of a service. */
@@ -62,6 +64,7 @@ export async function startCluster(
   {
     kind = target() === 'real' ? 'kafka' : 'ottla',
     nodes: count = 3,
+    main = ottlaMain,
     hasDefaultSessions = false,
     settingsOf,
     prepare,
@@ -107,7 +110,7 @@ export async function startCluster(
     }
     return {
       id,
-      process: processOf(kind, properties, port, home, count > 1 ? '512M' : '1G'),
+      process: processOf(kind, properties, port, home, { heap: count > 1 ? '512M' : '1G', main }),
       tlsAddress,
     }
   })
@@ -141,7 +144,7 @@ function processOf(
   properties: Settings & { readonly 'log.dirs': string },
   port: number,
   folder: string,
-  heap: string,
+  { heap, main }: { heap: string; main: string },
 ): BrokerProcess {
   if (kind === 'kafka') {
     return kafkaProcess({ properties, port, folder, clusterId: CLUSTER_ID, heap })
@@ -151,7 +154,7 @@ function processOf(
   return new BrokerProcess({
     kind: 'ottla',
     command: process.execPath,
-    arguments: [ottlaMain, 'serve', '--config', configFile],
+    arguments: [main, 'serve', '--config', configFile],
     port,
     folder,
     dataDirectory: properties['log.dirs'],
