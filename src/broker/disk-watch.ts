@@ -1,4 +1,5 @@
 import type { ControlRequest, ControlResponseBody } from '#protocol'
+import { coalescedMs } from '../env/coalescing.ts'
 import type { Clock, Logger, Timer } from '../env/env.ts'
 import type { LogDirectory } from './log/directories/log-directory.ts'
 import type { LogManager } from './log/log-manager.ts'
@@ -23,8 +24,8 @@ export interface DiskWatchOptions {
 }
 
 interface Observation {
-  /** The sum of the synced offsets of all logs, which changes with every sync. */
-  synced: number
+  /** True if a log has completed a sync since the last check. */
+  hasSynced: boolean
   /**
    * The logs that wait for the disk, each with its first offset that is not stored. A pending check
    * of the free space is listed too.
@@ -44,6 +45,8 @@ export class DiskWatch {
   /** How often a check came so late that a disk would have counted as hung. */
   blockedCount = 0
   readonly #options: DiskWatchOptions
+  /** The durable offset of each log when it was last looked at. */
+  readonly #durableOffsets = new WeakMap<object, number>()
   #last = new Map<LogDirectory, Observation>()
   #timer: Timer | undefined
 
@@ -54,8 +57,9 @@ export class DiskWatch {
   /** Starts the periodic check. The metadata log must have started. */
   start(): void {
     const { clock, logger } = this.#options
-    const dueMs = clock.monotonicMs() + CHECK_MS
-    this.#timer = clock.after(CHECK_MS, () => {
+    const delayMs = coalescedMs(clock, CHECK_MS)
+    const dueMs = clock.monotonicMs() + delayMs
+    this.#timer = clock.after(delayMs, () => {
       const blockedMs = Math.round(clock.monotonicMs() - dueMs)
       if (blockedMs >= MIN_HUNG_MS) {
         this.blockedCount++
@@ -101,22 +105,29 @@ export class DiskWatch {
     const { logs, replicas, metadataLog } = this.#options
     const observations = new Map<LogDirectory, Observation>()
     for (const directory of logs.directories) {
-      const observation: Observation = { synced: 0, waiting: new Map(), stuckMs: 0 }
+      const observation: Observation = { hasSynced: false, waiting: new Map(), stuckMs: 0 }
       if (directory.spaceCheck !== undefined) observation.waiting.set(directory.spaceCheck, 0)
-      for (const log of directory.logs.values()) {
-        observation.synced += log.durableOffset
-        if (log.durableOffset >= log.logEndOffset) continue
+      for (const log of directory.activeLogs) {
+        if (this.#hasSynced(log, log.durableOffset)) observation.hasSynced = true
         const partition = replicas.find(log.topic, false, log.partition)
-        if (partition?.isDurable === false) observation.waiting.set(log, partition.durableOffset)
+        const lags = partition?.log === log && log.durableOffset < log.logEndOffset
+        if (lags && !partition.isDurable) observation.waiting.set(log, partition.durableOffset)
+        else directory.activeLogs.delete(log)
       }
       if (directory === logs.directories[0]) {
         const { durableOffset, endOffset } = metadataLog.raft.log
-        observation.synced += durableOffset
+        if (this.#hasSynced(metadataLog, durableOffset)) observation.hasSynced = true
         if (durableOffset < endOffset) observation.waiting.set(metadataLog, durableOffset)
       }
       observations.set(directory, observation)
     }
     return observations
+  }
+
+  #hasSynced(log: object, durableOffset: number): boolean {
+    const before = this.#durableOffsets.get(log) ?? 0
+    this.#durableOffsets.set(log, durableOffset)
+    return durableOffset !== before
   }
 
   #set(directory: LogDirectory, isHung: boolean): void {
@@ -131,6 +142,6 @@ export class DiskWatch {
 }
 
 function isStuck(last: Observation, now: Observation): boolean {
-  if (last.synced !== now.synced) return false
+  if (now.hasSynced) return false
   return [...now.waiting].some(([log, offset]) => last.waiting.get(log) === offset)
 }

@@ -1,9 +1,12 @@
+import { COALESCING_MS, coalescedMs } from './coalescing.ts'
 import type { Clock, Timer } from './env.ts'
 
-/** Interval at which the time is checked. */
+/** Interval at which the time is checked on a busy machine. */
 const LOOK_MS = 50
-/** If more time passes between two checks, the process was suspended for the rest of it. */
-const MAX_STEP_MS = 100
+/** If a check is later than this, the process was suspended for the rest of the time. */
+const LATE_MS = 50
+/** After this long without a suspension, the time is checked only with other periodic timers. */
+const CALM_MS = 10_000
 /** Node's timers may fire this much too early. */
 const EARLY_MS = 1
 
@@ -19,12 +22,15 @@ export class PauseAwareClock implements Clock {
   #look: Timer | undefined
   #seenMs: number
   #lostMs = 0
+  #lookMs = LOOK_MS
+  #calmSinceMs: number
 
   /** `onPause` is called with the time that was lost. */
   constructor(inner: Clock, onPause: (ms: number) => void = () => undefined) {
     this.#inner = inner
     this.#onPause = onPause
     this.#seenMs = inner.monotonicMs()
+    this.#calmSinceMs = this.#seenMs
   }
 
   now(): number {
@@ -33,10 +39,11 @@ export class PauseAwareClock implements Clock {
 
   monotonicMs(): number {
     const nowMs = this.#inner.monotonicMs()
-    const lostMs = nowMs - this.#seenMs - MAX_STEP_MS
+    const lostMs = nowMs - this.#seenMs - this.#lookMs - LATE_MS
     this.#seenMs = nowMs
     if (lostMs > 0) {
       this.#lostMs += lostMs
+      this.#calmSinceMs = nowMs
       this.#onPause(lostMs)
     }
     return nowMs - this.#lostMs
@@ -67,7 +74,7 @@ export class PauseAwareClock implements Clock {
       },
     }
     this.#pending.add(timer)
-    this.#look ??= this.#inner.after(LOOK_MS, this.#lookOn)
+    if (this.#look === undefined) this.#lookLater()
     return timer
   }
 
@@ -75,8 +82,12 @@ export class PauseAwareClock implements Clock {
     this.#inner.endOfTick(run)
   }
 
-  readonly #lookOn = () => {
-    this.monotonicMs()
-    this.#look = this.#inner.after(LOOK_MS, this.#lookOn)
+  #lookLater(): void {
+    const isCalm = this.#seenMs - this.#calmSinceMs >= CALM_MS
+    this.#lookMs = isCalm ? coalescedMs(this.#inner, COALESCING_MS) : LOOK_MS
+    this.#look = this.#inner.after(this.#lookMs, () => {
+      this.monotonicMs()
+      this.#lookLater()
+    })
   }
 }

@@ -13,7 +13,7 @@ const SURE_SHARE = 0.8
 const SLEEP_SHARE = 0.1
 /** Interval at which waiting requests check the lease. */
 const WAIT_CHECK_MS = 20
-/** The interval of the check that logs when this broker is cut off, or reconnected. */
+/** Without a lease, the interval of the check that logs a lost or regained contact. */
 const REPORT_CHECK_MS = 250
 
 interface Renewal {
@@ -154,8 +154,10 @@ export class BrokerLease {
     const { clock, logger } = this.#options
     this.#reportTimer?.cancel()
     if (this.#isStopped) return
-    this.#reportTimer = clock.after(REPORT_CHECK_MS, () => this.#report())
-    if (this.isValid) {
+    const { isValid } = this
+    const delayMs = Math.max(REPORT_CHECK_MS, this.#sureUntilMs - clock.monotonicMs())
+    this.#reportTimer = clock.after(delayMs, () => this.#report())
+    if (isValid) {
       if (this.#isReportedCutOff) logger.info({}, 'this broker reaches the controller again')
       this.#isReportedCutOff = false
     } else if (this.#renewedAtMs !== undefined && this.#isOverdue() && !this.#isReportedCutOff) {

@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { Backoff } from '../../base/backoff.ts'
+import { coalescedMs } from '../../env/coalescing.ts'
 import { NetworkError, type Timer } from '../../env/env.ts'
 import { pause, within } from '../../env/pause.ts'
 import { BrokerLease, type BrokerLeaseOptions } from './broker-lease.ts'
@@ -211,7 +212,8 @@ export class BrokerLifecycle {
       const longestMs = this.#isUnheard
         ? EAGER_HEARTBEAT_MS
         : Math.floor(this.lease.sessionMs / HEARTBEATS_PER_SESSION)
-      const pauseMs = Math.min(this.#options.heartbeatMs(), longestMs)
+      const { clock, heartbeatMs } = this.#options
+      const pauseMs = coalescedMs(clock, Math.min(heartbeatMs(), longestMs))
       this.#beatSoon(changes ? (this.#options.pollMs ?? EAGER_HEARTBEAT_MS) : pauseMs)
     })
   }

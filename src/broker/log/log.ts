@@ -185,6 +185,7 @@ export class Log {
 
   /** Tells the index and the owner that an offset of the log has changed. */
   progressed(): void {
+    this.#parts.home.activeLogs?.add(this)
     this.#keys.index?.review()
     this.#owner.onProgress()
   }
@@ -304,6 +305,7 @@ export class Log {
   ): AppendResult {
     if (this.#refusal !== undefined) return this.#refusal
     if (this.#writer.isStalled || this.#writer.awaitsErase) return noSpace
+    this.#parts.home.activeLogs?.add(this)
     if (origin === 'replication') return this.appends.fromLeader(batch)
     if (origin === 'coordinator') return this.appends.fromCoordinator(batch, leaderEpoch)
     return this.#parts.home.admits(batch.length)

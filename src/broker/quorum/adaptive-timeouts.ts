@@ -5,6 +5,7 @@ import type {
   ControlResponseBody,
 } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { coalescedMs } from '../../env/coalescing.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import { PauseAwareClock } from '../../env/pause-aware-clock.ts'
 
@@ -53,7 +54,7 @@ export class AdaptiveTimeouts {
   }
 
   start(): void {
-    this.#timer = this.awakeClock.after(CALM_CHECK_MS, () => {
+    this.#timer = this.awakeClock.after(coalescedMs(this.awakeClock, CALM_CHECK_MS), () => {
       this.start()
       this.#shrinkIfCalm()
     })

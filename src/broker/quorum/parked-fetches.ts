@@ -1,3 +1,4 @@
+import { coalescedMs } from '../../env/coalescing.ts'
 import type { Clock, Timer } from '../../env/env.ts'
 
 /** The fetch of a replica that has the whole log and waits for more. */
@@ -25,7 +26,8 @@ export class ParkedFetches {
   }
 
   add(fetch: ParkedFetch): void {
-    const timer = this.#clock.after(fetch.maxWaitMs, () => this.#end(fetch, fetch.respond))
+    const waitMs = coalescedMs(this.#clock, fetch.maxWaitMs)
+    const timer = this.#clock.after(waitMs, () => this.#end(fetch, fetch.respond))
     this.#parked.set(fetch, timer)
     if (this.#parked.size <= MAX_PARKED_FETCHES) return
     for (const oldest of this.#parked.keys()) {

@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { coalescedMs } from '../../env/coalescing.ts'
 import type { Timer } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { FetchResponseBuilder, type PartitionFetched } from './fetch-response-builder.ts'
@@ -204,16 +205,22 @@ export class Fetch extends FetchResponseBuilder {
       target.waiter = this
       target.partition!.waiting.add(target)
     }
-    const { maxWaitMs } = this.options
+    const { maxWaitMs, follower } = this.options
+    const waitMs = follower === undefined ? maxWaitMs : coalescedMs(this.clock, maxWaitMs)
     this.#timer ??= this.#isDue
       ? this.clock.after(this.bucketWaitMs - Math.max(maxWaitMs, 0), () => this.expire())
-      : this.clock.after(maxWaitMs, () => this.#becomeDue())
+      : this.clock.after(waitMs, () => this.#becomeDue())
   }
 
   #becomeDue(): void {
     this.#isDue = true
     this.#timer = undefined
-    this.wake()
+    const { follower, onlyNews, minBytes } = this.options
+    // Another round would find nothing urgent, and the follower's next fetch makes one at once.
+    if (this.#parked && follower !== undefined && onlyNews && minBytes <= 1) {
+      this.#unpark()
+      this.#finish([])
+    } else this.wake()
   }
 
   /** Reports whether the partition has changed while the round was waiting for the disk. */

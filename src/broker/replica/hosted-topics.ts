@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { departs } from '../../config/like/departures.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
+import { coalescedMs } from '../../env/coalescing.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
@@ -267,7 +268,7 @@ export class HostedTopics {
     if (this.#lagCheck !== undefined || this.isStopped) return
     const { clock } = this.#options
     const halfMs = this.#replication.lagTimeMaxMs() / 2
-    const delayMs = Math.max(MIN_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS))
+    const delayMs = coalescedMs(clock, Math.max(MIN_LAG_CHECK_MS, Math.min(halfMs, LAG_CHECK_MS)))
     const lateMs = clock.monotonicMs() + delayMs + halfMs
     this.#lagCheck = clock.after(delayMs, () => {
       this.#lagCheck = undefined

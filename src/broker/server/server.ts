@@ -1,6 +1,7 @@
 import { assert, type BrokenInvariant } from '../../base/assert.ts'
 import { EVENT_HUBS } from '../../config/event-hubs.ts'
 import { acceptsUnknownHosts, advertisedNow, usesSasl, usesTls } from '../../config/listeners.ts'
+import { coalescedMs } from '../../env/coalescing.ts'
 import {
   type Clock,
   isUnknownName,
@@ -487,7 +488,7 @@ export class Server implements ConnectionHost<Connection> {
   }
 
   #sweepLater(): void {
-    this.#sweeper = this.clock.after(sweepIntervalMs(this.limits), () => {
+    this.#sweeper = this.clock.after(coalescedMs(this.clock, sweepIntervalMs(this.limits)), () => {
       this.nowMs = this.clock.monotonicMs()
       this.limits = serverLimits(this.#options.config, this.#options.openFiles)
       const { staysExhausted } = this.#readThrottle

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { PauseAwareClock } from '../../../src/env/pause-aware-clock.ts'
 import { SettlingClock } from '../manual-clock.ts'
 
@@ -16,6 +16,26 @@ describe('PauseAwareClock', () => {
     await inner.advance(450)
     expect(fired).toEqual([500, 700])
     expect(clock.now()).toBe(inner.now())
+  })
+
+  it('checks the time less often while no suspension occurs', async () => {
+    const inner = new SettlingClock()
+    const clock = new PauseAwareClock(inner)
+    clock.after(60_000, () => {})
+    const after = vi.spyOn(inner, 'after')
+    const checksInSecond = async () => {
+      after.mockClear()
+      await inner.advance(1_000)
+      return after.mock.calls.length
+    }
+    expect(await checksInSecond()).toBe(20)
+    await inner.advance(10_000)
+    expect(await checksInSecond()).toBe(4)
+    expect(clock.monotonicMs()).toBe(12_000)
+    inner.pause(5_000)
+    expect(clock.monotonicMs()).toBe(12_300)
+    await inner.advance(50)
+    expect(await checksInSecond()).toBe(20)
   })
 
   it('removes a cancelled timer, also after it has checked the time', async () => {

@@ -52,6 +52,8 @@ export class LogDirectory implements LogHome {
   directoryId = ''
   ignoresCase = false
   readonly logs = new Map<string, Log>()
+  /** The logs that `DiskWatch` has to look at. It removes those that do not wait for the disk. */
+  readonly activeLogs = new Set<Log>()
   readonly folders: LogFolders
   wal: WriteAheadLog | undefined
   offline: DiskError | undefined = undefined
@@ -267,6 +269,7 @@ export class LogDirectory implements LogHome {
   add(log: Log): void {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
+    this.activeLogs.add(log)
     // Kafka does not checkpoint a log start that equals the base offset of the first segment.
     const { localLogStartOffset } = log
     if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
@@ -528,6 +531,7 @@ export class LogDirectory implements LogHome {
   async welcome(log: Log, cleanedOffset: number | undefined): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
+    this.activeLogs.add(log)
     this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
     this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
     if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)

@@ -1,3 +1,4 @@
+import { coalescedMs } from '../../../env/coalescing.ts'
 import type { Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import type { Log } from '../log.ts'
@@ -47,12 +48,12 @@ export class LogTasks {
   }
 
   async start(): Promise<void> {
-    const { config } = this.#options
+    const { config, env } = this.#options
     await Promise.all(this.#directories.map((directory) => this.#checkSpace(directory)))
     // Each directory has its own timers, so that a disk that hangs does not keep the others
     // waiting.
     for (const directory of this.#directories) {
-      const spaceMs = () => SPACE_CHECK_MS
+      const spaceMs = () => coalescedMs(env.clock, SPACE_CHECK_MS)
       this.#every(spaceMs, () => this.#checkSpace(directory))
       const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
       this.#every(checkpointMs, () => directory.checkpoint())
