@@ -1,16 +1,37 @@
 // Loaded into every process of a soak. Whenever the file `collect` changes, the broker and the
-// services of node 1 collect all garbage, and store the megabytes that remain on their heaps.
-const { renameSync, watchFile, writeFileSync } = require('node:fs')
+// services of node 1 collect all garbage, and store the megabytes that remain on their heaps. They
+// also add a line to memory.jsonl that tells what their memory consists of.
+const { appendFileSync, renameSync, watchFile, writeFileSync } = require('node:fs')
+const { basename } = require('node:path')
 const { isMainThread } = require('node:worker_threads')
+
+const MALLINFO = 'arena ordblks smblks hblks hblkhd usmblks fsmblks uordblks fordblks keepcost'
+let mallinfo
+
+/** Returns the bytes that malloc has given out, and those that it keeps for later. It needs glibc. */
+function mallocBytes() {
+  if (mallinfo === undefined) {
+    const koffi = require(`@koromix/koffi-linux-${process.arch}`)
+    const fields = Object.fromEntries(MALLINFO.split(' ').map((name) => [name, 'size_t']))
+    mallinfo = koffi.load('libc.so.6').func('mallinfo2', koffi.struct(fields), [])
+  }
+  const { uordblks, hblkhd, fordblks } = mallinfo()
+  return { mallocUsed: uordblks + hblkhd, mallocFree: fordblks }
+}
 
 if (isMainThread && process.argv[1]?.endsWith('main.js') && process.cwd().endsWith('node-1')) {
   const folder = process.env.SOAK_FOLDER
   const file = `${folder}/heap-${process.pid}`
   watchFile(`${folder}/collect`, { interval: 500, persistent: false }, () => {
-    require('node:v8').setFlagsFromString('--expose-gc')
+    const v8 = require('node:v8')
+    v8.setFlagsFromString('--expose-gc')
     globalThis.gc ??= require('node:vm').runInNewContext('gc')
     globalThis.gc()
-    writeFileSync(`${file}.new`, String(process.memoryUsage().heapUsed / 2 ** 20))
+    const usage = process.memoryUsage()
+    writeFileSync(`${file}.new`, String(usage.heapUsed / 2 ** 20))
     renameSync(`${file}.new`, file)
+    const code = v8.getHeapCodeStatistics().code_and_metadata_size
+    const line = { script: basename(process.argv[1]), seconds: process.uptime(), ...usage, code }
+    appendFileSync(`${folder}/memory.jsonl`, `${JSON.stringify({ ...line, ...mallocBytes() })}\n`)
   })
 }

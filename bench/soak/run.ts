@@ -23,7 +23,7 @@
 //   - The p99 of writes is the median over the fifths of a period. It may grow by half and 10 ms.
 //
 // A run of a few minutes ends within the warm-up, so its memory is seldom flat. The folder that is
-// printed keeps samples.jsonl, soak.log and the logs of the nodes, and after a failure their data.
+// printed keeps samples.jsonl, memory.jsonl and all logs, and after a failure the data of the nodes.
 import '../../test/cloud-sdks.ts'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
