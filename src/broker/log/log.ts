@@ -179,6 +179,7 @@ export class Log {
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */
   attach(owner: LogOwner): void {
     this.#owner = owner
+    this.#parts.home.activeLogs?.add(this)
     this.#trimmer.doubtStart()
     this.reviewKeyIndex()
   }

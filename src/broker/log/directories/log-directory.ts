@@ -67,10 +67,7 @@ export class LogDirectory implements LogHome {
   /** The `checkSpace` that is waiting for the disk. */
   spaceCheck: Promise<void> | undefined
   expectedLogs = 0
-  /**
-   * Bytes that producers may write before free space is checked again: a small volume can fill up
-   * between two timers.
-   */
+  /** Bytes that producers may write before the next check, since a small volume fills up fast. */
   #allowanceBytes = Number.POSITIVE_INFINITY
   #reserve: SpaceReserve | undefined
   readonly #env: LogEnv
@@ -269,7 +266,6 @@ export class LogDirectory implements LogHome {
   add(log: Log): void {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
-    this.activeLogs.add(log)
     // Kafka does not checkpoint a log start that equals the base offset of the first segment.
     const { localLogStartOffset } = log
     if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
@@ -531,7 +527,6 @@ export class LogDirectory implements LogHome {
   async welcome(log: Log, cleanedOffset: number | undefined): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
-    this.activeLogs.add(log)
     this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
     this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
     if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)

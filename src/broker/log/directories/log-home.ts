@@ -15,7 +15,7 @@ export interface CheckpointedLog {
 export interface LogHome {
   /** The write-ahead log. A standalone log has none, as no other log shares its syncs. */
   readonly wal?: WriteAheadLog | undefined
-  /** A log adds itself here when it appends, writes or syncs. */
+  /** A log adds itself here when it gets an owner, appends, writes or syncs. */
   readonly activeLogs?: { add(log: CheckpointedLog): void }
   /**
    * Returns false if this many bytes from a producer would use space that is reserved for the
