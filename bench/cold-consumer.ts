@@ -5,7 +5,7 @@ import { evict } from './topic-files.ts'
 import { countRecords, createTopic } from './topics.ts'
 
 const topic = 'backlog'
-/** About a gigabyte for a turn of 20 s. */
+/** About half a gigabyte for a turn of 10 s. */
 const RECORDS_PER_SECOND = 150_000
 /** It fills every batch, so that the batches do not depend on how fast a broker responds. */
 const producer: Client = {

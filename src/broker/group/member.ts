@@ -1,4 +1,5 @@
 import { ownBytes } from '../../base/own-bytes.ts'
+
 export interface MemberProtocol {
   readonly name: string
   /** The member's metadata. The broker reads from it only the topics of consumers. */

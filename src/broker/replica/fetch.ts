@@ -24,11 +24,13 @@ const HIGH_WATERMARK_DELAY_MS = 20
 /**
  * A consumer that keeps up with a busy topic fetches again at once, and each fetch looks at all its
  * partitions. With hundreds of them, that would take most of the event loop from the producers. So
- * its fetches begin at least this many times as far apart as a round of reading takes, and at most
- * `MAX_SPACING_MS_PER_PARTITION`. Timers cannot wait less than `MIN_SPACING_MS`.
+ * its fetches begin at least this many times as far apart as a round of reading takes.
  */
 const SPACING_FACTOR = 20
+const MAX_SPACING_MS = 50
+/** A round that took longer was interrupted, or has read records. */
 const MAX_SPACING_MS_PER_PARTITION = 0.02
+/** Timers cannot wait for less. */
 const MIN_SPACING_MS = 1
 
 /**
@@ -69,7 +71,8 @@ export class Fetch extends FetchResponseBuilder {
   /** Begins to read, but not sooner than the caller's last fetch allows. */
   #firstRound(caller: FetchCaller): Promise<void> | undefined {
     const { follower, maxWaitMs } = this.options
-    const mostMs = Math.min(this.targets.length * MAX_SPACING_MS_PER_PARTITION, maxWaitMs)
+    const byCountMs = this.targets.length * MAX_SPACING_MS_PER_PARTITION
+    const mostMs = Math.min(byCountMs, MAX_SPACING_MS, maxWaitMs)
     if (follower !== undefined || mostMs < MIN_SPACING_MS) return this.#round()
     const read = () => {
       const startMs = this.clock.monotonicMs()

@@ -4,6 +4,7 @@
  */
 export const KEPT = {
   'a client cannot notice it': [
+    'fetches without a pause',
     'A waiting follower learns',
     'A forwarded request waits',
     'A later JoinGroup',

@@ -74,7 +74,7 @@ it('reads the records of hundreds of partitions in several turns of the event lo
 /** Fetches twice on one connection, with reads that are slow. Returns how long the second waits. */
 async function waitOfSecondFetch(partitions: number, options = {}): Promise<number> {
   const world = await World.with({})
-  await world.create('t', partitions)
+  await world.create('t', 300)
   for (const value of ['a', 'b']) append(world, 't', value.repeat(1_000))
   await turns()
   const find = world.replicas.find.bind(world.replicas)
@@ -84,7 +84,7 @@ async function waitOfSecondFetch(partitions: number, options = {}): Promise<numb
   })
   const caller = world.caller()
   const fetch = () => {
-    const targets = Array.from({ length: partitions }, (_, index) => target('t', index))
+    const targets = Array.from({ length: partitions }, (_, index) => target('t', index % 300))
     const all = { ...AT_ONCE, maxWaitMs: 500, ...options }
     return new Fetch(world.replicas, world.clock, targets, all).run(caller)
   }
@@ -104,6 +104,7 @@ async function waitOfSecondFetch(partitions: number, options = {}): Promise<numb
 it.each([
   ['leaves room for others between two fetches of many partitions', 300, {}, 5],
   ['does so for no longer than the client wants to wait', 300, { maxWaitMs: 3 }, 2],
+  ['does so for at most 50 ms', 6_000, {}, 30],
   ['does not slow down a consumer of few partitions', 12, {}, 0],
   ['does not slow down a consumer that is behind', 300, { maxBytes: 1_500 }, 0],
 ])('%s', async (_, partitions, options, waitMs) => {
