@@ -119,6 +119,7 @@ describe('DeleteRecords', () => {
   it('-1 deletes up to the high watermark', async () => {
     const { disk, world } = await syncingWorld({ a: 1 })
     await world.append('a', 0, batchOf(['1']))
+    await world.partition('a').log.flush()
     disk.holdSyncs = true
     await world.append('a', 0, batchOf(['2']))
     expect((await request(world, 2)).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE)

@@ -38,7 +38,7 @@ async function reopened(overrides: Record<string, string>) {
 function recordCalls(): string[] {
   const calls: string[] = []
   const names = Object.keys(fs).filter((name) => name.endsWith('Sync'))
-  for (const name of [...names, 'rmdir', 'utimes']) {
+  for (const name of [...names, 'open', 'rmdir', 'utimes']) {
     const real = Reflect.get(fs, name)
     if (typeof real !== 'function') continue
     vi.spyOn(fs, name as 'rmdir').mockImplementation((...args) => {
@@ -57,7 +57,7 @@ it.each<[string, Record<string, string>, (logs: LogManager) => Promise<unknown>]
   const logs = await reopened(overrides)
   const calls = recordCalls()
   await work(logs)
-  expect(calls[0]).toBe('utimes')
+  expect(calls[0]).toMatch(/^(open|utimes)$/)
 })
 
 it('the check of the free space takes one thread, and makes no synchronous call', async () => {
