@@ -352,6 +352,7 @@ async function stopParts(
   autoJoin?.stop()
   context.mirrors?.stop()
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
+  replicas.prepareHandover()
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()
   parts.diskWatch.stop()

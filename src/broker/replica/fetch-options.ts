@@ -13,6 +13,8 @@ export interface PartitionDirectory {
   absence(topic: string, byId: boolean, index: number): ErrorCode
   /** Returns the broker from which a consumer in that rack should read, or `HERE`. */
   readReplicaFor(partition: Partition, fetchOffset: number, rackId: string): number
+  /** True if followers may learn of a new high watermark a moment later, with the next records. */
+  readonly delaysHighWatermarks: boolean
   readonly throttle: ReplicationThrottle
   readonly fetchMemory: FetchMemory
 }
@@ -24,8 +26,6 @@ export interface FetchOptions {
   readonly readCommitted: boolean
   /** The follower that fetches, if any. Its fetch offsets acknowledge what it has stored. */
   readonly follower?: FollowerIdentity | undefined
-  /** True if a follower may learn of a new high watermark a moment later, with the next records. */
-  readonly delaysHighWatermark?: boolean
   /**
    * Rack that a consumer has named, or empty. Such a consumer may be sent to a follower, or have
    * been sent here (KIP-392).

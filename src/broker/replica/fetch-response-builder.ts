@@ -240,7 +240,7 @@ export class FetchResponseBuilder {
 
   /** Of a new bound, reports whether a follower must learn it at once. */
   protected hasUrgentBound(target: PartitionFetch, partition: Partition): boolean {
-    return !this.options.delaysHighWatermark || this.#hasNewStart(target, partition)
+    return !this.directory.delaysHighWatermarks || this.#hasNewStart(target, partition)
   }
 
   #hasNewStart(target: PartitionFetch, partition: Partition): boolean {

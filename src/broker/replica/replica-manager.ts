@@ -7,7 +7,7 @@ import { FetchMemory } from './fetch-memory.ts'
 import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'
 import type { Partition } from './partition.ts'
 import type { ProducerChecks } from './producer-checks.ts'
-import { readReplicaFor } from './read-replica.ts'
+import { readReplicaFor, selectsReplicas } from './read-replica.ts'
 import type { FollowerIdentity } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 import { RetryOrder } from './retry-order.ts'
@@ -67,6 +67,7 @@ export class ReplicaManager {
   checks: ProducerChecks | undefined
   /** The last result of `#isUnsureToLead`, kept so that not every request checks all partitions. */
   #lastCheck: { readonly renewed: Promise<void>; readonly isUnsure: boolean } | undefined
+  #isHandingOver = false
 
   constructor(options: ReplicaManagerOptions) {
     const { clock, config, brokerId } = options
@@ -105,6 +106,20 @@ export class ReplicaManager {
         ? 'topics are tiered, but ottla.remote.storage.url is not set: their older records cannot be read, and nothing is uploaded'
         : 'topics are tiered, but remote.log.storage.system.enable is false: nothing is uploaded',
     )
+  }
+
+  /** Consumers that read from a follower wait for its high watermark, and so does a next leader. */
+  get delaysHighWatermarks(): boolean {
+    return !this.#isHandingOver && !selectsReplicas(this.#options.config)
+  }
+
+  /**
+   * Tells followers every high watermark at once from now on. If the next leader stops too, it puts
+   * into the bucket only what it knows to be committed.
+   */
+  prepareHandover(): void {
+    this.#isHandingOver = true
+    for (const partition of this.partitions()) partition.wakeReaders()
   }
 
   /** Answers all parked fetches when the broker stops. Appends in progress still finish. */

@@ -8,7 +8,7 @@ import type { MessageFormat } from '../../replica/fetch-options.ts'
 import type { PartitionFetched } from '../../replica/fetch-response-builder.ts'
 import type { FetchContext } from '../../replica/fetch-sessions.ts'
 import type { PartitionFetch } from '../../replica/partition-fetch.ts'
-import { HERE, selectsReplicas } from '../../replica/read-replica.ts'
+import { HERE } from '../../replica/read-replica.ts'
 import type { FollowerIdentity } from '../../replica/replication.ts'
 import { accessOf, splitByAccess, topicName } from '../authorization/authorization.ts'
 import { decompressionLimits } from '../decompression-limits.ts'
@@ -81,8 +81,6 @@ export const fetch: Handler<'Fetch'> = (context, request) => {
     maxBytes,
     readCommitted: request.isolationLevel === READ_COMMITTED,
     follower,
-    // Consumers that read from a follower wait for its high watermark.
-    delaysHighWatermark: follower !== undefined && !selectsReplicas(context.broker.config),
     rackId: follower === undefined ? request.rackId : '',
     onlyNews: fetchContext.incremental,
     sendsFiles: context.caller.sendsFiles,

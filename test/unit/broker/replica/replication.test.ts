@@ -74,6 +74,16 @@ describe('replication', () => {
     await cluster.until(() => cluster.isInSync('t'), 'followers know the high watermark', 25)
   })
 
+  it('followers learn the high watermark at once from a leader that begins to stop', async () => {
+    const cluster = await created(1)
+    await cluster.pass(1_000)
+    await cluster.finish(cluster.node(1).produce('t', ['a']), 'append')
+    await cluster.pass(5)
+    expect(cluster.isInSync('t')).toBe(false)
+    cluster.node(1).process.replicas.prepareHandover()
+    await cluster.until(() => cluster.isInSync('t'), 'followers know the high watermark', 3)
+  })
+
   it('only the leader counts records as produced, so that the metrics do not jump when it changes', async () => {
     const cluster = await created(1)
     await cluster.finish(cluster.node(1).produce('t', ['a', 'b', 'c']), 'append')

@@ -49,6 +49,8 @@ async function filled(replicas: number[], name = REMOTE_PART) {
     'local.retention.bytes': `${5 * BATCH_BYTES}`,
   })
   await cluster.write(7)
+  // Replay would put the batches into one segment, since it does not know the topic's config.
+  await cluster.finish(cluster.replica(1).log.flush(), 'a flush')
   await cluster.restart(1)
   await cluster.elect(1, replicas)
   await cluster.write(3, 'b')
