@@ -133,8 +133,6 @@ export interface DiskFile {
    * whether the page cache has it.
    */
   canSend(position: number, length: number): boolean
-  /** Reports whether it is known that a read of this part would wait for the device. */
-  isUncached?(position: number, length: number): boolean
   /** Writes the whole chunk at `position`, or throws. */
   writeSync(chunk: Buffer, position: number): void
   /**

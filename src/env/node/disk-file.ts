@@ -110,10 +110,6 @@ export class NodeDiskFile implements DiskFile {
     return systemCalls()?.isCached(this.#descriptor, position, length) ?? false
   }
 
-  isUncached(position: number, length: number): boolean {
-    return systemCalls()?.isUncached(this.#descriptor, position, length) ?? false
-  }
-
   writeSync(chunk: Buffer, position: number): void {
     let written = 0
     try {

@@ -17,8 +17,6 @@ export interface SystemCalls {
   acknowledge(socket: number): void
   /** Reports whether the page cache has this part of a file. */
   isCached(file: number, position: number, length: number): boolean
-  /** Like `!isCached`, but false if the file system cannot tell. */
-  isUncached(file: number, position: number, length: number): boolean
 }
 
 /** Flag of preadv2(2): fail instead of waiting for the device. */
@@ -82,17 +80,14 @@ function callsThrough(koffi: Koffi): SystemCalls | undefined {
   koffi.encode(target, iovec, { iov_base: byte, iov_len: byte.length })
   const hasByte = (file: number, position: number) =>
     preadv2(file, target, 1, position, RWF_NOWAIT) === byte.length
-  const isCached = (file: number, position: number, length: number) => {
-    const end = position + length
-    for (let at = position; at < end; at += SAMPLE_BYTES) if (!hasByte(file, at)) return false
-    return hasByte(file, end - 1)
-  }
   return {
     sendFile: (socket, file, position, count) => Number(sendfile(socket, file, [position], count)),
     sendBefore: (socket, bytes) => Number(send(socket, bytes, bytes.length, sendFlags)),
     acknowledge: (socket) => setsockopt(socket, IPPROTO_TCP, TCP_QUICKACK, ONCE, ONCE.byteLength),
-    isCached,
-    isUncached: (file, position, length) =>
-      !isCached(file, position, length) && koffi.errno() === constants.errno.EAGAIN,
+    isCached: (file, position, length) => {
+      const end = position + length
+      for (let at = position; at < end; at += SAMPLE_BYTES) if (!hasByte(file, at)) return false
+      return hasByte(file, end - 1)
+    },
   }
 }

@@ -95,17 +95,6 @@ test.runIf(process.platform === 'linux')('this system can send files', async () 
   const file = openContent()
   file.readSync(Buffer.alloc(content.length), 0)
   expect(file.canSend(5, content.length - 5)).toBe(true)
-  expect(file.isUncached(5, content.length - 5)).toBe(false)
-  file.close()
-})
-
-const EXT4 = 0xef53
-
-test.runIf(fs.statfsSync(scratch).type === EXT4)('it knows what the page cache lacks', async () => {
-  const file = openContent()
-  await file.sync()
-  await promisify(execFile)('dd', [`if=${contentPath}`, 'iflag=nocache', 'count=0'])
-  expect(file.isUncached(0, content.length)).toBe(true)
   file.close()
 })
 

@@ -210,12 +210,9 @@ export class BatchReader {
     const { reads } = this.#context.pace
     const source = { segment, file, limit, request, endOffset, hints: this.#hints }
     const fromOffset = hinted === undefined ? undefined : request.offset
-    const length = Math.min(limit - start, request.maxBytes)
-    const mayBlock = !isHot(segment, start) && !reads.allowsSync && !file.canSend(start, length)
-    // Even a fast device takes longer for a large read than a round trip to a thread.
-    if (mayBlock || (length >= LOCATED_FROM_BYTES && file.isUncached?.(start, length))) {
+    const isCached = () => file.canSend(start, Math.min(limit - start, request.maxBytes))
+    if (!isHot(segment, start) && !reads.allowsSync && !isCached())
       return this.#readLater(source, start, fromOffset)
-    }
     const startMs = this.#context.env.clock.monotonicMs()
     const slice = this.#readNow(source, start, fromOffset)
     reads.observe(startMs)

@@ -28,7 +28,6 @@ import {
   until,
 } from './harness.ts'
 import { HeldDisk } from './held-disk.ts'
-import { UncachedDisk } from './uncached-disk.ts'
 
 const scratch = fs.mkdtempSync(path.join(os.tmpdir(), 'ottla-read-'))
 afterAll(() => fs.rmSync(scratch, { recursive: true }))
@@ -245,16 +244,6 @@ describe('read', () => {
     expect(again.read(20, 1_000, 21, true)).not.toBeInstanceOf(Promise)
     env.clock.advance(1_000)
     expect(again.read(3, 200, 20, true)).not.toBeInstanceOf(Promise)
-  })
-
-  it('is asynchronous if it is large and the page cache lacks it', async () => {
-    const log = await openLog(testEnv(new UncachedDisk()))
-    for (let i = 0; i < 20; i++) log.append(batchOf(['x'.repeat(20_000)]), 'client', 0)
-    await log.flush()
-    expect(log.read(0, 50_000, 20, true)).not.toBeInstanceOf(Promise)
-    const pending = log.read(0, 1_000_000, 20, true)
-    expect(pending).toBeInstanceOf(Promise)
-    expect(batchesIn((await pending).chunks)).toHaveLength(20)
   })
 
   it('is not misled by an earlier read that ended after a truncation', async () => {

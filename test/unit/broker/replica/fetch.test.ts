@@ -7,7 +7,6 @@ import { ACKS_ALL, ACKS_NONE } from '../../../../src/broker/replica/partition.ts
 import { PartitionFetch } from '../../../../src/broker/replica/partition-fetch.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { turns } from '../../manual-clock.ts'
-import { UncachedDisk } from '../log/uncached-disk.ts'
 import { batchOf, World } from './world.ts'
 
 const FOLLOWER = { brokerId: 2, brokerEpoch: 1 }
@@ -126,22 +125,6 @@ it('lets the response to a producer leave before waiting fetches read its record
   await fetching
   order.push('fetched')
   expect(order).toEqual(['acknowledged', 'fetched'])
-})
-
-it('counts the memory of reads that wait for the disk', async () => {
-  const disk = new UncachedDisk()
-  const world = await World.with({ t: 1 }, { disk })
-  for (let count = 0; count < 40; count++) append(world, 't', 'x'.repeat(20_000))
-  await turns()
-  const letGo = disk.hold('read')
-  const fetches = Array.from({ length: 500 }, () =>
-    new Fetch(world.replicas, world.clock, [target('t')], AT_ONCE).run(world.caller()),
-  )
-  expect(world.replicas.fetchMemory.isFull).toBe(true)
-  expect(disk.waiting).toBeLessThan(300)
-  letGo()
-  await Promise.all(fetches)
-  expect(world.replicas.fetchMemory.isMuch).toBe(false)
 })
 
 it('releases the memory of an abandoned response once, even if the list of aborted transactions fails', async () => {
