@@ -10,7 +10,7 @@ import { partitionFolders, segmentShares } from './topic-files.ts'
 import { countRecords, createTopic, deleteTopic } from './topics.ts'
 
 /** The longest warm-up of a JVM, in turns: after its start, and for each row. */
-const FIRST_WARM_UP = 9
+const FIRST_WARM_UP = 15
 const LATER_WARM_UP = 2
 /** Sizes the Java client's array of latencies. */
 const MAX_JAVA_RECORDS = 50_000_000
@@ -62,6 +62,8 @@ export class Turns {
         if (!isKafka) return
         progress(`warming Kafka with ${row.name}: its compilers take ${percent(jitShare)}`)
         if (jitShare <= WARM_JIT_SHARE) return
+        // Under load, the compilers get only a small share of the processors.
+        await settle(this.cluster)
       }
     })
   }

@@ -32,6 +32,9 @@ import {
 import { OrderClients } from './order-clients.ts'
 import { progress, Turns } from './turns.ts'
 
+/** A turn is repeated while Kafka's JVM is still compiling. */
+const MAX_TRIES = 5
+
 const { values: options } = parseArgs({
   options: {
     rows: { type: 'string' },
@@ -109,9 +112,10 @@ for (const [index, row] of rows.entries()) {
     for (const place of contenders.keys()) {
       // The order rotates, so that every contender gets every place.
       const contender = contenders[(place + round - 1) % contenders.length]!
-      const { figures } = await takeTurn(round, row, contender)
-      const wasCompiling = figures !== undefined && figures.jitShare > WARM_JIT_SHARE
-      if (wasCompiling && !isTrial) await takeTurn(round, row, contender)
+      for (let tries = 1; tries <= MAX_TRIES; tries++) {
+        const { figures } = await takeTurn(round, row, contender)
+        if (isTrial || figures === undefined || figures.jitShare <= WARM_JIT_SHARE) break
+      }
     }
   }
   if (rows[index + 1]?.nodes === row.nodes) continue
