@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
 import { startBroker } from '../../../../src/embed/start-broker.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { HOST } from '../../../host.ts'
@@ -14,10 +14,11 @@ let config: string
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'ottla-storage-'))
+  // Unlike afterEach, this runs when the brokers of the test have stopped.
+  onTestFinished(() => rmSync(directory, { recursive: true }))
   config = join(directory, 'server.properties')
   writeFileSync(config, `node.id=1\nlog.dirs=${directory}/one,${directory}/two\n`)
 })
-afterEach(() => rmSync(directory, { recursive: true }))
 
 const CLUSTER = '4L6g3nShT-eMCtK--X86sw'
 const IDS = ['JEXY6aqzQY-32P5TStzaFg', 'MvDxzVmcRsaTz33bUuRU6A']
