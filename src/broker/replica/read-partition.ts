@@ -260,7 +260,7 @@ async function readOn(
   let nextOffset = target.fetchOffset
   const upTo = target.readUpTo
   try {
-    let slice = await first
+    let slice = await counted(fetch, first, Math.min(limit, TURN_BYTES))
     for (;;) {
       pushAll(chunks, slice.chunks)
       sizeBytes += slice.sizeBytes
@@ -273,7 +273,8 @@ async function readOn(
       // If the last slice was empty although there is room, the next batch exceeds `TURN_BYTES`.
       const nextLimit = slice.sizeBytes === 0 ? left : Math.min(left, TURN_BYTES)
       const isFirst = fetch.bytes + sizeBytes === 0
-      slice = await partition.reads.read(slice.nextOffset, nextLimit, upTo, isFirst)
+      const next = partition.reads.read(slice.nextOffset, nextLimit, upTo, isFirst)
+      slice = await counted(fetch, next, nextLimit)
       if (slice.sizeBytes === 0 && nextLimit === left) break
     }
     if (fetch.options.cutsLastBatch && sizeBytes > 0 && sizeBytes < limit && nextOffset < upTo) {
@@ -299,6 +300,17 @@ async function readOn(
     return readPartition(fetch, target)
   }
   await fetch.addRecords(target, partition, { chunks, sizeBytes, nextOffset })
+}
+
+/** Counts the memory of a read while it waits for the disk, as thousands may do at once. */
+function counted(
+  { directory: { fetchMemory } }: FetchResponseBuilder,
+  slice: LogSlice | Promise<LogSlice>,
+  maxBytes: number,
+): LogSlice | Promise<LogSlice> {
+  if (!(slice instanceof Promise)) return slice
+  fetchMemory.take(maxBytes)
+  return slice.finally(() => fetchMemory.release(maxBytes))
 }
 
 /** Releases the slice, and returns the first bytes of its first batch; none if that is all of it. */

@@ -7,6 +7,7 @@ import { ACKS_ALL, ACKS_NONE } from '../../../../src/broker/replica/partition.ts
 import { PartitionFetch } from '../../../../src/broker/replica/partition-fetch.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { turns } from '../../manual-clock.ts'
+import { HeldDisk } from '../log/held-disk.ts'
 import { batchOf, World } from './world.ts'
 
 const FOLLOWER = { brokerId: 2, brokerEpoch: 1 }
@@ -125,6 +126,26 @@ it('lets the response to a producer leave before waiting fetches read its record
   await fetching
   order.push('fetched')
   expect(order).toEqual(['acknowledged', 'fetched'])
+})
+
+it('counts the memory of reads that wait for a slow disk', async () => {
+  const disk = Object.assign(new HeldDisk(), { isSlow: () => true })
+  const world = await World.with({ t: 1 }, { disk })
+  for (let count = 0; count < 40; count++) append(world, 't', 'x'.repeat(20_000))
+  // Only the last 64 MiB of a segment are taken to be in the page cache.
+  for (let count = 0; count < 68; count++) append(world, 't', 'x'.repeat(1_000_000))
+  await turns()
+  const letGo = disk.hold('read')
+  const fetches = Array.from({ length: 500 }, () =>
+    new Fetch(world.replicas, world.clock, [target('t')], AT_ONCE).run(world.caller()),
+  )
+  expect(world.replicas.fetchMemory.isFull).toBe(true)
+  expect(disk.waiting).toBe(500)
+  // Once the memory is full, the others read 64 KiB each in place of 1 MiB.
+  expect(world.replicas.fetchMemory.usedBytes).toBeLessThan(300 * 1024 * 1024)
+  letGo()
+  await Promise.all(fetches)
+  expect(world.replicas.fetchMemory.usedBytes).toBe(0)
 })
 
 it('releases the memory of an abandoned response once, even if the list of aborted transactions fails', async () => {
