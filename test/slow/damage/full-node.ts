@@ -83,7 +83,9 @@ export function settingsFor(folder: string) {
 export async function makeFullNode(folder: string): Promise<FullNode> {
   const live = join(folder, 'live')
   const copy = (name: string, attempt = 1): string => {
-    const filter = (path: string) => !lstatSync(path).isSocket()
+    // Whether a kill meets the replacement of a file is chance, and the cases must not vary.
+    const isPassing = (path: string) => name.endsWith('killed') && path.endsWith('.tmp')
+    const filter = (path: string) => !isPassing(path) && !lstatSync(path).isSocket()
     try {
       cpSync(live, join(folder, name), { recursive: true, preserveTimestamps: true, filter })
     } catch (error) {
