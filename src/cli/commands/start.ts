@@ -22,6 +22,7 @@ import { NodeClock } from '../../env/node/clock.ts'
 import { readConfigFile, readConfigFileAsync } from '../../env/node/config-file.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
+import { trimFreedMemory } from '../../env/node/freed-memory.ts'
 import { nodeHttp } from '../../env/node/http.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import { ProcessLog } from '../../env/node/logger.ts'
@@ -183,6 +184,7 @@ export async function start(
       throw error
     },
   )
+  trimFreedMemory()
   const { adminUrl } = ports
   const facts = { addresses, ...factsOf(config, dataDirs, ports, watching) }
   const announce = () =>

@@ -13,7 +13,7 @@ import {
 import type { EarlyPorts } from './early-ports.ts'
 import { HostNames } from './host-names.ts'
 import { localAddressOf, remoteAddressOf, warnOfMissed } from './localhost.ts'
-import { keepFreedMemory } from './network-memory.ts'
+import { keepFreedMemory } from './freed-memory.ts'
 import { detachHandle, NodeSocket, type ReadingWay, type SocketSource } from './network-socket.ts'
 import { KEEP_ALIVE_DELAY_MS, TcpPort } from './tcp-port.ts'
 

@@ -6,7 +6,7 @@ import { ControllableNetwork } from '../../env/controllable/network.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { joinSupervisor, leaveSupervisor, resourceUse } from '../../env/node/guarded-process.ts'
 import { NodeNetwork } from '../../env/node/network.ts'
-import { keepFreedMemory } from '../../env/node/network-memory.ts'
+import { keepFreedMemory, trimFreedMemory } from '../../env/node/freed-memory.ts'
 import { openPrivatePort, type PrivatePort } from '../../env/node/private-port.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { onWarning } from '../../env/node/warning.ts'
@@ -60,6 +60,7 @@ async function start({ names, settings, state, clock, ...place }: Start): Promis
   }
   services = await startBesideBroker(names, { env, config, clock: machineClock, broker })
   keepFreedMemory()
+  trimFreedMemory()
   // The Pub/Sub gateway allocates many large buffers that no pool can reuse.
   if (names.includes('pubsub')) (await import('../../env/node/heap-room.ts')).keepHeapRoom()
   return services.urls
