@@ -4,10 +4,13 @@
  * Lets Ottla and Apache Kafka take turns at the same loads. README.md has the method.
  *
  * --rows NAME,NAME        names from kafka-rows.ts
- * --contenders TEXT,TEXT  kafka,sync,flushed,os by default. contenders.ts says what may follow a
- *                         name, as in 'os,os checkout=../release --cpu-prof'.
+ * --contenders TEXT,TEXT  by default kafka,sync,flushed,os, or with --rows only kafka,sync.
+ *                         contenders.ts says what may follow a name, as in
+ *                         'os,os checkout=../release --cpu-prof'.
  * --rounds 3              with 0, it only prints the table
  * --seconds 10            the length of a turn; shorter ones are trials
+ * --again                 keeps Kafka warm after the table. Each line of input starts a further
+ *                         run, with Ottla's build of that time; the line may name other contenders.
  * --file PATH             gets a line of JSON for each turn
  *
  * The table has all full turns of the file, or else the trials of its last run. The exit code is 1
@@ -17,6 +20,7 @@ import { spawnSync } from 'node:child_process'
 import { appendFileSync, readFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { type Contender, parseContender, startContender } from './contenders.ts'
 import { DiskLimit } from './disk-limit.ts'
@@ -38,9 +42,10 @@ const MAX_TRIES = 5
 const { values: options } = parseArgs({
   options: {
     rows: { type: 'string' },
-    contenders: { type: 'string', default: 'kafka,sync,flushed,os' },
+    contenders: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: `${FULL_SECONDS}` },
+    again: { type: 'boolean', default: false },
     file: { type: 'string', default: join(tmpdir(), 'ottla-beside-kafka.jsonl') },
   },
 })
@@ -48,14 +53,12 @@ const [rounds, seconds] = [Number(options.rounds), Number(options.seconds)]
 if (!Number.isInteger(rounds) || rounds < 0) throw new Error('--rounds must be 0 or more')
 if (!Number.isInteger(seconds) || seconds < 1) throw new Error('--seconds must be 1 or more')
 const rows = options.rows === undefined ? defaultRows : rowsNamed(options.rows.split(','))
-const contenders = options.contenders.split(',').map(parseContender)
 const isTrial = seconds < FULL_SECONDS
-const run = new Date().toISOString()
-const git = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'])
-const commit = git.status === 0 ? `${git.stdout}`.trim() : 'an unknown commit'
 const clients = new OrderClients()
 const diskLimit = new DiskLimit()
 const running = new Map<string, Turns>()
+/** The run whose table is still to be printed. */
+let current: Pick<Turn, 'run' | 'commit'> | undefined
 
 /** Contenders that differ only in their topics share a cluster, so that one JVM has to be warmed. */
 async function turnsOf(contender: Contender, nodes: number): Promise<Turns> {
@@ -72,16 +75,14 @@ async function takeTurn(round: number, row: Row, contender: Contender): Promise<
   const measure = async (): Promise<Figures> => {
     const figures = await turns.measure(row, contender)
     if (contender.name !== 'sync') return figures
-    const limitSeconds = (seconds * (row.timeFactor ?? 1)) / 2
-    return { ...figures, limit: await diskLimit.beside(row, figures, limitSeconds) }
+    return { ...figures, limit: await diskLimit.beside(row, figures, seconds / 2) }
   }
   const outcome = await measure().then(
     (figures) => ({ figures }),
     (error: Error) => ({ failure: error.message.trim() }),
   )
   const turn: Turn = {
-    run,
-    commit,
+    ...current!,
     isTrial,
     round,
     row: row.name,
@@ -96,6 +97,8 @@ async function takeTurn(round: number, row: Row, contender: Contender): Promise<
 }
 
 function printTable(): void {
+  if (current === undefined) return
+  current = undefined
   const lines = readFileSync(options.file, 'utf8').split('\n').filter(Boolean)
   const alike = lines
     .map((line) => JSON.parse(line) as Turn)
@@ -103,11 +106,7 @@ function printTable(): void {
   console.log(`\n${table(alike.filter((turn) => !isTrial || turn.run === alike.at(-1)!.run))}`)
 }
 
-appendFileSync(options.file, '')
-progress(`${rounds * rows.length * contenders.length} turns of ${seconds} s go to ${options.file}`)
-// An interrupted run prints its table too.
-process.once('exit', printTable)
-for (const [index, row] of rows.entries()) {
+async function takeRounds(row: Row, contenders: readonly Contender[]): Promise<void> {
   for (let round = 1; round <= rounds; round++) {
     for (const place of contenders.keys()) {
       // The order rotates, so that every contender gets every place.
@@ -118,8 +117,40 @@ for (const [index, row] of rows.entries()) {
       }
     }
   }
-  if (rows[index + 1]?.nodes === row.nodes) continue
-  await Promise.all([...running.values()].map(({ cluster }) => cluster.stop()))
-  running.clear()
 }
+
+async function stopClusters(keepsKafka: boolean): Promise<void> {
+  const isKept = ({ cluster }: Turns) => keepsKafka && cluster.nodes[0]!.kind === 'kafka'
+  const ending = [...running].filter(([, turns]) => !isKept(turns))
+  await Promise.all(ending.map(([, { cluster }]) => cluster.stop()))
+  for (const [key] of ending) running.delete(key)
+}
+
+async function runRows(names: string): Promise<void> {
+  const contenders = names.split(',').map(parseContender)
+  const git = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'])
+  const commit = git.status === 0 ? `${git.stdout}`.trim() : 'an unknown commit'
+  current = { run: new Date().toISOString(), commit }
+  const count = rounds * rows.length * contenders.length
+  progress(`${count} turns of ${seconds} s go to ${options.file}`)
+  for (const [index, row] of rows.entries()) {
+    await takeRounds(row, contenders)
+    if (rows[index + 1]?.nodes === row.nodes) continue
+    await stopClusters(options.again && rows[0]!.nodes === row.nodes && index === rows.length - 1)
+  }
+  printTable()
+  if (options.again) progress('Enter runs this again, a line of contenders runs those, Ctrl-D ends')
+}
+
+appendFileSync(options.file, '')
+// An interrupted run prints its table too.
+process.once('exit', printTable)
+let names = options.contenders ?? (options.rows ? 'kafka,sync' : 'kafka,sync,flushed,os')
+await runRows(names)
+for await (const line of options.again ? createInterface(process.stdin) : []) {
+  names = line.trim() || names
+  // A slip in the line must not cost the warm Kafka.
+  await runRows(names).catch((error: Error) => progress(error.message))
+}
+await stopClusters(false)
 process.exit()
