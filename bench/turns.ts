@@ -42,7 +42,9 @@ export class Turns {
     if (row.hasColdConsumer) {
       this.#replay ??= await coldConsumer(this.cluster, this.#clients, this.#seconds)
     }
-    await this.#warmUp(busiestRowLike(row), contender, FIRST_WARM_UP)
+    // A JVM that is warm from full speed compiles much of its code again for a fixed rate.
+    const first = row.isPaced && contender.command === undefined ? row : busiestRowLike(row)
+    await this.#warmUp(first, contender, FIRST_WARM_UP)
     await this.#warmUp(row, contender, LATER_WARM_UP)
     const replay = row.hasColdConsumer ? this.#replay : undefined
     return this.#inNewTopic(row, contender, (topic) =>
