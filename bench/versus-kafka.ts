@@ -37,7 +37,7 @@ import { OrderClients } from './order-clients.ts'
 import { progress, Turns } from './turns.ts'
 
 /** A turn is repeated while Kafka's JVM is still compiling. */
-const MAX_TRIES = 5
+const MAX_TRIES = 8
 
 const { values: options } = parseArgs({
   options: {
