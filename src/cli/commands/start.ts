@@ -184,7 +184,6 @@ export async function start(
       throw error
     },
   )
-  trimFreedMemory()
   const { adminUrl } = ports
   const facts = { addresses, ...factsOf(config, dataDirs, ports, watching) }
   const announce = () =>
@@ -313,6 +312,7 @@ function realEnv(
   network: Network,
   clock: Clock = new NodeClock(),
 ): Env {
+  trimFreedMemory()
   const disk = config.get('ottla.storage') === 'memory' ? new MemoryDisk() : new NodeDisk()
   limitMemory(disk, config)
   return {

@@ -11,9 +11,9 @@ import {
   type TlsServerSettings,
 } from '../env.ts'
 import type { EarlyPorts } from './early-ports.ts'
+import { keepFreedMemory } from './freed-memory.ts'
 import { HostNames } from './host-names.ts'
 import { localAddressOf, remoteAddressOf, warnOfMissed } from './localhost.ts'
-import { keepFreedMemory } from './freed-memory.ts'
 import { detachHandle, NodeSocket, type ReadingWay, type SocketSource } from './network-socket.ts'
 import { KEEP_ALIVE_DELAY_MS, TcpPort } from './tcp-port.ts'
 
