@@ -371,6 +371,13 @@ export function isKnownKey(key: string): boolean {
   return isBrokerKey(keyOfListenerKey(key) ?? key)
 }
 
+/** Reports whether a setting names a file or folder of the machine, also for one listener. */
+export function namesPath({ key, value }: Setting): boolean {
+  const rule = brokerKeyRows.get(keyOfListenerKey(key) ?? key)?.namesPath
+  const text = value.trim()
+  return rule === true || (text !== '' && rule?.(text) === true)
+}
+
 /** Returns why a value cannot be set dynamically, or undefined if it can. */
 export function validateDynamic(
   scope: DynamicScope,

@@ -1,4 +1,6 @@
 import { errorText } from '../base/error-text.ts'
+import { namesPath } from '../config/broker-config.ts'
+import { commandLineSetting } from '../config/settings.ts'
 import { warn } from '../env/node/warning.ts'
 import { HttpError } from '../http/http-error.ts'
 import { FLAG, type OptionKinds, TEXT } from './checked-options.ts'
@@ -55,6 +57,7 @@ export class AdminBrokers {
     if (this.#others.size >= MAX_BROKERS) {
       throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
     }
+    refusePaths(options)
     const content = snapshot === undefined ? {} : { snapshot: this.snapshots.find(snapshot) }
     const id = String(++this.#started)
     const broker = await this.#start({ host: this.main.host, ...options, ...content })
@@ -75,5 +78,15 @@ export class AdminBrokers {
     const removals = [...this.#others.keys()].map((id) => this.remove(id))
     // A broker with a check of its own rejects with its findings, and nobody is left to hear them.
     await Promise.all(removals.map((removal) => removal.catch((error) => warn(errorText(error)))))
+  }
+}
+
+/** Callers control the data of the broker, but no other file that the process may read or write. */
+function refusePaths({ properties = {} }: NewBroker): void {
+  for (const [key, value] of Object.entries(properties)) {
+    // The setting is parsed as `startBroker` parses it, which trims keys and unquotes values.
+    const setting = commandLineSetting(`${key}=${value}`, 'properties')
+    if (!namesPath(setting)) continue
+    throw new HttpError(400, `${setting.key} names a path, and the admin port takes none`)
   }
 }

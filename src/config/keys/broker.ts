@@ -87,6 +87,7 @@ export const brokerOnlyKeys = {
   'ottla.schema.registry.properties': {
     type: 'string',
     default: null,
+    namesPath: true,
     doc: 'File with client properties, such as security.protocol, with which the Schema Registry connects to the inter-broker listener of other nodes. Unset: it logs in as this node does.',
   },
   'ottla.schema.registry.topic': {
@@ -237,6 +238,7 @@ export const brokerOnlyKeys = {
     type: 'string',
     default: null,
     effect: 'none',
+    namesPath: true,
     doc: 'Directory of the metadata log. Unset: the first of log.dirs.',
   },
   'metadata.log.segment.bytes': {

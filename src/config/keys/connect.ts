@@ -55,6 +55,7 @@ export const connectKeys = {
   'ottla.connect.allowed.folders': {
     type: 'list',
     default: null,
+    namesPath: true,
     doc: 'Folders in which connectors may write files. Unset: none; on a node that listens only on loopback, any. Its log.dirs are always refused.',
   },
   'ottla.connect.allowed.variables': {
@@ -65,6 +66,7 @@ export const connectKeys = {
   'ottla.connect.allowed.files': {
     type: 'list',
     default: [],
+    namesPath: true,
     doc: 'Properties files, or folders with such files, that the configuration of a connector may name with the provider file. Whoever may create connectors can learn their values.',
   },
   'ottla.connect.lend.aws.credentials': {

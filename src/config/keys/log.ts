@@ -22,12 +22,14 @@ export const logKeys = {
     default: null,
     synonyms: [{ key: 'log.dir', factor: 1 }],
     check: namesDirectory,
+    namesPath: true,
     doc: 'The directories for the logs, separated by commas.',
   },
   'log.dir': {
     type: 'list',
     default: ['data'],
     check: namesDirectory,
+    namesPath: true,
     doc: 'The directory for the logs, relative to the working directory; used if log.dirs is unset.',
   },
   'cordoned.log.dirs': {
@@ -38,6 +40,7 @@ export const logKeys = {
       splitList(value).length > 1 && splitList(value).includes('*')
         ? 'must not contain other values beside *'
         : undefined,
+    namesPath: (value) => value !== '*',
     doc: 'Log directories that get no new partitions, as written in log.dirs; * for all (KIP-1066). A broker whose directories are all cordoned gets no new replicas.',
   },
   'ottla.flush.policy': {

@@ -1,3 +1,4 @@
+import { isInlineJson, subscriptionPairs } from '../value-forms.ts'
 import type { KeyRows } from './row.ts'
 
 export const pubsubKeys = {
@@ -27,6 +28,7 @@ export const pubsubKeys = {
   'ottla.pubsub.subscriptions': {
     type: 'password',
     default: null,
+    namesPath: (value) => !isInlineJson(value) && subscriptionPairs(value) === undefined,
     doc: 'Subscriptions of Pub/Sub that are created at the start, with their topics: a list of NAME:TOPIC, or a JSON array of subscriptions as the REST API takes them, or the path of a file with it.',
   },
   'ottla.pubsub.max.topics': {

@@ -1,5 +1,6 @@
 import { parseHttpUrl } from '../../base/http-url.ts'
 import { parseStoreUrl, STORE_URL_FORMS } from '../../base/store-url.ts'
+import { isFileUrl } from '../value-forms.ts'
 import type { KeyRows } from './row.ts'
 
 export const remoteStoreKeys = {
@@ -7,6 +8,7 @@ export const remoteStoreKeys = {
     type: 'string',
     default: null,
     check: (value) => (parseStoreUrl(value.trim()) ? undefined : `must be ${STORE_URL_FORMS}`),
+    namesPath: isFileUrl,
     doc: 'Where tiered topics and the backup of the cluster are stored: s3://BUCKET/PREFIX, or file:PATH for a folder that all nodes share.',
   },
   'ottla.remote.storage.endpoint': {

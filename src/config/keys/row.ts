@@ -76,6 +76,11 @@ export interface KeyRow {
    * does not have them.
    */
   readonly listedIfSet?: true
+  /**
+   * Set if the value names a file or folder of the machine: always, or if the function says so. The
+   * admin port refuses such settings.
+   */
+  readonly namesPath?: true | ((value: string) => boolean)
   /** Valid edge values for the simulation. */
   readonly odd?: readonly (string | number | boolean)[]
   readonly doc: string

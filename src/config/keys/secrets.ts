@@ -9,6 +9,7 @@ export const secretKeys = {
   'ottla.secrets.keys.file': {
     type: 'string',
     default: null,
+    namesPath: true,
     doc: 'A file with these keys, one on each line, in place of ottla.secrets.keys. It must be outside log.dirs and the bucket.',
   },
 } as const satisfies KeyRows

@@ -1,3 +1,4 @@
+import { isFileUrl } from '../value-forms.ts'
 import { DAY_MS, HOUR_MS, type KeyRows, KIB } from './row.ts'
 
 /** The valid values of `authorizer.class.name`. The empty one disables authorization. */
@@ -82,6 +83,7 @@ export const securityKeys = {
   'ottla.sasl.jaas.file': {
     type: 'string',
     default: null,
+    namesPath: true,
     doc: 'A JAAS file with a KafkaServer section. KAFKA_OPTS=-Djava.security.auth.login.config=FILE also sets it.',
   },
   'sasl.mechanism.inter.broker.protocol': {
@@ -128,6 +130,7 @@ export const securityKeys = {
   'sasl.oauthbearer.jwks.endpoint.url': {
     type: 'string',
     default: null,
+    namesPath: isFileUrl,
     doc: 'URL of the keys that verify tokens: a JSON Web Key Set with the scheme file, http or https.',
   },
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': {
@@ -157,6 +160,7 @@ export const securityKeys = {
     type: 'string',
     default: null,
     effect: 'none',
+    namesPath: isFileUrl,
     doc: 'URL of the service that issues tokens.',
   },
   'sasl.oauthbearer.expected.audience': {
@@ -233,6 +237,7 @@ export const securityKeys = {
     type: 'string',
     default: null,
     dynamic: 'broker',
+    namesPath: true,
     doc: 'Path of the key store.',
   },
   'ssl.keystore.password': {
@@ -270,6 +275,7 @@ export const securityKeys = {
     type: 'string',
     default: null,
     dynamic: 'broker',
+    namesPath: true,
     doc: 'Path of the trust store.',
   },
   'ssl.truststore.password': {

@@ -59,6 +59,7 @@ export const testingKeys = {
     type: 'string',
     default: null,
     listedIfSet: true,
+    namesPath: true,
     doc: 'A file that gets the report of the check as JSON, like `--check-json`.',
   },
   'ottla.check.acls': {

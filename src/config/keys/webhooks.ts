@@ -1,10 +1,12 @@
 import { parseNetwork } from '../../base/ip-network.ts'
+import { isInlineJson } from '../value-forms.ts'
 import { type KeyRows, MIB } from './row.ts'
 
 export const webhookKeys = {
   'ottla.webhooks.subscriptions': {
     type: 'password',
     default: null,
+    namesPath: (value) => !isInlineJson(value),
     doc: 'Subscriptions that are created or brought up to date at the start: a JSON array of what POST /v1/subscriptions takes, or the path of a file with it.',
   },
   'ottla.webhooks.allowed.networks': {
@@ -20,6 +22,7 @@ export const webhookKeys = {
   'ottla.webhooks.ssl.ca.location': {
     type: 'string',
     default: null,
+    namesPath: true,
     doc: 'A PEM file with CA certificates that webhooks trust besides the well-known ones.',
   },
   'ottla.webhooks.max.subscriptions': {

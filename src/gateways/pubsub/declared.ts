@@ -4,6 +4,7 @@ import { inChunks } from '../../base/in-chunks.ts'
 import { isObject } from '../../base/json/json.ts'
 import { hasCode } from '../../client/broker-error.ts'
 import { ConfigError } from '../../config/config-error.ts'
+import { subscriptionPairs } from '../../config/value-forms.ts'
 import { pause } from '../../env/pause.ts'
 import { ANYBODY } from '../../http/listener-security.ts'
 import { declaredSubscriptions } from '../../services/webhooks/declared-subscriptions.ts'
@@ -19,8 +20,6 @@ import type { Topics } from './topics/topics.ts'
 const TOPICS_KEY = 'ottla.pubsub.topics'
 const RETRY_PAUSE_MS = 250
 const AT_ONCE = 16
-/** NAME:TOPIC. The name has at least two characters, so that a path of Windows does not match. */
-const PAIR = /^([^\s:]{2,})\s*:\s*([^\s:]+)$/
 const NODE = { user: ANYBODY }
 
 /** Creates the topics and subscriptions that the configuration declares. */
@@ -139,9 +138,8 @@ export class Declared {
   }
 
   #pairsIn(value: string): unknown[] | undefined {
-    const parts = value.split(',').map((part) => part.trim())
-    const pairs = parts.filter((part) => part !== '').map((part) => PAIR.exec(part))
-    if (pairs.every((pair) => pair === null)) return undefined
+    const pairs = subscriptionPairs(value)
+    if (pairs === undefined) return undefined
     this.#arePairs = true
     return pairs.map((pair, index) => {
       if (pair === null) throw new Error(`subscription ${index + 1} is not NAME:TOPIC`)

@@ -2,6 +2,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { fileText } from '../../config/file-text.ts'
+import { isInlineJson } from '../../config/value-forms.ts'
 import { readConfigFile } from '../../env/node/config-file.ts'
 import { parseJson } from './subscription.ts'
 
@@ -19,7 +20,7 @@ export function declaredSubscriptions<Subscription extends { readonly name: stri
   const value = config.get(key)?.trim() ?? ''
   if (value === '') return []
   try {
-    const json = /^[[{]/.test(value)
+    const json = isInlineJson(value)
       ? parseJson(value, 'it')
       : (expand?.(value) ?? parseJson(textOf(value), 'it'))
     const all = (Array.isArray(json) ? json : [json]).map((each, index) => {

@@ -29,6 +29,22 @@ describe('the table of keys', () => {
     }
   })
 
+  it('marks each key whose name or description speaks of a path', () => {
+    const ofPaths = /\b(paths?|files?|folders?|dirs?|director(y|ies)|locations?|url)\b/i
+    const unmarked = rows
+      .filter(([, row]) => ['string', 'list', 'password'].includes(row.type) && !row.values)
+      .filter(([name, row]) => ofPaths.test(`${name} ${row.doc}`) && row.namesPath === undefined)
+    // These keys have such a word, but no value of theirs leads to a file.
+    expect(unmarked.map(([name]) => name).sort()).toEqual([
+      'ottla.cluster.id',
+      'ottla.connect.schema.registry.url',
+      'ottla.http.advertised.url',
+      'ottla.new.cluster.id',
+      'ottla.remote.storage.access.key.id',
+      'sasl.jaas.config',
+    ])
+  })
+
   it('has valid values in `odd`', () => {
     for (const [name, row] of rows) {
       for (const odd of row.odd ?? []) {

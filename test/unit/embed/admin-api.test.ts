@@ -52,6 +52,32 @@ async function send(bootstrapServers: string, topic: string, value: string): Pro
 }
 
 describe('the admin API', () => {
+  it('starts no broker with a setting that names a path, however it is written', async () => {
+    const add = (properties: object) => exchange('POST', '/v1/test/brokers', { properties })
+    for (const properties of [
+      { 'ottla.check.json': 'absent/report' },
+      { ' ottla.check.json ': 'absent/report' },
+      { 'ottla.check.json=absent/report': '' },
+      { 'log.dirs': ['absent'] },
+      { 'listener.name.a.b.ssl.keystore.location': 'absent' },
+      { 'listener.name.a.oauthbearer.sasl.oauthbearer.jwks.endpoint.url': 'fi\tle:///absent' },
+      { 'ottla.remote.storage.url': '" FILE:absent"' },
+      { 'ottla.webhooks.subscriptions': 'name:topic' },
+      { 'ottla.pubsub.subscriptions': 'absent' },
+    ]) {
+      const error = expect.stringContaining('names a path')
+      expect(await add(properties)).toEqual({ status: 400, body: { error } })
+    }
+    expect((await add({ 'config.providers': 'file' })).body.error).toMatch('is not a broker config')
+    expect((await exchange('POST', '/v1/test/brokers', { init: 'absent' })).status).toBe(400)
+    const inline = {
+      'ottla.webhooks.subscriptions': '[]',
+      'ottla.pubsub.subscriptions': 'name:topic',
+      'sasl.oauthbearer.jwks.endpoint.url': `${url}/keys`,
+    }
+    expect((await add(inline)).status).toBe(201)
+  })
+
   it('stores records, with a schema too, and resets the clock', async () => {
     const path = '/v1/test/topics/orders/records'
     const valueSchema = { schema: { type: 'map', values: 'int' } }
