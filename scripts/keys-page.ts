@@ -46,6 +46,8 @@ ${section(clientMetricsKeyFacts(), (facts) => overridingLine(facts, clientMetric
 
 ## Brokers
 
+A key belongs to one node, unless it is [cluster-wide](../operating/cluster.md#settings).
+
 ${section(brokerKeyFacts(), brokerLine)}
 `
 }
@@ -80,6 +82,7 @@ function line({ name, type, valid, dynamic, doc, ...facts }: KeyFacts, more: str
     ...(valid === '' ? [] : [`\`${valid}\``]),
     ...(isUnset ? [] : [`default \`${facts.default}\``]),
     ...(dynamic === '' ? [] : [dynamic === 'yes' ? 'dynamic' : `dynamic ${dynamic}`]),
+    ...(facts.scope === 'cluster' ? ['cluster-wide'] : []),
     ...more,
   ]
   return `- \`${name}\` (${remarks.join('; ')}): ${doc.replace(/__\w+/g, '`$&`')}`

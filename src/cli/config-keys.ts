@@ -23,12 +23,13 @@ function keySection(
 }
 
 function keyEntry(style: Style, facts: KeyFacts): string {
-  const { name, type, valid, dynamic, effect, doc } = facts
+  const { name, type, valid, dynamic, effect, scope, doc } = facts
   const remarks = [
     type,
     ...(valid === '' ? [] : [valid]),
     `default ${facts.default}`,
     ...(dynamic === '' ? [] : ['dynamic']),
+    ...(scope === undefined ? [] : [scope === 'cluster' ? 'cluster-wide' : 'per node']),
     ...(effect === '' ? [] : [effect]),
   ]
   const head = `  ${style.accent(name)} ${style.dim(`(${remarks.join('; ')})`)}`

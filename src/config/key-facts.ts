@@ -1,5 +1,5 @@
 import { BrokerConfig } from './broker-config.ts'
-import type { KeyRow, Value } from './keys/row.ts'
+import type { BrokerKeyRow, KeyRow, Value } from './keys/row.ts'
 import {
   brokerKeyRows,
   clientMetricsDefaults,
@@ -18,6 +18,8 @@ export interface KeyFacts {
   /** Empty if the key is read only at the start. */
   readonly dynamic: string
   readonly effect: string
+  /** Whether a broker key belongs to one node or to the whole cluster. */
+  readonly scope?: BrokerKeyRow['scope'] | undefined
   readonly doc: string
 }
 
@@ -28,7 +30,7 @@ export function brokerKeyFacts(): KeyFacts[] {
     const synonyms = row.synonyms?.map(({ key }) => key).join(', ')
     if (row.default === null && synonyms !== undefined) return `as ${synonyms}`
     return formatValue(row, row.default)
-  })
+  }).map((facts) => ({ ...facts, scope: brokerKeyRows.get(facts.name)?.scope }))
 }
 
 export function topicKeyFacts(): KeyFacts[] {

@@ -18,7 +18,7 @@ import { remoteReadKeys } from './keys/remote-reads.ts'
 import { remoteStoreKeys } from './keys/remote-store.ts'
 import { replicationKeys } from './keys/replication.ts'
 import { restProxyKeys } from './keys/rest-proxy.ts'
-import type { KeyRow, Value, ValueOf } from './keys/row.ts'
+import type { BrokerKeyRow, KeyRow, Value, ValueOf } from './keys/row.ts'
 import { secretKeys } from './keys/secrets.ts'
 import { securityKeys } from './keys/security.ts'
 import { sqlKeys } from './keys/sql.ts'
@@ -123,8 +123,8 @@ export interface OverridingRow extends KeyRow {
 }
 
 /** The rows are in maps, since names from the network could be `__proto__` or `constructor`. */
-export const brokerKeyRows: ReadonlyMap<string, KeyRow> = new Map<string, KeyRow>(
-  brokerParts.flatMap((rows) => Object.entries<KeyRow>(rows)),
+export const brokerKeyRows: ReadonlyMap<string, BrokerKeyRow> = new Map(
+  brokerParts.flatMap((rows) => Object.entries<BrokerKeyRow>(rows)),
 )
 
 export const topicKeyRows: ReadonlyMap<string, OverridingRow> = new Map<string, OverridingRow>([

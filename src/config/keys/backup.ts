@@ -1,8 +1,9 @@
-import { DAY_MS, type KeyRows, MINUTE_MS } from './row.ts'
+import { type BrokerKeyRows, DAY_MS, MINUTE_MS } from './row.ts'
 
 export const backupKeys = {
   'ottla.remote.backup.interval.ms': {
     type: 'long',
+    scope: 'cluster',
     default: MINUTE_MS,
     min: 100,
     max: DAY_MS,
@@ -11,6 +12,7 @@ export const backupKeys = {
   },
   'ottla.remote.lease.ms': {
     type: 'long',
+    scope: 'cluster',
     default: 30_000,
     min: 1_000,
     max: DAY_MS,
@@ -18,6 +20,7 @@ export const backupKeys = {
   },
   'ottla.remote.stop.timeout.ms': {
     type: 'long',
+    scope: 'node',
     default: 20_000,
     min: 0,
     max: DAY_MS,
@@ -26,7 +29,8 @@ export const backupKeys = {
   },
   'ottla.rehearsal': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'For trying a copy or a restore while the original runs: the bucket is only read, and mirrors, connectors, webhooks and push subscriptions do not run.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

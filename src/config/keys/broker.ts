@@ -1,6 +1,6 @@
 import { SCHEMAS_TOPIC } from '../own-topics.ts'
 import { splitList } from '../value.ts'
-import { DAY_MS, GIB, HOUR_MS, type KeyRows, MIB } from './row.ts'
+import { type BrokerKeyRows, DAY_MS, GIB, HOUR_MS, MIB } from './row.ts'
 
 /** Checks a cluster id. Kafka accepts any text, and ids made with Base64 contain +, / and =. */
 const isClusterId = (value: string) =>
@@ -18,6 +18,7 @@ function problemOfList(text: string, pattern: RegExp, expected: string): string 
 export const brokerOnlyKeys = {
   'node.id': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 0,
     synonyms: [{ key: 'broker.id', factor: 1 }],
@@ -25,41 +26,48 @@ export const brokerOnlyKeys = {
   },
   'broker.id': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     doc: 'Older name of node.id; used if node.id is unset.',
   },
   'broker.rack': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'The rack or availability zone of this broker. Clients can see it, and the replicas of a partition are spread over racks.',
   },
   'ottla.cluster.id': {
     type: 'string',
+    scope: 'node',
     default: null,
     check: isClusterId,
     doc: 'The id of the cluster. A data directory of another cluster is refused. Unset: the id in the data directory, or ottla.new.cluster.id.',
   },
   'ottla.new.cluster.id': {
     type: 'string',
+    scope: 'node',
     default: null,
     check: isClusterId,
     doc: 'The id for a new cluster (CLUSTER_ID in containers). A data directory that already has an id keeps it. Unset: derived from the addresses of the controllers if they are configured, otherwise random.',
   },
   'ottla.storage': {
     type: 'string',
+    scope: 'node',
     default: 'disk',
     values: ['disk', 'memory'],
     doc: 'Where the logs are stored. With memory, they are lost when the broker stops, and some defaults are those for tests.',
   },
   'ottla.storage.memory.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: null,
     min: MIB,
     doc: 'Memory for the logs if ottla.storage is memory. At the limit the broker does what it does on a full disk: producers get a retriable error until records or topics are deleted. Unset: ottla.storage.memory.max.percent.',
   },
   'ottla.storage.memory.max.percent': {
     type: 'double',
+    scope: 'node',
     default: 50,
     min: 1,
     max: 100,
@@ -67,6 +75,7 @@ export const brokerOnlyKeys = {
   },
   'ottla.metrics.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -74,6 +83,7 @@ export const brokerOnlyKeys = {
   },
   'ottla.schema.registry.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -81,29 +91,34 @@ export const brokerOnlyKeys = {
   },
   'ottla.schema.registry.listener': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users and ACLs the Schema Registry shares: HTTPS if the listener has TLS, basic authentication if it has SASL. With an authorizer, clients need READ on the topic _schemas, and WRITE to change schemas or settings. Unset: plain HTTP, and everybody may change schemas.',
   },
   'ottla.schema.registry.properties': {
     type: 'string',
+    scope: 'node',
     default: null,
     namesPath: true,
     doc: 'File with client properties, such as security.protocol, with which the Schema Registry connects to the inter-broker listener of other nodes. Unset: it logs in as this node does.',
   },
   'ottla.schema.registry.topic': {
     type: 'string',
+    scope: 'cluster',
     default: SCHEMAS_TOPIC,
     check: (name) => (/^[\w.-]{1,249}$/.test(name) ? undefined : 'is not the name of a topic'),
     doc: 'Topic in which the Schema Registry keeps its schemas, and in which the web console looks for them.',
   },
   'ottla.schema.registry.topic.replication.factor': {
     type: 'int',
+    scope: 'cluster',
     default: null,
     min: 1,
     doc: 'Replication factor with which the Schema Registry creates its topic; lower if there are fewer brokers. Unset: three, or default.replication.factor if that is more.',
   },
   'ottla.schema.registry.compatibility.level': {
     type: 'string',
+    scope: 'cluster',
     default: 'BACKWARD',
     values: [
       'NONE',
@@ -119,16 +134,19 @@ export const brokerOnlyKeys = {
   },
   'ottla.schema.registry.mode.mutability': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     doc: 'Whether clients may change the mode of the Schema Registry, for instance to IMPORT.',
   },
   'ottla.schema.registry.warm.up': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: 'Whether the Schema Registry starts the process that checks schemas before it serves, and keeps it. `ottla run` sets this.',
   },
   'ottla.console.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -136,55 +154,65 @@ export const brokerOnlyKeys = {
   },
   'ottla.console.listener': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the web console shares. Unset: the first listener that is not reserved for other brokers.',
   },
   'ottla.console.write': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: 'Whether the web console may produce, reset offsets, and change and delete topics, with the ACLs of its user. Visitors from other machines must have logged in.',
   },
   'ottla.http.allowed.origins': {
     type: 'list',
+    scope: 'node',
     default: [],
     check: (text) => problemOfList(text, ORIGIN, 'an origin such as https://app.example.com:8443'),
     doc: 'Origins, such as http://localhost:3000, whose web pages may use the HTTP ports and read their responses (CORS); * for all, without cookies or logins. Other pages are refused with 403. Programs that send no Origin header are not affected.',
   },
   'ottla.http.allowed.hosts': {
     type: 'list',
+    scope: 'node',
     default: [],
     check: (text) => problemOfList(text, HOST_NAME, 'a host name such as kafka.example.com'),
     doc: 'Names under which an HTTP port on a loopback address may be reached besides localhost, as through a proxy; * for all. Other Host headers are refused with 421, against DNS rebinding.',
   },
   'process.roles': {
     type: 'list',
+    scope: 'node',
     default: ['broker', 'controller'],
     values: ['broker', 'controller'],
     doc: 'The roles of this node: broker, controller, or both.',
   },
   'controller.quorum.voters': {
     type: 'list',
+    scope: 'node',
     default: [],
     doc: 'The initial voters of the metadata quorum, as ID@HOST:PORT. Later the metadata log determines the voters, but the addresses of those listed here still come from this key, and a controller that has no vote, because its disk was replaced for instance, asks for one when it starts. If neither this key nor controller.quorum.bootstrap.servers is set, the node is its own quorum.',
   },
   'controller.quorum.bootstrap.servers': {
     type: 'list',
+    scope: 'node',
     default: [],
     doc: 'Addresses for finding the metadata quorum, as HOST:PORT. If it is unset, or lists only the controller listener of this node, the node is its own quorum.',
   },
   'controller.quorum.auto.join.enable': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: 'Whether a controller that is not a voter joins the metadata quorum when it starts.',
   },
   'controller.quorum.election.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 1,
     doc: 'How long a voter waits for a leader before it starts an election.',
   },
   'controller.quorum.fetch.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     kafkaDefault: 2_000,
     min: 1,
@@ -192,12 +220,14 @@ export const brokerOnlyKeys = {
   },
   'controller.quorum.election.backoff.max.ms': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 0,
     doc: 'Maximum pause before a new election if none of the candidates won.',
   },
   'controller.quorum.append.linger.ms': {
     type: 'int',
+    scope: 'node',
     default: 25,
     min: 0,
     effect: 'moot',
@@ -205,18 +235,21 @@ export const brokerOnlyKeys = {
   },
   'controller.quorum.request.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 2_000,
     min: 1,
     doc: 'How long a voter waits for a response from another voter.',
   },
   'controller.quorum.retry.backoff.ms': {
     type: 'int',
+    scope: 'node',
     default: 20,
     min: 1,
     doc: 'Pause before a failed request to another voter is retried.',
   },
   'broker.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: 250,
     kafkaDefault: 2_000,
     min: 1,
@@ -224,6 +257,7 @@ export const brokerOnlyKeys = {
   },
   'broker.session.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 2_000,
     kafkaDefault: 9_000,
     min: 1,
@@ -231,11 +265,13 @@ export const brokerOnlyKeys = {
   },
   'initial.broker.registration.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 60_000,
     doc: 'How long a starting broker tries to register with the controller.',
   },
   'metadata.log.dir': {
     type: 'string',
+    scope: 'node',
     default: null,
     effect: 'none',
     namesPath: true,
@@ -243,30 +279,35 @@ export const brokerOnlyKeys = {
   },
   'metadata.log.segment.bytes': {
     type: 'int',
+    scope: 'node',
     default: GIB,
     min: 12,
     doc: 'Maximum size of a segment of the metadata log.',
   },
   'metadata.log.segment.ms': {
     type: 'long',
+    scope: 'node',
     default: 7 * DAY_MS,
     min: 1,
     doc: 'Maximum age of the active segment of the metadata log.',
   },
   'metadata.max.retention.bytes': {
     type: 'long',
+    scope: 'node',
     default: 100 * MIB,
     effect: 'none',
     doc: 'Size above which old metadata is deleted, if a snapshot covers it.',
   },
   'metadata.max.retention.ms': {
     type: 'long',
+    scope: 'node',
     default: 7 * DAY_MS,
     effect: 'none',
     doc: 'Age above which old metadata is deleted, if a snapshot covers it.',
   },
   'metadata.max.idle.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: 500,
     min: 0,
     effect: 'moot',
@@ -274,12 +315,14 @@ export const brokerOnlyKeys = {
   },
   'metadata.log.max.record.bytes.between.snapshots': {
     type: 'long',
+    scope: 'node',
     default: 20 * MIB,
     min: 1,
     doc: 'Bytes of metadata records after which a new snapshot is created.',
   },
   'metadata.log.max.snapshot.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: HOUR_MS,
     min: 0,
     effect: 'none',
@@ -287,6 +330,7 @@ export const brokerOnlyKeys = {
   },
   'num.partitions': {
     type: 'int',
+    scope: 'cluster',
     default: 1,
     min: 1,
     odd: [7],
@@ -294,79 +338,93 @@ export const brokerOnlyKeys = {
   },
   'default.replication.factor': {
     type: 'int',
+    scope: 'cluster',
     default: 1,
     doc: 'Replication factor of a new topic, unless the request specifies it.',
   },
   'auto.create.topics.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     odd: [false],
     doc: 'Whether a metadata request for an unknown topic creates it, if the client allows that.',
   },
   'ottla.internal.topics.create.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'Whether clients may create __consumer_offsets and the other internal topics themselves, as in Kafka.',
   },
   'delete.topic.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     odd: [false],
     doc: 'Whether topics can be deleted.',
   },
   'create.topic.policy.class.name': {
     type: 'class',
+    scope: 'node',
     default: null,
     effect: 'none',
     doc: 'A Java class that checks new topics. Java classes cannot be loaded.',
   },
   'alter.config.policy.class.name': {
     type: 'class',
+    scope: 'node',
     default: null,
     effect: 'none',
     doc: 'A Java class that checks configuration changes. Java classes cannot be loaded.',
   },
   'auto.leader.rebalance.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     doc: 'Whether leadership returns to the preferred replicas automatically.',
   },
   'leader.imbalance.check.interval.seconds': {
     type: 'long',
+    scope: 'node',
     default: 300,
     min: 1,
     doc: 'How often the controller looks for partitions that are not led by their preferred replica.',
   },
   'leader.imbalance.per.broker.percentage': {
     type: 'int',
+    scope: 'node',
     default: 10,
     doc: 'Percentage of the partitions that a broker should lead, by preferred replica, but does not. Above it, the controller moves leadership back.',
   },
   'controlled.shutdown.enable': {
     type: 'boolean',
+    scope: 'node',
     default: true,
     doc: 'Whether a stopping broker hands over its leaderships first. It waits for this for up to 5 s, and not at all if too few controllers run.',
   },
   'controlled.shutdown.max.retries': {
     type: 'int',
+    scope: 'node',
     default: 3,
     effect: 'moot',
     doc: 'Number of attempts to hand over leadership before the broker stops anyway.',
   },
   'controlled.shutdown.retry.backoff.ms': {
     type: 'long',
+    scope: 'node',
     default: 5_000,
     effect: 'moot',
     doc: 'Pause between attempts to hand over leadership.',
   },
   'inter.broker.protocol.version': {
     type: 'string',
+    scope: 'node',
     default: '3.9-IV0',
     effect: 'moot',
     doc: 'Protocol version between brokers (removed in Kafka 4.0, where metadata.version replaces it). Some tools derive the version of the broker from it.',
   },
   'metric.reporters': {
     type: 'list',
+    scope: 'node',
     default: [],
     dynamic: 'cluster',
     effect: 'none',
@@ -374,12 +432,14 @@ export const brokerOnlyKeys = {
   },
   'kafka.metrics.reporters': {
     type: 'list',
+    scope: 'node',
     default: [],
     effect: 'none',
     doc: 'Java classes that report the older metrics. Java classes cannot be loaded.',
   },
   'kafka.metrics.polling.interval.secs': {
     type: 'int',
+    scope: 'node',
     default: 10,
     min: 1,
     effect: 'moot',
@@ -387,12 +447,14 @@ export const brokerOnlyKeys = {
   },
   'auto.include.jmx.reporter': {
     type: 'boolean',
+    scope: 'node',
     default: true,
     effect: 'moot',
     doc: 'Whether metrics are available through JMX (removed in Kafka 4.0).',
   },
   'metrics.num.samples': {
     type: 'int',
+    scope: 'node',
     default: 2,
     min: 1,
     effect: 'moot',
@@ -400,6 +462,7 @@ export const brokerOnlyKeys = {
   },
   'metrics.sample.window.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     min: 1,
     effect: 'moot',
@@ -407,6 +470,7 @@ export const brokerOnlyKeys = {
   },
   'metrics.recording.level': {
     type: 'string',
+    scope: 'node',
     default: 'INFO',
     values: ['INFO', 'DEBUG', 'TRACE'],
     effect: 'moot',
@@ -414,17 +478,20 @@ export const brokerOnlyKeys = {
   },
   'telemetry.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: MIB,
     min: 1,
     doc: 'Maximum size of the metrics in one push of a client, before and after decompression (KIP-714).',
   },
   'ottla.client.telemetry.enable': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: 'Whether the broker asks clients for the metrics that kafka-client-metrics.sh subscribes to, and publishes them on ottla.metrics.port (KIP-714). librdkafka 2.5.0 crashes if a broker asks.',
   },
   'ottla.client.telemetry.max.clients': {
     type: 'int',
+    scope: 'node',
     default: 500,
     min: 1,
     odd: [1],
@@ -432,9 +499,10 @@ export const brokerOnlyKeys = {
   },
   'ottla.client.telemetry.max.series': {
     type: 'int',
+    scope: 'node',
     default: 200,
     min: 1,
     odd: [1],
     doc: 'Maximum number of time series kept for one client. Further ones are dropped.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,8 +1,9 @@
-import type { KeyRows } from './row.ts'
+import type { BrokerKeyRows } from './row.ts'
 
 export const eventHubsKeys = {
   'ottla.eventhubs.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -10,6 +11,7 @@ export const eventHubsKeys = {
   },
   'ottla.eventhubs.amqp.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 1,
     max: 65_535,
@@ -17,12 +19,14 @@ export const eventHubsKeys = {
   },
   'ottla.eventhubs.listener': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'Name of the listener whose address, TLS settings and users the listener EVENTHUBS shares. Unset: the first listener that is not reserved for other brokers.',
   },
   'ottla.gateways.allow.anonymous': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: 'Whether Kinesis, Pub/Sub, MQTT and Event Hubs, and with ottla.security.strict.enable all services, may be served beyond loopback with a listener that has no users, client certificates or ACLs. Whoever reaches their ports can then read and change all topics.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,6 +1,15 @@
 import { DEV_VALUES } from '../dev.ts'
 import { parseOffsetReset } from '../offset-reset.ts'
-import { DAY_MS, HOUR_MS, INT_MAX, type KeyRows, KIB, MIB, MINUTE_MS } from './row.ts'
+import {
+  type BrokerKeyRows,
+  DAY_MS,
+  HOUR_MS,
+  INT_MAX,
+  type KeyRows,
+  KIB,
+  MIB,
+  MINUTE_MS,
+} from './row.ts'
 
 /** Matches the assignors' class names, which Kafka accepts as well as their short names. */
 const ASSIGNOR_CLASS = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range)Assignor$/
@@ -13,6 +22,7 @@ const DEV_KEYS = Object.entries(DEV_VALUES)
 export const groupKeys = {
   'offsets.topic.num.partitions': {
     type: 'int',
+    scope: 'cluster',
     default: 50,
     ephemeralDefault: 1,
     min: 1,
@@ -21,12 +31,14 @@ export const groupKeys = {
   },
   'offsets.topic.replication.factor': {
     type: 'short',
+    scope: 'cluster',
     default: 3,
     min: 1,
     doc: 'Replication factor of __consumer_offsets when it is created. Unless this key is set, it is at most the number of brokers.',
   },
   'offsets.topic.segment.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: 100 * MIB,
     min: 1,
     odd: [4 * KIB],
@@ -34,6 +46,7 @@ export const groupKeys = {
   },
   'offsets.topic.compression.codec': {
     type: 'int',
+    scope: 'cluster',
     default: 0,
     min: 0,
     max: 4,
@@ -42,6 +55,7 @@ export const groupKeys = {
   },
   'offsets.load.buffer.size': {
     type: 'int',
+    scope: 'node',
     default: 5 * MIB,
     min: 1,
     effect: 'moot',
@@ -49,6 +63,7 @@ export const groupKeys = {
   },
   'offsets.retention.minutes': {
     type: 'int',
+    scope: 'cluster',
     default: 10_080,
     min: 1,
     odd: [1],
@@ -56,6 +71,7 @@ export const groupKeys = {
   },
   'offsets.retention.check.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: 10 * MINUTE_MS,
     min: 1,
     odd: [100],
@@ -63,6 +79,7 @@ export const groupKeys = {
   },
   'ottla.groups.max': {
     type: 'int',
+    scope: 'node',
     default: 500_000,
     min: 1,
     max: INT_MAX,
@@ -71,6 +88,7 @@ export const groupKeys = {
   },
   'ottla.group.memory.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 512 * MIB,
     min: 0,
     dynamic: 'cluster',
@@ -78,6 +96,7 @@ export const groupKeys = {
   },
   'ottla.offsets.memory.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 512 * MIB,
     min: 0,
     dynamic: 'cluster',
@@ -85,12 +104,14 @@ export const groupKeys = {
   },
   'offset.metadata.max.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: 4 * KIB,
     odd: [8],
     doc: 'Maximum size of the metadata that a client may commit with an offset.',
   },
   'offsets.commit.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 5_000,
     min: 1,
     effect: 'none',
@@ -98,12 +119,14 @@ export const groupKeys = {
   },
   'offsets.commit.required.acks': {
     type: 'short',
+    scope: 'node',
     default: -1,
     effect: 'moot',
     doc: 'Acknowledgements required for an offset commit (removed in Kafka 4.0). Here it is always all.',
   },
   'group.min.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 6_000,
     ephemeralDefault: 100,
     min: 0,
@@ -111,11 +134,13 @@ export const groupKeys = {
   },
   'group.max.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 30 * MINUTE_MS,
     doc: 'Maximum session timeout that a group member may request.',
   },
   'group.initial.rebalance.delay.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 3_000,
     ephemeralDefault: 0,
     min: 0,
@@ -124,16 +149,19 @@ export const groupKeys = {
   },
   'ottla.group.leave.on.disconnect': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: 'Whether a dynamic member leaves its group as soon as the connection on which it joined closes, instead of when its session times out.',
   },
   'ottla.dev': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     doc: `Spares the consumers on a laptop their waiting, like \`--dev\`. It sets these keys, unless you do: ${DEV_KEYS}.`,
   },
   'group.max.size': {
     type: 'int',
+    scope: 'cluster',
     default: INT_MAX,
     min: 1,
     odd: [2],
@@ -141,6 +169,7 @@ export const groupKeys = {
   },
   'group.coordinator.threads': {
     type: 'int',
+    scope: 'node',
     default: 4,
     min: 1,
     effect: 'moot',
@@ -148,6 +177,7 @@ export const groupKeys = {
   },
   'group.coordinator.append.linger.ms': {
     type: 'int',
+    scope: 'node',
     default: 5,
     min: -1,
     effect: 'moot',
@@ -155,18 +185,21 @@ export const groupKeys = {
   },
   'group.coordinator.new.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     effect: 'moot',
     doc: 'Which of two implementations of the group coordinator is used (removed in Kafka 4.0).',
   },
   'group.coordinator.rebalance.protocols': {
     type: 'list',
+    scope: 'cluster',
     default: ['classic', 'consumer'],
     values: ['classic', 'consumer', 'share', 'streams'],
     doc: 'The enabled group protocols. classic is always enabled. share has no effect here, nor has streams without `ottla.like`, since features enable them.',
   },
   'group.consumer.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 45_000,
     min: 1,
     groupKey: 'consumer.session.timeout.ms',
@@ -174,18 +207,21 @@ export const groupKeys = {
   },
   'group.consumer.min.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 45_000,
     min: 1,
     doc: 'Minimum session timeout that can be configured for a consumer group.',
   },
   'group.consumer.max.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 60_000,
     min: 1,
     doc: 'Maximum session timeout that can be configured for a consumer group.',
   },
   'group.consumer.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 5_000,
     min: 1,
     groupKey: 'consumer.heartbeat.interval.ms',
@@ -193,24 +229,28 @@ export const groupKeys = {
   },
   'group.consumer.min.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 5_000,
     min: 1,
     doc: 'Minimum heartbeat interval that can be configured for a consumer group.',
   },
   'group.consumer.max.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 1,
     doc: 'Maximum heartbeat interval that can be configured for a consumer group.',
   },
   'group.consumer.max.size': {
     type: 'int',
+    scope: 'cluster',
     default: INT_MAX,
     min: 1,
     doc: 'Maximum number of members of a consumer group.',
   },
   'group.consumer.assignors': {
     type: 'list',
+    scope: 'cluster',
     default: ['uniform', 'range'],
     values: ['uniform', 'range'],
     spelledAs: (text) => ASSIGNOR_CLASS.exec(text)?.[1]?.toLowerCase() ?? text,
@@ -218,6 +258,7 @@ export const groupKeys = {
   },
   'group.consumer.migration.policy': {
     type: 'string',
+    scope: 'cluster',
     default: 'bidirectional',
     values: ['disabled', 'downgrade', 'upgrade', 'bidirectional'],
     spelledAs: (text) => text.toLowerCase(),
@@ -225,6 +266,7 @@ export const groupKeys = {
   },
   'group.consumer.regex.refresh.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 10 * MINUTE_MS,
     min: 1,
     effect: 'moot',
@@ -232,6 +274,7 @@ export const groupKeys = {
   },
   'group.consumer.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 1_000,
     min: 0,
     dynamic: 'cluster',
@@ -241,18 +284,21 @@ export const groupKeys = {
   },
   'group.consumer.min.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 0,
     min: 0,
     doc: 'Minimum assignment interval that can be configured for a consumer group.',
   },
   'group.consumer.max.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 0,
     doc: 'Maximum assignment interval that can be configured for a consumer group.',
   },
   'group.share.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 1_000,
     min: 0,
     dynamic: 'cluster',
@@ -262,18 +308,21 @@ export const groupKeys = {
   },
   'group.share.min.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 0,
     min: 0,
     doc: 'Minimum assignment interval that can be configured for a share group.',
   },
   'group.share.max.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 0,
     doc: 'Maximum assignment interval that can be configured for a share group.',
   },
   'group.share.delivery.count.limit': {
     type: 'int',
+    scope: 'cluster',
     default: 5,
     min: 2,
     max: 10,
@@ -282,6 +331,7 @@ export const groupKeys = {
   },
   'group.share.min.delivery.count.limit': {
     type: 'int',
+    scope: 'cluster',
     default: 2,
     min: 2,
     max: 5,
@@ -289,6 +339,7 @@ export const groupKeys = {
   },
   'group.share.max.delivery.count.limit': {
     type: 'int',
+    scope: 'cluster',
     default: 10,
     min: 5,
     max: 25,
@@ -296,6 +347,7 @@ export const groupKeys = {
   },
   'group.share.record.lock.duration.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 30_000,
     min: 1_000,
     max: HOUR_MS,
@@ -304,6 +356,7 @@ export const groupKeys = {
   },
   'group.share.min.record.lock.duration.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 1_000,
     max: 30_000,
@@ -311,6 +364,7 @@ export const groupKeys = {
   },
   'group.share.max.record.lock.duration.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 60_000,
     min: 30_000,
     max: HOUR_MS,
@@ -318,6 +372,7 @@ export const groupKeys = {
   },
   'group.share.partition.max.record.locks': {
     type: 'int',
+    scope: 'cluster',
     default: 2_000,
     min: 100,
     max: 10_000,
@@ -326,6 +381,7 @@ export const groupKeys = {
   },
   'group.share.min.partition.max.record.locks': {
     type: 'int',
+    scope: 'cluster',
     default: 100,
     min: 100,
     max: 2_000,
@@ -333,6 +389,7 @@ export const groupKeys = {
   },
   'group.share.max.partition.max.record.locks': {
     type: 'int',
+    scope: 'cluster',
     default: 4_000,
     min: 2_000,
     max: 10_000,
@@ -340,6 +397,7 @@ export const groupKeys = {
   },
   'group.share.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 45_000,
     min: 1,
     groupKey: 'share.session.timeout.ms',
@@ -347,18 +405,21 @@ export const groupKeys = {
   },
   'group.share.min.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 45_000,
     min: 1,
     doc: 'Minimum session timeout that can be configured for a share group.',
   },
   'group.share.max.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 60_000,
     min: 1,
     doc: 'Maximum session timeout that can be configured for a share group.',
   },
   'group.share.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 5_000,
     min: 1,
     groupKey: 'share.heartbeat.interval.ms',
@@ -366,18 +427,21 @@ export const groupKeys = {
   },
   'group.share.min.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 5_000,
     min: 1,
     doc: 'Minimum heartbeat interval that can be configured for a share group.',
   },
   'group.share.max.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 1,
     doc: 'Maximum heartbeat interval that can be configured for a share group.',
   },
   'group.share.max.size': {
     type: 'int',
+    scope: 'cluster',
     default: 200,
     min: 1,
     max: 1_000,
@@ -385,24 +449,28 @@ export const groupKeys = {
   },
   'group.share.max.share.sessions': {
     type: 'int',
+    scope: 'node',
     default: 2_000,
     min: 1,
     doc: 'Maximum number of share group members that fetch from this broker at the same time.',
   },
   'errors.deadletterqueue.auto.create.topics.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     dynamic: 'cluster',
     doc: 'Whether the dead-letter topic of a share group is created if it does not exist (KIP-1191).',
   },
   'errors.deadletterqueue.topic.name.prefix': {
     type: 'string',
+    scope: 'cluster',
     default: '',
     dynamic: 'cluster',
     doc: 'Required prefix for the names of dead-letter topics. The default of Kafka 4.4 is dlq.',
   },
   'group.streams.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 45_000,
     min: 1,
     groupKey: 'streams.session.timeout.ms',
@@ -410,18 +478,21 @@ export const groupKeys = {
   },
   'group.streams.min.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 45_000,
     min: 1,
     doc: 'Minimum session timeout that can be configured for a streams group.',
   },
   'group.streams.max.session.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 60_000,
     min: 1,
     doc: 'Maximum session timeout that can be configured for a streams group.',
   },
   'group.streams.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 5_000,
     min: 1,
     groupKey: 'streams.heartbeat.interval.ms',
@@ -429,24 +500,28 @@ export const groupKeys = {
   },
   'group.streams.min.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 5_000,
     min: 1,
     doc: 'Minimum heartbeat interval that can be configured for a streams group.',
   },
   'group.streams.max.heartbeat.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 1,
     doc: 'Maximum heartbeat interval that can be configured for a streams group.',
   },
   'group.streams.max.size': {
     type: 'int',
+    scope: 'cluster',
     default: INT_MAX,
     min: 1,
     doc: 'Maximum number of members of a streams group.',
   },
   'group.streams.num.standby.replicas': {
     type: 'int',
+    scope: 'cluster',
     default: 0,
     min: 0,
     odd: [1],
@@ -455,6 +530,7 @@ export const groupKeys = {
   },
   'group.streams.rack.aware.assignment.tags': {
     type: 'list',
+    scope: 'cluster',
     default: [],
     effect: 'none',
     groupKey: 'streams.rack.aware.assignment.tags',
@@ -462,12 +538,14 @@ export const groupKeys = {
   },
   'group.streams.max.standby.replicas': {
     type: 'int',
+    scope: 'cluster',
     default: 2,
     min: 0,
     doc: 'Maximum number of standby replicas of a task, whatever is configured for its group.',
   },
   'group.streams.num.warmup.replicas': {
     type: 'int',
+    scope: 'cluster',
     default: 2,
     min: 0,
     effect: 'none',
@@ -477,12 +555,14 @@ export const groupKeys = {
   },
   'group.streams.max.warmup.replicas': {
     type: 'int',
+    scope: 'cluster',
     default: 20,
     min: 0,
     doc: 'Maximum number of warm-up replicas that can be configured for a streams group.',
   },
   'group.streams.task.offset.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 60_000,
     min: 1,
     effect: 'none',
@@ -492,12 +572,14 @@ export const groupKeys = {
   },
   'group.streams.min.task.offset.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 1,
     doc: 'Minimum task offset interval that can be configured for a streams group.',
   },
   'group.streams.acceptable.recovery.lag': {
     type: 'long',
+    scope: 'cluster',
     default: 10_000,
     min: 0,
     effect: 'none',
@@ -507,6 +589,7 @@ export const groupKeys = {
   },
   'group.streams.initial.rebalance.delay.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 3_000,
     ephemeralDefault: 0,
     min: 0,
@@ -516,6 +599,7 @@ export const groupKeys = {
   },
   'group.streams.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 1_000,
     min: 0,
     dynamic: 'cluster',
@@ -525,18 +609,21 @@ export const groupKeys = {
   },
   'group.streams.min.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 0,
     min: 0,
     doc: 'Minimum assignment interval that can be configured for a streams group.',
   },
   'group.streams.max.assignment.interval.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15_000,
     min: 0,
     doc: 'Maximum assignment interval that can be configured for a streams group.',
   },
   'share.coordinator.state.topic.num.partitions': {
     type: 'int',
+    scope: 'cluster',
     default: 50,
     ephemeralDefault: 1,
     min: 1,
@@ -544,30 +631,35 @@ export const groupKeys = {
   },
   'share.coordinator.state.topic.replication.factor': {
     type: 'short',
+    scope: 'cluster',
     default: 3,
     min: 1,
     doc: 'Replication factor of __share_group_state when it is created.',
   },
   'share.coordinator.state.topic.min.isr': {
     type: 'short',
+    scope: 'cluster',
     default: 2,
     min: 1,
     doc: 'min.insync.replicas of __share_group_state.',
   },
   'share.coordinator.state.topic.segment.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: 100 * MIB,
     min: 1,
     doc: 'segment.bytes of __share_group_state.',
   },
   'transactional.id.expiration.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 7 * DAY_MS,
     min: 1,
     doc: 'How long an unused transactional id is kept.',
   },
   'ottla.transactional.ids.max': {
     type: 'int',
+    scope: 'node',
     default: 1_000_000,
     min: 1,
     max: INT_MAX,
@@ -576,12 +668,14 @@ export const groupKeys = {
   },
   'transaction.max.timeout.ms': {
     type: 'int',
+    scope: 'cluster',
     default: 15 * MINUTE_MS,
     min: 1,
     doc: 'Maximum transaction timeout that a producer may request.',
   },
   'transaction.state.log.num.partitions': {
     type: 'int',
+    scope: 'cluster',
     default: 50,
     ephemeralDefault: 1,
     min: 1,
@@ -589,24 +683,28 @@ export const groupKeys = {
   },
   'transaction.state.log.replication.factor': {
     type: 'short',
+    scope: 'cluster',
     default: 3,
     min: 1,
     doc: 'Replication factor of __transaction_state when it is created. Unless this key is set, it is at most the number of brokers.',
   },
   'transaction.state.log.min.isr': {
     type: 'int',
+    scope: 'cluster',
     default: 2,
     min: 1,
     doc: 'min.insync.replicas of __transaction_state. Unless this key is set, it is at most the replication factor.',
   },
   'transaction.state.log.segment.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: 100 * MIB,
     min: 1,
     doc: 'segment.bytes of __transaction_state.',
   },
   'transaction.state.log.load.buffer.size': {
     type: 'int',
+    scope: 'node',
     default: 5 * MIB,
     min: 1,
     effect: 'moot',
@@ -614,29 +712,33 @@ export const groupKeys = {
   },
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: 10_000,
     min: 1,
     doc: 'How often transactions that have exceeded their timeout are aborted.',
   },
   'transaction.remove.expired.transaction.cleanup.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: HOUR_MS,
     min: 1,
     doc: 'How often expired transactional ids are removed.',
   },
   'transaction.partition.verification.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     dynamic: 'cluster',
     doc: 'Whether a partition leader accepts transactional records only after the transaction coordinator has confirmed the transaction (KIP-890).',
   },
   'transaction.two.phase.commit.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     effect: 'none',
     doc: 'Whether producers may use two-phase commit (KIP-939).',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows
 
 /** Keys that can only be set on a group itself, with `kafka-configs.sh --entity-type groups`. */
 export const groupOnlyKeys = {

@@ -1,8 +1,9 @@
-import { type KeyRows, MIB } from './row.ts'
+import { type BrokerKeyRows, MIB } from './row.ts'
 
 export const httpKeys = {
   'ottla.http.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -10,11 +11,13 @@ export const httpKeys = {
   },
   'ottla.http.listener': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the HTTP gateway shares. Unset: the first listener that is not reserved for other brokers.',
   },
   'ottla.http.max.body.bytes': {
     type: 'int',
+    scope: 'node',
     default: 16 * 1024 * 1024,
     min: 1,
     max: 256 * 1024 * 1024,
@@ -22,6 +25,7 @@ export const httpKeys = {
   },
   'ottla.http.max.subscribers': {
     type: 'int',
+    scope: 'node',
     default: 20_000,
     min: 0,
     max: 1_000_000,
@@ -29,8 +33,9 @@ export const httpKeys = {
   },
   'ottla.services.memory.bytes': {
     type: 'long',
+    scope: 'node',
     default: null,
     min: 128 * MIB,
     doc: 'Memory of the process in which the services and gateways of a node run. Beyond it, that process is killed and started again. Unset: half the memory of the machine or container, and at least 512 MiB.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,4 +1,4 @@
-import { DAY_MS, HOUR_MS, type KeyRows } from './row.ts'
+import { type BrokerKeyRows, DAY_MS, HOUR_MS } from './row.ts'
 
 /** Refuses names that begin with `_`, so devices cannot reach topics of brokers and services. */
 function checkTopic(name: string): string | undefined {
@@ -24,18 +24,21 @@ function checkNames(text: string): string | undefined {
 export const iotHubKeys = {
   'ottla.iot.hub.telemetry.topic': {
     type: 'string',
+    scope: 'cluster',
     default: 'iothub-telemetry',
     check: checkTopic,
     doc: 'The topic for the telemetry of IoT Hub devices. The key of a record is the id of its device.',
   },
   'ottla.iot.hub.command.topic': {
     type: 'string',
+    scope: 'cluster',
     default: 'iothub-commands',
     check: checkTopic,
     doc: 'The topic whose records are cloud-to-device messages, each for the IoT Hub device whose id is its key.',
   },
   'ottla.iot.hub.command.ttl.ms': {
     type: 'long',
+    scope: 'cluster',
     default: HOUR_MS,
     min: 1_000,
     max: 2 * DAY_MS,
@@ -43,8 +46,9 @@ export const iotHubKeys = {
   },
   'ottla.iot.hub.certificate.names': {
     type: 'list',
+    scope: 'node',
     default: [],
     check: checkNames,
     doc: 'Host names and addresses for the certificate that the MQTT port has if its listener has no TLS, besides localhost and the hosts of the nodes. A new name makes a new CA, which all devices must be given.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

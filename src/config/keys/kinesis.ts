@@ -1,8 +1,9 @@
-import type { KeyRows } from './row.ts'
+import type { BrokerKeyRows } from './row.ts'
 
 export const kinesisKeys = {
   'ottla.kinesis.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -10,12 +11,14 @@ export const kinesisKeys = {
   },
   'ottla.kinesis.listener': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the Kinesis gateway shares. Unset: the first listener that is not reserved for other brokers.',
   },
   'ottla.kinesis.streams': {
     type: 'list',
+    scope: 'node',
     default: [],
     doc: 'Streams that the Kinesis gateway creates when it starts, each as NAME or NAME:SHARDS. One whose topic exists is left as it is.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

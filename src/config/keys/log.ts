@@ -1,5 +1,6 @@
 import { splitList } from '../value.ts'
 import {
+  type BrokerKeyRows,
   DAY_MS,
   GIB,
   HOUR_MS,
@@ -19,6 +20,7 @@ const namesDirectory = (value: string) =>
 export const logKeys = {
   'log.dirs': {
     type: 'list',
+    scope: 'node',
     default: null,
     synonyms: [{ key: 'log.dir', factor: 1 }],
     check: namesDirectory,
@@ -27,6 +29,7 @@ export const logKeys = {
   },
   'log.dir': {
     type: 'list',
+    scope: 'node',
     default: ['data'],
     check: namesDirectory,
     namesPath: true,
@@ -34,6 +37,7 @@ export const logKeys = {
   },
   'cordoned.log.dirs': {
     type: 'list',
+    scope: 'node',
     default: [],
     dynamic: 'broker',
     check: (value) =>
@@ -45,6 +49,7 @@ export const logKeys = {
   },
   'ottla.flush.policy': {
     type: 'string',
+    scope: 'cluster',
     default: 'sync',
     values: ['sync', 'os'],
     odd: ['os'],
@@ -52,6 +57,7 @@ export const logKeys = {
   },
   'ottla.log.wal.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 512 * MIB,
     // In memory, syncs cost nothing, so there is no write-ahead log.
     ephemeralDefault: 0,
@@ -61,6 +67,7 @@ export const logKeys = {
   },
   'ottla.log.unwritten.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 256 * MIB,
     min: 1,
     odd: [1, 64 * KIB],
@@ -68,12 +75,14 @@ export const logKeys = {
   },
   'ottla.log.reserve.bytes': {
     type: 'long',
+    scope: 'node',
     default: GIB,
     min: 0,
     doc: 'Free disk space below which producers get a retriable error, so that the broker itself can continue to work.',
   },
   'ottla.log.reserve.percent': {
     type: 'double',
+    scope: 'node',
     default: 2,
     min: 0,
     max: 100,
@@ -81,6 +90,7 @@ export const logKeys = {
   },
   'ottla.log.scrub.bytes.per.second': {
     type: 'long',
+    scope: 'node',
     default: 4 * MIB,
     // In memory there is no scrub, since no device could change a byte.
     ephemeralDefault: 0,
@@ -90,6 +100,7 @@ export const logKeys = {
   },
   'ottla.log.scrub.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: DAY_MS,
     min: 100,
     odd: [100, 2_000],
@@ -98,6 +109,7 @@ export const logKeys = {
   },
   'ottla.log.open.files.max': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 10,
     odd: [10],
@@ -105,6 +117,7 @@ export const logKeys = {
   },
   'ottla.log.index.cache.bytes': {
     type: 'long',
+    scope: 'node',
     default: 64 * MIB,
     min: 0,
     odd: [0],
@@ -112,28 +125,33 @@ export const logKeys = {
   },
   'ottla.decompression.max.bytes': {
     type: 'long',
+    scope: 'cluster',
     default: 128 * MIB,
     min: 1,
     doc: 'Maximum size of a decompressed record batch.',
   },
   'ottla.decompression.max.ratio': {
     type: 'int',
+    scope: 'cluster',
     default: 1_000,
     min: 1,
     doc: 'A batch may decompress to this many times its size, plus 32 MiB.',
   },
   'ottla.compression.validation.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     doc: 'Whether compressed batches are decompressed and checked before they are stored, as in Kafka. Without that, one faulty producer can stop the consumers of a partition.',
   },
   'ottla.old.clients.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     doc: 'Whether to support clients older than Kafka 0.11, whose message formats are converted to record batches and back (KIP-896).',
   },
   'log.segment.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: GIB,
     // In memory, segments are smaller, since space is scarce and only whole segments are deleted.
     ephemeralDefault: 64 * MIB,
@@ -145,6 +163,7 @@ export const logKeys = {
   },
   'log.roll.ms': {
     type: 'long',
+    scope: 'cluster',
     default: null,
     min: 1,
     dynamic: 'cluster',
@@ -155,12 +174,14 @@ export const logKeys = {
   },
   'log.roll.hours': {
     type: 'int',
+    scope: 'cluster',
     default: 168,
     min: 1,
     doc: 'log.roll.ms in hours; used if log.roll.ms is unset.',
   },
   'log.roll.jitter.ms': {
     type: 'long',
+    scope: 'cluster',
     default: null,
     min: 0,
     dynamic: 'cluster',
@@ -171,12 +192,14 @@ export const logKeys = {
   },
   'log.roll.jitter.hours': {
     type: 'int',
+    scope: 'cluster',
     default: 0,
     min: 0,
     doc: 'log.roll.jitter.ms in hours; used if log.roll.jitter.ms is unset.',
   },
   'log.index.size.max.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: 10 * MIB,
     min: 4,
     dynamic: 'cluster',
@@ -186,6 +209,7 @@ export const logKeys = {
   },
   'log.index.interval.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: 4 * KIB,
     min: 0,
     dynamic: 'cluster',
@@ -195,6 +219,7 @@ export const logKeys = {
   },
   'log.flush.interval.messages': {
     type: 'long',
+    scope: 'cluster',
     default: NO_LIMIT,
     min: 1,
     dynamic: 'cluster',
@@ -204,6 +229,7 @@ export const logKeys = {
   },
   'log.flush.interval.ms': {
     type: 'long',
+    scope: 'cluster',
     default: null,
     min: 0,
     dynamic: 'cluster',
@@ -214,18 +240,21 @@ export const logKeys = {
   },
   'log.flush.scheduler.interval.ms': {
     type: 'long',
+    scope: 'cluster',
     default: NO_LIMIT,
     min: 0,
     doc: 'The value of log.flush.interval.ms if that is unset.',
   },
   'log.flush.offset.checkpoint.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: MINUTE_MS,
     min: 0,
     doc: 'How often recovery points are written to disk.',
   },
   'log.flush.start.offset.checkpoint.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: MINUTE_MS,
     min: 0,
     effect: 'none',
@@ -233,6 +262,7 @@ export const logKeys = {
   },
   'log.retention.bytes': {
     type: 'long',
+    scope: 'cluster',
     default: -1,
     dynamic: 'cluster',
     topicKey: 'retention.bytes',
@@ -241,6 +271,7 @@ export const logKeys = {
   },
   'log.retention.ms': {
     type: 'long',
+    scope: 'cluster',
     default: null,
     min: -1,
     ownCheck: refuseNoRetention,
@@ -255,18 +286,21 @@ export const logKeys = {
   },
   'log.retention.minutes': {
     type: 'int',
+    scope: 'cluster',
     default: null,
     min: -1,
     doc: 'log.retention.ms in minutes; used if log.retention.ms is unset.',
   },
   'log.retention.hours': {
     type: 'int',
+    scope: 'cluster',
     default: 168,
     min: -1,
     doc: 'log.retention.ms in hours; used if log.retention.ms and log.retention.minutes are unset.',
   },
   'log.retention.check.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: 5 * MINUTE_MS,
     min: 1,
     odd: [100],
@@ -274,6 +308,7 @@ export const logKeys = {
   },
   'log.segment.delete.delay.ms': {
     type: 'long',
+    scope: 'cluster',
     default: MINUTE_MS,
     ephemeralDefault: 0,
     min: 0,
@@ -284,12 +319,14 @@ export const logKeys = {
   },
   'log.initial.task.delay.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     min: 0,
     doc: 'How long after the start retention and other periodic tasks begin.',
   },
   'log.dir.failure.timeout.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     min: 1,
     effect: 'moot',
@@ -297,6 +334,7 @@ export const logKeys = {
   },
   'log.cleanup.policy': {
     type: 'list',
+    scope: 'cluster',
     default: ['delete'],
     values: ['compact', 'delete'],
     mayBeEmpty: true,
@@ -306,11 +344,13 @@ export const logKeys = {
   },
   'log.cleaner.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     doc: 'Whether logs with the policy compact are compacted.',
   },
   'log.cleaner.threads': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 0,
     dynamic: 'cluster',
@@ -319,12 +359,14 @@ export const logKeys = {
   },
   'log.cleaner.io.max.bytes.per.second': {
     type: 'double',
+    scope: 'node',
     default: Number.MAX_VALUE,
     dynamic: 'cluster',
     doc: 'Maximum bytes per second that the log cleaner reads and writes.',
   },
   'log.cleaner.dedupe.buffer.size': {
     type: 'long',
+    scope: 'node',
     default: 128 * MIB,
     min: 1,
     dynamic: 'cluster',
@@ -333,6 +375,7 @@ export const logKeys = {
   },
   'log.cleaner.io.buffer.size': {
     type: 'int',
+    scope: 'node',
     default: 512 * KIB,
     min: 0,
     dynamic: 'cluster',
@@ -340,6 +383,7 @@ export const logKeys = {
   },
   'log.cleaner.io.buffer.load.factor': {
     type: 'double',
+    scope: 'node',
     default: 0.9,
     dynamic: 'cluster',
     min: 0,
@@ -348,6 +392,7 @@ export const logKeys = {
   },
   'log.cleaner.backoff.ms': {
     type: 'long',
+    scope: 'node',
     default: 15_000,
     min: 0,
     dynamic: 'cluster',
@@ -356,6 +401,7 @@ export const logKeys = {
   },
   'log.cleaner.min.cleanable.ratio': {
     type: 'double',
+    scope: 'cluster',
     default: 0.5,
     min: 0,
     max: 1,
@@ -366,6 +412,7 @@ export const logKeys = {
   },
   'log.cleaner.delete.retention.ms': {
     type: 'long',
+    scope: 'cluster',
     default: DAY_MS,
     min: 0,
     dynamic: 'cluster',
@@ -375,6 +422,7 @@ export const logKeys = {
   },
   'log.cleaner.min.compaction.lag.ms': {
     type: 'long',
+    scope: 'cluster',
     default: 0,
     min: 0,
     dynamic: 'cluster',
@@ -384,6 +432,7 @@ export const logKeys = {
   },
   'log.cleaner.max.compaction.lag.ms': {
     type: 'long',
+    scope: 'cluster',
     default: NO_LIMIT,
     min: 1,
     dynamic: 'cluster',
@@ -393,6 +442,7 @@ export const logKeys = {
   },
   'log.preallocate': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     dynamic: 'cluster',
     topicKey: 'preallocate',
@@ -401,6 +451,7 @@ export const logKeys = {
   },
   'message.max.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: MIB + 12,
     min: 0,
     dynamic: 'cluster',
@@ -410,6 +461,7 @@ export const logKeys = {
   },
   'max.decompressed.message.bytes': {
     type: 'int',
+    scope: 'cluster',
     default: MAX_RECORD_BYTES,
     min: 1,
     max: MAX_RECORD_BYTES,
@@ -420,6 +472,7 @@ export const logKeys = {
   },
   'min.insync.replicas': {
     type: 'int',
+    scope: 'cluster',
     default: 1,
     min: 1,
     dynamic: 'cluster',
@@ -428,6 +481,7 @@ export const logKeys = {
   },
   'unclean.leader.election.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     dynamic: 'cluster',
     topicKey: 'unclean.leader.election.enable',
@@ -435,6 +489,7 @@ export const logKeys = {
   },
   'compression.type': {
     type: 'string',
+    scope: 'cluster',
     default: 'producer',
     values: ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'],
     dynamic: 'cluster',
@@ -443,6 +498,7 @@ export const logKeys = {
   },
   'compression.gzip.level': {
     type: 'int',
+    scope: 'cluster',
     default: -1,
     min: -1,
     max: 9,
@@ -453,6 +509,7 @@ export const logKeys = {
   },
   'compression.lz4.level': {
     type: 'int',
+    scope: 'cluster',
     default: 9,
     min: 1,
     max: 17,
@@ -463,6 +520,7 @@ export const logKeys = {
   },
   'compression.zstd.level': {
     type: 'int',
+    scope: 'cluster',
     default: 3,
     min: -131_072,
     max: 22,
@@ -472,6 +530,7 @@ export const logKeys = {
   },
   'log.message.timestamp.type': {
     type: 'string',
+    scope: 'cluster',
     default: 'CreateTime',
     values: ['CreateTime', 'LogAppendTime'],
     dynamic: 'cluster',
@@ -481,6 +540,7 @@ export const logKeys = {
   },
   'log.message.timestamp.before.max.ms': {
     type: 'long',
+    scope: 'cluster',
     default: NO_LIMIT,
     min: 0,
     dynamic: 'cluster',
@@ -489,6 +549,7 @@ export const logKeys = {
   },
   'log.message.timestamp.after.max.ms': {
     type: 'long',
+    scope: 'cluster',
     default: HOUR_MS,
     min: 0,
     dynamic: 'cluster',
@@ -497,6 +558,7 @@ export const logKeys = {
   },
   'log.message.timestamp.difference.max.ms': {
     type: 'long',
+    scope: 'cluster',
     default: NO_LIMIT,
     min: 0,
     dynamic: 'cluster',
@@ -507,6 +569,7 @@ export const logKeys = {
   },
   'log.message.downconversion.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: true,
     dynamic: 'cluster',
     topicKey: 'message.downconversion.enable',
@@ -516,6 +579,7 @@ export const logKeys = {
   },
   'log.message.format.version': {
     type: 'string',
+    scope: 'cluster',
     default: '3.0-IV1',
     topicKey: 'message.format.version',
     effect: 'moot',
@@ -524,6 +588,7 @@ export const logKeys = {
   },
   'log.local.retention.ms': {
     type: 'long',
+    scope: 'cluster',
     default: -2,
     min: -2,
     dynamic: 'cluster',
@@ -532,6 +597,7 @@ export const logKeys = {
   },
   'log.local.retention.bytes': {
     type: 'long',
+    scope: 'cluster',
     default: -2,
     min: -2,
     dynamic: 'cluster',
@@ -540,6 +606,7 @@ export const logKeys = {
   },
   'log.remote.copy.lag.ms': {
     type: 'long',
+    scope: 'cluster',
     default: 0,
     min: -1,
     dynamic: 'cluster',
@@ -548,6 +615,7 @@ export const logKeys = {
   },
   'log.remote.copy.lag.bytes': {
     type: 'long',
+    scope: 'cluster',
     default: -1,
     min: -1,
     dynamic: 'cluster',
@@ -556,6 +624,7 @@ export const logKeys = {
   },
   'ottla.log.remote.roll.ms': {
     type: 'long',
+    scope: 'cluster',
     default: HOUR_MS,
     min: -1,
     dynamic: 'cluster',
@@ -565,18 +634,21 @@ export const logKeys = {
   },
   'remote.log.storage.system.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     impliedBy: 'ottla.remote.storage.url',
     doc: 'Whether closed segments can be moved to remote storage. Unless it is set to false, ottla.remote.storage.url is enough.',
   },
   'remote.log.manager.task.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     min: 1,
     doc: 'How often tiered partitions are checked for segments to close, to copy and to delete.',
   },
   'remote.log.manager.copy.max.bytes.per.second': {
     type: 'long',
+    scope: 'node',
     default: NO_LIMIT,
     min: 1,
     dynamic: 'cluster',
@@ -584,6 +656,7 @@ export const logKeys = {
   },
   'remote.log.manager.copier.thread.pool.size': {
     type: 'int',
+    scope: 'node',
     default: 4,
     min: 1,
     dynamic: 'cluster',
@@ -591,12 +664,14 @@ export const logKeys = {
   },
   'follower.fetch.last.tiered.offset.enable': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     dynamic: 'cluster',
     doc: "Whether a follower that lacks records which are only in remote storage copies from the end of remote storage on, instead of the leader's whole local log (KIP-1023).",
   },
   'num.recovery.threads.per.data.dir': {
     type: 'int',
+    scope: 'node',
     default: 2,
     min: 1,
     dynamic: 'cluster',
@@ -605,6 +680,7 @@ export const logKeys = {
   },
   'producer.id.expiration.ms': {
     type: 'int',
+    scope: 'cluster',
     default: DAY_MS,
     min: 1,
     dynamic: 'cluster',
@@ -613,6 +689,7 @@ export const logKeys = {
   },
   'producer.id.expiration.check.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: 10 * MINUTE_MS,
     min: 1,
     odd: [100],
@@ -620,6 +697,7 @@ export const logKeys = {
   },
   'ottla.log.delivery.max.delay.ms': {
     type: 'long',
+    scope: 'cluster',
     default: 0,
     min: 0,
     max: 366 * DAY_MS,
@@ -630,6 +708,7 @@ export const logKeys = {
   },
   'ottla.producer.ids.max': {
     type: 'int',
+    scope: 'node',
     default: 1_000_000,
     min: 1,
     max: INT_MAX,
@@ -638,13 +717,14 @@ export const logKeys = {
   },
   'ottla.producer.ids.per.partition.max': {
     type: 'int',
+    scope: 'node',
     default: 100_000,
     min: 1,
     max: INT_MAX,
     odd: [3],
     doc: 'Maximum number of producer ids whose state a partition keeps. Beyond that, those inactive for the longest time are dropped first.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows
 
 /** Topic keys without a corresponding broker key. */
 export const topicOnlyKeys = {

@@ -1,8 +1,9 @@
-import { type KeyRows, MIB } from './row.ts'
+import { type BrokerKeyRows, MIB } from './row.ts'
 
 export const mirrorKeys = {
   'ottla.mirrors.max': {
     type: 'int',
+    scope: 'cluster',
     default: 32,
     min: 0,
     max: 1_000,
@@ -10,14 +11,16 @@ export const mirrorKeys = {
   },
   'ottla.mirror.sync.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: 2_000,
     min: 10,
     doc: 'Pause after which a mirror looks for new topics and partitions, and copies configs, ACLs and group offsets. It is longer if that takes long.',
   },
   'ottla.mirror.fetch.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: 64 * MIB,
     min: MIB,
     doc: 'What all mirrors of a node ask their sources for at the same time, in equal shares for their connections. A source sends at least one batch.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,5 +1,5 @@
 import { ownTopic, SCHEMAS_TOPIC } from '../own-topics.ts'
-import { INT_MAX, type KeyRows, MIB } from './row.ts'
+import { type BrokerKeyRows, INT_MAX, MIB } from './row.ts'
 
 const TOPIC = /^(?!\.\.?$|__)[\w.-]{1,249}$/
 const FILTER = /^(?!\$share\/)(?:(?:\+|[^/+#\0]*)\/)*(?:\+|#|[^/+#\0]*)$/
@@ -28,18 +28,21 @@ function checkRoutes(text: string): string | undefined {
 export const mqttStoreKeys = {
   'ottla.mqtt.topic': {
     type: 'string',
+    scope: 'cluster',
     default: 'mqtt',
     check: checkTopic,
     doc: 'Topic for the MQTT messages that no route matches. It is created on first use.',
   },
   'ottla.mqtt.routes': {
     type: 'list',
+    scope: 'cluster',
     default: [],
     check: checkRoutes,
     doc: 'Other topics for MQTT messages, as FILTER=TOPIC, such as sensors/#=readings. The first that matches applies. The same on all nodes.',
   },
   'ottla.mqtt.max.in.flight': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 1,
     max: 65_535,
@@ -47,6 +50,7 @@ export const mqttStoreKeys = {
   },
   'ottla.mqtt.max.session.expiry.seconds': {
     type: 'int',
+    scope: 'cluster',
     default: null,
     min: 0,
     max: INT_MAX,
@@ -54,20 +58,23 @@ export const mqttStoreKeys = {
   },
   'ottla.mqtt.sessions.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 256 * MIB,
     min: 0,
     doc: 'Memory for the stored MQTT sessions of the cluster, on each node. Beyond it, new persistent sessions and their subscriptions are refused.',
   },
   'ottla.mqtt.subscriptions.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 512 * MIB,
     min: 0,
     doc: 'Memory for the subscriptions of the MQTT clients that are connected to a node. One client may take a quarter.',
   },
   'ottla.mqtt.retained.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 256 * MIB,
     min: 0,
     doc: 'Memory for the retained MQTT messages of the cluster, on each node. Beyond it, a message that would add to them is refused.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

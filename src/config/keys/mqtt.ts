@@ -1,4 +1,4 @@
-import { INT_MAX, type KeyRows, KIB, MIB } from './row.ts'
+import { type BrokerKeyRows, INT_MAX, KIB, MIB } from './row.ts'
 
 /** An element of ottla.mqtt.device.topics. */
 export interface TopicRule {
@@ -24,6 +24,7 @@ function checkTopicRules(text: string): string | undefined {
 export const mqttKeys = {
   'ottla.mqtt.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -31,6 +32,7 @@ export const mqttKeys = {
   },
   'ottla.mqtt.tls.port': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     max: 65_535,
@@ -38,22 +40,26 @@ export const mqttKeys = {
   },
   'ottla.mqtt.listener': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the MQTT gateway shares. Unset: the first listener that is not reserved for other brokers.',
   },
   'ottla.mqtt.device.topics': {
     type: 'list',
+    scope: 'cluster',
     default: [],
     check: checkTopicRules,
     doc: 'Confines MQTT clients to these topic filters, such as devices/%u/#, where %u is the user and %c the client id. With "read " or "write " in front, a filter is only for subscribing or only for publishing. Empty: no confinement.',
   },
   'ottla.mqtt.unconfined.users': {
     type: 'string',
+    scope: 'cluster',
     default: '',
     doc: 'Users to whom ottla.mqtt.device.topics does not apply, besides super.users, and written like those: User:ann;User:bob.',
   },
   'ottla.mqtt.max.packet.bytes': {
     type: 'int',
+    scope: 'node',
     default: 4 * MIB,
     min: KIB,
     max: 256 * MIB,
@@ -61,6 +67,7 @@ export const mqttKeys = {
   },
   'ottla.mqtt.max.connections': {
     type: 'int',
+    scope: 'node',
     default: 100_000,
     min: 0,
     max: 10_000_000,
@@ -68,18 +75,21 @@ export const mqttKeys = {
   },
   'ottla.mqtt.max.connections.per.ip': {
     type: 'int',
+    scope: 'node',
     default: INT_MAX,
     min: 0,
     doc: 'MQTT clients from one address that one node serves at a time.',
   },
   'ottla.mqtt.connect.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 10_000,
     min: 1,
     doc: 'Time that an MQTT client has for its TLS handshake, and then for its CONNECT.',
   },
   'ottla.mqtt.max.keep.alive.seconds': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 1,
     max: 65_535,
@@ -87,8 +97,9 @@ export const mqttKeys = {
   },
   'ottla.mqtt.send.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 30_000,
     min: 1,
     doc: 'An MQTT client that takes none of the bytes that wait for it for this long is disconnected.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,69 +1,81 @@
 import { refuseConnectionOverrides } from '../connection-overrides.ts'
-import { INT_MAX, type KeyRows, KIB, MIB, MINUTE_MS } from './row.ts'
+import { type BrokerKeyRows, INT_MAX, KIB, MIB, MINUTE_MS } from './row.ts'
 
 export const networkKeys = {
   listeners: {
     type: 'string',
+    scope: 'node',
     default: 'PLAINTEXT://127.0.0.1:9092',
     doc: "The addresses on which the broker listens: NAME://HOST:PORT, separated by commas. Without a host it listens on all interfaces; port 0 stands for any free port. A port on 127.0.0.1, 0.0.0.0 or localhost is also open on ::1, whose clients count as 127.0.0.1 for ACLs and quotas. The default differs from Kafka's, which is all interfaces, because the broker does not require authentication by default.",
   },
   'ottla.default.host': {
     type: 'string',
+    scope: 'node',
     default: '127.0.0.1',
     doc: 'Address of the default listener (port 9092), which is used if neither listeners nor advertised.listeners is set. If it stands for all interfaces, as in the container image, so does a host name in listeners that does not resolve; otherwise the broker does not start.',
   },
   'advertised.listeners': {
     type: 'string',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'The addresses to which clients are told to connect, in the form of listeners. Unset or `auto`: the address that the client has used. Only a single broker without a controller listener accepts a dynamic value, which applies to new connections.',
   },
   'ottla.published.listeners': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'The addresses at which clients outside the networks of a container reach its published ports, in the form of listeners. It applies to listeners that advertised.listeners omits. Unset: localhost, with the same port.',
   },
   'listener.security.protocol.map': {
     type: 'string',
+    scope: 'node',
     default: 'SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT',
     doc: 'The security protocol of each listener, as NAME:PROTOCOL pairs. A listener that is missing here, and is not named after a protocol, uses PLAINTEXT.',
   },
   'inter.broker.listener.name': {
     type: 'string',
+    scope: 'node',
     default: null,
     doc: 'The listener for connections between brokers. Unset: the listener named after security.inter.broker.protocol, or the first one.',
   },
   'security.inter.broker.protocol': {
     type: 'string',
+    scope: 'node',
     default: 'PLAINTEXT',
     values: ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'],
     doc: 'The security protocol between brokers if inter.broker.listener.name is unset.',
   },
   'controller.listener.names': {
     type: 'list',
+    scope: 'node',
     default: [],
     doc: 'The listeners of the controller. They are not advertised to clients.',
   },
   'control.plane.listener.name': {
     type: 'string',
+    scope: 'node',
     default: null,
     effect: 'moot',
     doc: 'A separate listener for requests from the controller (removed in Kafka 4.0).',
   },
   'ottla.peer.max.in.flight.requests': {
     type: 'int',
+    scope: 'node',
     default: 64,
     min: 1,
     doc: 'Maximum number of requests in flight on one connection to another node. Further ones fail at once.',
   },
   'early.start.listeners': {
     type: 'string',
+    scope: 'node',
     default: null,
     effect: 'moot',
     doc: 'Listeners to open before the authorizer is ready.',
   },
   'num.network.threads': {
     type: 'int',
+    scope: 'node',
     default: 3,
     min: 1,
     dynamic: 'cluster',
@@ -72,6 +84,7 @@ export const networkKeys = {
   },
   'num.io.threads': {
     type: 'int',
+    scope: 'node',
     default: 8,
     min: 1,
     dynamic: 'cluster',
@@ -80,6 +93,7 @@ export const networkKeys = {
   },
   'background.threads': {
     type: 'int',
+    scope: 'node',
     default: 10,
     min: 1,
     dynamic: 'cluster',
@@ -88,6 +102,7 @@ export const networkKeys = {
   },
   'queued.max.requests': {
     type: 'int',
+    scope: 'node',
     default: 500,
     min: 1,
     effect: 'moot',
@@ -95,12 +110,14 @@ export const networkKeys = {
   },
   'queued.max.request.bytes': {
     type: 'long',
+    scope: 'node',
     default: 256 * MIB,
     odd: [-1, 64 * KIB],
     doc: "Maximum bytes of all requests that are waiting or being processed. Beyond that, only clients that have nothing in progress may send a request, until twice as much is used. -1 for no limit, which is Kafka's default.",
   },
   'socket.request.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: 100 * MIB,
     min: 1,
     odd: [64 * KIB],
@@ -108,6 +125,7 @@ export const networkKeys = {
   },
   'socket.send.buffer.bytes': {
     type: 'int',
+    scope: 'node',
     default: 100 * KIB,
     min: -1,
     effect: 'moot',
@@ -115,6 +133,7 @@ export const networkKeys = {
   },
   'socket.receive.buffer.bytes': {
     type: 'int',
+    scope: 'node',
     default: 100 * KIB,
     min: -1,
     effect: 'moot',
@@ -122,6 +141,7 @@ export const networkKeys = {
   },
   'socket.listen.backlog.size': {
     type: 'int',
+    scope: 'node',
     default: 4096,
     min: 1,
     effect: 'moot',
@@ -129,30 +149,35 @@ export const networkKeys = {
   },
   'socket.connection.setup.timeout.ms': {
     type: 'long',
+    scope: 'node',
     default: 10_000,
     effect: 'moot',
     doc: 'How long it may take to connect to another broker.',
   },
   'socket.connection.setup.timeout.max.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     effect: 'moot',
     doc: 'Maximum of socket.connection.setup.timeout.ms, which grows with each failed attempt.',
   },
   'request.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 30_000,
     min: 1,
     doc: 'How long a node tries to get a request executed by the active controller, unless the request specifies a timeout.',
   },
   'connections.max.idle.ms': {
     type: 'long',
+    scope: 'node',
     default: 10 * MINUTE_MS,
     odd: [-1, 1_000],
     doc: 'How long a connection may be idle before it is closed; negative for no limit.',
   },
   'max.connections': {
     type: 'int',
+    scope: 'node',
     default: INT_MAX,
     min: 0,
     dynamicMin: 1,
@@ -161,6 +186,7 @@ export const networkKeys = {
   },
   'max.connections.per.ip': {
     type: 'int',
+    scope: 'node',
     default: INT_MAX,
     min: 0,
     dynamic: 'cluster',
@@ -168,6 +194,7 @@ export const networkKeys = {
   },
   'max.connections.per.ip.overrides': {
     type: 'string',
+    scope: 'node',
     default: '',
     dynamic: 'cluster',
     check: refuseConnectionOverrides,
@@ -175,6 +202,7 @@ export const networkKeys = {
   },
   'max.connection.creation.rate': {
     type: 'int',
+    scope: 'node',
     default: INT_MAX,
     min: 0,
     dynamicMin: 1,
@@ -183,12 +211,14 @@ export const networkKeys = {
   },
   'ottla.ssl.reload.interval.ms': {
     type: 'int',
+    scope: 'node',
     default: MINUTE_MS,
     min: 100,
     doc: 'How often key and trust store files are checked for changes. New stores apply to new connections.',
   },
   'ottla.connection.handshake.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 10_000,
     min: 1,
     odd: [100],
@@ -196,6 +226,7 @@ export const networkKeys = {
   },
   'ottla.connection.frame.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 30_000,
     min: 1,
     odd: [200],
@@ -203,12 +234,14 @@ export const networkKeys = {
   },
   'ottla.connection.frame.min.bytes.per.second': {
     type: 'int',
+    scope: 'node',
     default: KIB,
     min: 0,
     doc: 'Minimum speed of requests that exceed ottla.connection.frame.timeout.ms.',
   },
   'ottla.connection.write.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: MINUTE_MS,
     min: 1,
     odd: [500],
@@ -216,9 +249,10 @@ export const networkKeys = {
   },
   'ottla.connection.queued.response.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: MIB,
     min: 1,
     odd: [1, 64 * KIB],
     doc: 'Bytes of pending responses above which no further requests are read from a connection.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,8 +1,9 @@
-import { type KeyRows, KIB, MIB, NO_LIMIT } from './row.ts'
+import { type BrokerKeyRows, KIB, MIB, NO_LIMIT } from './row.ts'
 
 export const remoteReadKeys = {
   'remote.fetch.max.wait.ms': {
     type: 'int',
+    scope: 'node',
     default: 500,
     min: 1,
     dynamic: 'cluster',
@@ -10,6 +11,7 @@ export const remoteReadKeys = {
   },
   'remote.log.manager.fetch.max.bytes.per.second': {
     type: 'long',
+    scope: 'node',
     default: NO_LIMIT,
     min: 1,
     dynamic: 'cluster',
@@ -17,6 +19,7 @@ export const remoteReadKeys = {
   },
   'remote.list.offsets.request.timeout.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     min: 1,
     dynamic: 'cluster',
@@ -24,9 +27,10 @@ export const remoteReadKeys = {
   },
   'ottla.remote.fetch.cache.bytes': {
     type: 'long',
+    scope: 'node',
     default: 128 * MIB,
     min: 64 * KIB,
     dynamic: 'cluster',
     doc: 'Memory for records that were read from the bucket, or are being read. With more consumers, each gets smaller ranges.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

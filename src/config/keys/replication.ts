@@ -1,9 +1,10 @@
-import { INT_MAX, type KeyRows, KIB, MIB, NO_LIMIT } from './row.ts'
+import { type BrokerKeyRows, INT_MAX, KIB, MIB, NO_LIMIT } from './row.ts'
 
 /** The keys for fetches, replication and quotas. */
 export const replicationKeys = {
   'fetch.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: 55 * MIB,
     min: KIB,
     odd: [KIB],
@@ -11,12 +12,14 @@ export const replicationKeys = {
   },
   'ottla.fetch.max.wait.ms': {
     type: 'int',
+    scope: 'node',
     default: INT_MAX,
     min: 10,
     doc: "Longest time for which a consumer's fetch waits for records, whatever the client requests. kafkajs awaits its fetch before it disconnects.",
   },
   'ottla.fetch.memory.max.bytes': {
     type: 'long',
+    scope: 'node',
     default: 256 * MIB,
     min: 0,
     odd: [0, MIB],
@@ -24,6 +27,7 @@ export const replicationKeys = {
   },
   'max.incremental.fetch.session.cache.slots': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 0,
     odd: [0, 2],
@@ -31,24 +35,28 @@ export const replicationKeys = {
   },
   'fetch.purgatory.purge.interval.requests': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     effect: 'moot',
     doc: 'Number of completed fetch requests after which the purgatory is purged.',
   },
   'producer.purgatory.purge.interval.requests': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     effect: 'moot',
     doc: 'Number of completed produce requests after which the purgatory is purged.',
   },
   'delete.records.purgatory.purge.interval.requests': {
     type: 'int',
+    scope: 'node',
     default: 1,
     effect: 'moot',
     doc: 'Number of completed DeleteRecords requests after which the purgatory is purged.',
   },
   'replica.lag.time.max.ms': {
     type: 'long',
+    scope: 'node',
     default: 30_000,
     min: 1,
     odd: [1_000],
@@ -56,6 +64,7 @@ export const replicationKeys = {
   },
   'replica.fetch.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: MIB,
     min: 0,
     odd: [0, 1_000],
@@ -63,6 +72,7 @@ export const replicationKeys = {
   },
   'replica.fetch.min.bytes': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 0,
     odd: [0, 1_000],
@@ -70,42 +80,49 @@ export const replicationKeys = {
   },
   'replica.fetch.response.max.bytes': {
     type: 'int',
+    scope: 'node',
     default: 10 * MIB,
     min: 0,
     doc: 'Maximum bytes that a follower requests in one fetch.',
   },
   'replica.fetch.wait.max.ms': {
     type: 'int',
+    scope: 'node',
     default: 500,
     min: 0,
     doc: 'How long a fetch of a follower may wait for new records, at most a quarter of broker.session.timeout.ms.',
   },
   'replica.fetch.backoff.ms': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 0,
     doc: 'How long a follower pauses after a failed fetch.',
   },
   'replica.socket.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 30_000,
     min: 1,
     doc: 'How long a follower waits for a response from its leader.',
   },
   'replica.socket.receive.buffer.bytes': {
     type: 'int',
+    scope: 'node',
     default: 64 * KIB,
     effect: 'moot',
     doc: 'SO_RCVBUF of connections to leaders.',
   },
   'replica.high.watermark.checkpoint.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: 5_000,
     min: 1,
     doc: 'How often high watermarks are written to disk, if any has changed.',
   },
   'replica.selector.class': {
     type: 'class',
+    scope: 'node',
     default: null,
     values: [
       'org.apache.kafka.common.replica.RackAwareReplicaSelector',
@@ -115,6 +132,7 @@ export const replicationKeys = {
   },
   'num.replica.fetchers': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 1,
     odd: [3],
@@ -123,12 +141,14 @@ export const replicationKeys = {
   },
   'num.replica.alter.log.dirs.threads': {
     type: 'int',
+    scope: 'node',
     default: null,
     effect: 'moot',
     doc: 'Number of threads that move replicas between log directories.',
   },
   'leader.replication.throttled.rate': {
     type: 'long',
+    scope: 'node',
     default: NO_LIMIT,
     min: 0,
     dynamic: 'cluster',
@@ -137,6 +157,7 @@ export const replicationKeys = {
   },
   'follower.replication.throttled.rate': {
     type: 'long',
+    scope: 'node',
     default: NO_LIMIT,
     min: 0,
     dynamic: 'cluster',
@@ -145,6 +166,7 @@ export const replicationKeys = {
   },
   'replica.alter.log.dirs.io.max.bytes.per.second': {
     type: 'long',
+    scope: 'node',
     default: NO_LIMIT,
     min: 1,
     dynamic: 'cluster',
@@ -153,30 +175,35 @@ export const replicationKeys = {
   },
   'quota.window.num': {
     type: 'int',
+    scope: 'node',
     default: 11,
     min: 1,
     doc: 'Number of samples kept for client quotas.',
   },
   'quota.window.size.seconds': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 1,
     doc: 'Duration of one sample of a client quota.',
   },
   'replication.quota.window.num': {
     type: 'int',
+    scope: 'node',
     default: 11,
     min: 1,
     doc: 'Number of samples kept for replication quotas.',
   },
   'replication.quota.window.size.seconds': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 1,
     doc: 'Duration of one sample of a replication quota.',
   },
   'alter.log.dirs.replication.quota.window.num': {
     type: 'int',
+    scope: 'node',
     default: 11,
     min: 1,
     effect: 'none',
@@ -184,6 +211,7 @@ export const replicationKeys = {
   },
   'alter.log.dirs.replication.quota.window.size.seconds': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 1,
     effect: 'none',
@@ -191,18 +219,21 @@ export const replicationKeys = {
   },
   'controller.quota.window.num': {
     type: 'int',
+    scope: 'node',
     default: 11,
     min: 1,
     doc: 'Number of samples kept for the quota of topic changes.',
   },
   'controller.quota.window.size.seconds': {
     type: 'int',
+    scope: 'node',
     default: 1,
     min: 1,
     doc: 'Duration of one sample of the quota of topic changes.',
   },
   'ottla.quotas.max': {
     type: 'int',
+    scope: 'cluster',
     default: 10_000,
     min: 0,
     max: 1_000_000,
@@ -210,21 +241,24 @@ export const replicationKeys = {
   },
   'client.quota.callback.class': {
     type: 'class',
+    scope: 'node',
     default: null,
     effect: 'none',
     doc: 'A Java class that decides quotas. Java classes cannot be loaded.',
   },
   'ottla.replication.factor.cap.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'Whether a new topic that asks for more replicas than there are brokers gets one on each broker, instead of being refused. For tests and development with the settings of production.',
   },
   'ottla.partitions.per.broker.max': {
     type: 'int',
+    scope: 'node',
     default: 100_000,
     min: 1,
     max: INT_MAX,
     odd: [200],
     doc: 'Maximum number of partitions on this broker. Topics that would exceed it are refused.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

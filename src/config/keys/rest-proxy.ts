@@ -1,9 +1,10 @@
 import { parseHttpUrl } from '../../base/http-url.ts'
-import type { KeyRows } from './row.ts'
+import type { BrokerKeyRows } from './row.ts'
 
 export const restProxyKeys = {
   'ottla.http.advertised.url': {
     type: 'string',
+    scope: 'node',
     default: null,
     check: (text) =>
       /^https?:\/\/[^?#@]+$/.test(text) && parseHttpUrl(text)
@@ -13,6 +14,7 @@ export const restProxyKeys = {
   },
   'ottla.http.max.consumer.instances': {
     type: 'int',
+    scope: 'node',
     default: 1_000,
     min: 0,
     max: 100_000,
@@ -20,8 +22,9 @@ export const restProxyKeys = {
   },
   'ottla.http.consumer.instance.timeout.ms': {
     type: 'int',
+    scope: 'node',
     default: 300_000,
     min: 1,
     doc: 'Time without a request after which the REST Proxy deletes a consumer instance.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

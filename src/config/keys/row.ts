@@ -88,6 +88,17 @@ export interface KeyRow {
 
 export type KeyRows = Readonly<Record<string, KeyRow>>
 
+export interface BrokerKeyRow extends KeyRow {
+  /**
+   * `cluster` if all nodes need the same value, because the key decides what is kept, who gets in,
+   * or what a client is answered. A joining node takes these values over, and nodes that differ in
+   * them say so. `node` for addresses, paths, a node's own login, and the use of its resources.
+   */
+  readonly scope: 'node' | 'cluster'
+}
+
+export type BrokerKeyRows = Readonly<Record<string, BrokerKeyRow>>
+
 /**
  * The TypeScript type of a row's values, derived from its type, its valid values and whether it can
  * be unset.

@@ -1,5 +1,5 @@
 import { isFileUrl } from '../value-forms.ts'
-import { DAY_MS, HOUR_MS, type KeyRows, KIB } from './row.ts'
+import { type BrokerKeyRows, DAY_MS, HOUR_MS, KIB } from './row.ts'
 
 /** The valid values of `authorizer.class.name`. The empty one disables authorization. */
 const AUTHORIZERS: ReadonlySet<string> = new Set([
@@ -13,12 +13,14 @@ const SUPER_USERS = /^(?:[^:;]+:[^;]+;)*(?:[^:;]+:[^;]+|\s*)$/
 export const securityKeys = {
   'authorizer.class.name': {
     type: 'string',
+    scope: 'cluster',
     default: '',
     check: (value) => (AUTHORIZERS.has(value) ? undefined : 'is not an authorizer of Kafka'),
     doc: "Enables access control lists (ACLs). The names of all authorizers in Kafka's history select the same built-in one.",
   },
   'super.users': {
     type: 'string',
+    scope: 'cluster',
     default: '',
     check: (value) =>
       SUPER_USERS.test(value) ? undefined : 'is not of the form Type:name;Type:name',
@@ -26,11 +28,13 @@ export const securityKeys = {
   },
   'allow.everyone.if.no.acl.found': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'Whether everyone may access resources without ACLs.',
   },
   'ottla.acls.max': {
     type: 'int',
+    scope: 'cluster',
     default: 20_000,
     min: 0,
     max: 1_000_000,
@@ -38,90 +42,106 @@ export const securityKeys = {
   },
   'ottla.security.strict.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'Whether no port is exempt from the login of a listener. The Schema Registry and the admin port then have its TLS, users and ACLs, and a node does not start with a port that other machines could use without a login or ACLs.',
   },
   'ottla.audit.log.enable': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'Whether to log all changes and denied requests with their users, under the name audit. Values are never logged.',
   },
   'principal.builder.class': {
     type: 'class',
+    scope: 'cluster',
     default: 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder',
     effect: 'none',
     doc: 'A Java class that determines the principal of a connection. Java classes cannot be loaded.',
   },
   'connections.max.reauth.ms': {
     type: 'long',
+    scope: 'cluster',
     default: 0,
     doc: 'How long a connection stays authenticated before the client must authenticate again; 0 for no limit.',
   },
   'connection.failed.authentication.delay.ms': {
     type: 'int',
+    scope: 'node',
     default: 100,
     min: 0,
     doc: 'How long closing a connection is delayed after a failed authentication.',
   },
   'sasl.server.max.receive.size': {
     type: 'int',
+    scope: 'node',
     default: 512 * KIB,
     min: 0,
     doc: 'Maximum size of a request before authentication.',
   },
   'sasl.enabled.mechanisms': {
     type: 'list',
+    scope: 'cluster',
     default: ['GSSAPI'],
     dynamic: 'broker',
     doc: "SASL mechanisms for clients: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. GSSAPI, which is Kafka's default, is not supported.",
   },
   'ottla.sasl.users': {
     type: 'password',
+    scope: 'cluster',
     default: null,
     doc: 'Users for PLAIN and SCRAM, as NAME:PASSWORD pairs separated by commas. SCRAM users can also be created while the broker runs (kafka-configs.sh).',
   },
   'ottla.sasl.jaas.file': {
     type: 'string',
+    scope: 'node',
     default: null,
     namesPath: true,
     doc: 'A JAAS file with a KafkaServer section. KAFKA_OPTS=-Djava.security.auth.login.config=FILE also sets it.',
   },
   'sasl.mechanism.inter.broker.protocol': {
     type: 'string',
+    scope: 'node',
     default: 'GSSAPI',
     dynamic: 'broker',
     doc: 'The SASL mechanism between brokers: PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. Unset: the strongest one that the inter-broker listener offers. The username and password are those in sasl.jaas.config of that listener.',
   },
   'sasl.mechanism.controller.protocol': {
     type: 'string',
+    scope: 'node',
     default: 'GSSAPI',
     doc: 'The SASL mechanism for connections to controllers.',
   },
   'sasl.jaas.config': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'A login module and its options, in the format of JAAS files.',
   },
   'sasl.server.callback.handler.class': {
     type: 'class',
+    scope: 'cluster',
     default: null,
     doc: "A Java class that checks credentials. Java classes cannot be loaded. The name of Kafka's OAuthBearerUnsecuredValidatorCallbackHandler has the effect of ottla.sasl.oauthbearer.unsecured.",
   },
   'sasl.client.callback.handler.class': {
     type: 'class',
+    scope: 'node',
     default: null,
     effect: 'none',
     doc: 'A Java class that supplies credentials. Java classes cannot be loaded.',
   },
   'sasl.login.callback.handler.class': {
     type: 'class',
+    scope: 'node',
     default: null,
     effect: 'none',
     doc: 'A Java class that logs in. Java classes cannot be loaded.',
   },
   'sasl.kerberos.service.name': {
     type: 'string',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     effect: 'none',
@@ -129,35 +149,41 @@ export const securityKeys = {
   },
   'sasl.oauthbearer.jwks.endpoint.url': {
     type: 'string',
+    scope: 'cluster',
     default: null,
     namesPath: isFileUrl,
     doc: 'URL of the keys that verify tokens: a JSON Web Key Set with the scheme file, http or https.',
   },
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': {
     type: 'long',
+    scope: 'node',
     default: HOUR_MS,
     min: 0,
     doc: 'How often the keys that verify tokens are loaded again.',
   },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms': {
     type: 'long',
+    scope: 'node',
     default: 100,
     min: 0,
     doc: 'Pause after the first failure to load the keys that verify tokens. It doubles with each further failure.',
   },
   'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms': {
     type: 'long',
+    scope: 'node',
     default: 10_000,
     min: 0,
     doc: 'Maximum pause between attempts to load the keys that verify tokens.',
   },
   'ottla.sasl.oauthbearer.unsecured': {
     type: 'boolean',
+    scope: 'cluster',
     default: false,
     doc: 'Whether OAUTHBEARER accepts unsigned tokens, with which clients can claim any identity. Only for tests.',
   },
   'sasl.oauthbearer.token.endpoint.url': {
     type: 'string',
+    scope: 'node',
     default: null,
     effect: 'none',
     namesPath: isFileUrl,
@@ -165,32 +191,38 @@ export const securityKeys = {
   },
   'sasl.oauthbearer.expected.audience': {
     type: 'list',
+    scope: 'cluster',
     default: null,
     doc: 'Accepted audiences, one of which a token must contain. Empty: any.',
   },
   'sasl.oauthbearer.expected.issuer': {
     type: 'string',
+    scope: 'cluster',
     default: null,
     doc: 'The issuer that a token must have.',
   },
   'sasl.oauthbearer.clock.skew.seconds': {
     type: 'int',
+    scope: 'cluster',
     default: 30,
     min: 0,
     doc: 'Clock difference that is tolerated when tokens are verified.',
   },
   'sasl.oauthbearer.scope.claim.name': {
     type: 'string',
+    scope: 'cluster',
     default: 'scope',
     doc: 'The claim that contains the scope of a token.',
   },
   'sasl.oauthbearer.sub.claim.name': {
     type: 'string',
+    scope: 'cluster',
     default: 'sub',
     doc: 'The claim that contains the subject of a token.',
   },
   'ssl.protocol': {
     type: 'string',
+    scope: 'node',
     default: 'TLSv1.3',
     dynamic: 'broker',
     effect: 'moot',
@@ -198,18 +230,21 @@ export const securityKeys = {
   },
   'ssl.enabled.protocols': {
     type: 'list',
+    scope: 'cluster',
     default: ['TLSv1.2', 'TLSv1.3'],
     dynamic: 'broker',
     doc: 'The accepted TLS versions. Only TLSv1.2 and TLSv1.3 are supported; older ones are ignored.',
   },
   'ssl.cipher.suites': {
     type: 'list',
+    scope: 'cluster',
     default: [],
     dynamic: 'broker',
     doc: 'The accepted cipher suites. Empty: the defaults of Node.',
   },
   'ssl.client.auth': {
     type: 'string',
+    scope: 'cluster',
     default: 'none',
     values: ['required', 'requested', 'none'],
     dynamic: 'broker',
@@ -217,17 +252,20 @@ export const securityKeys = {
   },
   'ssl.endpoint.identification.algorithm': {
     type: 'string',
+    scope: 'node',
     default: 'https',
     dynamic: 'broker',
     doc: 'How a node verifies that the certificate of another node matches its host name. Empty: no verification.',
   },
   'ssl.principal.mapping.rules': {
     type: 'string',
+    scope: 'cluster',
     default: 'DEFAULT',
     doc: 'Rules that convert the distinguished names of client certificates to principals.',
   },
   'ssl.keystore.type': {
     type: 'string',
+    scope: 'node',
     default: 'JKS',
     dynamic: 'broker',
     effect: 'moot',
@@ -235,6 +273,7 @@ export const securityKeys = {
   },
   'ssl.keystore.location': {
     type: 'string',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     namesPath: true,
@@ -242,30 +281,35 @@ export const securityKeys = {
   },
   'ssl.keystore.password': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'Password of the key store.',
   },
   'ssl.keystore.key': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'Private key as PEM text.',
   },
   'ssl.keystore.certificate.chain': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'Certificate chain as PEM text.',
   },
   'ssl.key.password': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'Password of the private key.',
   },
   'ssl.truststore.type': {
     type: 'string',
+    scope: 'node',
     default: 'JKS',
     dynamic: 'broker',
     effect: 'moot',
@@ -273,6 +317,7 @@ export const securityKeys = {
   },
   'ssl.truststore.location': {
     type: 'string',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     namesPath: true,
@@ -280,18 +325,21 @@ export const securityKeys = {
   },
   'ssl.truststore.password': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'Password of the trust store.',
   },
   'ssl.truststore.certificates': {
     type: 'password',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     doc: 'Trusted certificates as PEM text.',
   },
   'ssl.keymanager.algorithm': {
     type: 'string',
+    scope: 'node',
     default: 'SunX509',
     dynamic: 'broker',
     effect: 'moot',
@@ -299,6 +347,7 @@ export const securityKeys = {
   },
   'ssl.trustmanager.algorithm': {
     type: 'string',
+    scope: 'node',
     default: 'PKIX',
     dynamic: 'broker',
     effect: 'moot',
@@ -306,6 +355,7 @@ export const securityKeys = {
   },
   'ssl.secure.random.implementation': {
     type: 'string',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     effect: 'moot',
@@ -313,6 +363,7 @@ export const securityKeys = {
   },
   'ssl.provider': {
     type: 'string',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     effect: 'moot',
@@ -320,6 +371,7 @@ export const securityKeys = {
   },
   'ssl.engine.factory.class': {
     type: 'class',
+    scope: 'node',
     default: null,
     dynamic: 'broker',
     effect: 'none',
@@ -327,29 +379,34 @@ export const securityKeys = {
   },
   'security.providers': {
     type: 'string',
+    scope: 'node',
     default: null,
     effect: 'moot',
     doc: 'A setting of the Java TLS library.',
   },
   'delegation.token.secret.key': {
     type: 'password',
+    scope: 'cluster',
     default: null,
     doc: 'Secret key that signs delegation tokens. It must be the same on all nodes. Unset: delegation tokens are disabled.',
   },
   'delegation.token.max.lifetime.ms': {
     type: 'long',
+    scope: 'cluster',
     default: 7 * DAY_MS,
     min: 1,
     doc: 'Maximum lifetime of a delegation token, including renewals.',
   },
   'delegation.token.expiry.time.ms': {
     type: 'long',
+    scope: 'cluster',
     default: DAY_MS,
     min: 1,
     doc: 'How long a delegation token is valid unless it is renewed.',
   },
   'delegation.token.expiry.check.interval.ms': {
     type: 'long',
+    scope: 'node',
     default: HOUR_MS,
     min: 1,
     effect: 'moot',
@@ -357,9 +414,10 @@ export const securityKeys = {
   },
   'ottla.delegation.tokens.max': {
     type: 'int',
+    scope: 'cluster',
     default: 10_000,
     min: 0,
     max: 100_000,
     doc: 'Maximum number of delegation tokens. Further ones are refused.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -2,7 +2,7 @@ import { didYouMean } from '../../base/nearest.ts'
 import { CHAOS_KINDS } from '../chaos-kinds.ts'
 import { CHECK_KINDS } from '../check-kinds.ts'
 import { RELEASES } from '../like/releases.ts'
-import type { KeyRows } from './row.ts'
+import type { BrokerKeyRows } from './row.ts'
 
 /** Returns why a list of KIND or KIND:NAME is refused, if it is. */
 function allowanceProblem(list: string): string | undefined {
@@ -16,6 +16,7 @@ function allowanceProblem(list: string): string | undefined {
 export const testingKeys = {
   'ottla.like': {
     type: 'string',
+    scope: 'cluster',
     default: null,
     values: RELEASES,
     listedIfSet: true,
@@ -23,12 +24,14 @@ export const testingKeys = {
   },
   'ottla.chaos': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     listedIfSet: true,
     doc: 'Whether clients meet rebalances, lost responses and moving leaders all the time, like `--chaos`. It is meant for tests.',
   },
   'ottla.chaos.seed': {
     type: 'int',
+    scope: 'node',
     default: null,
     min: 0,
     listedIfSet: true,
@@ -36,6 +39,7 @@ export const testingKeys = {
   },
   'ottla.chaos.without': {
     type: 'list',
+    scope: 'node',
     default: [],
     values: CHAOS_KINDS,
     mayBeEmpty: true,
@@ -44,12 +48,14 @@ export const testingKeys = {
   },
   'ottla.check': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     listedIfSet: true,
     doc: 'Whether the broker watches its clients, and reports at its stop what would hurt in production, like `--check`. It is meant for tests.',
   },
   'ottla.check.allow': {
     type: 'list',
+    scope: 'node',
     default: [],
     check: allowanceProblem,
     listedIfSet: true,
@@ -57,6 +63,7 @@ export const testingKeys = {
   },
   'ottla.check.json': {
     type: 'string',
+    scope: 'node',
     default: null,
     listedIfSet: true,
     namesPath: true,
@@ -64,8 +71,9 @@ export const testingKeys = {
   },
   'ottla.check.acls': {
     type: 'boolean',
+    scope: 'node',
     default: false,
     listedIfSet: true,
     doc: 'Whether the report ends with the least ACLs that the clients needed, like `--check-acls`.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows

@@ -1,16 +1,18 @@
 import { parseNetwork } from '../../base/ip-network.ts'
 import { isInlineJson } from '../value-forms.ts'
-import { type KeyRows, MIB } from './row.ts'
+import { type BrokerKeyRows, MIB } from './row.ts'
 
 export const webhookKeys = {
   'ottla.webhooks.subscriptions': {
     type: 'password',
+    scope: 'node',
     default: null,
     namesPath: (value) => !isInlineJson(value),
     doc: 'Subscriptions that are created or brought up to date at the start: a JSON array of what POST /v1/subscriptions takes, or the path of a file with it.',
   },
   'ottla.webhooks.allowed.networks': {
     type: 'list',
+    scope: 'cluster',
     default: [],
     check: (value) => {
       const isKnown = (each: string) => /^(|loopback|private)$/.test(each) || parseNetwork(each)
@@ -21,12 +23,14 @@ export const webhookKeys = {
   },
   'ottla.webhooks.ssl.ca.location': {
     type: 'string',
+    scope: 'node',
     default: null,
     namesPath: true,
     doc: 'A PEM file with CA certificates that webhooks trust besides the well-known ones.',
   },
   'ottla.webhooks.max.subscriptions': {
     type: 'int',
+    scope: 'node',
     default: 500,
     min: 0,
     max: 10_000,
@@ -34,14 +38,16 @@ export const webhookKeys = {
   },
   'ottla.webhooks.max.concurrency': {
     type: 'int',
+    scope: 'node',
     default: 10_000,
     min: 1,
     doc: 'Limit for the sum of the concurrency of all subscriptions, each unit of which may take a connection.',
   },
   'ottla.webhooks.buffer.bytes': {
     type: 'long',
+    scope: 'node',
     default: 128 * MIB,
     min: MIB,
     doc: 'Memory of a node for records that webhooks are about to send, in equal shares for its subscriptions. One that has used its share reads no more until records are delivered.',
   },
-} as const satisfies KeyRows
+} as const satisfies BrokerKeyRows
