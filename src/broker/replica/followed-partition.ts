@@ -27,13 +27,14 @@ export class FollowedPartition {
    * The position last sent to the leader, or undefined if the fetch session lacks the partition.
    */
   told: Position | undefined = undefined
-  /** True if the leader has committed records that are missing here, as far as is known. */
-  lags = true
   /** A damaged batch that is being fetched from the leader, to be replaced in place. */
   damagedBatch: DamagedBatch | undefined = undefined
   /** True if the leader's batch could not replace the damaged one, so the log must be truncated. */
   mustTruncate = false
   #retryMs = FIRST_RETRY_MS
+  /** The high watermark in the leader's last response. */
+  #leaderHighWatermark = Number.POSITIVE_INFINITY
+  #caughtUpMs = Number.NEGATIVE_INFINITY
 
   constructor(partition: Partition) {
     this.partition = partition
@@ -57,6 +58,26 @@ export class FollowedPartition {
 
   succeeded(): void {
     this.#retryMs = FIRST_RETRY_MS
+  }
+
+  /**
+   * Called after a response is appended. As in `FollowerState`, the log has caught up if it has
+   * reached the point where the leader was one fetch before.
+   */
+  compareWith(highWatermark: number, nowMs: number): void {
+    const goal = Math.min(highWatermark, this.#leaderHighWatermark)
+    if (this.partition.log.logEndOffset >= goal) this.#caughtUpMs = nowMs
+    this.#leaderHighWatermark = highWatermark
+  }
+
+  /**
+   * Returns false if producers may be waiting for this replica: it is in the ISR, or has caught up
+   * since `sinceMs` and is about to join it.
+   */
+  mayBeThrottled(sinceMs: number): boolean {
+    const { isElectable, log } = this.partition
+    const lags = log.logEndOffset < this.#leaderHighWatermark
+    return lags && !isElectable && this.#caughtUpMs < sinceMs
   }
 
   get isLost(): boolean {

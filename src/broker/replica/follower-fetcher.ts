@@ -128,7 +128,7 @@ export class FollowerFetcher {
   }
 
   /** Returns how long the leader may hold a fetch for which it has nothing to send, in ms. */
-  #longestWaitMs(isComplete: boolean): number {
+  #longestWaitMs(isComplete: boolean, msToNext: number): number {
     const { fetchWaitMs, clock } = this.#options
     if (!isComplete) {
       this.#waitsBriefly = true
@@ -136,7 +136,7 @@ export class FollowerFetcher {
     }
     const briefMs = Math.max(BRIEF_WAIT_MS, this.#followed.size * BRIEF_WAIT_MS_PER_PARTITION)
     const isGathering = clock.monotonicMs() - this.#lastCameMs < GATHERING_MS
-    const longestMs = Math.min(fetchWaitMs(), this.#msToNext())
+    const longestMs = Math.min(fetchWaitMs(), msToNext)
     this.#waitsBriefly = isGathering || longestMs <= briefMs
     return Math.ceil(isGathering ? Math.min(longestMs, briefMs) : longestMs)
   }
@@ -144,16 +144,19 @@ export class FollowerFetcher {
   async #run(): Promise<void> {
     this.#running = true
     while (!this.#stopped && this.#followed.size > 0) {
-      const due = this.#due()
-      if (due.length === 0) await this.#pause(this.#msToNext())
-      else await this.#fetch(due)
+      // With two readings of the clock, a partition could be neither due nor waited for.
+      const nowMs = this.#options.clock.monotonicMs()
+      const due = this.#due(nowMs)
+      const msToNext = this.#msToNext(nowMs)
+      if (due.length === 0) await this.#pause(msToNext)
+      else await this.#fetch(this.#request(due, msToNext))
     }
     this.#running = false
   }
 
-  #due(): FollowedPartition[] {
-    const { clock, throttle } = this.#options
-    const nowMs = clock.monotonicMs()
+  #due(nowMs: number): FollowedPartition[] {
+    const { config, throttle } = this.#options
+    const laggingSinceMs = nowMs - config.get('replica.lag.time.max.ms')
     const due: FollowedPartition[] = []
     for (const [key, followed] of this.#followed) {
       const { partition } = followed
@@ -165,7 +168,7 @@ export class FollowerFetcher {
       if (!followed.isLost && (partition.changing !== undefined || !partition.isDurable)) {
         followed.resumeMs = Math.max(followed.resumeMs, nowMs + FIRST_RETRY_MS)
       }
-      if (followed.lags) {
+      if (followed.mayBeThrottled(laggingSinceMs)) {
         const waitMs = Math.min(throttle.waitMs(partition), MAX_THROTTLE_MS)
         if (waitMs > 0) followed.resumeMs = Math.max(followed.resumeMs, nowMs + waitMs)
       }
@@ -175,8 +178,7 @@ export class FollowerFetcher {
     return due
   }
 
-  #msToNext(): number {
-    const nowMs = this.#options.clock.monotonicMs()
+  #msToNext(nowMs: number): number {
     let resumeMs = Number.POSITIVE_INFINITY
     for (const followed of this.#followed.values()) {
       if (followed.resumeMs > nowMs) resumeMs = Math.min(resumeMs, followed.resumeMs)
@@ -204,9 +206,8 @@ export class FollowerFetcher {
     })
   }
 
-  async #fetch(due: readonly FollowedPartition[]): Promise<void> {
+  async #fetch(request: FetchRequestDraft): Promise<void> {
     const { clock, leader, config } = this.#options
-    const request = this.#request(due)
     this.#askedAtMs ??= clock.monotonicMs()
     this.#isFetching = true
     this.#interrupted = false
@@ -257,12 +258,12 @@ export class FollowerFetcher {
     }
   }
 
-  #request(due: readonly FollowedPartition[]): FetchRequestDraft {
+  #request(due: readonly FollowedPartition[], msToNext: number): FetchRequestDraft {
     const { config, brokerId, brokerEpoch } = this.#options
     const { isComplete, fields } = this.#session.next(due, config.get('replica.fetch.max.bytes'))
     return {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
-      maxWaitMs: this.#longestWaitMs(isComplete),
+      maxWaitMs: this.#longestWaitMs(isComplete, msToNext),
       minBytes: config.get('replica.fetch.min.bytes'),
       maxBytes: config.get('replica.fetch.response.max.bytes'),
       ...fields,
@@ -349,7 +350,7 @@ export class FollowerFetcher {
       }
     }
     followed.succeeded()
-    followed.lags = highWatermark > partition.log.logEndOffset
+    followed.compareWith(highWatermark, this.#options.clock.monotonicMs())
     partition.followHighWatermark(highWatermark)
     if (
       logStartOffset > partition.log.logStartOffset &&

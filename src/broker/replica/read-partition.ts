@@ -154,11 +154,11 @@ function reportOutOfRange(
   } else fetch.addError(target, ErrorCode.OFFSET_OUT_OF_RANGE, log.logStartOffset)
 }
 
-/** Reports whether the throttle withholds records from a follower outside the ISR (KIP-73). */
+/** Reports whether the throttle withholds records from a follower (KIP-73). */
 function isHeldBack(fetch: FetchResponseBuilder, partition: Partition): boolean {
   const { follower } = fetch.options
-  if (follower === undefined || partition.inSyncReplicas.includes(follower.brokerId)) return false
-  return fetch.directory.throttle.waitMs(partition) > 0
+  if (follower === undefined || fetch.directory.throttle.waitMs(partition) === 0) return false
+  return !partition.leaderState.remote?.waitsFor(follower.brokerId)
 }
 
 function readRecords(

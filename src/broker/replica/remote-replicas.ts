@@ -175,6 +175,12 @@ export class RemoteReplicas {
     return offset
   }
 
+  /** Reports whether the high watermark waits for this follower. */
+  waitsFor(brokerId: number): boolean {
+    const follower = this.find(brokerId)
+    return follower !== undefined && this.#counts(follower)
+  }
+
   #counts(follower: FollowerState): boolean {
     const { brokerId } = follower
     if (this.#committed.includes(brokerId)) return true

@@ -13,8 +13,8 @@ const RATES = {
 /**
  * Limits the rate at which replicas are copied during a reassignment (KIP-73). The topic
  * configuration names the replicas, and `SIDE.replication.throttled.rate` limits all of them
- * together, in bytes per second. In-sync replicas are never throttled, since that would delay
- * producers.
+ * together, in bytes per second. Replicas that are in the ISR or about to join it are never
+ * throttled, since producers wait for them.
  */
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'
