@@ -153,22 +153,21 @@ interface Members {
 }
 
 /**
- * Completes a reassignment if all added replicas are in sync, and at least one of the remaining
- * ones.
+ * Completes a reassignment if all added replicas are in sync. One that removes more replicas than
+ * it adds waits for all that stay, as in Kafka, so that no copy goes without a replacement.
  */
 function reassigned(members: Members): Members {
   const { replicas, addingReplicas, removingReplicas, inSyncReplicas } = members
   if (addingReplicas.length === 0 && removingReplicas.length === 0) return members
   const stays = (brokerId: number) => !removingReplicas.includes(brokerId)
-  const staying = inSyncReplicas.filter(stays)
-  const isDone =
-    addingReplicas.every((brokerId) => inSyncReplicas.includes(brokerId)) && staying.length > 0
-  if (!isDone) return members
+  const added = addingReplicas.filter(stays)
+  const awaited = added.length < removingReplicas.length ? replicas.filter(stays) : added
+  if (!awaited.every((brokerId) => inSyncReplicas.includes(brokerId))) return members
   return {
     replicas: replicas.filter(stays),
     addingReplicas: [],
     removingReplicas: [],
-    inSyncReplicas: staying,
+    inSyncReplicas: inSyncReplicas.filter(stays),
   }
 }
 

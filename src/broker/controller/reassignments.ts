@@ -116,13 +116,27 @@ function started(
   const removingReplicas = settled.filter((brokerId) => !target.includes(brokerId))
   const addingReplicas = target.filter((brokerId) => !settled.includes(brokerId))
   const replicas = [...target, ...removingReplicas]
-  const inSyncReplicas = keepInSync(partition, replicas)
+  requireCompleteReplica(partition, replicas)
+  // These count as both added and removed, so they belong neither to the origin nor to the target.
+  const kept = neededAdditions(partition).filter((brokerId) => !target.includes(brokerId))
+  replicas.push(...kept)
   return changePartition(topic, partitionIndex, rules, {
     replicas,
-    addingReplicas,
-    removingReplicas,
-    inSyncReplicas,
+    addingReplicas: [...addingReplicas, ...kept],
+    removingReplicas: [...removingReplicas, ...kept],
+    inSyncReplicas: partition.inSyncReplicas.filter((brokerId) => replicas.includes(brokerId)),
   })
+}
+
+/**
+ * Returns the replicas that a reassignment has added and that must outlast it if it is cancelled or
+ * replaced: they have all committed records, while one of the original replicas does not.
+ */
+function neededAdditions(partition: PartitionImage): readonly number[] {
+  const { addingReplicas, inSyncReplicas, elr } = partition
+  const isInSync = (brokerId: number) => inSyncReplicas.includes(brokerId)
+  if (settledReplicas(partition).every(isInSync)) return []
+  return addingReplicas.filter((brokerId) => isInSync(brokerId) || elr.includes(brokerId))
 }
 
 /** Cancels a reassignment, and restores the replicas from before it. */
@@ -135,23 +149,16 @@ function cancelled(
   if (!isMoving(partition)) {
     throw new KafkaError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, 'the partition is not moving')
   }
-  const replicas = settledReplicas(partition)
-  return changePartition(topic, partitionIndex, rules, {
-    replicas,
-    addingReplicas: [],
-    removingReplicas: [],
-    inSyncReplicas: keepInSync(partition, replicas),
-  })
+  return started(topic, partitionIndex, rules, settledReplicas(partition))
 }
 
 /**
- * Returns the in-sync members of the new replicas. Throws if none of the remaining replicas
- * is known to be complete: neither a reassignment nor its cancellation may lose data.
+ * Throws if none of the replicas is known to be complete: neither a reassignment nor its
+ * cancellation may lose data.
  */
-function keepInSync(partition: PartitionImage, replicas: readonly number[]): readonly number[] {
+function requireCompleteReplica(partition: PartitionImage, replicas: readonly number[]): void {
   const stays = (brokerId: number) => replicas.includes(brokerId)
-  const inSyncReplicas = partition.inSyncReplicas.filter(stays)
-  if (inSyncReplicas.length === 0 && partition.inSyncReplicas.length > 0) {
+  if (partition.inSyncReplicas.length > 0 && !partition.inSyncReplicas.some(stays)) {
     throw new KafkaError(
       ErrorCode.INVALID_REPLICA_ASSIGNMENT,
       'none of the replicas that would be left is in sync',
@@ -163,7 +170,6 @@ function keepInSync(partition: PartitionImage, replicas: readonly number[]): rea
     const reason = 'none of the replicas that would be left can lead without loss'
     throw new KafkaError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, reason)
   }
-  return inSyncReplicas
 }
 
 function isMoving({ addingReplicas, removingReplicas }: PartitionImage): boolean {

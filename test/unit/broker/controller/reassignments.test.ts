@@ -147,6 +147,40 @@ describe('reassignments (KIP-455)', () => {
     expect(move(cluster, null)).toBe(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
   })
 
+  it.each([
+    { target: [1, 3], before: [1, 2] },
+    { target: [4, 3], before: [1, 2, 4] },
+  ])('to fewer replicas wait until all of $target are in sync', ({ target, before }) => {
+    const cluster = five()
+    inSync(cluster, 1, 2)
+    move(cluster, target)
+    inSync(cluster, ...before)
+    expect(cluster.partition.inSyncReplicas).toEqual(before)
+    inSync(cluster, ...before, 3)
+    expect(cluster.partition.replicas).toEqual(target)
+  })
+
+  it('to as many replicas do not wait for one that was out of sync before', () => {
+    const cluster = five()
+    inSync(cluster, 1, 2)
+    move(cluster, [1, 4, 3])
+    inSync(cluster, 1, 2, 4)
+    expect(cluster.partition.replicas).toEqual([1, 4, 3])
+  })
+
+  it.each([
+    { next: null, end: [1, 2, 3] },
+    { next: [1, 2, 5], end: [1, 2, 5] },
+  ])('keep the only second copy if they are changed to $next', ({ next, end }) => {
+    const cluster = five()
+    move(cluster, [4, 5, 1])
+    inSync(cluster, 1, 4)
+    for (const _ of ['once', 'again']) expect(move(cluster, next, false)).toBe(ErrorCode.NONE)
+    expect(cluster.partition.inSyncReplicas).toEqual([1, 4])
+    inSync(cluster, ...end)
+    expect(cluster.partition).toMatchObject({ replicas: end, removingReplicas: [] })
+  })
+
   it('are replaced by a later one', () => {
     const cluster = five()
     move(cluster, [4, 5, 1])
