@@ -42,6 +42,14 @@ export class FollowerState {
   }
 
   /**
+   * Called when the follower enters the ISR. For that it needs only the committed records, so it may
+   * never have had the whole log.
+   */
+  joined(nowMs: number): void {
+    this.#caughtUpMs = nowMs
+  }
+
+  /**
    * Called when the follower has lost records: it does not count as caught up until it has the
    * whole log again.
    */

@@ -104,10 +104,18 @@ export class RemoteReplicas {
     if (image.partitionEpoch === this.#partitionEpoch) return
     this.#partitionEpoch = image.partitionEpoch
     this.#isRecovering = image.recovering
-    this.#committed = image.inSyncReplicas
-    this.#proposed = undefined
+    this.#commit(image.inSyncReplicas)
     this.hasYielded = false
     this.#assign(image.replicas)
+  }
+
+  #commit(inSync: readonly number[]): void {
+    const nowMs = this.#replication.clock.monotonicMs()
+    for (const brokerId of inSync) {
+      if (!this.#committed.includes(brokerId)) this.find(brokerId)?.joined(nowMs)
+    }
+    this.#committed = inSync
+    this.#proposed = undefined
   }
 
   #assign(replicas: readonly number[]): void {
@@ -367,8 +375,7 @@ export class RemoteReplicas {
       this.isElrKnown &&= partitionEpoch === this.#partitionEpoch
       this.#partitionEpoch = partitionEpoch
       this.#isRecovering = false
-      this.#committed = inSyncReplicas
-      this.#proposed = undefined
+      this.#commit(inSyncReplicas)
       this.#partition.inSyncChanged()
       return
     }

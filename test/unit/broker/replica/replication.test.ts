@@ -247,6 +247,21 @@ describe('replication', () => {
     expect(cluster.controller.partition('t').inSyncReplicas).toEqual([1, 2, 3])
   })
 
+  it('a follower that joins the ISR with only the committed records does not lag yet', async () => {
+    const cluster = await created(4, {}, { 'replica.lag.time.max.ms': '4000' })
+    const inSync = () => cluster.controller.partition('t').inSyncReplicas
+    cluster.isolate(1)
+    cluster.controller.change('t', 0, { leaderId: 1, inSyncReplicas: [1, 2] })
+    await cluster.pass(100)
+    void cluster.node(1).produce('t', ['not committed'])
+    await cluster.pass(100)
+    const { brokerEpoch } = cluster.node(1).process.metadata.current.brokers.get(3)!
+    cluster.node(1).find('t')!.fetchedBy({ brokerId: 3, brokerEpoch }, 0, 0)
+    await cluster.pass(3_000)
+    expect(inSync()).toEqual([1, 2, 3])
+    await cluster.until(() => inSync().length === 1, 'both lag', 4_000)
+  })
+
   it('below min.insync.replicas nothing is acknowledged or committed', async () => {
     const cluster = await created(5, MIN_TWO, { 'replica.lag.time.max.ms': '2000' })
     cluster.isolate(1)
