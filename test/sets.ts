@@ -51,7 +51,7 @@ export const SETS = {
       'embed/chaos': 'chaos',
       'embed/check': 'acls,consumers',
       'embed/init': 'init-file,loading',
-      env: 'directory-lock,http-admission,http-server,network,object-stores,send-files',
+      env: 'directory-lock,http-admission,http-server,network,object-stores,send-files,trust-anchors',
       gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',
       'gateways/event-hubs': 'links,messages,owner-levels,tokens',
       'gateways/events': 'guards,streams',

@@ -109,8 +109,8 @@ export function isExpired({ certificateChain }: TlsIdentity, nowMs: number): boo
 }
 
 /**
- * Returns all certificates of a trust store, including those of its private keys, as Java does.
- * Throws `StoreError`.
+ * Returns all certificates of a trust store, including the chains of its private keys. Java takes
+ * only the first of such a chain. Throws `StoreError`.
  */
 export function trustedOf({ identities, certificates }: StoreContent): string {
   const all = [...certificates, ...identities.flatMap((identity) => identity.certificates)]

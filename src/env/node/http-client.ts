@@ -202,7 +202,9 @@ class Exchange {
 function contextFor({ trusted, identity }: OutgoingHttpOptions): tls.SecureContext {
   const context = getOrMake(contexts, JSON.stringify([trusted, identity]), () =>
     tls.createSecureContext({
-      ...(trusted === undefined ? {} : { ca: [...tls.rootCertificates, trusted] }),
+      ...(trusted === undefined
+        ? {}
+        : { ca: [...tls.rootCertificates, trusted], allowPartialTrustChain: true }),
       ...(identity && { key: identity.privateKey, cert: identity.certificateChain }),
     }),
   )

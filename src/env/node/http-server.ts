@@ -170,13 +170,12 @@ async function serverFor(
     return { server: createServer(options, (...both) => serve(...both)), renewTls }
   }
   // These modules are loaded on demand, like everything for TLS.
-  const [https, { certificateOf, renewServer, serverOptions }] = await Promise.all([
-    import('node:https'),
-    import('./network-tls.ts'),
-  ])
+  const [https, { allowPartialChains, certificateOf, renewServer, serverOptions }] =
+    await Promise.all([import('node:https'), import('./network-tls.ts')])
   const secure = { ...options, ...serverOptions(tls), handshakeTimeout: headersTimeoutMs }
   const server = https.createServer(secure, (incoming, outgoing) =>
     serve(incoming, outgoing, certificateOf(incoming.socket)),
   )
+  allowPartialChains(server, tls)
   return { server, renewTls: (settings: TlsServerSettings) => renewServer(server, settings) }
 }

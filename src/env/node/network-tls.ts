@@ -56,6 +56,7 @@ export class TlsAcceptor {
       pauseOnConnect: true,
       noDelay: true,
     })
+    allowPartialChains(this.#server, settings)
     this.#handshake = pacedHandshakes(this.#server)
     this.#server.on('secureConnection', (secure) => this.#secured(secure))
     this.#server.on('tlsClientError', (error, secure) => {
@@ -123,13 +124,22 @@ export function pacedHandshakes(server: tls.Server): (socket: net.Socket) => voi
   }
 }
 
-/** The settings for a server of node:tls or node:https. Throws `TlsError`. */
+/** The settings for a new server, which also needs `allowPartialChains`. Throws `TlsError`. */
 export function serverOptions(settings: TlsServerSettings): tls.TlsOptions {
   return {
     ...withReadableErrors(() => contextOptions(settings)),
     ...certificateRules(settings),
     handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
   }
+}
+
+interface ServerWithContext extends tls.Server {
+  readonly _sharedCreds?: { readonly context?: { setAllowPartialTrustChain?(): void } }
+}
+
+/** Applies the option `allowPartialTrustChain`, which Node's servers leave out of their context. */
+export function allowPartialChains(server: ServerWithContext, { trusted }: TlsSettings): void {
+  if (trusted !== undefined) server._sharedCreds?.context?.setAllowPartialTrustChain?.()
 }
 
 /** The client's certificate, if it was verified. */
@@ -141,6 +151,7 @@ export function certificateOf(socket: net.Socket): Buffer | undefined {
 /** Changes a server's TLS settings for new connections. Throws `TlsError`. */
 export function renewServer(server: tls.Server, settings: TlsServerSettings): void {
   withReadableErrors(() => server.setSecureContext(contextOptions(settings)))
+  allowPartialChains(server, settings)
   // node:tls copies these options to the server, and reads them there for each connection.
   Object.assign(server, certificateRules(settings))
 }
@@ -322,7 +333,8 @@ function contextOptions(settings: TlsSettings): tls.SecureContextOptions {
     ...(identity === undefined
       ? {}
       : { key: identity.privateKey, cert: identity.certificateChain }),
-    ...(trusted === undefined ? {} : { ca: trusted }),
+    // Each trusted certificate is an anchor, as in Java. OpenSSL would demand a self-signed one.
+    ...(trusted === undefined ? {} : { ca: trusted, allowPartialTrustChain: true }),
     ...(cipherSuites.length === 0 ? {} : { ciphers: cipherSuites.map(openSslName).join(':') }),
   }
   try {

@@ -1,7 +1,13 @@
 import type net from 'node:net'
 import tls from 'node:tls'
 import type { HttpListenOptions, TlsServerSettings } from '../env.ts'
-import { certificateOf, pacedHandshakes, renewServer, serverOptions } from './network-tls.ts'
+import {
+  allowPartialChains,
+  certificateOf,
+  pacedHandshakes,
+  renewServer,
+  serverOptions,
+} from './network-tls.ts'
 
 /** The TLS of a port that serves several protocols. */
 export class SharedTls {
@@ -23,6 +29,7 @@ export class SharedTls {
         preferred.find((name) => protocols.includes(name)) ??
         protocols.find((name) => name !== 'h2'),
     })
+    allowPartialChains(this.#server, settings)
     this.#server.on('secureConnection', (secure) => secured(secure, certificateOf(secure)))
     // Node leaves the connection open when the handshake is late.
     this.#server.on('tlsClientError', (_error, secure) => secure.destroy())

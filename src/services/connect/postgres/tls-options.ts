@@ -36,7 +36,7 @@ export async function tlsOptionsOf(files: Files, server: Server): Promise<TlsOpt
     // As in libpq, `require` verifies the certificate if it is told the authority.
     rejectUnauthorized: sslMode.startsWith('verify') || (sslMode === 'require' && ca !== undefined),
     ...(sslMode === 'verify-full' ? {} : { checkServerIdentity: () => undefined }),
-    ...(ca === undefined ? {} : { ca }),
+    ...(ca === undefined ? {} : { ca, allowPartialTrustChain: true }),
     ...(cert === undefined || key === undefined ? {} : { cert, key }),
   }
 }
