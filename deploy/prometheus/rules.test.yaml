@@ -141,6 +141,20 @@ tests:
             exp_annotations: { summary: 'b does not answer, or did not for seconds. Check its disks.' }
       - { alertname: OttlaNodeHung, eval_time: 10m, exp_alerts: [] }
 
+  - name: nodes that differ raise an alert, unless a rolling change ends that soon
+    interval: 1m
+    input_series:
+      - { series: 'ottla_differing_settings{job="ottla",instance="a"}', values: 0 1x5 0x5 2x15 }
+    alert_rule_test:
+      - { alertname: OttlaSettingsDiffer, eval_time: 6m, exp_alerts: [] }
+      - { alertname: OttlaSettingsDiffer, eval_time: 15m, exp_alerts: [] }
+      - alertname: OttlaSettingsDiffer
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations:
+              summary: The nodes of ottla differ in cluster-wide settings. ottla cluster info names them.
+
   - name: damage raises an alert unless it heals
     interval: 1m
     input_series:

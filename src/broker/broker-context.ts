@@ -80,6 +80,7 @@ export function makeBrokerContext(
       new Mirrors(options.startMirroring, { env, config, clock: connectionClock, logs, ...node }),
     fetchSessions,
     topicClients,
+    settingsWatch: node.settingsWatch,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [
       metadataLog,
@@ -93,6 +94,7 @@ export function makeBrokerContext(
       positions,
       topicClients,
       node.diskWatch,
+      node.settingsWatch,
       checks.misplacedKeys,
       ...(channel === undefined
         ? []

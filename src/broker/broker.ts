@@ -299,7 +299,11 @@ async function enterService(
   if (parts.server !== undefined) parts.replicas.checks?.schemas.start(parts.server)
   const listeners = await parts.server?.start()
   options.onStep?.('waiting for the controller to unfence it')
-  await parts.lifecycle?.enterService()
+  if (parts.lifecycle !== undefined) {
+    await parts.lifecycle.enterService()
+    parts.settingsWatch.start()
+    await parts.replicaReview?.start()
+  }
   const isRehearsal = options.config.get('ottla.rehearsal')
   if (parts.server !== undefined && !isRehearsal) parts.context.mirrors?.start(parts.server)
   return listeners ?? parts.open.ofController
@@ -350,6 +354,8 @@ async function stopParts(
   const { logs, metadata, context, lifecycle, autoJoin } = parts
   const startMs = parts.connectionClock.monotonicMs()
   autoJoin?.stop()
+  parts.settingsWatch.stop()
+  parts.replicaReview?.stop()
   context.mirrors?.stop()
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
   replicas.prepareHandover()

@@ -14,6 +14,7 @@ import { Controller } from './controller/controller.ts'
 import { ControllerChannel } from './controller/controller-channel.ts'
 import type { ControllerOptions } from './controller/controller-options.ts'
 import { registeredFeatures } from './controller/features.ts'
+import { ReplicaReview } from './controller/replica-review.ts'
 import { DiskWatch } from './disk-watch.ts'
 import type { LogManager } from './log/log-manager.ts'
 import { followBrokerConfigs } from './metadata/broker-configs.ts'
@@ -30,6 +31,7 @@ import type { PartitionAlterations } from './replica/isr-changes.ts'
 import { PeerLeader } from './replica/peer-leader.ts'
 import { ReplicaManager } from './replica/replica-manager.ts'
 import type { OpenListener } from './server/server.ts'
+import { SettingsWatch, type SettingsWatchOptions } from './settings-watch.ts'
 
 /** The listeners of this node that are open. The lists are filled as the listeners open. */
 export interface OpenListeners {
@@ -108,7 +110,29 @@ export function makeNode(
     diskWatch,
     timeouts,
     peers: [brokers, controllers],
+    ...makeReviews(node, metadataLog, channel, { brokers, controllers, listenerName }),
   }
+}
+
+/** Creates the parts that check the settings of nodes, and the replicas of internal topics. */
+function makeReviews(
+  { env, config, clock, connectionClock, brokerId, metadata }: NodeContext,
+  metadataLog: RaftDriver,
+  channel: ControllerChannel | undefined,
+  peers: Pick<SettingsWatchOptions, 'brokers' | 'controllers' | 'listenerName'>,
+) {
+  const logger = env.logger.child({ room: 'controller' })
+  const shared = { clock: connectionClock ?? clock, logger, config, brokerId, metadata }
+  const voters = () => metadataLog.raft.voters.voters
+  const settingsWatch = new SettingsWatch({ ...shared, ...peers, voters })
+  const replicaReview =
+    channel &&
+    new ReplicaReview({
+      ...shared,
+      settings: () => settingsWatch.own,
+      addReplicas: (topics) => channel.addReplicas(topics),
+    })
+  return { settingsWatch, replicaReview }
 }
 
 function makeContext(options: BrokerOptions, logs: LogManager, isController: () => boolean) {

@@ -21,7 +21,7 @@ import {
 } from '../broker/quorum/quorum-state.ts'
 import { SnapshotFiles } from '../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
-import { RESTORED_SETTINGS } from '../config/restored-settings.ts'
+import { RESTORED_SETTINGS } from '../config/stored-settings.ts'
 import type { DirectoryEntry, Disk, Random } from '../env/env.ts'
 
 export interface NewNode {

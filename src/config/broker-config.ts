@@ -204,6 +204,11 @@ export class BrokerConfig {
     return new BrokerConfig(this.settings)
   }
 
+  /** Returns the same static configuration, with these values for the keys that it lacks. */
+  withDefaults(settings: readonly Setting[]): BrokerConfig {
+    return new BrokerConfig(settings, this.settings)
+  }
+
   /** Returns the same configuration with other dynamic values for this broker. */
   withBrokerValues(values: ReadonlyMap<string, string>): BrokerConfig {
     const config = this.withoutDynamic()
@@ -286,6 +291,10 @@ export class BrokerConfig {
    */
   get state(): object {
     return this.#values
+  }
+
+  get brokerValues(): ReadonlyMap<string, string> {
+    return this.#broker
   }
 
   get clusterValues(): ReadonlyMap<string, string> {
@@ -449,7 +458,7 @@ function synonymsOf(key: BrokerKey): string[] {
  * Converts a value from the unit of a synonym, such as hours, to that of the key. Negative values
  * mean "unlimited" in any unit.
  */
-function scaled(key: BrokerKey, from: string, value: Value): Value {
+export function scaled(key: BrokerKey, from: string, value: Value): Value {
   if (typeof value !== 'number' || value < 0 || from === key) return value
   const factor = rowOf(key).synonyms?.find((synonym) => synonym.key === from)?.factor ?? 1
   return Math.min(value * factor, Number.MAX_SAFE_INTEGER)

@@ -114,6 +114,15 @@ export function describeOthers(layers: readonly ConfigLayer[]): ConfigEntry[] {
     .map((name) => otherEntry(name, layers))
 }
 
+/** Returns the values that this broker has for single listeners. */
+export function describeListenerKeys(config: BrokerConfig): ConfigEntry[] {
+  return describeOthers([
+    { source: ConfigSource.dynamicBroker, values: config.brokerValues },
+    { source: ConfigSource.dynamicCluster, values: config.clusterValues },
+    { source: ConfigSource.static, values: config.listenerValues },
+  ])
+}
+
 function otherEntry(name: string, layers: readonly ConfigLayer[]): ConfigEntry {
   const own = layers.flatMap(({ source, values }): LayeredValue[] => {
     const text = values.get(name)

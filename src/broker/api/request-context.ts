@@ -6,6 +6,7 @@ import type {
   ResponseDrafts,
 } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { Difference } from '../../config/cluster/differences.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { LogLevels } from '../../env/log-levels.ts'
 import type { Authorizer } from '../../security/acls/authorizer.ts'
@@ -72,6 +73,8 @@ export interface BrokerContext {
   readonly localMarkers: MarkerDestination
   readonly fetchSessions: FetchSessions
   readonly topicClients?: TopicClients
+  /** Knows the cluster-wide settings in which nodes differ, and compares them again on request. */
+  readonly settingsWatch?: { readonly differences: readonly Difference[]; compare(): Promise<void> }
   readonly telemetry: ClientTelemetry
   /** The authorizer, or undefined if none is configured and everything is allowed. */
   readonly authorizer?: Authorizer | undefined

@@ -13,6 +13,7 @@ import { pause, within } from '../../env/pause.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import type { AlterPartitionRequest, PartitionAltered } from '../metadata/partition-alteration.ts'
+import type { WantedReplicas } from './add-replicas.ts'
 import {
   alteredFromWire,
   alterPartitionToWire,
@@ -161,6 +162,15 @@ export class ControllerChannel implements RemoteController {
       await this.#seen(toNumber(response.metadataOffset ?? 0), this.#after(FOLLOW_FOR_MS))
       return new Map(response.failures?.map(({ name, reason }) => [name ?? '', reason ?? '']))
     })
+  }
+
+  /** Asks for more replicas of internal topics. The caller has to retry. */
+  async addReplicas(topics: readonly WantedReplicas[]): Promise<void> {
+    const active = this.#activeHere()
+    if (active !== undefined) return active.topics.addReplicas(topics)
+    const body = { addReplicas: { topics: [...topics] } }
+    const response = await this.#work.send(body, (message) => message.addReplicas)
+    await this.#seen(toNumber(response.metadataOffset ?? 0), this.#after(FOLLOW_FOR_MS))
   }
 
   /**

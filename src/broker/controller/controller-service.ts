@@ -63,6 +63,10 @@ export class ControllerService {
         )
       case 'createTopics':
         return this.#createTopics(topicsFromWire(request.createTopics))
+      case 'addReplicas':
+        return controller.topics
+          .addReplicas(topicsFromWire(request.addReplicas))
+          .then(() => ({ addReplicas: { metadataOffset: this.#metadata.current.offset } }))
       case 'freeNodeId':
         return { freeNodeId: { nodeId: controller.freeNodeId() } }
       default:

@@ -67,6 +67,27 @@ export function placeReplicas(
   })
 }
 
+export function takesReplicas(broker: BrokerImage): boolean {
+  return isInService(broker) && !broker.isCordoned && !broker.lacksRoom
+}
+
+/**
+ * Appends brokers to the replicas of a partition until it has `count`, or none is left that takes
+ * replicas. Racks without a replica come first. `position` rotates the choice.
+ */
+export function withMoreReplicas(
+  image: MetadataImage,
+  replicas: ReplicaAssignment,
+  count: number,
+  position: number,
+): ReplicaAssignment {
+  const isNew = (brokerId: number) => !replicas.includes(brokerId)
+  const able = [...image.brokers.values()].filter(takesReplicas).map(({ brokerId }) => brokerId)
+  const all = [...replicas, ...rotated(rackByRack(image, able.filter(isNew)), position)]
+  const added = overRacks(image, all, all.length).filter(isNew)
+  return [...replicas, ...added.slice(0, Math.max(0, count - replicas.length))]
+}
+
 /** Lowers a replication factor to the number of brokers that may get replicas. */
 export function cappedReplicas(image: MetadataImage, replicationFactor: number): number {
   return Math.min(replicationFactor, Math.max(1, candidatesIn(image).openCount))

@@ -9,6 +9,7 @@ import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { OwnTopic } from '../coordinator/internal-topics.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
+import { decideAddReplicas, type WantedReplicas } from './add-replicas.ts'
 import { caseClashWith, topicInAnyCase } from './case-clash.ts'
 import type { ControllerOptions, RemoteController } from './controller-options.ts'
 import { decideCreatePartitions, type MorePartitions } from './create-partitions.ts'
@@ -103,6 +104,20 @@ export class TopicRegistry {
     const changes = extended.map(({ name, partitionCount }) => ({ topic: name, partitionCount }))
     logChanges(this.#logger, 'partitions added', changes)
     return this.#whenOpen(outcomes, (topicId) => topicId, timeoutMs)
+  }
+
+  /** Starts to give these topics more replicas. Rejects if that is refused for a partition. */
+  async addReplicas(topics: readonly WantedReplicas[]): Promise<void> {
+    const outcomes = await this.#writer.write((image) =>
+      decideAddReplicas(image, this.#config, topics),
+    )
+    for (const { error } of outcomes) if (error !== undefined) throw error
+    if (outcomes.length === 0) return
+    const changes = topics.map(({ name, replicationFactor }) => ({
+      topic: name,
+      replicationFactor,
+    }))
+    logChanges(this.#logger, 'an internal topic gets more replicas', changes)
   }
 
   async deleteTopics(

@@ -38,6 +38,9 @@ export async function scrape(
     ...(await producerCheckFamilies(context)),
     ...clientFamilies(context),
     ...shareFamilies(context),
+    gauge('ottla_differing_settings', 'Cluster-wide keys in which the nodes in service differ.', [
+      { value: context.settingsWatch?.differences.length ?? 0 },
+    ]),
     gauge('kafka_server_socket_server_metrics_connection_count', 'Connections of clients.', [
       { value: connectionCount },
     ]),

@@ -5,6 +5,7 @@ import {
   readAddOffsetsToTxnResponse,
   readAddPartitionsToTxnResponse,
   readAlterPartitionReassignmentsResponse,
+  readDescribeConfigsResponse,
   readElectLeadersResponse,
   readEndTxnResponse,
   readFetchResponse,
@@ -18,6 +19,7 @@ import {
   writeAddOffsetsToTxnRequest,
   writeAddPartitionsToTxnRequest,
   writeAlterPartitionReassignmentsRequest,
+  writeDescribeConfigsRequest,
   writeElectLeadersRequest,
   writeEndTxnRequest,
   writeFetchRequest,
@@ -33,6 +35,7 @@ export type PeerApiName =
   | 'AddOffsetsToTxn'
   | 'AddPartitionsToTxn'
   | 'AlterPartitionReassignments'
+  | 'DescribeConfigs'
   | 'ElectLeaders'
   | 'EndTxn'
   | 'Fetch'
@@ -61,6 +64,10 @@ export const peerCodecs: {
   AlterPartitionReassignments: {
     writeRequest: writeAlterPartitionReassignmentsRequest,
     readResponse: readAlterPartitionReassignmentsResponse,
+  },
+  DescribeConfigs: {
+    writeRequest: writeDescribeConfigsRequest,
+    readResponse: readDescribeConfigsResponse,
   },
   ElectLeaders: { writeRequest: writeElectLeadersRequest, readResponse: readElectLeadersResponse },
   EndTxn: { writeRequest: writeEndTxnRequest, readResponse: readEndTxnResponse },

@@ -1,13 +1,19 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { errorText } from '../../base/error-text.ts'
+import { readMetaProperties } from '../../broker/log/directories/meta-properties.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import type { Variables } from '../../config/environment.ts'
 import { fileText } from '../../config/file-text.ts'
 import { listenersOf } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
-import { applyingSettings, RESTORED_SETTINGS } from '../../config/restored-settings.ts'
+import {
+  applyingSettings,
+  JOINED_SETTINGS,
+  RESTORED_SETTINGS,
+} from '../../config/stored-settings.ts'
+import { NodeDisk } from '../../env/node/disk.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
 import {
   type LoadedConfig,
@@ -29,6 +35,8 @@ export interface Configuration extends LoadedConfig {
   readonly withValues: (values: Readonly<Record<string, string>>) => BrokerConfig
   /** The environment variables, if this node runs in the container image and has no quorum. */
   readonly ofImage: Variables | undefined
+  /** The settings in force that an earlier start has taken over from the cluster, if one has. */
+  readonly joined?: readonly Setting[] | undefined
   /** The number of brokers that start together, if a Compose file says so. */
   readonly brokerCount?: number | undefined
 }
@@ -46,15 +54,17 @@ export async function configure(
     return loadConfig(ofNode, variables, readText, certificate, membership, settingVariables)
   }
   const given = load()
-  const restored = restoredSettings(given.config)
+  const joined = joinedSettings(given.config)
+  const stored = [...restoredSettings(given.config), ...(joined ?? [])]
   return {
-    ...(restored.length === 0 ? given : load(restored)),
+    ...(stored.length === 0 ? given : load(stored)),
     ...(plan && { topics: plan.topics, brokerCount: plan.brokerCount }),
     options,
-    withMembership: (membership, ofNode) => load([...restored, ...membership], ofNode).config,
+    joined,
+    withMembership: (membership, ofNode) => load([...stored, ...membership], ofNode).config,
     withValues: (values) => {
       const set = [...options.set, ...Object.entries(values).map((pair) => pair.join('='))]
-      return load(restored, { ...options, set }).config
+      return load(stored, { ...options, set }).config
     },
     ofImage: variables['OTTLA_IN_IMAGE'] && isAlone(given.config) ? variables : undefined,
   }
@@ -74,10 +84,27 @@ export function hasSeeds({ ofImage }: Pick<Configuration, 'ofImage'>): boolean {
 
 /** Returns the settings that `ottla restore` has left in the data directory. */
 function restoredSettings(given: BrokerConfig): readonly Setting[] {
-  if (given.get('ottla.storage') === 'memory') return []
-  const paths = given.get('log.dirs').map((directory) => `${directory}/${RESTORED_SETTINGS}`)
-  const path = paths.find((each) => existsSync(each))
-  return path === undefined ? [] : applyingSettings(readConfigFile(path, readText), given)
+  const [directory] = directoriesWith(given, RESTORED_SETTINGS)
+  if (directory === undefined) return []
+  return applyingSettings(readConfigFile(`${directory}/${RESTORED_SETTINGS}`, readText), given)
+}
+
+/** Returns the settings that a join has stored, unless that join has failed. */
+function joinedSettings(given: BrokerConfig): readonly Setting[] | undefined {
+  for (const directory of directoriesWith(given, JOINED_SETTINGS)) {
+    const all = readConfigFile(`${directory}/${JOINED_SETTINGS}`, readText)
+    const id = all.find(({ key }) => key === 'ottla.cluster.id')
+    const clusterId = readMetaProperties(new NodeDisk(), directory)?.clusterId
+    if (id === undefined || id.value !== clusterId) continue
+    const others = all.filter((each) => each !== id)
+    return applyingSettings(others, given)
+  }
+  return undefined
+}
+
+function directoriesWith(config: BrokerConfig, file: string): readonly string[] {
+  if (config.get('ottla.storage') === 'memory') return []
+  return config.get('log.dirs').filter((directory) => existsSync(`${directory}/${file}`))
 }
 
 /**

@@ -9,7 +9,6 @@ import { Broker } from '../../broker/broker.ts'
 import type { BrokerOptions } from '../../broker/options.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { Setting } from '../../config/config-error.ts'
 import { lenderOf, listenersOf, strayListenerKeys } from '../../config/listeners.ts'
 import type { UnusedVariables } from '../../config/variable-names.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
@@ -46,8 +45,10 @@ import { serviceProcessFor, startServices } from '../../launch/services.ts'
 import { StartProgress } from '../../launch/start-progress.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
 import { type BannerFacts, REHEARSAL } from '../banner.ts'
+import { nameTakenSettings } from '../local-cluster/take-over.ts'
 import type { ServeOptions } from '../options.ts'
 import { wantsColour } from '../style.ts'
+import { UsageError } from '../usage-error.ts'
 import { announceReady } from './announce.ts'
 import type { Configuration } from './configuration.ts'
 import { openLogs } from './failure.ts'
@@ -232,10 +233,11 @@ async function configInCluster(
   dataDirs: readonly string[],
   ports: ProbePorts,
 ): Promise<BrokerConfig | undefined> {
-  const { options, config, withMembership, ofImage } = configuration
+  const { options, joined = [], ofImage } = configuration
+  nameTakenSettings(joined, env.logger)
   if (options.join.length > 0) {
     ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
-    return withMembership(await keptAlive(membershipFor(options, config, env, dataDirs)))
+    return keptAlive(configToJoin(configuration, env, dataDirs))
   }
   if (ofImage === undefined) return undefined
   ports.starting('looking for other nodes')
@@ -262,15 +264,23 @@ async function adminPortFor(
   return new AdminPort(adminPort, config, listenerOf(config, 'admin'), instruments)
 }
 
-/** Returns the settings with which this node joins a cluster. */
-async function membershipFor(
-  { join: addresses }: ServeOptions,
-  config: BrokerConfig,
+/** Returns the configuration with which this node joins a cluster. */
+async function configToJoin(
+  { options, config, joined, withMembership }: Configuration,
   env: Env,
   dataDirs: readonly string[],
-): Promise<readonly Setting[]> {
+): Promise<BrokerConfig> {
   const { settingsToJoin } = await import('../local-cluster/join.ts')
-  return settingsToJoin({ addresses, config, env, dataDirs, readFile: readConfigFile })
+  const node = { config, env, dataDirs, readFile: readConfigFile, hasTakenOver: !!joined }
+  const found = withMembership(await settingsToJoin({ ...node, addresses: options.join }))
+  checkAccessRule(found)
+  const strict = 'ottla.security.strict.enable'
+  if (options.adminPort !== undefined && found.get(strict) && !config.get(strict)) {
+    throw new UsageError(
+      `the admin port opens before the cluster's settings are known, so add --set ${strict}=true`,
+    )
+  }
+  return found
 }
 
 /** Returns the broker's options that depend on this machine, other than `Env`. */

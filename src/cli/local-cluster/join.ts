@@ -1,18 +1,21 @@
-import { type ControlResponse, ErrorCode, errorName, ProtocolError } from '#protocol'
+import { type ControlResponse, ErrorCode, errorName, KafkaError, ProtocolError } from '#protocol'
 import type { Endpoint } from '../../base/host-port.ts'
 import { hostPort } from '../../base/host-port.ts'
 import {
   type MetaProperties,
   readMetaProperties,
 } from '../../broker/log/directories/meta-properties.ts'
+import { describeNode } from '../../broker/peer/describe-node.ts'
 import { Peers } from '../../broker/peer/peers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { NodeSettings } from '../../config/cluster/node-settings.ts'
 import type { Setting } from '../../config/config-error.ts'
-import { type NodeListener, nodeListeners } from '../../config/listeners.ts'
+import { nodeListeners } from '../../config/listeners.ts'
 import { type Env, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { NodeLogin } from '../../security/node-login.ts'
 import { UsageError } from '../usage-error.ts'
+import { takeOver } from './take-over.ts'
 
 export interface JoinOptions {
   /** Nodes of the cluster, as HOST:PORT of the inter-broker listener. */
@@ -23,12 +26,17 @@ export interface JoinOptions {
   /** The log directories. Any of them may be new. */
   readonly dataDirs: readonly string[]
   readonly readFile: (path: string) => Buffer
+  /** True if `config` has the settings that an earlier start has taken over. */
+  readonly hasTakenOver?: boolean
 }
 
 interface FoundCluster {
   readonly clusterId: string
   /** Addresses of the voters. */
   readonly controllers: readonly Endpoint[]
+  /** The node that has answered. */
+  readonly nodeId: number
+  readonly endpoint: Endpoint
 }
 
 /** The node id of a process that has none yet. */
@@ -37,26 +45,28 @@ const RETRY_MS = 200
 
 /**
  * Returns the settings with which this process joins a running cluster: the cluster id, the
- * addresses of the controllers, and an unused node id. A node with existing data keeps its
- * identity, even if no other node answers. Rejects with `UsageError`.
+ * addresses of the controllers, an unused node id, and the cluster-wide settings. A node with
+ * existing data keeps all that, even if no other node answers. Rejects with `UsageError`.
  */
 export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
   const { config, env, dataDirs, addresses } = options
   let known: MetaProperties | undefined
   for (const path of dataDirs) known ??= readMetaProperties(env.disk, path)
   const timeoutMs = known === undefined ? config.get('initial.broker.registration.timeout.ms') : 0
-  const found = await withRetries(options, timeoutMs, () => findCluster(options)).catch(
-    (error: unknown) => {
+  const ask = <Value>(send: () => Promise<Value>) =>
+    withRetries(options, timeoutMs, send).catch((error: unknown) => {
       if (known === undefined || !(error instanceof NoResponse)) throw error
       return undefined
-    },
-  )
+    })
+  const found = await ask(() => findCluster(options))
   if (known !== undefined && found !== undefined && found.clusterId !== known.clusterId) {
     const place = addresses.join(', ')
     throw new UsageError(
       `${dataDirs.join(', ')} belongs to the cluster ${known.clusterId}, but ${place} to ${found.clusterId}`,
     )
   }
+  const nodes = found && !options.hasTakenOver && (await ask(() => describeNodes(options, found)))
+  const taken = nodes ? await takeOver(options, found.clusterId, nodes, known !== undefined) : []
   const settings: Record<string, string> = {
     'ottla.cluster.id': known?.clusterId ?? found?.clusterId ?? '',
     'controller.quorum.bootstrap.servers':
@@ -66,7 +76,8 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
     const free = () => found && withRetries(options, timeoutMs, () => freeNodeId(options, found))
     settings['node.id'] = String(known?.nodeId ?? (await free()))
   }
-  return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
+  const own = Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
+  return [...taken, ...own]
 }
 
 /** Returns the id of the cluster that answers at the addresses at this moment, if any does. */
@@ -100,14 +111,13 @@ async function withRetries<Value>(
 }
 
 async function findCluster(options: JoinOptions): Promise<FoundCluster> {
-  const { ofBrokers } = nodeListeners(options.config)
-  const response = await firstResponse(options, {
+  const { response, endpoint } = await firstResponse(options, {
     endpoints: options.addresses.map(endpointOf),
-    listener: ofBrokers,
+    listener: 'ofBrokers',
     clusterId: '',
     request: { quorumState: {} },
   })
-  const { clusterId, voters } = response.quorumState ?? {}
+  const { clusterId, voters, replica } = response.quorumState ?? {}
   if (!voters?.length) throw new NoResponse('cannot join the cluster: the node is still joining it')
   const controllers = voters.flatMap(({ endpoint }): Endpoint[] =>
     endpoint?.port ? [{ host: endpoint.host ?? '', port: endpoint.port }] : [],
@@ -118,17 +128,44 @@ async function findCluster(options: JoinOptions): Promise<FoundCluster> {
       `the broker at ${place} is a single-node cluster without a controller listener, which cannot be joined`,
     )
   }
-  return { clusterId: clusterId ?? '', controllers }
+  return { clusterId: clusterId ?? '', controllers, nodeId: replica?.nodeId ?? 0, endpoint }
+}
+
+/**
+ * Returns the settings of the brokers that answer. Those of a node that is only a controller count
+ * only while the cluster has no broker in service. Rejects with `NoResponse`.
+ */
+async function describeNodes(options: JoinOptions, found: FoundCluster): Promise<NodeSettings[]> {
+  const { config } = options
+  const peers = peersOf(options, 'ofBrokers', found.clusterId)
+  const timeoutMs = config.get('controller.quorum.request.timeout.ms')
+  let failure = new NoResponse('cannot join the cluster: its brokers have other listener names')
+  const describe = (nodeId: number, endpoint: Endpoint) =>
+    describeNode(peers, nodeId, endpoint, timeoutMs).catch((error: unknown) => {
+      if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
+      failure = new NoResponse(`cannot read the settings of node ${nodeId}: ${error.message}`)
+      return undefined
+    })
+  const first = await describe(found.nodeId, found.endpoint)
+  if (first === undefined) throw failure
+  const listenerName = nodeListeners(config).ofBrokers?.name
+  const asked = first.listeners.filter(
+    ({ nodeId, name }) => nodeId !== first.nodeId && name === listenerName,
+  )
+  const answers = await Promise.all(asked.map((each) => describe(each.nodeId, each)))
+  const brokers = [first, ...answers].flatMap((node) => (node?.isBroker ? node : []))
+  if (brokers.length > 0) return brokers
+  if (first.listeners.length > 0 && listenerName !== undefined) throw failure
+  return [first]
 }
 
 async function freeNodeId(
   options: JoinOptions,
   { clusterId, controllers }: FoundCluster,
 ): Promise<number> {
-  const { ofControllers } = nodeListeners(options.config)
-  const response = await firstResponse(options, {
+  const { response } = await firstResponse(options, {
     endpoints: controllers,
-    listener: ofControllers,
+    listener: 'ofControllers',
     clusterId,
     request: { freeNodeId: {} },
   })
@@ -137,35 +174,30 @@ async function freeNodeId(
 
 interface Question {
   readonly endpoints: readonly Endpoint[]
-  readonly listener: NodeListener | undefined
+  readonly listener: 'ofBrokers' | 'ofControllers'
   readonly clusterId: string
   readonly request: { readonly quorumState: object } | { readonly freeNodeId: object }
 }
 
 /** Returns the first successful answer of the given nodes. Rejects with `NoResponse`. */
 async function firstResponse(
-  { config, env, readFile }: JoinOptions,
+  options: JoinOptions,
   { endpoints, listener, clusterId, request }: Question,
-): Promise<ControlResponse> {
-  const mechanismKey =
-    'quorumState' in request
-      ? 'sasl.mechanism.inter.broker.protocol'
-      : 'sasl.mechanism.controller.protocol'
-  const login = listener && new NodeLogin({ ...env, config, readFile, listener, mechanismKey })
-  const peers = new Peers({ ...env, config, clusterId, nodeId: NEW_NODE, login })
+): Promise<{ response: ControlResponse; endpoint: Endpoint }> {
+  const peers = peersOf(options, listener, clusterId)
   const reasons: string[] = []
   try {
     for (const endpoint of endpoints) {
       const response = await peers
         .to(endpoint)
-        .control(request, config.get('controller.quorum.request.timeout.ms'))
+        .control(request, options.config.get('controller.quorum.request.timeout.ms'))
         .catch((error: unknown) => {
           if (error instanceof NetworkError) return error.message
           if (error instanceof ProtocolError) return `${addressOf(endpoint)}: ${error.message}`
           throw error
         })
       if (typeof response === 'string') reasons.push(response)
-      else if (!response.errorCode) return response
+      else if (!response.errorCode) return { response, endpoint }
       else if (response.errorCode !== ErrorCode.NOT_CONTROLLER) {
         reasons.push(response.errorMessage || errorName(response.errorCode))
       }
@@ -175,6 +207,20 @@ async function firstResponse(
   }
   const why = reasons.length === 0 ? 'it has no active controller' : reasons.join('; ')
   throw new NoResponse(`cannot join the cluster: ${why}`)
+}
+
+function peersOf(
+  { config, env, readFile }: JoinOptions,
+  kind: Question['listener'],
+  clusterId: string,
+): Peers {
+  const listener = nodeListeners(config)[kind]
+  const mechanismKey =
+    kind === 'ofBrokers'
+      ? 'sasl.mechanism.inter.broker.protocol'
+      : 'sasl.mechanism.controller.protocol'
+  const login = listener && new NodeLogin({ ...env, config, readFile, listener, mechanismKey })
+  return new Peers({ ...env, config, clusterId, nodeId: NEW_NODE, login })
 }
 
 function endpointOf(address: string): Endpoint {

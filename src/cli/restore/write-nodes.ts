@@ -9,7 +9,7 @@ import {
 import { firstOffsetOf } from '../../broker/tiered/owner.ts'
 import { writeRestoredPartition } from '../../broker/tiered/restored-partition.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
-import { formatRestoredSettings, RESTORED_SETTINGS } from '../../config/restored-settings.ts'
+import { formatStoredSettings, RESTORED_SETTINGS } from '../../config/stored-settings.ts'
 import type { Disk } from '../../env/env.ts'
 import { baseOffsetOf, stampOffset } from '../../records/batch.ts'
 import { CLUSTER_FILE, type ClusterFile } from '../local-cluster/control.ts'
@@ -40,7 +40,11 @@ export async function writeNodes(
     path: directoryOf(to, layout, nodeId),
   }))
   const rehearsal = options.isRehearsal ? [['ottla.rehearsal', 'true'] as const] : []
-  const settings = formatRestoredSettings([...rehearsal, ...storeSettings, ...plan.backup.settings])
+  const settings = formatStoredSettings('restore', [
+    ...rehearsal,
+    ...storeSettings,
+    ...plan.backup.settings,
+  ])
   for (const { path } of nodes) {
     await beginDirectory(disk, path)
     await disk.replaceWhole(`${path}/${RESTORED_SETTINGS}`, settings)

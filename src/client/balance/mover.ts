@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { Backoff } from '../../base/backoff.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { inChunks } from '../../base/in-chunks.ts'
 import { pause } from '../../env/pause.ts'
 import { BrokerError, hasCode } from '../broker-error.ts'
@@ -83,9 +84,13 @@ export class Mover {
     }
   }
 
-  /** Cancels the reassignments in progress, so their partitions keep their original replicas. */
+  /**
+   * Cancels the reassignments in progress, so their partitions keep their original replicas. Those
+   * that add to the number of replicas go on, since the cluster has begun them.
+   */
   async cancel(): Promise<void> {
-    const cancels = this.#moving.map(({ topic, partition }) => ({
+    const own = this.#moving.filter(({ replicas, target }) => target.length <= replicas.length)
+    const cancels = own.map(({ topic, partition }) => ({
       topic,
       partition,
       replicas: null,
@@ -142,15 +147,22 @@ export class Mover {
     const liveIds = (await this.#client.nodes()).map(({ id }) => id)
     const copies = wave.filter((move) => addedBy(move).length > 0)
     if (copies.length > 0) await throttle.apply(copies, liveIds, bytesPerSecond)
-    const wanted = wave.map(({ topic, partition, target }) => ({
+    // From version 1 on, the controller itself refuses to change the number of replicas (KIP-860).
+    const isUnguarded =
+      (await activeController(this.#client)).versionOf('AlterPartitionReassignments') === 0
+    const changesCount = ({ replicas, target }: PlannedMove) => replicas.length !== target.length
+    for (const [isMeant, moves] of groupBy(wave, changesCount)) {
+      await this.#reassign(moves, isUnguarded || isMeant)
+    }
+  }
+
+  async #reassign(moves: readonly PlannedMove[], mayChangeCount: boolean): Promise<void> {
+    const wanted = moves.map(({ topic, partition, target }) => ({
       topic,
       partition,
       replicas: target,
     }))
-    // From version 1 on, the controller itself refuses to change the number of replicas (KIP-860).
-    const isUnguarded =
-      (await activeController(this.#client)).versionOf('AlterPartitionReassignments') === 0
-    const results = await reassignPartitions(this.#client, wanted, isUnguarded)
+    const results = await reassignPartitions(this.#client, wanted, mayChangeCount)
     for (const { refusal, ...each } of results) {
       if (refusal === undefined || isDeleted(refusal)) continue
       throw new BrokerError(refusal.code, `${partitionKey(each)} cannot move: ${refusal.message}`)
@@ -255,7 +267,7 @@ function wavesOf(moves: readonly PlannedMove[]): PlannedMove[][] {
   return waves.filter((wave) => wave.length > 0)
 }
 
-function topicsOf(partitions: readonly TopicPartition[]): string[] {
+export function topicsOf(partitions: readonly TopicPartition[]): string[] {
   return [...new Set(partitions.map(({ topic }) => topic))]
 }
 

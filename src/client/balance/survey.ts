@@ -1,6 +1,8 @@
 import { ErrorCode } from '#protocol'
+import type { NodeSettings } from '../../config/cluster/node-settings.ts'
 import type { KafkaClient } from '../kafka-client.ts'
 import { type BrokerDirectories, describeLogDirs } from '../log-dirs.ts'
+import { describeNodeSettings } from '../node-settings.ts'
 import { type Assigned, listReassignments } from '../reassignments.ts'
 import { partitionKey } from '../topic-partition.ts'
 import type { PlannedNode, SizedPartition } from './planner.ts'
@@ -10,6 +12,7 @@ export interface SurveyedNode extends PlannedNode {
   readonly freeBytes: number | undefined
   /** Whether the node supports `cordoned.log.dirs` (KIP-1066). */
   readonly canBeCordoned: boolean
+  readonly settings: NodeSettings
 }
 
 export interface LedPartition extends Assigned {
@@ -55,6 +58,7 @@ export async function surveyCluster(client: KafkaClient): Promise<Survey> {
       movesFrom: move?.replicas.filter((id) => !move.addingReplicas.includes(id)),
     }
   })
+  const settings = await describeNodeSettings(client, ids)
   const nodes = live.map(async ({ id, rack }, at): Promise<SurveyedNode> => {
     const online = brokers[at]!.directories.filter(({ errorCode }) => errorCode === ErrorCode.NONE)
     const open = online.filter(({ isCordoned }) => !isCordoned)
@@ -66,6 +70,7 @@ export async function surveyCluster(client: KafkaClient): Promise<Survey> {
       isCordoned: open.length === 0,
       freeBytes: isKnown ? open.reduce((sum, { usableBytes }) => sum + usableBytes, 0) : undefined,
       canBeCordoned: version >= CORDON_VERSION,
+      settings: settings[at]!,
     }
   })
   const visible = new Set(partitions.map(({ topic }) => topic))

@@ -1,18 +1,17 @@
 import { Backoff } from '../../base/backoff.ts'
 import { errorText } from '../../base/error-text.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { reassignPartitions } from '../../client/reassignments.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { hasStateConfigs, stateConfigs } from '../../config/own-topics.ts'
 import type { Logger, Timer } from '../../env/env.ts'
 import { partitionRange } from './read-state.ts'
 import { SecretReview } from './secret-review.ts'
-import { correctSettings, usualReplicas } from './topics.ts'
+import { correctSettings } from './topics.ts'
 
 /**
- * After the start of a node, gives the topics of services their settings, and as many replicas as
- * other topics get, and warns of those that have lost records. It tries until that is done, since
- * brokers may be away. It also starts the review of their secrets.
+ * After the start of a node, gives the topics of services their settings, and warns of those that
+ * have lost records. It tries until that is done, since brokers may be away. It also starts the
+ * review of their secrets.
  */
 export class StateReview {
   readonly #client: KafkaClient
@@ -45,43 +44,26 @@ export class StateReview {
   }
 
   async #run(): Promise<void> {
-    const isDone = await this.#review().catch((error: unknown) => {
-      const level = this.#backoff.isLongest && !this.#isClosed ? 'warn' : 'debug'
+    try {
+      await this.#review()
+      this.#client.close()
+    } catch (error) {
+      if (this.#isClosed) return
+      const level = this.#backoff.isLongest ? 'warn' : 'debug'
       this.#logger[level]({ reason: errorText(error) }, 'the topics of services cannot be checked')
-      return false
-    })
-    if (isDone) this.#client.close()
-    if (isDone || this.#isClosed) return
-    this.#timer = this.#client.world.clock.after(this.#backoff.next(), () => void this.#run())
+      this.#timer = this.#client.world.clock.after(this.#backoff.next(), () => void this.#run())
+    }
   }
 
-  /** Resolves to false if it has to be repeated when there are more brokers. */
-  async #review(): Promise<boolean> {
+  async #review(): Promise<void> {
     const client = this.#client
     const schemasTopic = this.#config.get('ottla.schema.registry.topic')
-    const { topics, brokers } = await client.metadata(undefined)
-    const usual = await usualReplicas(client)
-    const ofSchemas = this.#config.get('ottla.schema.registry.topic.replication.factor') ?? usual
-    for (const { name: topic, partitions } of topics) {
+    const { topics } = await client.metadata(undefined)
+    for (const { name: topic } of topics) {
       if (topic === null || (topic !== schemasTopic && !hasStateConfigs(topic))) continue
       await correctAndTell(client, topic, this.#logger)
-      const wanted = topic === schemasTopic ? Math.min(usual, ofSchemas) : usual
-      for (const { partitionIndex: partition, replicaNodes } of partitions) {
-        const others = brokers
-          .map(({ nodeId }) => nodeId)
-          .filter((id) => !replicaNodes.includes(id))
-        const added = others
-          .sort((a, b) => a - b)
-          .slice(0, Math.max(0, wanted - replicaNodes.length))
-        if (added.length === 0) continue
-        const replicas = [...replicaNodes, ...added]
-        const [moved] = await reassignPartitions(client, [{ topic, partition, replicas }])
-        if (moved?.refusal !== undefined) throw moved.refusal
-        this.#logger.info({ topic, replicas }, 'the topic of a service gets more replicas')
-      }
       await this.#tellOfLoss(topic)
     }
-    return brokers.length >= usual
   }
 
   async #tellOfLoss(topic: string): Promise<void> {

@@ -100,7 +100,7 @@ async function registeredBrokers(client: KafkaClient): Promise<number> {
 }
 
 /** Returns the replication factor that other topics get; 1 if this login may not know it. */
-export async function usualReplicas(client: KafkaClient): Promise<number> {
+async function usualReplicas(client: KafkaClient): Promise<number> {
   const [first] = await client.nodes()
   try {
     const broker = { type: ResourceType.broker, name: String(first?.id) }

@@ -154,6 +154,19 @@ groups:
             {{ or $value "Some" }} logs in {{ $labels.directory }} on {{ $labels.instance }} are
             damaged, and do not heal. The log names them.
 
+      # A rolling change of a setting is usually over within this time.
+      - alert: OttlaSettingsDiffer
+        expr: |
+          max by (job) (ottla_differing_settings{job="ottla"}) > 0
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaSettingsDiffer"}
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The nodes of {{ $labels.job }} differ in cluster-wide settings. ottla cluster info names
+            them.
+
       # Two hours are twice the default of ottla.remote.roll.ms.
       - alert: OttlaUploadsBehind
         expr: |

@@ -41,7 +41,7 @@ const MAX_EXTRA_BYTES = 12 * 1024 * 1024
 // with the source of each value. Clients send requests for a broker's configs to that broker. The
 // broker '' means the dynamic defaults of the whole cluster.
 // v1: source and synonyms (KIP-226) instead of the default flag. v3: types and documentation
-// (KIP-569). v4: flexible.
+// (KIP-569). v4: flexible, and Ottla's tagged field for the settings in which nodes differ.
 export const describeConfigs: Handler<'DescribeConfigs'> = async (context, request) => {
   const drafts = new ConfigDrafts((entry) => entryDraft(entry, context.apiVersion, request))
   const budget = new ResponseBudget('configs')
@@ -67,7 +67,12 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
       configs: [],
     }),
   )
-  return { throttleTimeMs: 0, results }
+  const { settingsWatch } = context.broker
+  // Authorization has removed the brokers from the request of a client that may not see them.
+  const isAllowed = results.some(({ resourceType }) => resourceType === ConfigResourceType.BROKER)
+  if (!request.includeDifferences || !isAllowed) return { throttleTimeMs: 0, results }
+  await settingsWatch?.compare()
+  return { throttleTimeMs: 0, results, differences: settingsWatch?.differences ?? [] }
 }
 
 /** Reports whether the resource is a group or subscription for which no config is stored. */

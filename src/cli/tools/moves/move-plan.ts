@@ -2,9 +2,10 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import type { PlannedMove } from '../../../client/balance/mover.ts'
 import { plan } from '../../../client/balance/planner.ts'
-import type { Survey, SurveyedPartition } from '../../../client/balance/survey.ts'
+import type { Survey, SurveyedNode, SurveyedPartition } from '../../../client/balance/survey.ts'
 import type { Throttle } from '../../../client/balance/throttle.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
+import { internalReplicas } from '../../../config/cluster/internal-replicas.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { bytesText } from './amounts.ts'
 
@@ -79,16 +80,41 @@ function targetsOf({ nodes, partitions }: Survey, { drained, ignoresRacks }: Goa
     )
   }
   const planned = ignoresRacks ? nodes.map((node) => ({ ...node, rack: null })) : nodes
+  const targets = new Map<string, readonly number[]>()
+  const fitting = partitions.map((each) => {
+    const replicas = withoutSurplus(each, staying)
+    if (replicas.length < each.replicas.length) targets.set(partitionKey(each), replicas)
+    return { ...each, replicas }
+  })
   try {
-    return new Map(plan(planned, partitions, drained).map((one) => [partitionKey(one), one.target]))
+    for (const one of plan(planned, fitting, drained)) targets.set(partitionKey(one), one.target)
+    return targets
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new ToolFailure(`${error.message}: add a node first`)
   }
 }
 
-function requireNoOtherMoves({ partitions }: Survey, throttle: Throttle): void {
-  const others = partitions.filter((each) => each.movesFrom && !throttle.covers(each))
+/**
+ * Returns the replicas of a partition without the drained ones that no node is left for, if its
+ * topic is internal and has them only by default. Such a topic grows and shrinks with the cluster.
+ */
+function withoutSurplus({ topic, replicas }: SurveyedPartition, staying: readonly SurveyedNode[]) {
+  const surplus = replicas.length - staying.length
+  const allows = ({ settings }: SurveyedNode) =>
+    (internalReplicas(topic, settings)?.required ?? Infinity) <= staying.length
+  if (surplus <= 0 || staying.length === 0 || !staying.every(allows)) return replicas
+  const dropped = replicas.filter((id) => !staying.some((node) => node.id === id)).slice(-surplus)
+  return replicas.filter((id) => !dropped.includes(id))
+}
+
+/** A plan takes over the moves of an earlier run, and those by which internal topics grow. */
+function requireNoOtherMoves({ nodes, partitions }: Survey, throttle: Throttle): void {
+  const others = partitions.filter((each) => {
+    if (each.movesFrom === undefined || throttle.covers(each)) return false
+    const isInternal = nodes.some(({ settings }) => internalReplicas(each.topic, settings))
+    return !isInternal || each.replicas.length === each.movesFrom.length
+  })
   const [first] = others
   if (first === undefined) return
   throw new ToolFailure(

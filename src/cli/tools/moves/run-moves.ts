@@ -1,4 +1,5 @@
 import { countWithNoun } from '../../../base/plural.ts'
+import { topicsOf } from '../../../client/balance/mover.ts'
 import { type Survey, surveyCluster } from '../../../client/balance/survey.ts'
 import { Throttle } from '../../../client/balance/throttle.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
@@ -11,6 +12,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import { bytesText, rateOf } from './amounts.ts'
 import { carryOut } from './carry-out.ts'
 import { type Goal, type MovePlan, movePlan } from './move-plan.ts'
+import { risksOf } from './move-risks.ts'
 import { planJson, planOutput } from './plan-output.ts'
 import { retirementOf } from './retirement.ts'
 
@@ -24,6 +26,9 @@ export const moveOptions = {
     doc: `bytes per second that each node may send and fetch for it (default: ${DEFAULT_THROTTLE})`,
   },
   'ignore-racks': { doc: 'plan as if no node had a rack' },
+  force: {
+    doc: 'move partitions even to a node that would delete more of them or guard them less',
+  },
 } as const satisfies OptionTable
 
 /** Plans, shows the plan, asks, and moves. Without nodes to drain, it is a rebalance. */
@@ -36,16 +41,23 @@ export async function runMoves(
   const bytesPerSecond = rateOf(options.one('throttle') ?? DEFAULT_THROTTLE)
   const goal: Goal = { drained, bytesPerSecond, ignoresRacks: options.has('ignore-racks') }
   const survey = await surveyCluster(client)
-  const topics = [...new Set(survey.partitions.map(({ topic }) => topic))]
-  const throttle = await Throttle.find(client, topics)
+  const throttle = await Throttle.find(client, topicsOf(survey.partitions))
   const plan = movePlan(survey, throttle, goal)
   const hasWork = plan.moves.length + plan.elections.length + plan.toCordon.length > 0
+  const risks = await risksOf(client, survey, plan)
+  const risk = `would delete more of a partition or guard it less: ${risks.join('; ')}`
+  if (risks.length > 0 && !options.has('force') && !options.has('dry-run')) {
+    throw new ToolFailure(
+      `nothing was changed, because a node ${risk}. Give the nodes the same values, or add --force`,
+    )
+  }
   const notes = [
     ...(hasWork ? [] : ['Nothing has to move.']),
     ...(await notesOn(survey, throttle, plan)),
+    ...(risks.length === 0 ? [] : [`This needs --force, because a node ${risk}.`]),
   ]
   const shown = planOutput(plan, bytesPerSecond, notes)
-  if (options.has('dry-run')) return shown
+  if (options.has('dry-run')) return { ...shown, json: { ...planJson(plan), risks } }
   const isJson = options.one('output') === 'json'
   if (!isJson) context.terminal.write(shown.text({ ...context.style, shown: context.shown }))
   if (hasWork && !options.has('yes')) {
@@ -59,18 +71,18 @@ export async function runMoves(
   const results = await carryOut(client, context, { plan, throttle, bytesPerSecond })
   const retirement = await retirementOf(client, drained)
   return {
-    json: { ...planJson(plan), ...retirement.json },
+    json: { ...planJson(plan), risks, ...retirement.json },
     text: (style) =>
       results.map((result) => `${paragraph(style, result)}\n`).join('') + retirement.text(style),
   }
 }
 
 async function notesOn(
-  { nodes, hiddenTopicCount }: Survey,
+  { nodes, partitions, hiddenTopicCount }: Survey,
   throttle: Throttle,
   { moves }: MovePlan,
 ): Promise<string[]> {
-  const started = moves.filter(({ hasStarted }) => hasStarted).length
+  const started = moves.filter((move) => move.hasStarted && throttle.covers(move)).length
   const notes = nodes
     .filter(({ isCordoned }) => isCordoned)
     .map(({ id }) => `Node ${id} is cordoned, and gets no replicas.`)
@@ -80,6 +92,18 @@ async function notesOn(
     nodes.map(({ id }) => id),
   )) {
     notes.push(`Node ${node} keeps its ${key} of ${bytesText(bytesPerSecond)}/s.`)
+  }
+  const shrinking = topicsOf(
+    moves.filter(({ replicas, target }) => target.length < replicas.length),
+  )
+  if (shrinking.length > 0) {
+    notes.push(`Too few nodes stay for all replicas of ${shrinking.join(', ')}, which get fewer.`)
+  }
+  const single = topicsOf(partitions.filter(({ replicas }) => replicas.length === 1))
+  if (single.length > 0 && nodes.length > 1) {
+    notes.push(
+      `There is only one copy of ${countWithNoun(single.length, 'topic')}; ottla cluster info shows how to add replicas.`,
+    )
   }
   if (hiddenTopicCount > 0) {
     notes.push(

@@ -1,5 +1,6 @@
 import { describeCluster, describeFeatures } from '../../../client/cluster-info.ts'
 import { listTopics } from '../../../client/topics.ts'
+import { differingSettings, singleCopies } from './cluster-warnings.ts'
 import type { ClientCommand } from './command.ts'
 import { facts, sections, table } from './output.ts'
 
@@ -15,6 +16,7 @@ export const command: ClientCommand = {
         const { clusterId, controllerId, brokers } = await describeCluster(client)
         const { features } = await describeFeatures(client)
         const topics = await listTopics(client)
+        const brokerIds = brokers.filter(({ isFenced }) => !isFenced).map(({ id }) => id)
         return sections({
           cluster: facts(clusterId, [
             ['controller', controllerId],
@@ -31,6 +33,8 @@ export const command: ClientCommand = {
             ]),
             'no brokers',
           ),
+          differingSettings: await differingSettings(client, brokerIds),
+          singleCopyTopics: await singleCopies(client, brokerIds),
         })
       },
     },

@@ -91,7 +91,7 @@ export function sections(parts: Readonly<Record<string, Output>>): Output {
   const outputs = Object.entries(parts)
   return {
     json: Object.fromEntries(outputs.map(([name, { json }]) => [name, json])),
-    text: (style) => outputs.map(([, { text }]) => text(style)).join('\n'),
+    text: (style) => outputs.flatMap(([, { text }]) => text(style) || []).join('\n'),
   }
 }
 

@@ -1,0 +1,171 @@
+import { pbkdf2Sync } from 'node:crypto'
+import { type ControlRequest, type ControlResponseBody, KafkaError } from '#protocol'
+import { Backoff } from '../base/backoff.ts'
+import { coalesceCalls } from '../base/coalesced.ts'
+import { getOrMake } from '../base/get-or-make.ts'
+import type { Endpoint } from '../base/host-port.ts'
+import { HIDDEN } from '../base/secrets.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { type Difference, differencesOf, valuesText } from '../config/cluster/differences.ts'
+import {
+  isClusterWide,
+  type NodeSettings,
+  settingsOfConfig,
+} from '../config/cluster/node-settings.ts'
+import { isBrokerKey } from '../config/keys.ts'
+import { splitList } from '../config/value.ts'
+import { type Clock, type Logger, NetworkError, type Timer } from '../env/env.ts'
+import type { MetadataView } from './metadata/image.ts'
+import { describeNode, nodeToWire } from './peer/describe-node.ts'
+import type { Peers } from './peer/peers.ts'
+
+export interface SettingsWatchOptions {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: BrokerConfig
+  readonly brokerId: number
+  readonly metadata: MetadataView
+  /** The name of the listener on which brokers reach each other. */
+  readonly listenerName: string
+  readonly brokers: Peers
+  readonly controllers: Peers
+  readonly voters: () => readonly { readonly id: number; readonly endpoint: Endpoint }[]
+}
+
+const SOON_MS = 200
+/** The metadata does not show the restart of a node that is only a controller, so it is polled. */
+const INTERVAL_MS = 60_000
+/** A digest is as hard to guess from as the SCRAM credentials that every node can read. */
+const DIGEST_ITERATIONS = 4096
+
+/** Compares the cluster-wide settings of all nodes that are in service, and logs where they differ. */
+export class SettingsWatch {
+  /** The result of the last comparison. */
+  differences: readonly Difference[] = []
+  readonly #options: SettingsWatchOptions
+  readonly #backoff = new Backoff({ firstMs: SOON_MS, longestMs: INTERVAL_MS })
+  /** This node's settings, by the state of its configuration. */
+  readonly #own = new WeakMap<object, NodeSettings>()
+  readonly #digests = new Map<string, string>()
+  #others: readonly NodeSettings[] = []
+  /** A node has all dynamic values once it has applied the metadata up to here. */
+  #configsOffset = 0
+  #timer: Timer | undefined
+  #dueMs = Infinity
+  #isRunning = false
+
+  constructor(options: SettingsWatchOptions) {
+    this.#options = options
+  }
+
+  start(): void {
+    const { metadata } = this.#options
+    let { controllerId } = metadata.current
+    this.#isRunning = true
+    metadata.subscribe((image, { brokersChanged, brokerConfigsChanged }) => {
+      if (brokerConfigsChanged) this.#configsOffset = image.offset
+      if (!brokersChanged && !brokerConfigsChanged && image.controllerId === controllerId) return
+      controllerId = image.controllerId
+      this.#backoff.reset()
+      this.#compareWithin(SOON_MS)
+    })
+    this.#compareWithin(SOON_MS)
+  }
+
+  stop(): void {
+    this.#isRunning = false
+    this.#timer?.cancel()
+  }
+
+  receive({ request }: ControlRequest): ControlResponseBody | undefined {
+    if (request !== 'describeNode') return undefined
+    const { brokers, offset: metadataOffset } = this.#options.metadata.current
+    const listeners = [...brokers.values()].flatMap(({ brokerId: nodeId, fenced, endpoints }) =>
+      fenced ? [] : [...endpoints].map(([name, { host, port }]) => ({ nodeId, name, host, port })),
+    )
+    return { describeNode: nodeToWire({ ...this.own, metadataOffset, listeners }) }
+  }
+
+  /** This node's settings. Its secrets have digests, which only other nodes may see. */
+  get own(): NodeSettings {
+    const { config } = this.#options
+    return getOrMake(this.#own, config.state, () => {
+      const settings = settingsOfConfig(config)
+      const [values, given] = [new Map(settings.values), new Map(settings.given)]
+      for (const [key, value] of values) {
+        const secret = value === HIDDEN && isBrokerKey(key) && config.get(key)
+        if (secret === '') for (const map of [values, given]) map.delete(key)
+        else if (typeof secret === 'string' && isClusterWide(key)) {
+          values.set(key, `${HIDDEN}${this.#digestOf(key, secret)}`)
+        }
+      }
+      return { ...settings, values, given }
+    })
+  }
+
+  #digestOf(key: string, secret: string): string {
+    return getOrMake(this.#digests, key, () => {
+      const salt = `${this.#options.metadata.current.clusterId} ${key}`
+      const text = splitList(secret).toSorted().join()
+      return pbkdf2Sync(text, salt, DIGEST_ITERATIONS, 16, 'sha256').toString('hex')
+    })
+  }
+
+  /** Asks the other nodes, and resolves when `differences` is up to date. */
+  readonly compare = coalesceCalls(async () => {
+    if (!this.#isRunning) return
+    const { brokerId, metadata, listenerName, brokers, controllers, voters } = this.#options
+    const registered = metadata.current.brokers
+    const ofBrokers = [...registered.values()].flatMap(({ brokerId: id, fenced, endpoints }) => {
+      const endpoint = endpoints.get(listenerName)
+      return fenced || id === brokerId || !endpoint ? [] : this.#ask(brokers, id, endpoint)
+    })
+    const ofControllers = voters()
+      .filter(({ id }) => id !== brokerId && registered.get(id)?.fenced !== false)
+      .map(({ id, endpoint }) => this.#ask(controllers, id, endpoint))
+      // A broker counts only once it is in service, since it lacks its dynamic values before.
+      .map((asking) => asking.then((node) => (node?.isBroker ? undefined : node)))
+    const answers = await Promise.all([...ofBrokers, ...ofControllers])
+    if (!this.#isRunning) return
+    this.#others = answers.flatMap((node) => node ?? [])
+    this.#report(this.#others.length === 0 ? [] : differencesOf([this.own, ...this.#others]))
+    this.#compareWithin(INTERVAL_MS)
+  })
+
+  /** Resolves to the settings of a node. If it gives no current answer, its last one counts. */
+  async #ask(peers: Peers, id: number, endpoint: Endpoint): Promise<NodeSettings | undefined> {
+    const { config, logger } = this.#options
+    const timeoutMs = config.get('controller.quorum.request.timeout.ms')
+    try {
+      const node = await describeNode(peers, id, endpoint, timeoutMs)
+      if (node.metadataOffset >= this.#configsOffset) return node
+    } catch (error) {
+      if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
+      const level = error instanceof KafkaError && this.#backoff.isFirst ? 'warn' : 'debug'
+      logger[level]({ nodeId: id, reason: error.message }, 'the settings of a node are unknown')
+    }
+    this.#compareWithin(this.#backoff.next())
+    return this.#others.find(({ nodeId }) => nodeId === id)
+  }
+
+  #report(differences: readonly Difference[]): void {
+    const { logger } = this.#options
+    if (JSON.stringify(differences) === JSON.stringify(this.differences)) return
+    this.differences = differences
+    const settings = differences.map((each) => `${each.key}: ${valuesText(each)}`)
+    if (settings.length > 0) logger.warn({ settings }, 'nodes differ in cluster-wide settings')
+    else logger.info({}, 'the nodes in service agree in their cluster-wide settings')
+  }
+
+  #compareWithin(delayMs: number): void {
+    const { clock } = this.#options
+    const dueMs = clock.monotonicMs() + delayMs
+    if (!this.#isRunning || dueMs >= this.#dueMs) return
+    this.#dueMs = dueMs
+    this.#timer?.cancel()
+    this.#timer = clock.after(delayMs, () => {
+      this.#dueMs = Infinity
+      void this.compare()
+    })
+  }
+}

@@ -1,0 +1,66 @@
+// The parts of `ottla cluster info` that appear only if something needs the operator's attention.
+import { countWithNoun, nounFor } from '../../../base/plural.ts'
+import { shellWord } from '../../../base/shell-word.ts'
+import { ledPartitions } from '../../../client/balance/survey.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import { describeDifferences } from '../../../client/node-settings.ts'
+import { inOrder } from '../../../client/topic-partition.ts'
+import { paragraph } from '../../columns.ts'
+import { done, type Output, table } from './output.ts'
+import { reasonOf } from './run-command.ts'
+
+const MAX_NAMED_TOPICS = 20
+const REPLICAS = 3
+const NOTHING: Output = { json: [], text: () => '' }
+
+/** Shows the cluster-wide settings in which nodes differ. The JSON is null if that is unknown. */
+export async function differingSettings(
+  client: KafkaClient,
+  brokerIds: readonly number[],
+): Promise<Output> {
+  try {
+    const differences = await describeDifferences(client, brokerIds)
+    if (differences.length === 0) return NOTHING
+    const rows = differences.flatMap(({ key, values }) =>
+      values.map(({ value, nodeIds }) => [key, nodeIds.join(), value || 'unset']),
+    )
+    const list = table(['key', 'nodes', 'value'], rows, '')
+    const title = 'Nodes differ in cluster-wide settings. Give them the same values:'
+    return { json: differences, text: (style) => `${style.bold(title)}\n${list.text(style)}` }
+  } catch (error) {
+    const reason = reasonOf(error)
+    if (reason === undefined) throw error
+    if (brokerIds.length < 2) return { ...NOTHING, json: null }
+    return done(`The settings of the nodes were not compared: ${reason}`, null)
+  }
+}
+
+/** Names the topics that have only one copy although there are several brokers, with the remedy. */
+export async function singleCopies(
+  client: KafkaClient,
+  brokerIds: readonly number[],
+): Promise<Output> {
+  if (brokerIds.length < 2) return NOTHING
+  const all = await ledPartitions(client)
+  const single = inOrder(all.filter(({ replicas }) => replicas.length === 1))
+  const example = single.find(({ topic }) => !topic.startsWith('_')) ?? single[0]
+  if (example === undefined) return NOTHING
+  const topics = [...new Set(single.map(({ topic }) => topic))]
+  const { topic, partition } = example
+  const replicas = [...new Set([...example.replicas, ...brokerIds])].slice(0, REPLICAS)
+  const plan = JSON.stringify({ version: 1, partitions: [{ topic, partition, replicas }] })
+  const count = `${countWithNoun(topics.length, 'topic')} ${nounFor(topics.length, 'has', 'have')}`
+  const more = topics.length > MAX_NAMED_TOPICS ? ' and more, which -o json lists' : ''
+  return {
+    json: topics,
+    text: (style) =>
+      [
+        style.bold(`${count} only one copy, which is lost with its disk:`),
+        paragraph(style, style.shown(topics.slice(0, MAX_NAMED_TOPICS).join(', ') + more), '  '),
+        'To add replicas, name the nodes for each partition, as in:',
+        style.shown(`  echo ${shellWord(plan)} > plan.json`),
+        '  ottla kafka-reassign-partitions --reassignment-json-file plan.json --execute',
+        'New topics get as many replicas as default.replication.factor says.\n',
+      ].join('\n'),
+  }
+}
