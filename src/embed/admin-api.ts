@@ -78,6 +78,11 @@ export function adminApi(
   }
 }
 
+/** Reports whether a request only waits, for records or for a group. */
+export function isWait({ method, path }: HttpRequest): boolean {
+  return method === 'POST' && (path.endsWith('/wait') || path.endsWith('/caught-up'))
+}
+
 function forBroker(prefix: string, { method, path, fields, handle }: AdminRoute): PortRoute {
   return {
     method,

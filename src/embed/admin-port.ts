@@ -6,14 +6,16 @@ import type { Env, HttpRequest } from '../env/env.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
 import { HttpError } from '../http/http-error.ts'
 import { type HttpPort, type HttpPortOptions, openHttpPort } from '../http/http-port.ts'
-import { type ListenerSecurity, logIn } from '../http/listener-security.ts'
+import { type ListenerSecurity, logIn, withoutSecurity } from '../http/listener-security.ts'
 import { BrokerSecurity } from '../launch/broker-security.ts'
 import { brokerInProcess } from '../launch/local-broker.ts'
 import type { WhyNotReady } from '../launch/probes.ts'
+import { ServiceAudit } from '../launch/service-audit.ts'
 import type { RunningServices } from '../launch/service-host.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
+import { AuditLog } from '../security/audit-log.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
-import { adminApi } from './admin-api.ts'
+import { adminApi, isWait } from './admin-api.ts'
 import { AdminBrokers } from './admin-brokers.ts'
 import type { EmbeddedBroker, StartBrokerOptions } from './contract.ts'
 import type { Init } from './init/init-host.ts'
@@ -28,6 +30,7 @@ const INHERITED = [
   'ottla.chaos.without',
   'ottla.check',
   'ottla.check.allow',
+  'ottla.connect.allowed.folders',
 ] as const
 
 export interface AdministeredBroker {
@@ -47,7 +50,8 @@ export class AdminPort {
   readonly #port: number
   readonly #config: BrokerConfig
   readonly #listener: ListenerConfig | undefined
-  #security: ListenerSecurity | undefined
+  #security: ListenerSecurity = withoutSecurity('')
+  #audit: ServiceAudit | undefined
   /** Resolves when the broker is ready. Requests wait for it, so an open port is safe to use. */
   readonly #served: Promise<void>
   #isServed: () => void = () => undefined
@@ -84,14 +88,21 @@ export class AdminPort {
     const tls = usesTls(securityProtocol)
       ? await new ListenerTls(this.#config, readConfigFile, name).settings()
       : undefined
-    this.#http = await openHttpPort(env, api, { ...options, host, tls, port: this.#port })
+    const { logger } = env
+    if (this.#config.get('ottla.audit.log.enable')) {
+      const log = new AuditLog(logger, this.instruments.machineClock)
+      this.#audit = new ServiceAudit(log, 'admin', this.#config)
+    }
+    const audited = { logger, http: this.#audit?.http(env.http, isWait) ?? env.http }
+    this.#http = await openHttpPort(audited, api, { ...options, host, tls, port: this.#port })
     return this.#http.url
   }
 
   async #brokersFor(request: HttpRequest): Promise<AdminBrokers | undefined> {
     await this.#served
-    const user = this.#security && (await logIn(this.#security, request, 'admin'))
-    if (user?.may(Operation.ALTER, ResourceType.CLUSTER, CLUSTER_NAME) === false) {
+    const security = this.#audit?.security(this.#security) ?? this.#security
+    const user = await logIn(security, request, 'admin')
+    if (!user.may(Operation.ALTER, ResourceType.CLUSTER, CLUSTER_NAME)) {
       throw new HttpError(403, 'the admin port needs ALTER on the cluster')
     }
     return this.#brokers
@@ -132,7 +143,8 @@ export class AdminPort {
     return startBroker({
       ...options,
       ...(seed === undefined ? {} : { seed }),
-      properties: { ...properties, ...options.properties },
+      // On loopback, connectors could otherwise write in any folder of the machine.
+      properties: { 'ottla.connect.allowed.folders': '', ...properties, ...options.properties },
     })
   }
 

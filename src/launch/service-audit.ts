@@ -37,23 +37,25 @@ export function addAuditing(
   service: string,
   config: BrokerConfig,
 ): Ports {
-  const audit = new ServiceAudit(log, service, config.get('ottla.schema.registry.topic'))
+  const audit = new ServiceAudit(log, service, config)
   return { env: { ...env, http: audit.http(env.http) }, security: audit.security(security) }
 }
 
-class ServiceAudit {
+/** The two halves of `addAuditing`, for a port that opens before it knows its users. */
+export class ServiceAudit {
   readonly #log: AuditLog
   readonly #service: string
   readonly #schemasTopic: string
   readonly #requests = new AsyncLocalStorage<Asked>()
 
-  constructor(log: AuditLog, service: string, schemasTopic: string) {
+  constructor(log: AuditLog, service: string, config: BrokerConfig) {
     this.#log = log
     this.#service = service
-    this.#schemasTopic = schemasTopic
+    this.#schemasTopic = config.get('ottla.schema.registry.topic')
   }
 
-  http(http: Http): Http {
+  /** `changesNothing` exempts further requests, besides those with GET and HEAD. */
+  http(http: Http, changesNothing?: (request: HttpRequest) => boolean): Http {
     const listen: Http['listen'] = (options) =>
       http.listen({
         ...options,
@@ -62,6 +64,7 @@ class ServiceAudit {
           const asked: Asked = { principal: undefined, isOver: false, changes, refusal: undefined }
           const response = await this.#requests.run(asked, options.respond, request)
           asked.isOver = true
+          if (changesNothing?.(request)) changes.clear()
           this.#responded(request, asked, response)
           return response
         },
@@ -121,7 +124,9 @@ class ServiceAudit {
     const { principal, changes, refusal } = asked
     if (principal === undefined) return
     const { method, path, remoteAddress } = request
-    const api = request.header('x-amz-target') ?? `${method} ${path}`
+    // On other ports the header has no meaning, and a caller could disguise a request with it.
+    const target = this.#service === 'kinesis' ? request.header('x-amz-target') : undefined
+    const api = target ?? `${method} ${path}`
     const grpcStatus = headers['grpc-status'] ?? '0'
     const errors = [
       ...(status >= 400 ? [`HTTP ${status}`] : []),

@@ -120,7 +120,7 @@ describe('ottla serve with users and ACLs', () => {
           async (url) => (await fetch(url, { headers })).status,
         ),
       )
-    return { serving, access, statuses }
+    return { serving, access, statuses, admin }
   }
 
   it('leaves the registry and the admin port open, and says so', async () => {
@@ -129,6 +129,32 @@ describe('ottla serve with users and ACLs', () => {
     expect(access).toMatchObject({ admin: 'anybody on this machine' })
     await serving.prints(/ottla\.schema\.registry\.listener.*the registry port is open/)
     await serving.prints(/ottla\.security\.strict\.enable.*the admin port is open/)
+  })
+
+  it.each([
+    [
+      STRICT,
+      [
+        ['refused', 'login', undefined],
+        ['refused', 'POST /v1/test/reset', 'User:ann'],
+        ['changed', 'POST /v1/test/reset', 'User:admin'],
+      ],
+    ],
+    [{}, Array(3).fill(['changed', 'POST /v1/test/reset', 'User:ANONYMOUS'])],
+  ])('audits changes and refusals of the admin port with %j', async (keys, expected) => {
+    const { serving, admin } = await serve({ ...keys, 'ottla.audit.log.enable': true })
+    const post = (user: string, path: string, body = {}) => {
+      const headers = { 'x-amz-target': 'something harmless', ...as(user) }
+      const request = { method: 'POST', headers, body: JSON.stringify(body) }
+      return fetch(`${admin}/v1/test/${path}`, request)
+    }
+    await post('admin', 'groups/none/wait', { timeoutMs: 1 })
+    for (const user of ['nobody', 'ann', 'admin']) await post(user, 'reset')
+    await post('admin', 'brokers', { properties: { 'log.dir': 'absent' } })
+    await serving.prints(/"api":"POST \/v1\/test\/brokers".*HTTP 400/)
+    const lines = serving.stdout.split('\n').filter((line) => line.includes('"service":"admin"'))
+    const entries = lines.slice(0, -1).map((line) => JSON.parse(line))
+    expect(entries.map(({ msg, api, principal }) => [msg, api, principal])).toEqual(expected)
   })
 
   it('closes them if it is strict, but answers probes', async () => {
