@@ -3,6 +3,7 @@
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { hostPort } from '../../base/host-port.ts'
 import type { Logger } from '../env.ts'
+import { addressOfOther } from './port-probe.ts'
 import { warn } from './warning.ts'
 
 const IPV4 = '127.0.0.1'
@@ -11,6 +12,8 @@ const IPV6 = '::1'
 const NO_SUCH_ADDRESS = /^(EADDRNOTAVAIL|EAFNOSUPPORT|EPROTONOSUPPORT)$/
 /** How many free ports are tried to find one that is free on both addresses. */
 const ATTEMPTS = 8
+/** Stands for the error code where the system lets two programs have one port. */
+const OVERLAP = 'OVERLAP'
 
 interface OwnServer {
   readonly server: Server
@@ -30,7 +33,7 @@ export interface Place {
   readonly backlog?: number | undefined
 }
 
-/** An address of `localhost` on which a port could not be opened, and the system's error code. */
+/** An address whose clients may miss a port, and the system's error code. */
 export interface MissedAddress {
   readonly address: string
   readonly code: string
@@ -42,7 +45,8 @@ export function hasSecondAddress(host: string): boolean {
 
 /**
  * Makes `first` listen, and `second` on the other address of `localhost` if the host has one.
- * Rejects with the system's error for `first`. A failure of `second` is the result.
+ * Rejects with the system's error for `first`. The result is a failure of `second`, or the address
+ * at which another program has the same port.
  */
 export async function listenOnBoth(
   first: Server,
@@ -52,6 +56,18 @@ export async function listenOnBoth(
   // A listener that names an address takes it over from one that has it only as its second.
   const holder = ownServers.get(place.host)?.get(place.port)
   if (holder?.isSecond) holder.server.close()
+  // Linux refuses to bind a port that another program has on an overlapping address.
+  const mayOverlap = process.platform !== 'linux' && place.port !== 0
+  const other = mayOverlap ? await addressOfOther(place.host, place.port) : undefined
+  const missed = await bindBoth(first, second, place)
+  return other === undefined ? missed : { address: hostPort(other, place.port), code: OVERLAP }
+}
+
+async function bindBoth(
+  first: Server,
+  second: Server | undefined,
+  place: Place,
+): Promise<MissedAddress | undefined> {
   for (let attempt = 1; ; attempt++) {
     const { address, port } = await listen(first, place, false)
     if (second === undefined || !hasSecondAddress(place.host)) return undefined
@@ -89,12 +105,20 @@ function listen(server: Server, { host, port, backlog }: Place, isSecond: boolea
  * a log that hides warnings is replaced by a warning of the process.
  */
 export function warnOfMissed({ address, code }: MissedAddress, logger: Logger | undefined): void {
-  const message =
-    code === 'EADDRINUSE'
-      ? `another program listens on ${address}: clients of localhost may reach it instead`
-      : `cannot listen on ${address} (${code}): clients of localhost may be refused`
+  const message = warningOf(address, code)
   if (logger?.isLevelEnabled('warn')) logger.warn({ address }, message)
   else warn(message)
+}
+
+function warningOf(address: string, code: string): string {
+  switch (code) {
+    case 'EADDRINUSE':
+      return `another program listens on ${address}: clients of localhost may reach it instead`
+    case OVERLAP:
+      return `another program listens on ${address} too, perhaps in Docker: the port is in use twice, and clients may reach the wrong one`
+    default:
+      return `cannot listen on ${address} (${code}): clients of localhost may be refused`
+  }
 }
 
 /**

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { networkInterfaces } from 'node:os'
 import tls from 'node:tls'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import type { Logger, SocketAddresses } from '../../../src/env/env.ts'
 import { reservedPorts } from '../../../src/env/free-ports.ts'
@@ -15,6 +15,7 @@ import { HOST } from '../../host.ts'
 import { WireProducer } from '../checked-topics.ts'
 import { type LogLine, recordingLogger } from '../recording-logger.ts'
 import { openPort, type PortOptions, TLS } from './http-ports.ts'
+import { imitate } from './platform.ts'
 
 const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
   addresses?.some(({ address }) => address === '::1'),
@@ -47,6 +48,38 @@ async function occupy(port: number): Promise<void> {
   onTestFinished(() => void server.close())
   await once(server, 'listening')
 }
+
+it.each([
+  ['Kafka', (port: number, logger: Logger) => listen('127.0.0.1', port, logger)],
+  ['localhost', (port: number, logger: Logger) => listen('localhost', port, logger)],
+  ['HTTP', (port: number, logger: Logger) => openPort({ port, logger })],
+  ['shared', (port: number, logger: Logger) => openPort({ port, logger, http2: true })],
+  [
+    'first',
+    async (port: number, logger: Logger) => {
+      const earlyPorts = new EarlyPorts()
+      await earlyPorts.open('127.0.0.1', port)
+      return listen('127.0.0.1', port, logger, earlyPorts)
+    },
+  ],
+])('on macOS, a %s port warns if another program answers on it', async (_, open) => {
+  const [port, lines] = [await freePort(), [] as LogLine[]]
+  imitate('darwin')
+  await (await open(port, recordingLogger(lines))).listener.close()
+  expect(lines).toEqual([])
+  const other = net.createServer((socket) => socket.destroy()).listen(port, '127.0.0.1')
+  await once(other, 'listening')
+  // The other server gives way at the moment of the bind, which Linux would refuse.
+  const bind = vi.spyOn(net.Server.prototype, 'listen')
+  bind.mockImplementation(function (this: net.Server, ...given) {
+    bind.mockRestore()
+    other.close()
+    return this.listen(...given)
+  })
+  await open(port, recordingLogger(lines))
+  const message = expect.stringContaining(`another program listens on 127.0.0.1:${port} too`)
+  expect(lines).toMatchObject([{ level: 'warn', message }])
+})
 
 describe.runIf(hasIpv6)('on a machine with ::1', () => {
   it.each(['127.0.0.1', 'localhost'])('a listener on %s takes both addresses', async (host) => {
