@@ -3,7 +3,9 @@ import fs from 'node:fs'
 import net from 'node:net'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { DirectoryInUse, type DirectoryLock } from '../env.ts'
+import { lacksDescriptor } from '../../base/descriptors.ts'
+import { DirectoryInUse, type DirectoryLock, DiskError } from '../env.ts'
+import { commandOutput } from './command-output.ts'
 import { diskError, isSystemError } from './disk-file.ts'
 
 /**
@@ -18,8 +20,10 @@ import { diskError, isSystemError } from './disk-file.ts'
  * time sees the other. The entry is a listening unix socket, so the kernel can tell (by connect)
  * whether its owner is running. That works for killed and paused owners and reused pids and, unlike
  * /proc, across containers, in each of which the broker is pid 1. On Windows the entry is an empty
- * file, and the socket a named pipe. Where sockets cannot be created, the entry is an empty file,
- * and pid, process start and boot must match a running process.
+ * file, and the socket a named pipe. On macOS most paths are too long for a socket. The entry is
+ * then a FIFO, which its owner keeps open for reading. Where neither can be created, the entry is a
+ * plain file, and pid, process start and boot must match a running process. Releases up to 0.2.0
+ * judge a FIFO in that way too.
  */
 const ENTRY = /^\.lock\.[0-9a-z]{9}(\.[0-9a-z]+){4}\.[0-9a-f]{8}$/
 
@@ -31,6 +35,7 @@ const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20
 /** The longest path of a unix socket on macOS, in bytes. Node 20 cuts off the rest. */
 const MAX_SOCKET_PATH = 103
+const isTooLong = (socketPath: string) => Buffer.byteLength(socketPath) > MAX_SOCKET_PATH
 const hasPipes = () => process.platform === 'win32'
 
 interface Identity {
@@ -68,6 +73,7 @@ class LockEntry implements DirectoryLock {
   /** The open directory. It shortens socket paths, which the kernel limits to about 100 bytes. */
   readonly #descriptor: number
   #server: net.Server | undefined
+  #fifo: number | undefined
   #released = false
 
   private constructor(directory: string, name: string, descriptor: number) {
@@ -81,7 +87,7 @@ class LockEntry implements DirectoryLock {
     try {
       const descriptor = fs.openSync(directory, fs.constants.O_RDONLY)
       entry = new LockEntry(directory, nameOf(ownIdentity()), descriptor)
-      await entry.#listen()
+      await entry.#enter()
       return entry
     } catch (error) {
       entry?.release()
@@ -89,19 +95,56 @@ class LockEntry implements DirectoryLock {
     }
   }
 
+  /** Creates the entry, also on a full disk: only a node that runs can free it. */
+  async #enter(): Promise<void> {
+    if (await findsRoom(this.#listen())) return
+    // The entry of a killed process makes room for this one.
+    await this.livingOthers()
+    this.#server?.close()
+    if (await findsRoom(this.#listen())) return
+    // A second name for a file takes no inode, and a full XFS allows nothing else.
+    const existing = path.join(this.#directory, 'meta.properties')
+    if (!fs.existsSync(existing)) throw new DiskError('ENOSPC', this.#directory, 'lock')
+    fs.linkSync(existing, path.join(this.#directory, this.name))
+  }
+
   async #listen(): Promise<void> {
     const server = net.createServer((visitor) => visitor.destroy())
     const socketPath = this.#socketPath(this.name)
     const listening = await new Promise<boolean>((resolve) => {
-      if (Buffer.byteLength(socketPath) > MAX_SOCKET_PATH) return resolve(false)
-      server.once('error', () => resolve(false))
+      if (isTooLong(socketPath)) return resolve(false)
+      // The listener stays, since a visitor that finds no descriptor is an error too.
+      server.on('error', () => resolve(false))
       server.listen(socketPath, () => resolve(true))
     })
     if (listening) this.#server = server.unref()
+    else if (process.platform !== 'linux' && !hasPipes() && (await this.#openFifo())) return
     // On Windows the file is created after the pipe, since others remove files without a pipe.
     if (!listening || hasPipes()) {
       fs.closeSync(fs.openSync(path.join(this.#directory, this.name), 'wx'))
     }
+  }
+
+  /** Returns false if the system or the file system cannot make a FIFO. */
+  async #openFifo(): Promise<boolean> {
+    const entry = path.resolve(this.#directory, this.name)
+    // The FIFO gets its name once it is open, since others remove an entry without a reader.
+    const unopened = `${entry}.new`
+    try {
+      await commandOutput('mkfifo', [unopened])
+      this.#fifo = fs.openSync(unopened, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK)
+      fs.renameSync(unopened, entry)
+      return true
+    } catch {
+      this.#closeFifo()
+      fs.rmSync(unopened, { force: true })
+      return false
+    }
+  }
+
+  #closeFifo(): void {
+    if (this.#fifo !== undefined) fs.closeSync(this.#fifo)
+    this.#fifo = undefined
   }
 
   #socketPath(name: string): string {
@@ -124,7 +167,10 @@ class LockEntry implements DirectoryLock {
   async #isAlive(name: string): Promise<boolean> {
     const stats = fs.statSync(path.join(this.#directory, name), { throwIfNoEntry: false })
     if (stats === undefined) return false
-    if (!stats.isSocket() && !hasPipes()) return isSameProcessAlive(identityOf(name))
+    if (stats.isFIFO()) return hasReader(path.join(this.#directory, name))
+    // The owner of a socket may know the directory by a shorter path.
+    const canVisit = hasPipes() || (stats.isSocket() && !isTooLong(this.#socketPath(name)))
+    if (!canVisit) return isSameProcessAlive(identityOf(name))
     return new Promise((resolve) => {
       const visitor = net.connect(this.#socketPath(name))
       visitor.once('connect', () => {
@@ -143,7 +189,27 @@ class LockEntry implements DirectoryLock {
     this.#released = true
     fs.rmSync(path.join(this.#directory, this.name), { force: true })
     this.#server?.close()
+    this.#closeFifo()
     fs.closeSync(this.#descriptor)
+  }
+}
+
+async function findsRoom(creating: Promise<void>): Promise<boolean> {
+  try {
+    await creating
+    return true
+  } catch (error) {
+    if (isSystemError(error, 'ENOSPC') || isSystemError(error, 'EDQUOT')) return false
+    throw error
+  }
+}
+
+function hasReader(fifo: string): boolean {
+  try {
+    fs.closeSync(fs.openSync(fifo, fs.constants.O_WRONLY | fs.constants.O_NONBLOCK))
+    return true
+  } catch (error) {
+    return !isSystemError(error, 'ENXIO') && !isSystemError(error, 'ENOENT')
   }
 }
 
@@ -177,7 +243,7 @@ function firstOf(read: () => string): string {
   try {
     return read()
   } catch (error) {
-    if (error instanceof Error && 'code' in error) return '0'
+    if (error instanceof Error && 'code' in error && !lacksDescriptor(error)) return '0'
     throw error
   }
 }
@@ -191,7 +257,7 @@ function processStartOf(pid: number): string | undefined {
   try {
     text = fs.readFileSync(`/proc/${pid}/stat`, 'latin1')
   } catch (error) {
-    if (error instanceof Error && 'code' in error) return undefined
+    if (error instanceof Error && 'code' in error && !lacksDescriptor(error)) return undefined
     throw error
   }
   // The command name may contain spaces and parentheses, so fields are counted from the last

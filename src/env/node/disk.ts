@@ -9,6 +9,7 @@ import {
   DiskError,
   type DiskSpace,
 } from '../env.ts'
+import { BlockSizes } from './block-sizes.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
@@ -25,6 +26,7 @@ const OTHER_DEVICE = 0
 export class NodeDisk implements Disk {
   /** The device of each directory that was locked. */
   readonly #devices = new Map<string, number>()
+  readonly #blockSizes = new BlockSizes()
 
   makeDirectory(directory: string): boolean {
     if (isDirectory(directory)) return false
@@ -164,7 +166,8 @@ export class NodeDisk implements Disk {
       await new Promise((done) => fs.rmdir(path.join(directory, NO_SUCH_FOLDER), done))
       try {
         const stats = await fs.promises.statfs(directory)
-        return { freeBytes: stats.bavail * stats.bsize, totalBytes: stats.blocks * stats.bsize }
+        const blockBytes = await this.#blockSizes.of(directory, stats)
+        return { freeBytes: stats.bavail * blockBytes, totalBytes: stats.blocks * blockBytes }
       } catch (error) {
         throw diskError(error, directory, 'statfs')
       }

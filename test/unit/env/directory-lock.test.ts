@@ -1,9 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import fs from 'node:fs'
+import net from 'node:net'
 import os from 'node:os'
 import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { NodeDisk } from '../../../src/env/node/disk.ts'
+import { imitate } from './platform.ts'
 
 const HOLDER = path.join(import.meta.dirname, 'lock-holder.ts')
 const disk = new NodeDisk()
@@ -21,8 +23,8 @@ afterEach(() => {
 })
 
 /** Starts another process that tries to lock the directory, and resolves with the result. */
-async function startHolder(): Promise<{ child: ChildProcess; outcome: string }> {
-  const child = spawn(process.execPath, ['--import', 'tsx', HOLDER, directory], {
+async function startHolder(at = directory): Promise<{ child: ChildProcess; outcome: string }> {
+  const child = spawn(process.execPath, ['--import', 'tsx', HOLDER, at, process.platform], {
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   children.push(child)
@@ -64,7 +66,7 @@ describe('the lock of a directory', () => {
   })
 
   it('goes to exactly one of several processes that start at once', async () => {
-    const outcomes = await Promise.all(Array.from({ length: 4 }, startHolder))
+    const outcomes = await Promise.all(Array.from({ length: 4 }, () => startHolder()))
     expect(outcomes.map(({ outcome }) => outcome).sort()).toEqual([
       'held',
       'in use',
@@ -132,6 +134,51 @@ describe('the lock of a directory', () => {
     } finally {
       Object.defineProperty(process, 'platform', { value: platform })
     }
+  })
+
+  it('ends with its holder on macOS, even if another process has its pid by then', async () => {
+    imitate('darwin')
+    const deep = path.join(directory, 'd'.repeat(120))
+    fs.mkdirSync(deep)
+    const former = await disk.lockDirectory(deep)
+    const [ofLiving = ''] = fs.readdirSync(deep)
+    former.release()
+    const { child } = await startHolder(deep)
+    await expect(disk.lockDirectory(deep)).rejects.toThrow(`in use by process ${child.pid}`)
+    child.kill('SIGKILL')
+    await exited(child)
+    fs.renameSync(path.join(deep, fs.readdirSync(deep).join()), path.join(deep, ofLiving))
+    const lock = await disk.lockDirectory(deep)
+    lock.release()
+    expect(fs.readdirSync(deep)).toEqual([])
+  })
+
+  it('holds on macOS if only its holder knows a short path of the directory', async () => {
+    imitate('darwin')
+    const link = path.join(directory, 'd'.repeat(120))
+    fs.symlinkSync(directory, link)
+    const lock = await disk.lockDirectory(directory)
+    await expect(disk.lockDirectory(link)).rejects.toThrow('in use')
+    lock.release()
+  })
+
+  it('can be taken on a disk that has no room for a file', async () => {
+    fs.writeFileSync(path.join(directory, 'meta.properties'), 'node.id=1')
+    const full = Object.assign(new Error('no space'), { code: 'ENOSPC' })
+    const { openSync } = fs
+    onTestFinished(() => void vi.restoreAllMocks())
+    vi.spyOn(net.Server.prototype, 'listen').mockImplementation(function (this: net.Server) {
+      this.emit('error', full)
+      return this
+    })
+    vi.spyOn(fs, 'openSync').mockImplementation((file, flags) => {
+      if (flags === 'wx') throw full
+      return openSync(file, flags)
+    })
+    const lock = await disk.lockDirectory(directory)
+    await expect(disk.lockDirectory(directory)).rejects.toThrow('in use')
+    lock.release()
+    expect(fs.readdirSync(directory)).toEqual(['meta.properties'])
   })
 
   it('reports errors of the directory', async () => {

@@ -326,3 +326,18 @@ describe.each(kinds)('%s', (_, make) => {
     again.release()
   })
 })
+
+it.runIf(process.platform === 'linux').each(['Node', 'the system'])(
+  'counts blocks in the unit that %s gives, and not in the size of a transfer',
+  async (source) => {
+    const real = fs.statfsSync(scratch)
+    const mount = { ...real, bsize: 2 ** 20, frsize: source === 'Node' ? 512 : 0 }
+    const statfs = vi.spyOn(fs.promises, 'statfs').mockResolvedValue(mount)
+    onTestFinished(() => statfs.mockRestore())
+    const unit = mount.frsize || real.bsize
+    expect(await new NodeDisk().space(scratch)).toEqual({
+      freeBytes: real.bavail * unit,
+      totalBytes: real.blocks * unit,
+    })
+  },
+)
