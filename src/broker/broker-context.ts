@@ -37,7 +37,7 @@ export function makeBrokerContext(
   node: ReturnType<typeof makeNode>,
   logs: LogManager,
 ) {
-  const { env, config, connectionClock = env.clock, startChecker: startThread, cores = 1 } = options
+  const { env, config, connectionClock = env.clock } = options
   const { random, logger } = env
   const clock = options.clusterClock ?? env.clock
   const { brokerId, metadata, metadataLog, channel, replicas, controller } = node
@@ -62,14 +62,7 @@ export function makeBrokerContext(
     config,
     metadata,
     replicas,
-    checkPool:
-      startThread &&
-      new CheckPool({
-        startThread,
-        cores,
-        clock: connectionClock,
-        logger: logger.child({ room: 'log' }),
-      }),
+    checkPool: makeCheckPool(options),
     controller,
     quorum,
     ...coordinators,
@@ -133,6 +126,12 @@ export function makeBrokerContext(
     connectionRates,
     context: broker,
   }
+}
+
+function makeCheckPool(options: BrokerOptions): CheckPool | undefined {
+  const { env, connectionClock: clock = env.clock, startChecker: startThread, cores = 1 } = options
+  const logger = env.logger.child({ room: 'log' })
+  return startThread && new CheckPool({ startThread, cores, clock, logger })
 }
 
 /**

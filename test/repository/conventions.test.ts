@@ -130,7 +130,7 @@ describe('conventions', () => {
     const exceptions: Record<string, number> = {
       'alerts.ts serviceAlerts': 80,
       'batch-walk.ts walk': 79,
-      'broker-context.ts makeBrokerContext': 100,
+      'broker-context.ts makeBrokerContext': 95,
       'calls.ts compileCall': 73,
       'cluster-families.ts partitionFamilies': 95,
       'coordinators.ts makeCoordinators': 91,

@@ -11,7 +11,7 @@ export interface WantedReplicas {
 
 /**
  * Starts the reassignments that give topics more replicas. It removes none, and leaves a partition
- * alone that is moving already, or has no leader to copy from.
+ * alone that is moving off a broker, or has no leader to copy from.
  */
 export function decideAddReplicas(
   image: MetadataImage,
@@ -21,8 +21,8 @@ export function decideAddReplicas(
   const moves = topics.flatMap(({ name: topic, replicationFactor }, place) => {
     const partitions = image.topicsByName.get(topic)?.partitions ?? []
     return partitions.flatMap((partition, partitionIndex): Reassignment[] => {
-      const { replicas: before, addingReplicas, removingReplicas, leaderId } = partition
-      if (addingReplicas.length + removingReplicas.length > 0 || leaderId === -1) return []
+      const { replicas: before, removingReplicas, leaderId } = partition
+      if (removingReplicas.length > 0 || leaderId === -1) return []
       const replicas = withMoreReplicas(image, before, replicationFactor, place + partitionIndex)
       return replicas.length > before.length ? [{ topic, partitionIndex, replicas }] : []
     })

@@ -114,7 +114,7 @@ export const brokerOnlyKeys = {
     scope: 'cluster',
     default: null,
     min: 1,
-    doc: 'Replication factor with which the Schema Registry creates its topic; lower if there are fewer brokers. Unset: three, or default.replication.factor if that is more.',
+    doc: 'Replication factor of the topic with the schemas; lower if there are fewer brokers. Unset: three, or default.replication.factor if that is more.',
   },
   'ottla.schema.registry.compatibility.level': {
     type: 'string',

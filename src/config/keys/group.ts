@@ -27,7 +27,7 @@ export const groupKeys = {
     ephemeralDefault: 1,
     min: 1,
     odd: [1, 3],
-    doc: 'Number of partitions of __consumer_offsets when it is created.',
+    doc: 'Number of partitions of __consumer_offsets.',
   },
   'offsets.topic.replication.factor': {
     type: 'short',
@@ -627,7 +627,7 @@ export const groupKeys = {
     default: 50,
     ephemeralDefault: 1,
     min: 1,
-    doc: 'Number of partitions of __share_group_state when it is created.',
+    doc: 'Number of partitions of __share_group_state.',
   },
   'share.coordinator.state.topic.replication.factor': {
     type: 'short',
@@ -679,7 +679,7 @@ export const groupKeys = {
     default: 50,
     ephemeralDefault: 1,
     min: 1,
-    doc: 'Number of partitions of __transaction_state when it is created.',
+    doc: 'Number of partitions of __transaction_state.',
   },
   'transaction.state.log.replication.factor': {
     type: 'short',

@@ -251,7 +251,7 @@ it('a start gives each topic of a service its settings and replicas, and keeps i
   const { client } = await Side.at(cluster.bootstrapServers)
   await eventually(() => inSync(client, TOPICS)).toEqual(TOPICS.map(() => 3))
   for (const name of TOPICS) {
-    expect(await settingsOf(client, name)).toMatchObject(wantedFor(name))
+    await eventually(() => settingsOf(client, name)).toMatchObject(wantedFor(name))
     expect(await cluster.records(name)).toHaveLength(1)
   }
   expect(await inSync(client, ['orders'])).toEqual([1])

@@ -1,0 +1,163 @@
+import { Kafka, logLevel } from 'kafkajs'
+import { expect, it } from 'vitest'
+import type { Broker } from '../../../src/broker/broker.ts'
+import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
+import { connected } from '../../connected.ts'
+import { HOST } from '../../host.ts'
+import { SimLogger } from '../../sim/logger.ts'
+import { freePort, startNode } from '../../start-node.ts'
+import { tool } from './tools/tool-run.ts'
+
+const OFFSETS = '__consumer_offsets'
+const ACLS = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+}
+
+/** Starts a cluster whose controller, node 9, is no broker and has no settings for topics. */
+async function newCluster(ofController = {}) {
+  const quorum = `${HOST}:${await freePort()}`
+  const voters = { 'controller.quorum.voters': `9@${quorum}` }
+  const listeners = `CONTROLLER://${quorum}`
+  await startNode({
+    'node.id': '9',
+    'process.roles': 'controller',
+    listeners,
+    ...voters,
+    ...ofController,
+  })
+  const brokers: Broker[] = []
+  const disks = Array.from({ length: 4 }, () => new MemoryDisk())
+  const logger = new SimLogger(() => 0)
+  const address = () => `${HOST}:${brokers[0].listeners[0].port}`
+  const ottla = (line: string) => tool(line.split(' '), { variables: { KAFKA_BROKERS: address() } })
+  const image = () => brokers[0].context.metadata.current
+  return {
+    brokers,
+    ottla,
+    log: () => logger.lines.join('\n'),
+    info: async () => JSON.parse((await ottla('cluster info -o json')).stdout),
+    admin: () => connected(new Kafka({ brokers: [address()], logLevel: logLevel.NOTHING }).admin()),
+    /** Returns the different sets of in-sync replicas that the partitions of a topic have. */
+    inSync(topic: string) {
+      const { partitions = [] } = image().topicsByName.get(topic) ?? {}
+      return [...new Set(partitions.map((each) => each.inSyncReplicas.toSorted().join()))].sort()
+    },
+    async start(id: number, settings = {}) {
+      await brokers[id]?.stop()
+      const own = {
+        'node.id': `${id}`,
+        'process.roles': 'broker',
+        listeners: `PLAINTEXT://${HOST}:0`,
+      }
+      brokers[id] = await startNode({ ...own, ...voters, ...settings }, { logger, disk: disks[id] })
+      const { offset } = brokers[id].context.metadata.current
+      await expect.poll(() => image().offset).toBeGreaterThanOrEqual(offset)
+    },
+  }
+}
+
+async function withEarlyClient(settings = {}) {
+  const cluster = await newCluster()
+  await cluster.start(0, settings)
+  await cluster.ottla('kafka-topics --create --topic orders --replica-assignment 0')
+  const admin = await cluster.admin()
+  await admin.describeGroups(['shop'])
+  expect(cluster.inSync(OFFSETS)).toEqual(['0'])
+  return cluster
+}
+
+it('internal topics gain replicas as the brokers come, in other racks first', async () => {
+  const settings = { 'default.replication.factor': '3' }
+  const cluster = await withEarlyClient({ ...settings, 'broker.rack': 'a' })
+  await cluster.brokers[0].context.controller.topics.ensureInternalTopic('__transaction_state')
+  await cluster.start(1, { ...settings, 'broker.rack': 'b' })
+  await expect.poll(() => cluster.inSync(OFFSETS)).toEqual(['0,1'])
+  // With node 1 away, the third replica is due only when there are two brokers to choose from.
+  await cluster.brokers[1].stop()
+  await cluster.start(2, { ...settings, 'broker.rack': 'a' })
+  await cluster.start(3, { ...settings, 'broker.rack': 'c' })
+  await expect.poll(() => cluster.inSync(OFFSETS)).toEqual(['0,3'])
+  await expect.poll(() => cluster.inSync('__transaction_state')).toEqual(['0,3'])
+  expect(cluster.inSync('orders')).toEqual(['0'])
+})
+
+it('without settings, a cluster names its single copies, and can grow and shrink again', async () => {
+  const cluster = await withEarlyClient()
+  await cluster.start(1)
+  expect((await cluster.info()).singleCopyTopics).toEqual([OFFSETS, 'orders'])
+  expect(cluster.log()).toMatch(/warn topics have only one copy.*"orders"/)
+  await cluster.start(2)
+  expect(await cluster.ottla('cluster rebalance --yes')).toMatchObject({ code: 0 })
+  await expect.poll(() => cluster.inSync(OFFSETS)).toEqual(['0,1,2'])
+  const { stdout } = await cluster.ottla('cluster info')
+  expect(stdout).toMatch(/1 topic has only one copy.*\n +orders\n.*\n.*"replicas":\[\d,\d,\d\]/)
+  expect(await cluster.ottla('cluster drain 1 2 --yes')).toMatchObject({ code: 0 })
+  expect(cluster.inSync(OFFSETS)).toEqual(['0'])
+})
+
+it('a replication factor that is set stays as it is', async () => {
+  const settings = {
+    'offsets.topic.replication.factor': '1',
+    'transaction.state.log.replication.factor': '3',
+  }
+  const cluster = await withEarlyClient(settings)
+  for (const id of [1, 2]) await cluster.start(id, settings)
+  expect((await cluster.info()).singleCopyTopics).toContain(OFFSETS)
+  await cluster.brokers[0].context.controller.topics.ensureInternalTopic('__transaction_state')
+  expect((await cluster.ottla('cluster drain 2 --yes')).stderr).toContain('add a node first')
+})
+
+it('nodes say that they differ during a rolling change, and that they agree after it', async () => {
+  const cluster = await newCluster()
+  for (const id of [0, 1]) await cluster.start(id)
+  await cluster.start(0, { 'log.retention.hours': '-1' })
+  await expect.poll(cluster.log).toMatch(/warn nodes differ.*-1 on node 0; 604800000 on node 1/)
+  expect((await cluster.ottla('cluster info')).stdout).toMatch(/log.retention.ms +1 +604800000/)
+  await cluster.start(1, { 'log.retention.ms': '-1' })
+  expect((await cluster.info()).differingSettings).toEqual([])
+  expect(cluster.log()).toContain('agree in their cluster-wide settings')
+  await cluster.ottla('config set --broker 1 log.retention.bytes=5000')
+  await expect.poll(cluster.log).toContain('log.retention.bytes: -1 on node 0; 5000 on node 1')
+})
+
+it('secrets and controllers are compared too, for those who may see configs', async () => {
+  const cluster = await newCluster({ ...ACLS, 'delete.topic.enable': 'false' })
+  await cluster.start(0, { ...ACLS, 'ottla.sasl.users': 'ann:one,bob:two' })
+  await cluster.start(1, { ...ACLS, 'ottla.sasl.users': 'bob:two,ann:one' })
+  await cluster.start(2, { ...ACLS, 'ottla.sasl.users': 'ann:one,bob:old' })
+  const { stdout } = await cluster.ottla('cluster info')
+  expect(stdout).toMatch(/delete.topic.enable +9 +false/)
+  expect(stdout).toMatch(/users +0,1 +\[secret 1\]\n.*users +2 +\[secret 2\]/)
+  await cluster.ottla(
+    'kafka-acls --add --allow-principal User:* --operation ClusterAction --cluster',
+  )
+  await expect.poll(async () => (await cluster.info()).differingSettings).toBeNull()
+})
+
+it.each(['rebalance', 'drain 0'])(
+  '%s needs --force for a node that keeps less',
+  async (command) => {
+    const cluster = await newCluster()
+    await cluster.start(0, { 'log.retention.ms': '-1' })
+    await cluster.start(1)
+    await cluster.ottla('kafka-topics --create --topic ledger --replica-assignment 0,0')
+    const { code, stderr } = await cluster.ottla(`cluster ${command} --yes`)
+    expect(stderr).toContain(
+      'log.retention.ms is 604800000 on node 1, but -1 on node 0 (for ledger)',
+    )
+    expect([code, cluster.inSync('ledger')]).toEqual([1, ['0']])
+    expect(await cluster.ottla(`cluster ${command} --yes --force`)).toMatchObject({ code: 0 })
+    expect(cluster.inSync('ledger')).toContain('1')
+  },
+)
+
+it('a node that keeps less gets no leadership either, unless the topic has its own value', async () => {
+  const cluster = await newCluster()
+  await cluster.start(0, { 'log.retention.ms': '-1' })
+  await cluster.start(1)
+  await cluster.ottla('kafka-topics --create --topic ledger --replica-assignment 0:1,0:1')
+  expect((await cluster.ottla('cluster rebalance --yes')).stderr).toContain('log.retention.ms')
+  await cluster.ottla('config set -t ledger retention.ms=-1')
+  expect(await cluster.ottla('cluster rebalance --yes')).toMatchObject({ code: 0 })
+})

@@ -1,0 +1,79 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { HOST } from '../../../host.ts'
+import { freePort } from '../../../start-node.ts'
+import { OttlaProcess } from '../process.ts'
+import { tool } from '../tools/tool-run.ts'
+
+const ACLS = 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+const running: OttlaProcess[] = []
+let folder: string
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'ottla-join-'))
+})
+afterEach(async () => {
+  await Promise.all(running.splice(0).map(kill))
+  rmSync(folder, { recursive: true })
+})
+
+function serve(line: string, ...settings: string[]): OttlaProcess {
+  const set = settings.flatMap((setting) => ['--set', setting])
+  running.push(new OttlaProcess(['serve', ...line.split(' '), ...set], folder))
+  return running.at(-1)!
+}
+
+function kill(node: OttlaProcess) {
+  node.process.kill('SIGKILL')
+  return node.end()
+}
+
+async function twoNodes(...settings: string[]) {
+  const [address, quorum] = [`${HOST}:${await freePort()}`, `${HOST}:${await freePort()}`]
+  const ofFirst = [
+    `listeners=PLAINTEXT://${address},CONTROLLER://${quorum}`,
+    'controller.listener.names=CONTROLLER',
+    `controller.quorum.voters=1@${quorum}`,
+  ]
+  const joining = `--join ${address} --host ${HOST} -p ${await freePort()} --data-dir second`
+  return {
+    first: () => serve('--data-dir first', ...ofFirst, ...settings),
+    second: (...own: string[]) => serve(joining, ...own),
+    joining,
+    ottla: (line: string) => tool(line.split(' '), { variables: { KAFKA_BROKERS: address } }),
+  }
+}
+
+it("a joined node has the cluster's values, also if it starts first, unless it gets others", async () => {
+  const { first, second, ottla } = await twoNodes(
+    ...['log.retention.hours=-1', ACLS, 'super.users=User:ANONYMOUS;User:CN=Zoë\\, Ltd'],
+    'num.partitions=3',
+  )
+  const differing = async () => JSON.parse((await ottla('cluster info -o json')).stdout)
+  const metricsPort = await freePort()
+  const nodes = [first(), second('num.partitions=5', `ottla.metrics.port=${metricsPort}`)]
+  await Promise.all(nodes.map((node) => node.ready()))
+  expect(nodes[1].stdout).toMatch(/"log.retention.ms=-1".*settings taken over from the cluster/)
+  expect(await differing()).toMatchObject({ differingSettings: [{ key: 'num.partitions' }] })
+  const metrics = async () => (await fetch(`http://${HOST}:${metricsPort}/metrics`)).text()
+  await expect.poll(metrics).toContain('ottla_differing_settings 1\n')
+
+  await Promise.all(nodes.map(kill))
+  const again = second()
+  await again.prints(/"num.partitions=3".*settings taken over from the cluster/)
+  await Promise.all([first().ready(), again.ready()])
+  expect(await differing()).toMatchObject({ cluster: { brokers: 2 }, differingSettings: [] })
+})
+
+it('a node names what it cannot take over, and joins once it has that', async () => {
+  const [secret, strict] = ['delegation.token.secret.key=hush', 'ottla.security.strict.enable=true']
+  const { first, second, joining } = await twoNodes(secret, strict)
+  await first().ready()
+  const { stdout, stderr } = await second().end()
+  expect(stderr).toContain('delegation.token.secret.key (a secret)')
+  expect(stdout + stderr).not.toContain('hush')
+  expect((await serve(`${joining} --admin-port 0`, secret).end()).stderr).toContain(strict)
+  await second(secret).ready()
+})
