@@ -108,16 +108,24 @@ export function isExpired({ certificateChain }: TlsIdentity, nowMs: number): boo
   return parseDate(new X509Certificate(certificateChain).validTo) < nowMs
 }
 
-/**
- * Returns all certificates of a trust store, including the chains of its private keys. Java takes
- * only the first of such a chain. Throws `StoreError`.
- */
+/** Returns the certificates of a trust store, also those of its private keys. Throws `StoreError`. */
 export function trustedOf({ identities, certificates }: StoreContent): string {
   const all = [...certificates, ...identities.flatMap((identity) => identity.certificates)]
   if (all.length === 0) throw new StoreError('has no certificate')
   // OpenSSL would ignore an unreadable certificate and all after it, and refuse their clients.
   if (!all.every(isReadable)) throw new StoreError('has a certificate that cannot be read')
-  return all.join('')
+  return [...certificates, ...identities.flatMap((each) => anchorsIn(each.certificates))].join('')
+}
+
+/**
+ * Returns the trusted part of a private key's chain. As in Java, that is the key's own certificate.
+ * A chain that includes its root is trusted whole, because users of 0.2.0 rely on that.
+ */
+function anchorsIn(chain: readonly string[]): readonly string[] {
+  const hasRoot = chain
+    .map((text) => new X509Certificate(text))
+    .some((one) => one.subject === one.issuer)
+  return hasRoot ? chain : chain.slice(0, 1)
 }
 
 function isReadable(certificate: string): boolean {

@@ -6,6 +6,7 @@ import type { Listener, Socket, TlsIdentity, TlsServerSettings } from '../../../
 import { nodeHttp } from '../../../src/env/node/http.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
+import { readPem, trustedOf } from '../../../src/security/key-store.ts'
 import { openPort, TLS } from './http-ports.ts'
 
 interface Issued extends TlsIdentity {
@@ -41,11 +42,14 @@ const root = issue('root', undefined, true)
 const [issuing, sibling] = [issue('issuing', root, true), issue('sibling', root, true)]
 const [shop, till] = [issue('shop', issuing), issue('till', issuing)]
 const PEERS = [shop, till, issue('stranger', sibling), issue('signed by a leaf', shop)]
-/** The only certificate of a trust store, and which of `PEERS` it admits. */
+const ofKeyStore = (chain: string) => trustedOf(readPem(shop.privateKey + chain, null))
+/** The certificates of a trust store, and which of `PEERS` it admits. */
 const STORES = [
   [issuing.certificate, [true, true, false, false]],
   [shop.certificate, [true, false, false, false]],
   [root.certificate, [true, true, true, false]],
+  [ofKeyStore(shop.certificate + issuing.certificate), [true, false, false, false]],
+  [ofKeyStore(shop.certificateChain), [true, true, true, false]],
 ] as const
 const network = new NodeNetwork({ logger: quietLogger })
 
