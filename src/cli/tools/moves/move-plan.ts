@@ -1,7 +1,7 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import type { PlannedMove } from '../../../client/balance/mover.ts'
-import { plan } from '../../../client/balance/planner.ts'
+import { isSameList, plan } from '../../../client/balance/planner.ts'
 import type { Survey, SurveyedNode, SurveyedPartition } from '../../../client/balance/survey.ts'
 import type { Throttle } from '../../../client/balance/throttle.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
@@ -108,10 +108,14 @@ function withoutSurplus({ topic, replicas }: SurveyedPartition, staying: readonl
   return replicas.filter((id) => !dropped.includes(id))
 }
 
-/** A plan takes over the moves of an earlier run, and those by which internal topics grow. */
+/**
+ * A plan takes over the moves of an earlier run, those by which internal topics grow, and cancelled
+ * ones that still keep their new replicas.
+ */
 function requireNoOtherMoves({ nodes, partitions }: Survey, throttle: Throttle): void {
   const others = partitions.filter((each) => {
     if (each.movesFrom === undefined || throttle.covers(each)) return false
+    if (isSameList(each.replicas, each.movesFrom)) return false
     const isInternal = nodes.some(({ settings }) => internalReplicas(each.topic, settings))
     return !isInternal || each.replicas.length === each.movesFrom.length
   })
