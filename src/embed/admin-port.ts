@@ -32,6 +32,7 @@ const INHERITED = [
   'ottla.check.allow',
   'ottla.connect.allowed.folders',
 ] as const
+const AUDIT = 'ottla.audit.log.enable'
 
 export interface AdministeredBroker {
   readonly broker: Broker
@@ -89,18 +90,17 @@ export class AdminPort {
       ? await new ListenerTls(this.#config, readConfigFile, name).settings()
       : undefined
     const { logger } = env
-    if (this.#config.get('ottla.audit.log.enable')) {
-      const log = new AuditLog(logger, this.instruments.machineClock)
-      this.#audit = new ServiceAudit(log, 'admin', this.#config)
-    }
-    const audited = { logger, http: this.#audit?.http(env.http, isWait) ?? env.http }
+    const log = new AuditLog(logger, this.instruments.machineClock)
+    this.#audit = new ServiceAudit(log, 'admin', this.#config)
+    this.#audit.isEnabled = this.#config.get(AUDIT)
+    const audited = { logger, http: this.#audit.http(env.http, isWait) }
     this.#http = await openHttpPort(audited, api, { ...options, host, tls, port: this.#port })
     return this.#http.url
   }
 
   async #brokersFor(request: HttpRequest): Promise<AdminBrokers | undefined> {
     await this.#served
-    const security = this.#audit?.security(this.#security) ?? this.#security
+    const security = this.#audit?.isEnabled ? this.#audit.security(this.#security) : this.#security
     const user = await logIn(security, request, 'admin')
     if (!user.may(Operation.ALTER, ResourceType.CLUSTER, CLUSTER_NAME)) {
       throw new HttpError(403, 'the admin port needs ALTER on the cluster')
@@ -110,6 +110,8 @@ export class AdminPort {
 
   async serve(served: AdministeredBroker): Promise<void> {
     const { broker, env, dataDirs, services, topics, init } = served
+    // A node that has joined a cluster may have taken the key over since this port opened.
+    if (this.#audit !== undefined) this.#audit.isEnabled = broker.context.config.get(AUDIT)
     if (this.#listener !== undefined && this.#http !== undefined) {
       const [http, clock] = [this.#http, this.instruments.machineClock]
       const local = brokerInProcess(() => broker, clock, env.random)

@@ -43,6 +43,8 @@ export function addAuditing(
 
 /** The two halves of `addAuditing`, for a port that opens before it knows its users. */
 export class ServiceAudit {
+  /** While this is false, HTTP requests are not watched, which would slow the whole process. */
+  isEnabled = true
   readonly #log: AuditLog
   readonly #service: string
   readonly #schemasTopic: string
@@ -60,6 +62,7 @@ export class ServiceAudit {
       http.listen({
         ...options,
         respond: async (request) => {
+          if (!this.isEnabled) return options.respond(request)
           const changes = new Set<string>()
           const asked: Asked = { principal: undefined, isOver: false, changes, refusal: undefined }
           const response = await this.#requests.run(asked, options.respond, request)

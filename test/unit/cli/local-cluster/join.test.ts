@@ -67,6 +67,15 @@ it("a joined node has the cluster's values, also if it starts first, unless it g
   expect(await differing()).toMatchObject({ cluster: { brokers: 2 }, differingSettings: [] })
 })
 
+it('the admin port of a joined node is audited if the cluster is', async () => {
+  const { first, joining } = await twoNodes('ottla.audit.log.enable=true')
+  const port = await freePort()
+  const nodes = [first(), serve(`${joining} --admin-port ${port}`)]
+  await Promise.all(nodes.map((node) => node.ready()))
+  await fetch(`http://${HOST}:${port}/v1/test/faults`, { method: 'DELETE' })
+  await expect.poll(() => nodes[1].stdout).toContain('"api":"DELETE /v1/test/faults"')
+})
+
 it('a node names what it cannot take over, and joins once it has that', async () => {
   const [secret, strict] = ['delegation.token.secret.key=hush', 'ottla.security.strict.enable=true']
   const { first, second, joining } = await twoNodes(secret, strict)
