@@ -111,37 +111,43 @@ export class SettingsWatch {
     })
   }
 
-  /** Asks the other nodes, and resolves when `differences` is up to date. */
+  /** Updates `differences`, and resolves to true if they cover all brokers that are in service. */
   readonly compare = coalesceCalls(async () => {
-    if (!this.#isRunning) return
+    if (!this.#isRunning) return false
     const { brokerId, metadata, listenerName, brokers, controllers, voters } = this.#options
     const registered = metadata.current.brokers
-    const ofBrokers = [...registered.values()].flatMap(({ brokerId: id, fenced, endpoints }) => {
-      const endpoint = endpoints.get(listenerName)
-      return fenced || id === brokerId || !endpoint ? [] : this.#ask(brokers, id, endpoint)
-    })
+    const ofBrokers = [...registered.values()]
+      .filter((broker) => !broker.fenced && broker.brokerId !== brokerId)
+      .map(({ brokerId: id, endpoints }) => this.#ask(brokers, id, endpoints.get(listenerName)))
     const ofControllers = voters()
       .filter(({ id }) => id !== brokerId && registered.get(id)?.fenced !== false)
       .map(({ id, endpoint }) => this.#ask(controllers, id, endpoint))
       // A broker counts only once it is in service, since it lacks its dynamic values before.
       .map((asking) => asking.then((node) => (node?.isBroker ? undefined : node)))
     const answers = await Promise.all([...ofBrokers, ...ofControllers])
-    if (!this.#isRunning) return
+    if (!this.#isRunning) return false
     this.#others = answers.flatMap((node) => node ?? [])
     this.#report(this.#others.length === 0 ? [] : differencesOf([this.own, ...this.#others]))
     this.#compareWithin(INTERVAL_MS)
+    return !answers.slice(0, ofBrokers.length).includes(undefined)
   })
 
   /** Resolves to the settings of a node. If it gives no current answer, its last one counts. */
-  async #ask(peers: Peers, id: number, endpoint: Endpoint): Promise<NodeSettings | undefined> {
-    const { config, logger } = this.#options
+  async #ask(
+    peers: Peers,
+    id: number,
+    endpoint: Endpoint | undefined,
+  ): Promise<NodeSettings | undefined> {
+    const { config, logger, listenerName, brokers } = this.#options
     const timeoutMs = config.get('controller.quorum.request.timeout.ms')
     try {
+      if (!endpoint) throw new NetworkError('EHOSTUNREACH', `it has no listener ${listenerName}`)
       const node = await describeNode(peers, id, endpoint, timeoutMs)
       if (node.metadataOffset >= this.#configsOffset) return node
     } catch (error) {
       if (!(error instanceof NetworkError || error instanceof KafkaError)) throw error
-      const level = error instanceof KafkaError && this.#backoff.isFirst ? 'warn' : 'debug'
+      // A controller may simply be down, but a broker that is in service should answer.
+      const level = peers === brokers && this.#backoff.isLongest ? 'warn' : 'debug'
       logger[level]({ nodeId: id, reason: error.message }, 'the settings of a node are unknown')
     }
     this.#compareWithin(this.#backoff.next())

@@ -16,7 +16,7 @@ export async function describeNodeSettings(
 
 /**
  * Returns the cluster-wide keys in which nodes differ. A broker of Ottla answers that itself, also
- * for controllers and secrets. With other brokers, the configs of `nodeIds` are compared.
+ * for controllers and secrets. If it cannot, or is Kafka's, the configs of `nodeIds` are compared.
  */
 export async function describeDifferences(
   client: KafkaClient,

@@ -74,7 +74,10 @@ export interface BrokerContext {
   readonly fetchSessions: FetchSessions
   readonly topicClients?: TopicClients
   /** Knows the cluster-wide settings in which nodes differ, and compares them again on request. */
-  readonly settingsWatch?: { readonly differences: readonly Difference[]; compare(): Promise<void> }
+  readonly settingsWatch?: {
+    readonly differences: readonly Difference[]
+    compare(): Promise<boolean>
+  }
   readonly telemetry: ClientTelemetry
   /** The authorizer, or undefined if none is configured and everything is allowed. */
   readonly authorizer?: Authorizer | undefined

@@ -121,6 +121,14 @@ it('nodes say that they differ during a rolling change, and that they agree afte
   await expect.poll(cluster.log).toContain('log.retention.bytes: -1 on node 0; 5000 on node 1')
 })
 
+it('cluster info compares brokers that cannot ask each other', async () => {
+  const cluster = await newCluster()
+  const listeners = `PLAINTEXT://${HOST}:0,NODES://${HOST}:0`
+  await cluster.start(0, { listeners, 'inter.broker.listener.name': 'NODES' })
+  await cluster.start(1, { 'num.partitions': '2' })
+  expect((await cluster.info()).differingSettings).toMatchObject([{ key: 'num.partitions' }])
+})
+
 it('secrets and controllers are compared too, for those who may see configs', async () => {
   const cluster = await newCluster({ ...ACLS, 'delete.topic.enable': 'false' })
   await cluster.start(0, { ...ACLS, 'ottla.sasl.users': 'ann:one,bob:two' })

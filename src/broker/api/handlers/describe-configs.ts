@@ -70,9 +70,10 @@ export const describeConfigs: Handler<'DescribeConfigs'> = async (context, reque
   const { settingsWatch } = context.broker
   // Authorization has removed the brokers from the request of a client that may not see them.
   const isAllowed = results.some(({ resourceType }) => resourceType === ConfigResourceType.BROKER)
-  if (!request.includeDifferences || !isAllowed) return { throttleTimeMs: 0, results }
-  await settingsWatch?.compare()
-  return { throttleTimeMs: 0, results, differences: settingsWatch?.differences ?? [] }
+  if (request.includeDifferences && isAllowed && settingsWatch && (await settingsWatch.compare())) {
+    return { throttleTimeMs: 0, results, differences: settingsWatch.differences }
+  }
+  return { throttleTimeMs: 0, results }
 }
 
 /** Reports whether the resource is a group or subscription for which no config is stored. */
