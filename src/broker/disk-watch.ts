@@ -106,7 +106,8 @@ export class DiskWatch {
     const observations = new Map<LogDirectory, Observation>()
     for (const directory of logs.directories) {
       const observation: Observation = { hasSynced: false, waiting: new Map(), stuckMs: 0 }
-      if (directory.spaceCheck !== undefined) observation.waiting.set(directory.spaceCheck, 0)
+      const { pendingCheck } = directory.space
+      if (pendingCheck !== undefined) observation.waiting.set(pendingCheck, 0)
       for (const log of directory.activeLogs) {
         if (this.#hasSynced(log, log.durableOffset)) observation.hasSynced = true
         const partition = replicas.find(log.topic, false, log.partition)

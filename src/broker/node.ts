@@ -178,7 +178,7 @@ function makeMetadataLog(
   const { env, config, clock, timeouts, onWaiting } = node
   const { path: directory, directoryId, wasClean } = node.firstDirectory
   return new RaftDriver({
-    env: { ...env, clock },
+    env: { ...env, clock, disk: node.logs.disk },
     config,
     directory,
     clusterId: node.logs.clusterId,

@@ -27,7 +27,7 @@ function fill(path: string): void {
  * must resume by itself once there is space.
  */
 export async function runFull(): Promise<string[]> {
-  const machine = new Machine({ 'log.segment.delete.delay.ms': '100' })
+  const machine = new Machine()
   const lines: string[] = []
   try {
     machine.mountSmallVolume(VOLUME_MIB)
@@ -57,16 +57,18 @@ export async function runFull(): Promise<string[]> {
     lines.push(
       `a full volume was emptied: writing went on after ${await untilTaken(witness, client)} ms`,
     )
+    const bulk = new Witness({ topic: 'made-meanwhile', index: 0 }, VALUE_BYTES)
+    for (let count = 0; count < 150; count++) await bulk.write(client)
     fill(stranger)
     await machine.end('SIGKILL')
-    const started = machine.start()
-    await pause(3_000)
-    rmSync(stranger)
-    await started
+    fill(`${stranger}-2`)
+    await machine.start()
     const reader = machine.client('reader')
     requireNothing(await witness.missing(reader))
+    const trimmed = await reader.deleteRecords({ topic: 'made-meanwhile', index: 0 }, -1)
+    if (trimmed.errorCode !== 0) throw new Error('no topic can be trimmed on a full volume')
     lines.push(
-      `started while it was full: writing went on after ${await untilTaken(witness, reader)} ms`,
+      `started and trimmed while full: writing went on after ${await untilTaken(witness, reader)} ms`,
     )
     lines.push(
       `${witness.acknowledgedCount} records acknowledged, 0 lost, also after kill -9 and a start while full`,

@@ -56,6 +56,7 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'Background work makes them only when a thread has just had an answer from the disk.': {
     'log/cleaner/log-cleaner.ts': 'readSync',
+    'log/directories/ballast.ts': 'close open sizeBytes truncate',
     'log/keys/run-store.ts': 'close open rename truncate',
     'log/segments/log-files.ts': 'close open readWhole rename truncate writeSync',
     'log/scrub/log-scrub.ts': 'close open',
@@ -63,6 +64,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/segments/segment.ts': 'close open readSync readWhole sizeBytes truncate',
     'log/producers/snapshot-files.ts': 'readWhole',
   },
+  'They pass on the calls above.': { 'log/directories/ballast-disk.ts': 'open rename writeSync' },
   'They run on the thread of the cleaner, where there is one.': {
     'log/cleaner/cleaned-segment.ts': 'close open truncate',
     'log/cleaner/cleaning-job.ts': 'close open',

@@ -5,7 +5,8 @@ import { DiskError } from '../../env/env.ts'
 export const RETRY_MS = 1_000
 
 const NO_DESCRIPTOR = ['EMFILE', 'ENFILE']
-const RETRIABLE = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
+const NO_SPACE = ['ENOSPC', 'EDQUOT']
+const RETRIABLE = [...NO_SPACE, ...NO_DESCRIPTOR]
 
 /**
  * Reports a lack of space, quota or file descriptors: it may end at any time, and does not mean
@@ -13,6 +14,10 @@ const RETRIABLE = ['ENOSPC', 'EDQUOT', ...NO_DESCRIPTOR]
  */
 export function isRetriable(error: unknown): boolean {
   return error instanceof DiskError && RETRIABLE.includes(error.code)
+}
+
+export function lacksSpace(error: unknown): boolean {
+  return error instanceof DiskError && NO_SPACE.includes(error.code)
 }
 
 /**

@@ -1,9 +1,11 @@
 import { assert } from '../../base/assert.ts'
 import { inChunks } from '../../base/in-chunks.ts'
-import { DiskError } from '../../env/env.ts'
+import { type Disk, DiskError } from '../../env/env.ts'
 import { endOfTurn, within } from '../../env/pause.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { LogCleaner } from './cleaner/log-cleaner.ts'
+import { Ballast } from './directories/ballast.ts'
+import { withBallast } from './directories/ballast-disk.ts'
 import { cordonedProblem } from './directories/cordoned-directories.ts'
 import { LogDirectory } from './directories/log-directory.ts'
 import { claimDirectories, LogLoader, mainFirst } from './directories/log-loader.ts'
@@ -88,10 +90,12 @@ export class LogManager {
    * `DiskError`. Rejects with `DirectoryInUse` or `ForeignDirectory` if any directory belongs to
    * another broker.
    */
-  static async open(options: LogManagerOptions): Promise<LogManager> {
-    const { env } = options
+  static async open(given: LogManagerOptions): Promise<LogManager> {
+    const ballasts = mainFirst(given).map((path) => new Ballast(given.env, path))
+    const env = { ...given.env, disk: withBallast(given.env.disk, ballasts) }
+    const options = { ...given, env }
     const failed = (directory: LogDirectory) => options.onDirectoryFailed?.(directory)
-    const directories = mainFirst(options).map((path) => new LogDirectory(env, path, failed))
+    const directories = ballasts.map((each) => new LogDirectory(env, options.config, each, failed))
     try {
       const clusterId = await claimDirectories(options, directories)
       const logs = new LogManager(options, clusterId, directories)
@@ -151,6 +155,11 @@ export class LogManager {
   directoryOf(log: Log): LogDirectory | undefined {
     const folder = folderName(log.topic, log.partition)
     return this.directories.find(({ logs }) => logs.get(folder) === log)
+  }
+
+  /** The disk for the metadata log, on which it may use the ballast. */
+  get disk(): Disk {
+    return this.#options.env.disk
   }
 
   get wasClean(): boolean {

@@ -119,6 +119,7 @@ export class Log {
       flushPolicy: () => this.#owner.flushPolicy(),
       isOpen: () => this.isOpen,
       isAbandoned: () => this.isAbandoned,
+      mayRetry: () => home.space?.isBeingFreed !== true,
       snapshot: () => encodeProducers(producers),
       synced: () => home.synced?.(this),
       progress: () => this.progressed(),
@@ -309,9 +310,8 @@ export class Log {
     this.#parts.home.activeLogs?.add(this)
     if (origin === 'replication') return this.appends.fromLeader(batch)
     if (origin === 'coordinator') return this.appends.fromCoordinator(batch, leaderEpoch)
-    return this.#parts.home.admits(batch.length)
-      ? this.appends.fromClient(batch, leaderEpoch, checked)
-      : isReserved
+    if (this.#parts.home.space?.admitsProduced(batch.length) === false) return isReserved
+    return this.appends.fromClient(batch, leaderEpoch, checked)
   }
 
   // Reads.

@@ -258,12 +258,12 @@ export class ReplicaManager {
       path: directory.path,
       isOffline: directory.offline !== undefined,
       isCordoned: logs.placement.isCordoned(directory),
-      reserveBytes: directory.reserveBytes,
+      reserveBytes: directory.space.reserveBytes,
       isFull: directory.refusesProducers,
       isHung: directory.isHung,
       scrubber: logs.tasks.scrubbers.get(directory),
-      totalBytes: directory.space?.totalBytes ?? -1,
-      usableBytes: directory.space?.freeBytes ?? -1,
+      totalBytes: directory.space.measured?.totalBytes ?? -1,
+      usableBytes: directory.space.measured?.freeBytes ?? -1,
       partitions: partitions.filter(({ log }) => logs.directoryOf(log) === directory),
       future: partitions.flatMap((partition) => {
         const move = logs.moves.of(partition.log)

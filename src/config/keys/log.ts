@@ -86,7 +86,7 @@ export const logKeys = {
     default: 2,
     min: 0,
     max: 100,
-    doc: 'Like ottla.log.reserve.bytes, as a percentage of the file system. The larger of the two applies.',
+    doc: 'Like ottla.log.reserve.bytes, as a percentage of the file system. The larger of the two applies. The default reserves at most 4 GiB.',
   },
   'ottla.log.scrub.bytes.per.second': {
     type: 'long',

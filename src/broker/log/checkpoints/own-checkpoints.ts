@@ -71,10 +71,6 @@ export class OwnCheckpoints implements LogHome {
     return { recoveryPoint, logStartOffset, clean: wasClean && !syncFailed, syncFailed }
   }
 
-  admits(): boolean {
-    return true
-  }
-
   async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
     this.#logStartOffset = Math.max(this.#logStartOffset, offset)
     try {

@@ -17,8 +17,9 @@ import type { Segment } from '../segments/segment.ts'
 import { localRetentionOf, segmentsToDelete } from './retention.ts'
 
 /**
- * A fully deleted active segment is rolled only from this size on. A new segment takes files and
- * syncs, and Kafka Streams deletes the records that it has read every 30 seconds.
+ * A fully deleted active segment is rolled only from this size on, unless space is short. A new
+ * segment takes files and syncs, and Kafka Streams deletes the records that it has read every
+ * 30 seconds.
  */
 const WORTH_ROLLING_BYTES = 1024 * 1024
 
@@ -54,10 +55,11 @@ export class LogTrimmer {
     if (offset > writer.endOffset) throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
     // The segments are synced: replay of the write-ahead log would miss a batch that spans the
     // start.
-    if (offset > writer.recoveryPoint) await writer.flush()
+    if (offset > writer.writtenOffset) await writer.flush()
+    else if (offset > writer.recoveryPoint) await writer.syncWritten()
     try {
       await this.#moveStart(offset)
-      await this.#rollEmptied()
+      await this.#rollEmptied(this.#lacksSpace ? 1 : WORTH_ROLLING_BYTES)
       await this.#deleteBelowStart()
     } catch (error) {
       throw reader.translate(error)
@@ -153,12 +155,24 @@ export class LogTrimmer {
     })
   }
 
-  /** Rolls the active segment if all its records are deleted, so that its space can be freed. */
-  async #rollEmptied(): Promise<void> {
-    const { segments, writer } = this.#parts
-    const isEmptied = writer.endOffset === this.startOffset && this.#log.isOpen
-    if (!isEmptied || (segments.active?.sizeBytes ?? 0) < WORTH_ROLLING_BYTES) return
-    await writer.makeDurable(writer.roll(this.startOffset))
+  get #lacksSpace(): boolean {
+    const { space } = this.#parts.home
+    return space !== undefined && (space.isShort || space.isBeingFreed)
+  }
+
+  /**
+   * Rolls the last segment with written records if they are all deleted, and take `minBytes`. Its
+   * space can then be freed, since the next segment records where the log continues.
+   */
+  async #rollEmptied(minBytes: number): Promise<void> {
+    const { segments, writer, reader } = this.#parts
+    if (writer.writtenOffset !== this.startOffset || !this.#log.isOpen) return
+    const emptied = segments.at(segments.floorIndex(this.startOffset))
+    if (emptied === undefined || emptied.writtenBytes < minBytes) return
+    const next = writer.rollAfter(emptied)
+    if (next === undefined) return
+    reader.forgetHints()
+    await writer.makeDurable(next)
   }
 
   #beginAt(offset: number): void {
@@ -186,8 +200,9 @@ export class LogTrimmer {
 
   /** Retires the oldest segments, and removes snapshots that a shutdown has left inside them. */
   async #retireOldest(deleted: readonly Segment[], endOffset: number): Promise<void> {
-    const { files } = this.#parts
-    await files.retire(deleted, this.#log.config['file.delete.delay.ms'])
+    const { files, home } = this.#parts
+    home.space?.noteDeletion()
+    await files.retire(deleted, this.#lacksSpace ? 0 : this.#log.config['file.delete.delay.ms'])
     await files.removeSnapshots((offset) => offset < endOffset)
   }
 
@@ -281,10 +296,12 @@ export class LogTrimmer {
     moveStart: (start: number, surplus: readonly Segment[]) => Promise<void>,
     isRemotePartRight: (start: number) => boolean,
   ): Promise<number> {
-    const { segments, reader, writer } = this.#parts
+    const { reader, writer } = this.#parts
+    if (this.#lacksSpace) this.#parts.files.endDelays()
     // A log that waits for space is skipped, so that retention can free space in other logs.
     if (!this.#log.isOpen || this.#parts.changes.isDelayed) return 0
     try {
+      if (this.#lacksSpace) await writer.attempt(() => this.#rollEmptied(1))
       await reader.learnTimes()
       let surplus = choose()
       // Indexes can be wrong, so nothing is deleted before the timestamps of the batches confirm
@@ -307,10 +324,7 @@ export class LogTrimmer {
         if (!isRetriable(error) || !isRemotePartRight(start)) throw error
         return await this.#deleteFirst(surplus)
       }
-      // The whole log is deleted: an empty segment records the log end offset.
-      if (surplus.at(-1) === segments.active && writer.endOffset === start) {
-        await writer.makeDurable(writer.roll(start))
-      }
+      await this.#rollEmptied(1)
       await this.#deleteBelowStart()
       return sizeBytes
     } catch (error) {
@@ -319,16 +333,23 @@ export class LogTrimmer {
     }
   }
 
-  /** Returns the offset after `oldest`, which are the first segments of the log. */
+  /** Returns the offset after the written records of `oldest`, the first segments of the log. */
   #endOf(oldest: readonly Segment[]): number {
     const { segments, writer } = this.#parts
-    return segments.at(oldest.length)?.baseOffset ?? writer.endOffset
+    return Math.min(
+      segments.at(oldest.length)?.baseOffset ?? writer.endOffset,
+      writer.writtenOffset,
+    )
   }
 
   /** Returns the segments below `upperOffset` that exceed the retention of `config`. */
   #surplus(nowMs: number, config: TopicConfig, upperOffset = Number.POSITIVE_INFINITY): Segment[] {
     const { writer } = this.#parts
-    const segments = this.#parts.segments.toArray()
+    // Batches that wait for space must not keep the records before them from being deleted.
+    const logEndOffset = writer.isStalled ? writer.writtenOffset : writer.endOffset
+    const segments = this.#parts.segments
+      .toArray()
+      .filter((each) => each.baseOffset <= logEndOffset)
     const count = segmentsToDelete({
       segments,
       config,
@@ -336,7 +357,7 @@ export class LogTrimmer {
       logStartOffset: this.startOffset,
       // The written offset is a limit too, since on a follower the high watermark may be above it.
       upperOffset: Math.min(this.#log.highWatermark, writer.writtenOffset, upperOffset),
-      logEndOffset: writer.endOffset,
+      logEndOffset,
     })
     return segments.slice(0, count)
   }
@@ -351,6 +372,7 @@ export class LogTrimmer {
     await this.#parts.changes.run(async () => {
       const second = segments.at(1)
       if (first === undefined || first !== segments.at(0) || second === undefined) return
+      if (first.writtenBytes < first.sizeBytes) return
       sizeBytes = first.sizeBytes
       // The marker is optional: retention must free even a disk that has no room for an empty file.
       await this.#parts.writer.attempt(() => files.markStart(second.baseOffset))

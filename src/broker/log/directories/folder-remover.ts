@@ -1,15 +1,20 @@
+import type { Clock, Timer } from '../../../env/env.ts'
+
 /** The most folders removed at a time. Thousands would delay all other work on the disk. */
 const MAX_REMOVERS = 2
 
 /** Removes the folders of deleted logs in the background. */
 export class FolderRemover {
+  readonly #clock: Clock
   readonly #removeFolder: (name: string) => Promise<void>
   readonly #removable = new Set<string>()
+  readonly #delayed = new Map<string, Timer>()
   #removers = 0
   #isClosed = false
 
   /** `removeFolder` must handle its own errors. */
-  constructor(removeFolder: (name: string) => Promise<void>) {
+  constructor(clock: Clock, removeFolder: (name: string) => Promise<void>) {
+    this.#clock = clock
     this.#removeFolder = removeFolder
   }
 
@@ -17,11 +22,22 @@ export class FolderRemover {
     this.#isClosed = true
   }
 
+  removeAfter(delayMs: number, name: string): void {
+    const timer = this.#clock.after(delayMs, () => this.remove(name))
+    this.#delayed.set(name, timer)
+  }
+
+  endDelays(): void {
+    for (const name of this.#delayed.keys()) this.remove(name)
+  }
+
   /**
    * Removes the folder of a deleted log. If a power cut brings it back, the next start removes it
    * again.
    */
   remove(name: string): void {
+    this.#delayed.get(name)?.cancel()
+    this.#delayed.delete(name)
     this.#removable.add(name)
     if (this.#removers < MAX_REMOVERS) void this.#removeInTurn()
   }

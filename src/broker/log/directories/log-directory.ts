@@ -1,6 +1,7 @@
 import { assert } from '../../../base/assert.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
-import { type DirectoryLock, type Disk, DiskError, type DiskSpace } from '../../../env/env.ts'
+import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { type DirectoryLock, type Disk, DiskError } from '../../../env/env.ts'
 import { endOfTurn } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { CheckpointWriter } from '../checkpoints/checkpoint-writer.ts'
@@ -28,8 +29,9 @@ import {
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
 import { recoverWal, removeOutdatedWal } from '../wal/replay.ts'
 import { WriteAheadLog } from '../wal/write-ahead-log.ts'
-import { reserveBytesOf, type SpaceReserve } from '../writing/space-reserve.ts'
+import type { Ballast } from './ballast.ts'
 import { FolderRemover } from './folder-remover.ts'
+import { FreeSpace } from './free-space.ts'
 import { LogFolders } from './log-folders.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { makeLogDirectory } from './make-directory.ts'
@@ -59,17 +61,9 @@ export class LogDirectory implements LogHome {
   offline: DiskError | undefined = undefined
   /** True while `DiskWatch` finds that the disk does not respond. */
   isHung = false
-  refusesProducers = false
-  /** The free space below which the directory refuses records from producers. */
-  reserveBytes = 0
-  /** The result of the last `checkSpace`. Undefined if that has failed. */
-  space: DiskSpace | undefined
-  /** The `checkSpace` that is waiting for the disk. */
-  spaceCheck: Promise<void> | undefined
+  readonly space: FreeSpace
+  readonly ballast: Ballast
   expectedLogs = 0
-  /** Bytes that producers may write before the next check, since a small volume fills up fast. */
-  #allowanceBytes = Number.POSITIVE_INFINITY
-  #reserve: SpaceReserve | undefined
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
@@ -90,13 +84,24 @@ export class LogDirectory implements LogHome {
   readonly #writer: CheckpointWriter
   /** The write of checkpoints that the latest removals share. */
   #notingRemovals: Promise<void> | undefined
-  readonly #remover = new FolderRemover((name) => this.#removeFolder(name))
+  readonly #remover: FolderRemover
   #isClosed = false
 
-  constructor(env: LogEnv, path: string, onFailure: (directory: LogDirectory) => void) {
+  constructor(
+    env: LogEnv,
+    config: BrokerConfig,
+    ballast: Ballast,
+    onFailure: (directory: LogDirectory) => void,
+  ) {
+    const path = ballast.directory
     this.#env = env
     this.path = path
     this.folders = new LogFolders(env, path)
+    this.#remover = new FolderRemover(env.clock, (name) => this.#removeFolder(name))
+    this.ballast = ballast
+    this.space = new FreeSpace(env, config, path, (error) => {
+      if (!this.#isClosed) this.#tolerate(error, 'the free disk space cannot be determined')
+    })
     this.#onFailure = onFailure
     const isOffline = () => this.offline !== undefined
     this.#writer = new CheckpointWriter(env.clock, this.logs, () => this.#checkpoints, isOffline)
@@ -203,7 +208,8 @@ export class LogDirectory implements LogHome {
   startWal(context: LogContext, maxBytes: number): void {
     this.wal = new WriteAheadLog(context, {
       path: this.path,
-      maxBytes: () => Math.min(maxBytes, (this.space?.totalBytes ?? Infinity) * WAL_MAX_SHARE),
+      maxBytes: () =>
+        Math.min(maxBytes, (this.space.measured?.totalBytes ?? Infinity) * WAL_MAX_SHARE),
       mayGrow: () => !this.refusesProducers,
       failed: (error) => this.fail(error),
     })
@@ -420,48 +426,15 @@ export class LogDirectory implements LogHome {
 
   // Free space.
 
-  admits(sizeBytes: number): boolean {
-    this.#allowanceBytes -= sizeBytes
-    if (this.#allowanceBytes < 0 && !this.refusesProducers && this.#reserve !== undefined) {
-      void this.checkSpace(this.#reserve)
-    }
-    return !this.refusesProducers
+  get refusesProducers(): boolean {
+    return this.space.isShort
   }
 
-  /**
-   * Refuses records from producers while free space is below the reserve, which the broker itself
-   * needs to keep working. Calls during a check share it, so a disk that hangs takes one thread.
-   */
-  checkSpace(reserve: SpaceReserve): Promise<void> {
-    this.#reserve = reserve
-    this.spaceCheck ??= this.#checkSpace(reserve).finally(() => {
-      this.spaceCheck = undefined
-    })
-    return this.spaceCheck
-  }
-
-  async #checkSpace(reserve: SpaceReserve): Promise<void> {
+  /** Measures the free space. If that is short, deleted logs are removed without their delay. */
+  async checkSpace(): Promise<void> {
     if (this.offline !== undefined) return
-    try {
-      const space = this.#disk.space(this.path)
-      // A disk in memory is not awaited, so that no batch gets past its limit.
-      this.space = space instanceof Promise ? await space : space
-      const { freeBytes, totalBytes } = this.space
-      const reserveBytes = reserveBytesOf(reserve, totalBytes)
-      this.reserveBytes = reserveBytes
-      const isShort = freeBytes < reserveBytes
-      // Producers get half of the spare space, since accepted records may not be written yet.
-      this.#allowanceBytes = (freeBytes - reserveBytes) / 2
-      if (isShort === this.refusesProducers) return
-      this.refusesProducers = isShort
-      const fields = { directory: this.path, freeBytes, reserveBytes }
-      if (isShort)
-        this.#env.logger.error(fields, 'too little free space for logs: producers are refused')
-      else this.#env.logger.info(fields, 'enough free space for logs again: producers are accepted')
-    } catch (error) {
-      this.space = undefined
-      if (!this.#isClosed) this.#tolerate(error, 'the free disk space cannot be determined')
-    }
+    await this.space.check()
+    if (this.space.isShort) this.#remover.endDelays()
   }
 
   // Folders.
@@ -475,7 +448,7 @@ export class LogDirectory implements LogHome {
     const target = deletedFolderName(folder, unique)
     await this.#moveAway(log, target, onRenamed)
     if (this.offline !== undefined) return
-    this.#env.clock.after(delayMs, () => this.#remover.remove(target))
+    this.#remover.removeAfter(this.space.isShort ? 0 : delayMs, target)
   }
 
   /** Renames the folder of a log that no replica of this node uses, and returns its new path. */
@@ -564,6 +537,7 @@ export class LogDirectory implements LogHome {
     this.wal?.stop()
     await Promise.all(logs.map(([, log]) => log.close()))
     await this.wal?.close()
+    await this.ballast.close()
     if (this.offline === undefined) await this.#noteStop(logs, marksClean ? brokerEpoch : undefined)
     this.unlock()
   }

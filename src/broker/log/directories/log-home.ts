@@ -1,5 +1,6 @@
 import type { DiskError } from '../../../env/env.ts'
 import type { WriteAheadLog } from '../wal/write-ahead-log.ts'
+import type { FreeSpace } from './free-space.ts'
 
 /** What the directory that checkpoints a log needs to know of it. */
 export interface CheckpointedLog {
@@ -17,11 +18,8 @@ export interface LogHome {
   readonly wal?: WriteAheadLog | undefined
   /** A log adds itself here when it gets an owner, appends, writes or syncs. */
   readonly activeLogs?: { add(log: CheckpointedLog): void }
-  /**
-   * Returns false if this many bytes from a producer would use space that is reserved for the
-   * broker itself.
-   */
-  admits(sizeBytes: number): boolean
+  /** The free space of the directory. A standalone log keeps no reserve. */
+  readonly space?: FreeSpace
   /** Resolves once `offset` is durable as the local log start offset. */
   persistLogStart(log: CheckpointedLog, offset: number): Promise<void>
   /**

@@ -8,8 +8,6 @@ import type { LogDirectory } from './log-directory.ts'
 
 const SPACE_CHECK_MS = 2_000
 const MIN_INTERVAL_MS = 100
-/** Maximum share of a volume that is kept free, unless the reserve is configured explicitly. */
-const DEFAULT_RESERVE_MAX_SHARE = 0.1
 
 /**
  * The periodic tasks of all logs: free space, checkpoints, retention, the expiry of producers, and
@@ -23,8 +21,8 @@ export class LogTasks {
   readonly #directories: readonly LogDirectory[]
   readonly #applyRetention: () => Promise<unknown>
   readonly #timers = new Set<Timer>()
-  /** True if a directory refused producers at the last check. */
-  #lacksSpace = false
+  /** The run of retention that a lack of space has started. */
+  #freeing: Promise<unknown> | undefined
   #closed = false
   #unsubscribe: (() => void) | undefined
 
@@ -83,16 +81,17 @@ export class LogTasks {
   }
 
   async #checkSpace(directory: LogDirectory): Promise<void> {
-    const { config } = this.#options
-    await directory.checkSpace({
-      bytes: config.get('ottla.log.reserve.bytes'),
-      percent: config.get('ottla.log.reserve.percent'),
-      maxShare: config.isSet('ottla.log.reserve.bytes') ? 1 : DEFAULT_RESERVE_MAX_SHARE,
+    await directory.checkSpace()
+    const { measured, isShort } = directory.space
+    if (this.#closed || directory.offline !== undefined || measured === undefined) return
+    // No other program shares a disk in memory.
+    const isShared = this.#options.config.get('ottla.storage') !== 'memory'
+    if (isShared) directory.ballast.refill(measured, directory.logs.size)
+    if (!isShort) return
+    // Retention runs after each check: it may have been lowered, and its next run be minutes away.
+    this.#freeing ??= this.#applyRetention().finally(() => {
+      this.#freeing = undefined
     })
-    const lackedSpace = this.#lacksSpace
-    this.#lacksSpace = this.#directories.some((directory) => directory.refusesProducers)
-    // Retention runs at once: producers wait for space, and its next run may be minutes away.
-    if (this.#lacksSpace && !lackedSpace) void this.#applyRetention()
   }
 
   async #expireProducers(): Promise<void> {

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { DiskError, type Timer } from '../../../env/env.ts'
-import { endOfTurn } from '../../../env/pause.ts'
+import { endOfTurn, pause } from '../../../env/pause.ts'
 import type { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
 import { storeIfRoom } from '../checkpoints/store-later.ts'
 import type { LogContext } from '../log-context.ts'
@@ -26,6 +26,7 @@ import {
 import type { Segment } from './segment.ts'
 
 const RETIRED_AT_ONCE = 50
+const CLOSE_AGAIN_MS = 100
 
 /**
  * The files of one partition other than the batches: indexes, snapshots and epochs. Also removes
@@ -47,7 +48,7 @@ export class LogFiles {
   /** Segments whose indexes did not fit on the disk. */
   readonly #unstored = new Set<Segment>()
   /** Segments no longer in use whose files will be removed when the timer fires. */
-  readonly #removals = new Map<Timer, readonly Segment[]>()
+  readonly #removals = new Map<Timer, { segments: readonly Segment[]; paths: string[] }>()
   /** The number of segments passed to `retire`, which makes their `.deleted` names unique. */
   #retired = 0
   readonly #turns = new SerialQueue()
@@ -280,8 +281,17 @@ export class LogFiles {
         this.#removals.delete(removal)
         void this.#remove(segments, paths)
       })
-      this.#removals.set(removal, segments)
+      this.#removals.set(removal, { segments, paths })
     })
+  }
+
+  /** Removes the files of all retired segments at once. */
+  endDelays(): void {
+    for (const [removal, { segments, paths }] of this.#removals) {
+      removal.cancel()
+      void this.#remove(segments, paths)
+    }
+    this.#removals.clear()
   }
 
   /** Changes a file's suffix. Returns its new path, or undefined if the file is missing. */
@@ -307,6 +317,11 @@ export class LogFiles {
     try {
       for (const segment of segments) openFiles.close(segment)
       for (const path of paths) await env.disk.remove(path)
+      // A file that was being read or synced keeps its space until it is closed.
+      while (segments.some(({ file }) => file !== undefined) && !this.#isClosed) {
+        await pause(env.clock, CLOSE_AGAIN_MS)
+        for (const segment of segments) openFiles.close(segment)
+      }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       // The failure is harmless, since the next start removes the files.
@@ -321,7 +336,7 @@ export class LogFiles {
   async close(): Promise<void> {
     this.#isClosed = true
     await this.#turns.idle()
-    for (const [removal, segments] of this.#removals) {
+    for (const [removal, { segments }] of this.#removals) {
       removal.cancel()
       // A removed file takes up space on the disk until it is closed.
       for (const segment of segments) this.#context.openFiles.close(segment)

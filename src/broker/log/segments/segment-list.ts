@@ -36,6 +36,10 @@ export class SegmentList {
     this.#segments.push(segment)
   }
 
+  insert(segment: Segment): void {
+    this.#segments.splice(this.floorIndex(segment.baseOffset) + 1, 0, segment)
+  }
+
   /**
    * Returns the index of the segment that contains `offset`, or of the first segment if the offset
    * is before it.

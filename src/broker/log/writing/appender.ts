@@ -34,8 +34,8 @@ export interface AppenderHost {
 }
 
 class WriteGroup {
-  readonly segment: Segment
-  readonly position: number
+  segment: Segment
+  position: number
   readonly chunks: Buffer[] = []
   /** The chunks that are blocks from the pool. */
   readonly blocks: Buffer[] = []
@@ -264,6 +264,22 @@ export class Appender {
   unwritten(): Buffer[] {
     const groups = this.#inFlight === undefined ? this.#groups : [this.#inFlight, ...this.#groups]
     for (const group of groups) sealBlock(group)
+    return groups.flatMap(({ chunks }) => chunks)
+  }
+
+  /** True from a failed write until `retry`. No write is in flight then. */
+  get isStalled(): boolean {
+    return this.#stalled
+  }
+
+  /** Directs the unwritten batches of a segment to an empty one, and returns them as chunks. */
+  redirect(from: Segment, to: Segment): Buffer[] {
+    const groups = this.#groups.filter(({ segment }) => segment === from)
+    for (const group of groups) {
+      sealBlock(group)
+      group.segment = to
+      group.position -= from.writtenBytes
+    }
     return groups.flatMap(({ chunks }) => chunks)
   }
 

@@ -56,6 +56,16 @@ export class LogAppends {
     this.#rules = { config: log.owner.config(), nowMs: 0, limits, validatesCompressed }
   }
 
+  /** True while accepted batches wait in memory for disk space or a file descriptor. */
+  get isStalled(): boolean {
+    return this.#parts.writer.isStalled
+  }
+
+  /** False while a follower must leave the free space to metadata and checkpoints. */
+  get admitsFetched(): boolean {
+    return this.#parts.home.space?.admitsFetched ?? true
+  }
+
   /** Returns the rules for a client's batch that arrives now. */
   currentRules(): AppendRules {
     return {
@@ -157,6 +167,7 @@ export class LogAppends {
       )
     }
     if (baseOffsetOf(batch, 0) > writer.endOffset) this.#openGap(baseOffsetOf(batch, 0))
+    this.#parts.home.space?.count(batch.length)
     return this.#accept(batch, context.env.clock.now(), -1)
   }
 

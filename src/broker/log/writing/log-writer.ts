@@ -10,6 +10,7 @@ import type { LogFiles } from '../segments/log-files.ts'
 import { MAX_OFFSETS, Segment } from '../segments/segment.ts'
 import type { SegmentList } from '../segments/segment-list.ts'
 import { LogWalClient } from '../wal/client.ts'
+import { batchesOf } from '../wal/format.ts'
 import type { WriteAheadLog } from '../wal/write-ahead-log.ts'
 import { Appender, type WrittenBatches } from './appender.ts'
 import { Flusher } from './flusher.ts'
@@ -20,6 +21,8 @@ export interface WriterHost {
   /** False while the log is paused or closed: its last writes avoid the write-ahead log. */
   readonly isOpen: () => boolean
   readonly isAbandoned: () => boolean
+  /** False while a failed write should wait even if there is space. */
+  readonly mayRetry: () => boolean
   /** Encodes the producer state as of the last accepted batch. */
   readonly snapshot: () => Buffer
   /** Called when the recovery point has advanced. */
@@ -181,6 +184,30 @@ export class LogWriter {
     return this.#begin(baseOffset, this.#host.config())
   }
 
+  /**
+   * Begins a segment at the written offset, so that `deleted`, whose written records are all below
+   * the log start, can be removed. Batches that a full disk did not take move to the new segment.
+   * Returns undefined while batches are being written.
+   */
+  rollAfter(deleted: Segment): Segment | undefined {
+    if (this.writtenOffset === this.endOffset) return this.roll(this.endOffset)
+    if (!this.#appender.isStalled) return undefined
+    const next = new Segment(this.#directory, this.writtenOffset, deleted.appendedMs)
+    const intervalBytes = this.#host.config()['index.interval.bytes']
+    for (const chunk of this.#appender.redirect(deleted, next)) {
+      for (const batch of batchesOf(chunk)) next.enter(batch, 0, intervalBytes)
+    }
+    for (const aborted of deleted.transactionIndex?.entries() ?? []) {
+      if (aborted.lastOffset >= next.baseOffset) next.transactionIndex?.append(aborted)
+    }
+    next.sealed = deleted.sealed
+    if (next.sealed) next.completeTimeIndex()
+    deleted.sealed = true
+    deleted.sizeBytes = deleted.writtenBytes
+    this.#segments.insert(next)
+    return next
+  }
+
   /** Seals the active segment without waiting for a batch. Does nothing if it is empty. */
   async seal(): Promise<void> {
     const { active } = this.#segments
@@ -311,6 +338,7 @@ export class LogWriter {
     }
     this.isStalled = true
     this.#retryLater()
+    this.#host.progress()
   }
 
   /**
@@ -319,9 +347,14 @@ export class LogWriter {
    */
   #retryLater(): void {
     for (const { reject } of this.#flushWaiters.splice(0)) reject(noRoomError())
+    this.#scheduleRetry()
+  }
+
+  #scheduleRetry(): void {
     this.#retryTimer ??= this.#context.env.clock.after(RETRY_MS, () => {
       this.#retryTimer = undefined
-      if (this.isStalled) this.#appender.retry()
+      if (this.isStalled && this.#host.mayRetry()) this.#appender.retry()
+      else if (this.isStalled) this.#scheduleRetry()
       this.#flusher.request(this.#host.flushPolicy() === 'sync' ? 'all' : 'sealed')
     })
   }

@@ -1,12 +1,17 @@
-/** The free space that a log directory keeps for the broker itself. */
-export interface SpaceReserve {
-  readonly bytes: number
-  readonly percent: number
-  /** Maximum share of the volume to keep free. */
-  readonly maxShare: number
-}
+import type { BrokerConfig } from '../../../config/broker-config.ts'
 
-export function reserveBytesOf(reserve: SpaceReserve, totalBytes: number): number {
-  const wantedBytes = Math.max(reserve.bytes, (totalBytes * reserve.percent) / 100)
-  return Math.min(wantedBytes, totalBytes * reserve.maxShare)
+/** The largest share of a volume that is kept free, unless `ottla.log.reserve.bytes` is set. */
+const DEFAULT_MAX_SHARE = 0.1
+/** The most that the default percentage reserves. A broker needs no more on a larger volume. */
+const DEFAULT_PERCENT_MAX_BYTES = 4 * 1024 ** 3
+
+/** Returns the free space that a log directory keeps for the broker itself. */
+export function reserveBytesOf(config: BrokerConfig, totalBytes: number): number {
+  const percentBytes = Math.min(
+    (totalBytes * config.get('ottla.log.reserve.percent')) / 100,
+    config.isSet('ottla.log.reserve.percent') ? totalBytes : DEFAULT_PERCENT_MAX_BYTES,
+  )
+  const wantedBytes = Math.max(config.get('ottla.log.reserve.bytes'), percentBytes)
+  const maxShare = config.isSet('ottla.log.reserve.bytes') ? 1 : DEFAULT_MAX_SHARE
+  return Math.min(wantedBytes, totalBytes * maxShare)
 }

@@ -63,9 +63,9 @@ it.each<[string, Record<string, string>, (logs: LogManager) => Promise<unknown>]
 it('the check of the free space takes one thread, and makes no synchronous call', async () => {
   const directory = (await reopened({})).directories[0]!
   const calls = recordCalls()
-  const reserve = { bytes: Number.MAX_SAFE_INTEGER, percent: 0, maxShare: 1 }
-  await Promise.all([directory.checkSpace(reserve), directory.checkSpace(reserve)])
-  expect([directory.refusesProducers, ...calls]).toEqual([true, 'rmdir'])
+  directory.space.measured = undefined
+  await Promise.all([directory.checkSpace(), directory.checkSpace()])
+  expect([directory.space.measured, ...calls]).toEqual([expect.anything(), 'rmdir'])
 })
 
 it('the scrub makes no synchronous call', async () => {

@@ -1,0 +1,119 @@
+import { DiskError, type DiskSpace } from '../../../env/env.ts'
+import type { LogEnv } from '../log-context.ts'
+
+export const BALLAST = '.ottla-ballast'
+
+const MIB = 1024 * 1024
+const BASE_BYTES = 16 * MIB
+/** Room for the entries of one log in the checkpoints, and in the metadata of a few restarts. */
+const BYTES_PER_LOG = 4 * 1024
+const MAX_SHARE = 1 / 32
+/** The size is a multiple of this, so that the file does not grow with each new log. */
+const STEP_BYTES = 64 * 1024
+/** With this much free space, the file is written after a delay that few test brokers outlive. */
+const AMPLE_BYTES = 4096 * MIB
+const AMPLE_DELAY_MS = 60_000
+
+/**
+ * A file that holds space in a log directory, since deleting records takes some, and another
+ * program may use up the reserve. It shrinks only by what a write lacks (`withBallast`): that
+ * program would take the rest too.
+ */
+export class Ballast {
+  readonly directory: string
+  readonly #env: LogEnv
+  readonly #path: string
+  readonly #startedMs: number
+  /** The full size, which is unknown until the volume has been measured. */
+  #wantedBytes = Number.POSITIVE_INFINITY
+  /** The size of the file, or 0 until it has been opened. */
+  #sizeBytes = 0
+  /** True from a release until the file is filled again. */
+  #isInUse = false
+  #filling: Promise<void> | undefined
+  #isClosed = false
+
+  constructor(env: LogEnv, directory: string) {
+    this.directory = directory
+    this.#env = env
+    this.#path = `${directory}/${BALLAST}`
+    this.#startedMs = env.clock.monotonicMs()
+  }
+
+  /** Brings the file to its full size in the background, if there is room. */
+  refill({ freeBytes, totalBytes }: DiskSpace, logCount: number): void {
+    // A disk without a limit cannot fill up.
+    if (this.#isClosed || totalBytes >= Number.MAX_SAFE_INTEGER) return
+    const bytes = Math.min(BASE_BYTES + logCount * BYTES_PER_LOG, totalBytes * MAX_SHARE)
+    this.#wantedBytes = bytes - (bytes % STEP_BYTES)
+    if (this.#sizeBytes >= this.#wantedBytes || freeBytes < 2 * this.#wantedBytes) return
+    const isYoung = this.#env.clock.monotonicMs() - this.#startedMs < AMPLE_DELAY_MS
+    if (isYoung && freeBytes > AMPLE_BYTES) return
+    this.#filling ??= this.#fill()
+      .catch((error: unknown) => {
+        if (!(error instanceof DiskError)) throw error
+        this.#env.logger.warn({ reason: error.message }, 'the ballast file could not be written')
+      })
+      .finally(() => {
+        this.#filling = undefined
+      })
+  }
+
+  async #fill(): Promise<void> {
+    const { disk, random } = this.#env
+    this.#isInUse = false
+    const file = disk.open(this.#path, 'create')
+    try {
+      this.#sizeBytes = file.sizeBytes()
+      while (this.#sizeBytes < this.#wantedBytes && !this.#isInUse && !this.#isClosed) {
+        // Zeros would take no space on a file system that compresses.
+        const chunk = random.bytes(Math.min(MIB, this.#wantedBytes - this.#sizeBytes))
+        await file.write([chunk], this.#sizeBytes)
+        this.#sizeBytes = file.sizeBytes()
+      }
+      await file.sync()
+      await disk.syncDirectory(this.directory)
+    } finally {
+      file.close()
+    }
+  }
+
+  /**
+   * Frees up to `sizeBytes`. Returns false if nothing is left. A write that is not essential leaves
+   * half of the full size.
+   */
+  release(sizeBytes: number, isEssential: boolean): boolean {
+    try {
+      if (!this.#shrink(sizeBytes, isEssential ? 0 : this.#wantedBytes / 2)) return false
+    } catch (error) {
+      // There may be no such file yet. The caller reports the error of its own write.
+      if (error instanceof DiskError) return false
+      throw error
+    }
+    if (!this.#isInUse) {
+      const message = 'the disk is full: metadata and checkpoints take space from the ballast file'
+      this.#env.logger.warn({ path: this.#path }, message)
+    }
+    this.#isInUse = true
+    return true
+  }
+
+  #shrink(byBytes: number, minBytes: number): boolean {
+    const file = this.#env.disk.open(this.#path, 'existing')
+    try {
+      const sizeBytes = file.sizeBytes()
+      if (sizeBytes <= minBytes) return false
+      this.#sizeBytes = Math.max(minBytes, sizeBytes - byBytes)
+      file.truncate(this.#sizeBytes)
+      return true
+    } finally {
+      file.close()
+    }
+  }
+
+  /** Stops filling the file. It stays, since the next start may find the disk full. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    await this.#filling
+  }
+}
