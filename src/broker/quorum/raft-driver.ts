@@ -512,8 +512,10 @@ export class RaftDriver implements MetadataLog {
 
   #progressed(): void {
     if (this.#raft === undefined || !this.#storage.isOpen) return
-    const { failed } = this.#storage.log
+    const { failed, appends } = this.#storage.log
     if (failed !== undefined) this.#fail(failed)
+    // Followers fetch only what is written, so a leader that cannot write commits nothing.
+    else if (appends.isStalled) this.resign()
     else this.#actions.work()
   }
 

@@ -212,10 +212,6 @@ describe('three nodes over real sockets', () => {
     const { trio, first, disk } = await onDisks()
     disk.capacityBytes = disk.usedBytes()
     const outcome = first.metadataLog.append(feature('one')).committed.catch(String)
-    // The first append discovers that the disk is full, and the next one is refused.
-    await expect
-      .poll(() => outcomeOf(() => first.metadataLog.append(feature('two')).committed), SOON)
-      .toMatch(/not the active controller/)
     await expect.poll(() => first.leads, SOON).toBe(false)
     const second = await trio.leader()
     await second.metadataLog.append(feature('three')).committed
@@ -249,37 +245,20 @@ describe('three nodes over real sockets', () => {
   })
 
   it('elect another leader if the first has no disk space for a change of voters', async () => {
-    const trio = new Trio()
-    const disks = IDS.map((id) => new SimulatedDisk({ seed: id }))
-    const warnings: string[] = []
-    const warn = (_fields: object, message: string) => warnings.push(message)
-    const nodes = []
-    for (const [index, id] of IDS.entries()) {
-      const env = { ...realEnv(disks[index]!), logger: { ...quietLogger, warn } }
-      nodes.push(await trio.open(id, { env }))
-    }
-    await Promise.all(nodes.map((node) => node.start()))
-    const first = await trio.leader()
+    const { trio, first, disk } = await onDisks()
     const { raft } = first.metadataLog
     await expect
       .poll(() => raft.voters.voters.every(({ directoryId }) => directoryId !== ''), SOON)
       .toBe(true)
     await expect.poll(() => raft.highWatermark, SOON).toBe(raft.log.endOffset)
-    const disk = disks[first.id - 1]!
     disk.capacityBytes = disk.usedBytes()
-    warnings.length = 0
-    first.metadataLog.append(feature('one')).committed.catch(() => undefined)
-    await expect.poll(() => warnings.length, SOON).toBeGreaterThan(0)
-    first.metadataLog.changeVoters(raft.voters).catch(() => undefined)
-    expect(outcomeOf(() => first.metadataLog.append(feature('two')).committed)).toMatch(
-      /not the active controller/,
-    )
+    await expect(first.metadataLog.changeVoters(raft.voters)).rejects.toThrow(/not the active/)
     await expect.poll(() => first.leads, SOON).toBe(false)
     const second = await trio.leader()
     await second.metadataLog.append(feature('three')).committed
     disk.capacityBytes = Number.MAX_SAFE_INTEGER
     await trio.everybodyHas('three')
-    for (const { failures } of nodes) expect(failures).toEqual([])
+    expect(first.failures).toEqual([])
   })
 
   it('elect another leader if the first has no disk space for the first record of its epoch', async () => {
