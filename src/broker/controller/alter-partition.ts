@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { PartitionImage } from '../metadata/image.ts'
+import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import {
   type AlterPartitionRequest,
@@ -37,7 +37,7 @@ export function decideAlterPartition(
     if (partition === undefined) return refused(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     const error = seen.has(key)
       ? ErrorCode.INVALID_REQUEST
-      : check(image, rules, request.brokerId, partition, alteration)
+      : check(image, rules, request.brokerId, { topic, partition }, alteration)
     if (error !== ErrorCode.NONE) return refused(error)
     seen.add(key)
     const { lacking } = alteration
@@ -65,7 +65,7 @@ function check(
   image: MetadataImage,
   rules: ElectionRules,
   leaderId: number,
-  partition: PartitionImage,
+  { topic, partition }: { topic: TopicImage; partition: PartitionImage },
   { leaderEpoch, partitionEpoch, newIsr, recoveryState, lacking }: PartitionAlteration,
 ): ErrorCode {
   if (leaderEpoch > partition.leaderEpoch || partitionEpoch > partition.partitionEpoch) {
@@ -86,10 +86,11 @@ function check(
   if (isRecovering && (!partition.recovering || members.length > 1)) {
     return ErrorCode.INVALID_REQUEST
   }
+  const needsMore = partition.inSyncReplicas.length < rules.minInSyncReplicas(topic)
   const eligible = newIsr.every(
     ({ brokerId, brokerEpoch }) =>
       rules.inService(brokerId) &&
-      (partition.inSyncReplicas.includes(brokerId) || !rules.lacksRoom(brokerId)) &&
+      (partition.inSyncReplicas.includes(brokerId) || needsMore || !rules.lacksRoom(brokerId)) &&
       (brokerEpoch === -1 || image.brokers.get(brokerId)?.brokerEpoch === brokerEpoch),
   )
   return eligible ? ErrorCode.NONE : ErrorCode.INELIGIBLE_REPLICA

@@ -35,6 +35,8 @@ export class FollowedPartition {
   /** The high watermark in the leader's last response. */
   #leaderHighWatermark = Number.POSITIVE_INFINITY
   #caughtUpMs = Number.NEGATIVE_INFINITY
+  /** The value of `lacksRoom` when the leader was last told. */
+  #lackedRoom = false
 
   constructor(partition: Partition) {
     this.partition = partition
@@ -84,6 +86,22 @@ export class FollowedPartition {
     return this.partition.log.failed !== undefined
   }
 
+  /**
+   * True while the disk has no room for records. The partition is still fetched, since the leader's
+   * log start and high watermark say what may be deleted. Internal topics may use the reserve, as
+   * on their leader.
+   */
+  get lacksRoom(): boolean {
+    const { log, internal } = this.partition
+    return log.appends.isStalled || !(internal || log.appends.admitsFetched)
+  }
+
+  /** True if the log is being changed or stored, so that the next fetch has to wait for it. */
+  get isBusy(): boolean {
+    const { changing, isDurable, log } = this.partition
+    return changing !== undefined || !(isDurable || log.appends.isStalled)
+  }
+
   /** True once the leader has been told that the log is lost. */
   get isToldLost(): boolean {
     return this.told?.fetchOffset === LOST
@@ -92,7 +110,7 @@ export class FollowedPartition {
   /** True if the leader's session does not have the current position of this partition. */
   get isNews(): boolean {
     const { told } = this
-    if (told === undefined) return true
+    if (told === undefined || this.lacksRoom !== this.#lackedRoom) return true
     const now = this.#position()
     return (
       told.fetchOffset !== now.fetchOffset ||
@@ -114,7 +132,9 @@ export class FollowedPartition {
     if (this.isLost || log.damage.length > 0) {
       return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset, cleanedOffset: -1 }
     }
-    const { logEndOffset: fetchOffset, latestEpoch: lastFetchedEpoch } = log
+    const { isDurable, durableOffset } = this.partition
+    const fetchOffset = isDurable ? log.logEndOffset : durableOffset
+    const lastFetchedEpoch = isDurable ? log.latestEpoch : log.epochAt(fetchOffset - 1)
     const { cleanedOffset } = log.compaction
     return { fetchOffset, lastFetchedEpoch, logStartOffset, cleanedOffset }
   }
@@ -127,10 +147,12 @@ export class FollowedPartition {
     const { index, highWatermark } = this.partition
     const told = this.#position()
     this.told = told
+    this.#lackedRoom = this.lacksRoom
     return {
       partition: index,
       currentLeaderEpoch: this.leaderEpoch,
-      partitionMaxBytes: maxBytes,
+      // The first batch of a response is sent whatever its size.
+      partitionMaxBytes: this.#lackedRoom ? 1 : maxBytes,
       highWatermark,
       ...told,
     }

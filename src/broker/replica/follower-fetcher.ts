@@ -10,7 +10,7 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { DiskError, NetworkError, type Timer } from '../../env/env.ts'
 import { othersTurn, within } from '../../env/pause.ts'
-import { baseOffsetOf, HEADER_BYTES, lastOffsetOf, sizeOf } from '../../records/batch.ts'
+import { baseOffsetOf, HEADER_BYTES, isControl, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { heal, isAboutDamage } from './follower-healing.ts'
@@ -165,7 +165,7 @@ export class FollowerFetcher {
         this.#session.forget(followed)
         continue
       }
-      if (!followed.isLost && (partition.changing !== undefined || !partition.isDurable)) {
+      if (!followed.isLost && followed.isBusy) {
         followed.resumeMs = Math.max(followed.resumeMs, nowMs + FIRST_RETRY_MS)
       }
       if (followed.mayBeThrottled(laggingSinceMs)) {
@@ -322,6 +322,10 @@ export class FollowerFetcher {
     if (divergingEpoch.epoch >= 0) {
       return this.#change(followed, () => truncateToLeader(this.#options, followed, divergingEpoch))
     }
+    const { logEndOffset } = followed.partition.log
+    const { fetchOffset = logEndOffset } = followed.told ?? {}
+    // The log has batches that found no space, and the leader has sent them again.
+    if (fetchOffset < logEndOffset) return this.#waitForRoom(followed, fetched, fetchOffset)
     return this.#append(followed, fetched)
   }
 
@@ -330,7 +334,7 @@ export class FollowerFetcher {
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
     const { partition } = followed
-    const { records, highWatermark, logStartOffset } = fetched
+    const { records } = fetched
     this.#options.throttle.copied(partition, records)
     // Batches that exceed this budget for decompression are left, and fetched again.
     const workEnd = codecWork() + CODEC_WORK_PER_TURN
@@ -341,6 +345,10 @@ export class FollowerFetcher {
         if (this.#beginsBefore(partition, batch)) {
           return this.#change(followed, () => this.#startInside(followed, fetched, batch))
         }
+        // Markers may use the reserve, so that open transactions can end.
+        if (followed.lacksRoom && !(size >= HEADER_BYTES && isControl(batch, 0))) {
+          return this.#waitForRoom(followed, fetched, partition.log.logEndOffset)
+        }
         const { errorCode, message } = partition.appendFetched(batch, followed.leaderEpoch)
         if (errorCode !== ErrorCode.NONE) {
           this.#postpone(followed, errorCode, message)
@@ -350,15 +358,34 @@ export class FollowerFetcher {
       }
     }
     followed.succeeded()
+    return (
+      this.#followOffsets(followed, fetched, partition.log.logEndOffset) ?? partition.whenDurable()
+    )
+  }
+
+  /** Leaves the rest of the records to a later fetch. */
+  #waitForRoom(
+    followed: FollowedPartition,
+    fetched: FetchResponsePartitionData,
+    sharedEnd: number,
+  ): Promise<void> | undefined {
+    const { clock, config } = this.#options
+    followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
+    return this.#followOffsets(followed, fetched, sharedEnd)
+  }
+
+  /** Takes over the leader's offsets. Both logs are known to agree below `sharedEnd`. */
+  #followOffsets(
+    followed: FollowedPartition,
+    { highWatermark, logStartOffset }: FetchResponsePartitionData,
+    sharedEnd: number,
+  ): Promise<void> | undefined {
+    const { partition } = followed
     followed.compareWith(highWatermark, this.#options.clock.monotonicMs())
-    partition.followHighWatermark(highWatermark)
-    if (
-      logStartOffset > partition.log.logStartOffset &&
-      logStartOffset <= partition.highWatermark
-    ) {
-      return this.#change(followed, () => partition.log.advanceLogStart(logStartOffset))
-    }
-    return partition.whenDurable()
+    partition.followHighWatermark(Math.min(highWatermark, sharedEnd))
+    const hasMoved = logStartOffset > partition.log.logStartOffset
+    if (!hasMoved || logStartOffset > partition.highWatermark) return undefined
+    return this.#change(followed, () => partition.log.advanceLogStart(logStartOffset))
   }
 
   /**

@@ -124,9 +124,9 @@ export class HostedTopics {
       events,
       lagTimeMaxMs: () => config.get('replica.lag.time.max.ms'),
       awaitsIsr: !departs(config, 'error after append'),
-      eligibleEpoch: (id) => {
+      eligibleEpoch: (id, isNeeded) => {
         const broker = this.#registered(id)
-        if (broker === undefined || broker.lacksRoom) return undefined
+        if (broker === undefined || (broker.lacksRoom && !isNeeded)) return undefined
         return broker.fenced || broker.inControlledShutdown ? undefined : broker.brokerEpoch
       },
       isrChanges: new IsrChanges({ clock, logger, alterations, brokerEpoch }),
@@ -170,8 +170,8 @@ export class HostedTopics {
   }
 
   /**
-   * Sets aside a log that belongs to no replica of this broker. This is queued, because there may
-   * be thousands if topics were deleted while the broker was down, and clients wait for its start.
+   * Sets aside a log that belongs to no replica of this broker, or deletes it with its topic. This
+   * is queued, because there may be thousands, and clients wait for the start of the broker.
    */
   #setAside(log: Log): Promise<void> {
     const { logs } = this.#options
@@ -179,8 +179,15 @@ export class HostedTopics {
     return this.#folders.run(folderName(log.topic, log.partition), async (onRenamed) => {
       // A broker that has stopped in the meantime no longer knows its topics.
       if (this.isStopped || logs.directoryOf(log) === undefined || this.#isHosted(log)) return
-      await logs.setAside(log, { onRenamed })
+      if (this.#wasDeleted(log)) await logs.delete(log, onRenamed)
+      else await logs.setAside(log, { onRenamed })
     })
+  }
+
+  /** Reports whether the metadata log has the deletion of the topic. Its absence proves nothing. */
+  #wasDeleted({ topicId }: Log): boolean {
+    if (topicId === undefined || this.byId.has(topicId)) return false
+    return this.#options.metadata.sawDeletion(topicId)
   }
 
   #isHosted(log: Log): boolean {
@@ -324,6 +331,9 @@ export class HostedTopics {
     try {
       const { config, flushPolicy } = topic
       const owner = { config, flushPolicy, onProgress: () => undefined }
+      const earlier = logs.get(name, index)
+      if (earlier !== undefined && this.#wasDeleted(earlier)) await logs.delete(earlier)
+      if (this.isStopped) return
       const log = await logs.create(name, index, topicId, owner, this.#mayBeLost(topic, index))
       if (this.isStopped) return
       topic.failed.delete(index)

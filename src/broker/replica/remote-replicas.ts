@@ -14,6 +14,7 @@ export interface LeaderPartition {
   readonly highWatermark: number
   readonly leaderEpoch: number
   readonly leaderEpochStartOffset: number
+  readonly hasEnoughInSync: boolean
   inSyncChanged(): void
 }
 
@@ -206,7 +207,8 @@ export class RemoteReplicas {
    * one, and is neither fenced nor shutting down.
    */
   #isEligible({ brokerId, brokerEpoch }: FollowerState): boolean {
-    return brokerEpoch !== -1 && this.#replication.eligibleEpoch(brokerId) === brokerEpoch
+    const isNeeded = !this.#partition.hasEnoughInSync
+    return brokerEpoch !== -1 && this.#replication.eligibleEpoch(brokerId, isNeeded) === brokerEpoch
   }
 
   /**

@@ -21,9 +21,10 @@ export interface Replication {
   readonly awaitsIsr: boolean
   /**
    * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced,
-   * shutting down or short of disk space.
+   * shutting down, or short of disk space. That does not count for a broker that `isNeeded` to
+   * reach `min.insync.replicas`: only committed records can be deleted.
    */
-  readonly eligibleEpoch: (brokerId: number) => number | undefined
+  readonly eligibleEpoch: (brokerId: number, isNeeded?: boolean) => number | undefined
   readonly isrChanges: IsrChanges
   /** Reports whether no other broker can have replaced this one as a leader unnoticed. */
   readonly isInTouch: () => boolean
