@@ -67,6 +67,7 @@ export const KEPT = {
   ],
   'it concerns operators or tools': [
     'JMX',
+    'A cancelled reassignment',
     'one private API',
     'UnregisterController',
     'client telemetry',
