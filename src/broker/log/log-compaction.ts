@@ -86,15 +86,17 @@ export class LogCompaction {
       const end = (last && this.#parts.segments.behind(last))?.baseOffset ?? this.#log.logEndOffset
       if (!(await index.mayCompact(end))) return false
     }
-    return this.#swap(replacement)
+    return this.swap(replacement)
   }
 
-  async #swap({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
+  /** Like `replaceSegments`, without regard to the key index. `old` may be empty. */
+  async swap({ old, cleaned, cutCount, isStopping }: Replacement): Promise<boolean> {
     const { context, segments, files, writer, changes } = this.#parts
     let isReplaced = false
     await context.env.disk.whenWritable?.(this.#log.directory)
     await changes.run(async () => {
-      if (!this.#log.isOpen || this.#log.isBeingCopied || !segments.has(old)) return
+      if (!this.#log.isOpen || this.#log.isBeingCopied) return
+      if (old.length > 0 && !segments.has(old)) return
       if (cutCount !== changes.cutCount) return
       isReplaced = true
       files.areOutdated = true

@@ -23,6 +23,7 @@ import type { RecoveredLog } from './recovery/recovered-log.ts'
 import { recoverLog } from './recovery/recovery.ts'
 import type { RemoteHistory } from './remote-part.ts'
 import type { OffsetRange } from './scrub/damaged-offsets.ts'
+import { LogHealing } from './scrub/log-healing.ts'
 import { LogScrub } from './scrub/log-scrub.ts'
 import { LogFiles } from './segments/log-files.ts'
 import { SegmentChanges } from './segments/segment-changes.ts'
@@ -85,6 +86,7 @@ export class Log {
   readonly tiering: LogTiering
   readonly compaction: LogCompaction
   readonly scrub: LogScrub
+  readonly healing: LogHealing
   readonly #writer: LogWriter
   readonly #trimmer: LogTrimmer
   readonly #truncator: LogTruncator
@@ -138,6 +140,7 @@ export class Log {
     this.tiering = new LogTiering(this, parts, this.#trimmer)
     this.compaction = new LogCompaction(this, parts)
     this.scrub = new LogScrub(this, parts)
+    this.healing = new LogHealing(this, parts)
     this.#writer = writer
     this.#joinWal()
   }

@@ -1,5 +1,4 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
-import type { DamagedBatch } from '../log/scrub/log-scrub.ts'
 import type { Partition } from './partition.ts'
 
 const FIRST_RETRY_MS = 20
@@ -27,10 +26,6 @@ export class FollowedPartition {
    * The position last sent to the leader, or undefined if the fetch session lacks the partition.
    */
   told: Position | undefined = undefined
-  /** A damaged batch that is being fetched from the leader, to be replaced in place. */
-  damagedBatch: DamagedBatch | undefined = undefined
-  /** True if the leader's batch could not replace the damaged one, so the log must be truncated. */
-  mustTruncate = false
   #retryMs = FIRST_RETRY_MS
   /** The high watermark in the leader's last response. */
   #leaderHighWatermark = Number.POSITIVE_INFINITY
@@ -123,12 +118,6 @@ export class FollowedPartition {
   #position(): Position {
     const { log } = this.partition
     const { logStartOffset } = log
-    if (this.damagedBatch !== undefined && !this.isLost) {
-      // The fetch offset is that of the damaged batch, as if the log ended there.
-      const { offset } = this.damagedBatch
-      const lastFetchedEpoch = log.epochAt(offset - 1)
-      return { fetchOffset: offset, lastFetchedEpoch, logStartOffset, cleanedOffset: -1 }
-    }
     if (this.isLost || log.damage.length > 0) {
       return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset, cleanedOffset: -1 }
     }

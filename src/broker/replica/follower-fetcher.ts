@@ -13,17 +13,15 @@ import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, isControl, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import { heal, isAboutDamage } from './follower-healing.ts'
+import { FollowerHealing, type HealingOptions } from './follower-healing.ts'
 import { FollowerSession } from './follower-session.ts'
-import { startOver, type TruncationOptions, truncateToLeader } from './follower-truncation.ts'
+import { startOver, truncateToLeader } from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 
-export interface FollowerFetcherOptions extends TruncationOptions {
+export interface FollowerFetcherOptions extends HealingOptions {
   readonly leader: LeaderEndpoint
-  readonly brokerId: number
-  readonly brokerEpoch: () => number
   /** How long a fetch may wait for new records. */
   readonly fetchWaitMs: () => number
   /** The replication throttle, which all fetchers of this broker share. */
@@ -57,6 +55,7 @@ export class FollowerFetcher {
   readonly #options: FollowerFetcherOptions
   readonly #followed = new Map<string, FollowedPartition>()
   readonly #session = new FollowerSession(this.#followed)
+  readonly #healing: FollowerHealing
   #retryMs = FIRST_RETRY_MS
   /** Fetches that have failed since the last one that was answered. */
   #failures = 0
@@ -72,6 +71,7 @@ export class FollowerFetcher {
 
   constructor(options: FollowerFetcherOptions) {
     this.#options = options
+    this.#healing = new FollowerHealing(options)
   }
 
   get size(): number {
@@ -115,6 +115,7 @@ export class FollowerFetcher {
     this.#stopped = true
     this.#followed.clear()
     this.#options.leader.close()
+    this.#healing.stop()
     this.#wake?.()
   }
 
@@ -304,7 +305,10 @@ export class FollowerFetcher {
   ): Promise<void> | undefined {
     const { errorCode, divergingEpoch } = fetched
     followed.partition.leaderState.toldCleanedOffset = fetched.cleanedOffset
-    if (isAboutDamage(followed, fetched)) return this.#heal(followed, fetched)
+    if (followed.isToldLost) {
+      void this.#healing.heal(followed, fetched).then(() => this.#wake?.())
+      return undefined
+    }
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
       return this.#change(followed, () =>
         startOver(this.#options, followed, fetched.logStartOffset),
@@ -446,14 +450,6 @@ export class FollowerFetcher {
         'the log could not be truncated to match the leader',
       )
     }
-  }
-
-  /** Takes a step to repair a damaged log, and pauses its fetches: a step may read a segment. */
-  async #heal(followed: FollowedPartition, fetched: FetchResponsePartitionData): Promise<void> {
-    followed.resumeMs = Number.POSITIVE_INFINITY
-    await this.#change(followed, () => heal(this.#options, followed, fetched))
-    if (followed.resumeMs === Number.POSITIVE_INFINITY) followed.resumeMs = Number.NEGATIVE_INFINITY
-    this.#wake?.()
   }
 
   /**

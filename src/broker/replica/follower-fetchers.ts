@@ -48,10 +48,10 @@ export class FollowerFetchers {
     if (this.#fetcherOf.get(partition) !== key) this.unfollow(partition)
     let fetcher = this.#fetchers.get(key)
     if (fetcher === undefined) {
-      const { connect, ...options } = this.#options
       const { leaderId } = partition
       const throttle = this.#throttle
-      fetcher = new FollowerFetcher({ ...options, throttle, leader: connect(leaderId), leaderId })
+      const leader = this.#options.connect(leaderId)
+      fetcher = new FollowerFetcher({ ...this.#options, throttle, leader, leaderId })
       this.#fetchers.set(key, fetcher)
     }
     this.#fetcherOf.set(partition, key)

@@ -1,4 +1,3 @@
-import { ErrorCode } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { FollowedPartition } from './followed-partition.ts'
@@ -34,35 +33,6 @@ export async function truncateToLeader(
   events.add('info', partition, { leaderId }, 'logs truncated to match their leader')
   if (offset < log.logStartOffset) await partition.truncation.restartAt(offset)
   else await partition.truncation.truncateTo(offset)
-}
-
-/**
- * Truncates the log at a damaged batch, to fetch it again. Before that the leader must have
- * removed this replica from the ISR: if it were elected, the others would truncate too.
- *
- * A compacted log is fetched again from its start. The leader may have removed tombstones and
- * markers behind the damage, which the records before it would then lack for good.
- */
-export async function refetchDamaged(
-  options: TruncationOptions,
-  followed: FollowedPartition,
-  errorCode: number,
-): Promise<void> {
-  const { partition } = followed
-  const { topic, index, log } = partition
-  const offset = log.firstDamagedOffset
-  if (offset === undefined) return
-  if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE || partition.isElectable) {
-    const { clock, config } = options
-    followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))
-    return
-  }
-  const fields = { topic, partition: index, offset, logEndOffset: log.logEndOffset }
-  options.logger.error(fields, 'damaged batches are fetched again from the leader')
-  const isCompacted = log.config['cleanup.policy'].includes('compact')
-  if (offset > log.localLogStartOffset && !isCompacted)
-    await partition.truncation.truncateTo(offset)
-  else await partition.truncation.restartAt(log.logStartOffset)
 }
 
 /**

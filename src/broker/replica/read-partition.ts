@@ -69,7 +69,7 @@ export function readPartition(
     reportOutOfRange(fetch, target, partition)
     return undefined
   }
-  if (follower !== undefined && fetchOffset < log.localLogStartOffset) {
+  if (follower !== undefined && fetchOffset < log.localLogStartOffset && !heals(fetch, target)) {
     // The follower restarts its log where this broker's local log starts (KIP-405).
     fetch.addError(target, ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE, log.localLogStartOffset)
     return undefined
@@ -81,6 +81,11 @@ export function readPartition(
     return undefined
   }
   return readRecords(fetch, target, partition)
+}
+
+/** Reports whether a follower asks for batches to replace damaged ones; see `FollowerHealing`. */
+function heals({ options }: FetchResponseBuilder, target: PartitionFetch): boolean {
+  return options.follower !== undefined && target.logStartOffset === -1
 }
 
 /** Returns why this replica does not serve the fetch, or NONE. */
@@ -202,6 +207,10 @@ function readRecords(
     )
   }
   const turnLimit = Math.min(limit, TURN_BYTES)
+  if (fetch.bytes === 0 && heals(fetch, target)) {
+    const slice = partition.log.scrub.readAroundDamage(target.fetchOffset, turnLimit, upTo)
+    return readOn(fetch, target, partition, turnLimit, slice)
+  }
   try {
     const hasMuch = fetch.heldBytes >= MUCH_BYTES || fetch.directory.fetchMemory.isMuch
     const located =

@@ -220,6 +220,8 @@ export class RemoteReplicas {
     const nowMs = this.#replication.clock.monotonicMs()
     follower.brokerEpoch = identity.brokerEpoch
     follower.fetched(fetchOffset, log.writtenOffset, nowMs)
+    // A follower that heals names no log start. The high watermark must not wait for it.
+    if (follower.logStartOffset === -1) follower.fellBack()
     if (this.#proposed !== undefined || nowMs < this.#silentUntilMs) return
     const isMember = this.#committed.includes(follower.brokerId)
     const mayLead = isMember || (this.isElrKnown && this.#isElectable(follower))

@@ -1,6 +1,6 @@
 import type { Disk, DiskFile } from '../../../env/env.ts'
 import type { EndedTransaction } from '../producers/producer-state.ts'
-import { CLEANED_SUFFIX } from '../segments/file-names.ts'
+import { CLEANED_SUFFIX, type SegmentStage } from '../segments/file-names.ts'
 import { Segment } from '../segments/segment.ts'
 
 /** Writes the remaining batches of some segments into a new segment, which replaces them later. */
@@ -18,12 +18,13 @@ export class CleanedSegment {
     old: readonly Segment[],
     indexIntervalBytes: number,
     bufferBytes: number,
+    stage: SegmentStage = CLEANED_SUFFIX,
   ) {
     const [first] = old
     if (first === undefined) throw new RangeError('there is something to clean')
     const createdMs = old.reduce((latest, { createdMs }) => Math.max(latest, createdMs), -Infinity)
     const segment = new Segment(first.directory, first.baseOffset, createdMs)
-    segment.stage = CLEANED_SUFFIX
+    segment.stage = stage
     segment.sealed = true
     this.segment = segment
     this.#disk = disk

@@ -11,13 +11,14 @@ export class SegmentWalk {
   bytes: Buffer
   at = 0
   size = 0
-  readonly #file: DiskFile
+  readonly #file: Pick<DiskFile, 'read'>
   readonly #endBytes: number
   /** Position of `bytes` in the file, and the number of bytes filled. */
-  #start = 0
+  #start: number
   #filled = 0
 
-  constructor(file: DiskFile, endBytes: number) {
+  constructor(file: Pick<DiskFile, 'read'>, endBytes: number, position = 0) {
+    this.#start = position
     this.bytes = Buffer.allocUnsafe(Math.min(WINDOW_BYTES, endBytes))
     this.#file = file
     this.#endBytes = endBytes

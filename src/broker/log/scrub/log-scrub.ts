@@ -1,18 +1,17 @@
-import { KafkaError } from '#protocol'
-import { DiskError } from '../../../env/env.ts'
-import {
-  baseOffsetOf,
-  HEADER_BYTES,
-  lastOffsetOf,
-  leaderEpochOf,
-  sizeOf,
-} from '../../../records/batch.ts'
-import { damageOf } from '../../../records/validate.ts'
-import { isRetriable } from '../disk-errors.ts'
+import { ErrorCode, KafkaError } from '#protocol'
+import { baseOffsetOf, lastOffsetOf, stampOffset } from '../../../records/batch.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
-import { isPlausibleHeader } from '../reading/batch-scan.ts'
+import type { LogSlice } from '../reading/batch-reader.ts'
+import { readRequest } from '../reading/read-request.ts'
 import type { Segment } from '../segments/segment.ts'
+import {
+  type IntactPart,
+  intactParts,
+  readIntact,
+  type SegmentFile,
+  withoutErrors,
+} from './intact-parts.ts'
 import { type BatchPlace, findDamage, type SegmentDamage } from './segment-scrub.ts'
 
 /**
@@ -24,19 +23,23 @@ const IDLE_MS = 10_000
 /** Is called before each read with its size. Resolves to false if the reading is to end. */
 export type ScrubPace = (sizeBytes: number) => Promise<boolean>
 
-/** A damaged batch that the same batch of another replica could replace. */
-export interface DamagedBatch extends BatchPlace {
-  readonly segment: Segment
-  /** The number of truncations of the log when the batch was found. */
-  readonly cutCount: number
+/** How long the intact parts of a segment are remembered. Followers may ask every second. */
+const REMEMBERED_MS = 60_000
+
+interface Remains {
+  readonly file: SegmentFile
+  readonly parts: readonly IntactPart[]
 }
 
 class ScrubEnded extends Error {}
 
-/** Finds damaged batches in the segments of a log, and replaces them where they are. */
+/** Finds damaged batches in the segments of a log, and the intact ones around them. */
 export class LogScrub {
   readonly #log: LogState
   readonly #parts: LogParts
+  #remembered:
+    | WeakMap<Segment, { remains: Promise<Remains>; cutCount: number; untilMs: number }>
+    | undefined
 
   constructor(log: LogState, parts: LogParts) {
     this.#log = log
@@ -94,93 +97,51 @@ export class LogScrub {
     context.env.logger.warn(fields, 'a damaged segment is whole again')
   }
 
-  /**
-   * Returns the first damaged batch of the log, for `replace`. Returns undefined if no damage is
-   * left, or if only a truncation helps: a file is missing or too short, or the state of the
-   * producers may stem from the damaged batch.
-   */
-  async firstDamagedBatch(): Promise<DamagedBatch | undefined> {
-    const { changes, reader, damaged, segments } = this.#parts
-    if (!damaged.isEmpty) return undefined
-    return changes.run(async () => {
-      for (const segment of segments.toArray().filter((each) => reader.damage.has(each))) {
-        const found = await this.#find(segment)
-        if (found === undefined) this.#healed(segment)
-        else if (segment.isReplayed || !(await this.#hasFullSize(segment))) return undefined
-        else return { segment, cutCount: changes.cutCount, ...found }
-      }
-      return undefined
-    })
+  /** Reads a whole segment from the device, and returns what is left of it. */
+  async intactPartsOf(segment: Segment): Promise<Remains> {
+    const read = (target: Buffer, position: number) => this.#read(segment, target, position, true)
+    const file = withoutErrors({ path: segment.path('.log'), read })
+    return { file, parts: await intactParts(file, segment.baseOffset, this.#endOf(segment)) }
   }
 
   /**
-   * Overwrites the damaged batch, and damaged ones behind it, with the first of `batches`. These
-   * come from another replica, and begin at its offset. Returns false, without a change, unless
-   * they take exactly the same bytes and offsets: compaction may have changed either copy.
+   * Like `Log.read`, but also finds intact batches behind a damaged header. They may be the only
+   * ones that can heal a follower.
    */
-  replace(damage: DamagedBatch, batches: Buffer): Promise<boolean> {
-    const { changes, context, reader } = this.#parts
-    const { segment, position } = damage
-    const work = async () => {
-      if (!this.#log.isOpen || segment.removed || damage.cutCount !== changes.cutCount) return false
-      const sizeBytes = await this.#fittingBytes(damage, batches)
-      if (sizeBytes === 0) return false
-      const file = context.env.disk.open(segment.path('.log'), 'existing')
-      try {
-        await file.write([batches.subarray(0, sizeBytes)], position)
-        await file.sync()
-      } finally {
-        file.close()
-      }
-      // The indexes may have been built from the damaged headers.
-      await reader.rebuildIndexes(segment)
-      return true
-    }
-    return reader.translated(changes.run(work))
-  }
-
-  /**
-   * Returns how many bytes of `batches` replace the damage, up to the next intact header or the end
-   * of the segment. Returns 0 if they do not fit.
-   */
-  async #fittingBytes({ segment, position, offset }: DamagedBatch, batches: Buffer) {
-    const end = this.#endOf(segment)
-    let next: BatchPlace = { position, offset }
-    for (let at = 0; at + HEADER_BYTES <= batches.length; at = next.position - position) {
-      const batch = batches.subarray(at, at + sizeOf(batches, at))
-      if (damageOf(batch) !== undefined) return 0
-      const baseOffset = baseOffsetOf(batch, 0)
-      // The log may start inside its first batch.
-      const isFirst = at === 0 && offset === this.#log.localLogStartOffset && baseOffset < offset
-      // Batches with the same offset and leader epoch have the same records on all replicas.
-      const isSame = leaderEpochOf(batch, 0) === this.#parts.epochs.epochAt(next.offset)
-      if (!isSame || (baseOffset !== next.offset && !isFirst)) return 0
-      next = { position: next.position + batch.length, offset: lastOffsetOf(batch, 0) + 1 }
-      if (next.position >= end.position || next.offset >= end.offset) {
-        return next.position === end.position && next.offset === end.offset ? at + batch.length : 0
-      }
-      if (await this.#goesOnAt(segment, next)) return at + batch.length
-    }
-    return 0
-  }
-
-  async #goesOnAt(segment: Segment, { position, offset }: BatchPlace): Promise<boolean> {
-    const header = await this.#readOrZeros(segment, position, HEADER_BYTES)
-    return isPlausibleHeader(header.bytes, 0) && baseOffsetOf(header.bytes, 0) === offset
-  }
-
-  async #hasFullSize(segment: Segment): Promise<boolean> {
-    return (await this.#readOrZeros(segment, segment.writtenBytes - 1, 1)).isWhole
-  }
-
-  async #readOrZeros(segment: Segment, position: number, length: number) {
-    const bytes = Buffer.alloc(length)
+  async readAroundDamage(offset: number, maxBytes: number, upperOffset: number): Promise<LogSlice> {
+    const { reader, segments, epochs } = this.#parts
     try {
-      return { bytes, isWhole: (await this.#read(segment, bytes, position, true)) === length }
+      return await reader.read(
+        readRequest(this.#log, this.#parts, offset, maxBytes, upperOffset, true),
+      )
     } catch (error) {
-      if (!(error instanceof DiskError) || isRetriable(error)) throw error
-      return { bytes, isWhole: false }
+      const segment = segments.at(segments.floorIndex(offset))
+      const isDamage = error instanceof KafkaError && error.code === ErrorCode.CORRUPT_MESSAGE
+      if (!isDamage || segment === undefined) throw error
+      const { file, parts } = await reader.translated(this.#recentPartsOf(segment))
+      const part = parts.find(({ from, to }) => from <= offset && offset < to)
+      if (!part?.isCertain) throw error
+      const { batches } = await reader.translated(readIntact(file, part, offset, maxBytes))
+      const last = batches.at(-1)
+      if (last === undefined) throw error
+      for (const batch of batches) {
+        // The checksum does not cover the leader epoch.
+        stampOffset(batch, baseOffsetOf(batch, 0), epochs.epochAt(lastOffsetOf(batch, 0)))
+      }
+      const bytes = Buffer.concat(batches)
+      return { chunks: [bytes], sizeBytes: bytes.length, nextOffset: lastOffsetOf(last, 0) + 1 }
     }
+  }
+
+  #recentPartsOf(segment: Segment): Promise<Remains> {
+    const { cutCount } = this.#log
+    const nowMs = this.#parts.context.env.clock.monotonicMs()
+    const known = this.#remembered?.get(segment)
+    if (known?.cutCount === cutCount && nowMs < known.untilMs) return known.remains
+    const remains = this.intactPartsOf(segment)
+    this.#remembered ??= new WeakMap()
+    this.#remembered.set(segment, { remains, cutCount, untilMs: nowMs + REMEMBERED_MS })
+    return remains
   }
 
   /**

@@ -24,6 +24,19 @@ export async function findDamage(
   start: BatchPlace,
   end: BatchPlace,
 ): Promise<SegmentDamage | undefined> {
+  const { failure, ...next } = await scanIntact(file, start, end)
+  // Bytes behind the last offset are no damage, since no reader looks at them.
+  if (next.position >= end.position || next.offset >= end.offset) return undefined
+  const reason = failure ?? `damaged batch in ${file.path} at position ${next.position}`
+  return { reason, ...next }
+}
+
+/** Returns where the intact batches from `start` on end, and the error of a read that failed. */
+export async function scanIntact(
+  file: Pick<DiskFile, 'read'>,
+  start: BatchPlace,
+  end: BatchPlace,
+): Promise<BatchPlace & { readonly failure: string | undefined }> {
   let next = start
   /** The batch before `next`, if it begins with a gap. Its offset may be too high. */
   let doubtful: BatchPlace | undefined
@@ -44,8 +57,5 @@ export async function findDamage(
     if (!(error instanceof DiskError) || isRetriable(error)) throw error
     failure = error.message
   }
-  // Bytes behind the last offset are no damage, since no reader looks at them.
-  if (next.position >= end.position || next.offset >= end.offset) return undefined
-  const reason = failure ?? `damaged batch in ${file.path} at position ${next.position}`
-  return { reason, ...next }
+  return { failure, ...next }
 }

@@ -20,10 +20,17 @@ export const CLEANED_SUFFIX = '.cleaned'
  * recovery completes this.
  */
 export const SWAP_SUFFIX = '.swap'
+/** A segment that is being written to replace a damaged one, removed after a crash. */
+export const HEALED_SUFFIX = '.part.tmp'
 
 /** The suffix of a deleted segment's files: `.1.deleted`, `.2.deleted` and so on. */
 export type DeletedStage = `.${number}${typeof DELETED_SUFFIX}`
-export type SegmentStage = '' | DeletedStage | typeof CLEANED_SUFFIX | typeof SWAP_SUFFIX
+export type SegmentStage =
+  | ''
+  | DeletedStage
+  | typeof CLEANED_SUFFIX
+  | typeof SWAP_SUFFIX
+  | typeof HEALED_SUFFIX
 
 const OFFSET_DIGITS = 20
 

@@ -70,8 +70,12 @@ export class SegmentList {
     )
   }
 
+  /** Puts a segment in the place of `old`, which is empty if it fills a gap. */
   replace(old: readonly Segment[], replacement: Segment): void {
-    this.#segments.splice(this.#indexOf(old), old.length, replacement)
+    const before = this.#segments.findLastIndex(
+      ({ baseOffset }) => baseOffset < replacement.baseOffset,
+    )
+    this.#segments.splice(before + 1, old.length, replacement)
     for (const segment of old) segment.removed = true
   }
 

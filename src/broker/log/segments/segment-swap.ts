@@ -43,11 +43,11 @@ export async function swapSegments(
   cleaned: Segment,
 ): Promise<void> {
   const { disk, directory, segments, files, deleteDelayMs, insist } = swap
+  const { stage } = cleaned
   await insist(async () => {
     // The .log file is renamed last: recovery ignores the others without it.
     for (const suffix of [...SEGMENT_SUFFIXES].reverse()) {
-      if (suffix !== '.snapshot')
-        files.renameStage(cleaned.baseOffset, suffix, CLEANED_SUFFIX, SWAP_SUFFIX)
+      if (suffix !== '.snapshot') files.renameStage(cleaned.baseOffset, suffix, stage, SWAP_SUFFIX)
     }
     cleaned.stage = SWAP_SUFFIX
     await disk.syncDirectory(directory)

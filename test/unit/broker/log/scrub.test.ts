@@ -25,11 +25,15 @@ async function written() {
   for (let count = 0; count < 6; count++) append(log, `${count}`)
   await log.flush()
   const stored = env.disk.readWhole(SEGMENT)!
-  /** Offers the right batches from the damaged one on, as another replica would. */
-  const replace = async (batches = stored) => {
-    const damaged = (await log.scrub.firstDamagedBatch())!
-    return log.scrub.replace(damaged, batches.subarray(damaged.offset * BATCH_BYTES))
-  }
+  /** Heals the log with the batches of another replica, which lacks those at the offsets `lost`. */
+  const replace = (...lost: number[]) =>
+    log.healing.heal({
+      startOffset: 0,
+      sharedEnd: 6,
+      read: async (at) =>
+        lost.includes(at) ? [] : [stored.subarray(at * BATCH_BYTES, (at + 1) * BATCH_BYTES)],
+      isFollowed: () => true,
+    })
   return { env, disk: env.disk, log, stored, replace }
 }
 
@@ -44,9 +48,9 @@ describe('the scrub of a segment', () => {
         await scrub(log)
         const offset = Math.floor(at / BATCH_BYTES)
         expect(log.damage, `${at}.${bit}`).toEqual([{ from: 0, to: offset + 1 }])
-        expect(await replace()).toBe(true)
+        await replace(...[0, 1, 2, 3].filter((other) => other !== offset))
         expect(disk.readWhole(SEGMENT)!.equals(stored), `${at}.${bit}`).toBe(true)
-        expect([await log.scrub.firstDamagedBatch(), log.damage]).toEqual([undefined, []])
+        expect(log.damage).toEqual([])
       }
     }
   })
@@ -55,30 +59,19 @@ describe('the scrub of a segment', () => {
     const { disk, log, stored, replace } = await written()
     disk.open(SEGMENT, 'existing').writeSync(Buffer.alloc(2 * BATCH_BYTES), 20)
     await scrub(log)
-    expect(await replace(stored.subarray(0, 2 * BATCH_BYTES))).toBe(false)
-    expect(await replace()).toBe(true)
-    expect(disk.readWhole(SEGMENT)!.equals(stored)).toBe(true)
-  })
-
-  it.each([
-    ['another size', batchOf(['longer'], { baseOffset: 1, leaderEpoch: 0 })],
-    ['another offset', batchOf(['2'], { baseOffset: 2, leaderEpoch: 0 })],
-    ['another leader epoch', batchOf(['1'], { baseOffset: 1, leaderEpoch: 1 })],
-    ['a wrong checksum', batchOf(['1'], { baseOffset: 1, leaderEpoch: 0 }).fill(7, 65)],
-  ])('writes no batch with %s', async (_, batch) => {
-    const { disk, log } = await written()
-    disk.flipBit(SEGMENT, 2 * BATCH_BYTES - 2, 0)
     const before = disk.readWhole(SEGMENT)!
-    await scrub(log)
-    expect(await log.scrub.replace((await log.scrub.firstDamagedBatch())!, batch)).toBe(false)
-    expect(disk.readWhole(SEGMENT)!.equals(before)).toBe(true)
+    await expect(replace(2)).rejects.toThrow('no intact copy of offset 2')
+    expect(disk.readWhole(SEGMENT)).toEqual(before)
+    expect(disk.files().filter((file) => file.endsWith('.tmp'))).toEqual([])
+    await replace(3)
+    expect(disk.readWhole(SEGMENT)!.equals(stored)).toBe(true)
   })
 
   it.each(['missing', 'empty', 'cut'] as const)('finds a file that is %s', async (fault) => {
     const { disk, log } = await written()
     disk.damage(SEGMENT, fault, 0.5)
     await scrub(log)
-    expect([log.firstDamagedOffset, await log.scrub.firstDamagedBatch()]).toEqual([0, undefined])
+    expect(log.firstDamagedOffset).toBe(0)
   })
 
   it('takes a sector that cannot be read for damage, and leaves the disk in use', async () => {

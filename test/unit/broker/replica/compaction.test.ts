@@ -88,8 +88,8 @@ describe('a compacted partition', () => {
     }
     expect(await values()).toEqual([[], ['1', null], ['1', null]])
     const node = cluster.node(3)
-    // A single batch cannot replace a part of a file that is missing.
-    node.disk.damage('/data/t-0/00000000000000000001.log', 'cut', 0.9)
+    // The leader no longer has the tombstone that is lost here.
+    node.disk.damage('/data/t-0/00000000000000000002.log', 'cut', 0.9)
     await compact(3)
     expect(node.logger.lines.join()).toContain('stored batches are damaged')
     await cluster.until(() => logOf(3).cutCount > 0 && cluster.isInSync('t'), 'it is whole again')

@@ -57,7 +57,7 @@ describe('the scrub', () => {
     const { cluster, isWhole, logged } = await written(3)
     cluster.node(1).disk.damage(SEGMENT, fault, 0.6)
     await cluster.until(isWhole, 'it is whole')
-    expect(logged(1, 'fetched again')).toHaveLength(1)
+    expect(logged(1, 'were replaced')).toHaveLength(1)
   })
 
   it('reports a batch that is damaged everywhere, and keeps all others', async () => {

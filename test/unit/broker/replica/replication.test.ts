@@ -527,7 +527,7 @@ describe('replication', () => {
     await cluster.finish(cluster.node(3).start(), 'start')
     await cluster.until(() => cluster.isInSync('t'), 'it is whole again')
     await expectEqual(cluster, 't')
-    expect(cluster.node(3).logger.lines.some((line) => line.includes('fetched again'))).toBe(true)
+    expect(cluster.node(3).logger.lines.some((line) => line.includes('were replaced'))).toBe(true)
   })
 
   it('a damaged follower leaves its log as it is for as long as it could be elected', async () => {
