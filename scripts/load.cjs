@@ -4,7 +4,15 @@
 // while a module is loaded, none of its functions. The cache is beside the code, not in the shared
 // temporary directory, where others could plant one. Without write access to this folder there is
 // no cache.
-const { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs')
+const {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} = require('node:fs')
 const { basename, join } = require('node:path')
 const { runInThisContext, Script } = require('node:vm')
 const { crc32 } = require('node:zlib')
@@ -23,9 +31,17 @@ const MIN_CACHED_PART = 8_000
 /** True in a test runner that has a realm of its own, or has replaced Node's classes for bytes. */
 const hasOtherGlobals =
   runInThisContext('globalThis') !== globalThis || Object.getPrototypeOf(Buffer) !== Uint8Array
-const requireInBundle = hasOtherGlobals
-  ? Object.assign(requireAsPart, { resolve: require.resolve })
-  : require
+const requireInBundle = Object.assign(hasOtherGlobals ? requireAsPart : requireWithSpare, {
+  resolve: require.resolve,
+})
+
+/**
+ * A file descriptor that is given up while code is loaded. Much code is loaded on first use, and
+ * neither a bundle nor Node tries again what has failed for lack of a descriptor.
+ */
+let spare
+let isLoading = false
+takeSpare()
 
 /** Undefined in a worker, which keeps no cache of parts. */
 let buildOfParts
@@ -58,7 +74,7 @@ module.exports.part = (path) => {
   const known = parts.get(path)
   if (known !== undefined) return known.exports
   const filename = join(__dirname, path)
-  const main = compiledPart(filename)
+  const main = withSpare(() => compiledPart(filename))
   const loaded = { exports: {} }
   parts.set(path, loaded)
   try {
@@ -105,6 +121,32 @@ function keepAllParts() {
 function requireAsPart(name) {
   if (name === './load.js') return module.exports
   return name.startsWith('./') ? module.exports.part(name) : require(name)
+}
+
+function requireWithSpare(name) {
+  return name.startsWith('node:') ? require(name) : withSpare(() => require(name))
+}
+
+function withSpare(load) {
+  if (isLoading) return load()
+  if (spare !== undefined) closeSync(spare)
+  isLoading = true
+  try {
+    return load()
+  } finally {
+    isLoading = false
+    takeSpare()
+  }
+}
+
+function takeSpare() {
+  // A test runner loads this file anew for each file of tests.
+  if (hasOtherGlobals || process.platform === 'win32') return
+  try {
+    spare = openSync('/dev/null', 'r')
+  } catch {
+    spare = undefined
+  }
 }
 
 function cacheName(name) {

@@ -74,6 +74,8 @@ export interface Disk {
   remove(path: string): Promise<void>
   /** Makes file creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>
+  /** How many file descriptors this node may use in all. Absent where files take none. */
+  descriptorLimit?(): number
   /** Reports whether a device is so slow at present that synchronous calls might wait for it. */
   isSlow?(): boolean
   /**

@@ -30,7 +30,6 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'A write waits for them, and the page cache is faster than a thread. See `DiskPace`.': {
     'log/writing/appender.ts': 'writeSync',
-    'log/writing/log-writer.ts': 'open',
     'log/wal/file.ts': 'close open truncate writeSync',
   },
   'A read waits for them: a fetch, a lookup, or an upload.': {

@@ -44,7 +44,7 @@ export interface LogContext {
 }
 
 export interface ContextLimits {
-  readonly maxOpenFiles?: number
+  readonly maxOpenFiles?: number | undefined
   readonly maxIndexBytes?: number
   readonly decompression?: DecompressionLimits
   readonly validatesCompressed?: boolean
@@ -54,7 +54,6 @@ export interface ContextLimits {
   readonly onChecked?: (sizeBytes: number) => void
 }
 
-const DEFAULT_MAX_OPEN_FILES = 1_000
 const DEFAULT_MAX_INDEX_BYTES = 64 * 1024 * 1024
 const DEFAULT_MAX_PRODUCER_IDS_PER_LOG = 100_000
 const DEFAULT_MAX_PRODUCER_IDS = 1_000_000
@@ -62,8 +61,8 @@ const DEFAULT_MAX_PRODUCER_IDS = 1_000_000
 export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext {
   return {
     env,
-    openFiles: new OpenFiles(env.disk, {
-      count: limits.maxOpenFiles ?? DEFAULT_MAX_OPEN_FILES,
+    openFiles: new OpenFiles(env, {
+      count: limits.maxOpenFiles,
       indexBytes: limits.maxIndexBytes ?? DEFAULT_MAX_INDEX_BYTES,
     }),
     folderSyncs: new FolderSyncs(env.disk),

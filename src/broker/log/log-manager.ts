@@ -52,7 +52,7 @@ export class LogManager {
     const { config, env } = options
     this.#loader = new LogLoader(options, directories)
     this.#context = makeContext(env, {
-      maxOpenFiles: config.get('ottla.log.open.files.max'),
+      maxOpenFiles: config.get('ottla.log.open.files.max') ?? undefined,
       maxIndexBytes: config.get('ottla.log.index.cache.bytes'),
       maxProducerIdsPerLog: config.get('ottla.producer.ids.per.partition.max'),
       maxProducerIds: config.get('ottla.producer.ids.max'),

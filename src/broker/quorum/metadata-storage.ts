@@ -1,12 +1,15 @@
 import { join } from 'node:path'
 import { KafkaError } from '#protocol'
+import { lacksDescriptor } from '../../base/descriptors.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { CLUSTER_METADATA_FOLDER, CLUSTER_METADATA_TOPIC } from '../../config/internal-topics.ts'
 import type { Timer } from '../../env/env.ts'
+import { pause } from '../../env/pause.ts'
 import { leaderEpochOf } from '../../records/batch.ts'
 import { OwnCheckpoints } from '../log/checkpoints/own-checkpoints.ts'
 import { resetLog } from '../log/deletion/reset-log.ts'
 import { isLogFile } from '../log/directories/own-files.ts'
+import { RETRY_MS } from '../log/disk-errors.ts'
 import { type AppendOrigin, Log, type LogSlice } from '../log/log.ts'
 import { type LogEnv, makeContext } from '../log/log-context.ts'
 import { strayFolderName } from '../log/segments/file-names.ts'
@@ -71,6 +74,7 @@ export class MetadataStorage {
   /** True if the files are clean. `close` resolves to this if the log is not open. */
   #isClean: boolean
   #durable: DurableVote | undefined
+  #isClosed = false
   #timer: Timer | undefined
   #checkpoint: Promise<void> | undefined
   #checkpointedOffset = 0
@@ -231,7 +235,17 @@ export class MetadataStorage {
     const { log } = this
     this.#log = undefined
     this.origin.beginsWith(undefined)
-    this.#log = await this.#reopenAt(log, id)
+    const { clock, logger } = this.#options.env
+    while (this.#log === undefined) {
+      try {
+        this.#log = await this.#reopenAt(log, id)
+      } catch (error) {
+        if (!lacksDescriptor(error)) throw error
+        logger.warn({ err: error }, 'the metadata log could not be replaced; will retry')
+        await pause(clock, RETRY_MS)
+        if (this.#isClosed) throw error
+      }
+    }
   }
 
   /**
@@ -255,6 +269,7 @@ export class MetadataStorage {
 
   /** Resolves to true if the next start need not check the log. */
   async close(): Promise<boolean> {
+    this.#isClosed = true
     await this.origin.idle()
     await this.#endCheckpoints()
     await this.#log?.close()

@@ -81,7 +81,10 @@ export class SnapshotSchedule {
       return
     }
     raft.log.snapshot = id
-    const start = await this.#storage.dropPrefix(heals ? endOffset : 0)
+    const start = await this.#storage.dropPrefix(heals ? endOffset : 0).catch((error: unknown) => {
+      // The next snapshot drops this part of the log too.
+      if (!isRetriable(error)) throw error
+    })
     if (start !== undefined) {
       raft.log.trimmed(start)
       raft.voterHistory.forget(start.endOffset)

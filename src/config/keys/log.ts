@@ -110,10 +110,10 @@ export const logKeys = {
   'ottla.log.open.files.max': {
     type: 'int',
     scope: 'node',
-    default: 1_000,
+    default: null,
     min: 10,
     odd: [10],
-    doc: 'Maximum number of log files kept open.',
+    doc: 'Maximum number of segments kept open, active ones included. Writing to more partitions than this is slower. Unset, and at most: half of a low limit of open files, and three quarters of one from 4,096 on.',
   },
   'ottla.log.index.cache.bytes': {
     type: 'long',

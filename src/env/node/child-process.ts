@@ -73,7 +73,7 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
   return {
     pid: child.pid ?? -1,
     exited,
-    tell: (message) => child.send(message, () => undefined),
+    tell: (message) => void (child.connected && child.send(message, () => undefined)),
     signal: (name) => {
       // All signals but SIGTERM reach the child's own children too, so that they are paused or
       // killed as a machine is.

@@ -1,11 +1,17 @@
 import fs from 'node:fs'
 import { DiskError, type DiskFile } from '../env.ts'
+import { descriptorLimit } from './descriptor-limit.ts'
 import { DirectWriter } from './direct-writer.ts'
 import { type CallKind, diskCalls } from './disk-calls.ts'
 import { systemCalls } from './system-calls.ts'
 
 /** Maximum number of buffers in one writev call (IOV_MAX). */
 const MAX_PIECES = 1024
+/** The share of the process's descriptors that sockets may keep open for sending. */
+const SENT_SHARE = 1 / 8
+
+/** The files of which sockets are sending parts. Their logs may have closed them. */
+const beingSent = new Set<NodeDiskFile>()
 
 /** Part of a file that a socket is sending. */
 export interface SentPart {
@@ -35,15 +41,23 @@ export class NodeDiskFile implements DiskFile {
     return this.#descriptor
   }
 
+  /** False if sockets keep too many other files open. A response may have parts of thousands. */
+  get mayRetain(): boolean {
+    return beingSent.has(this) || beingSent.size < descriptorLimit() * SENT_SHARE
+  }
+
   /** Keeps the descriptor open until the part is released. Throws if the file is closed. */
   retain(part: SentPart): void {
     if (!this.#open) throw new DiskError('EBADF', this.path, 'send')
     this.#sentParts.add(part)
+    beingSent.add(this)
   }
 
   release(part: SentPart): void {
     this.#sentParts.delete(part)
-    if (this.#open || this.#sentParts.size > 0) return
+    if (this.#sentParts.size > 0) return
+    beingSent.delete(this)
+    if (this.#open) return
     // If the file was deleted, closing frees its space, which takes 50 ms per GiB.
     fs.close(this.#descriptor, () => undefined)
   }
@@ -179,8 +193,11 @@ export class NodeDiskFile implements DiskFile {
   }
 
   truncate(sizeBytes: number): void {
-    for (const part of this.#sentParts) {
-      if (part.position + part.length > sizeBytes) part.isLost = true
+    // The file may have been closed and opened again since a socket began to send it.
+    for (const file of beingSent) {
+      for (const part of file.path === this.path ? file.#sentParts : []) {
+        if (part.position + part.length > sizeBytes) part.isLost = true
+      }
     }
     try {
       fs.ftruncateSync(this.#descriptor, sizeBytes)

@@ -10,6 +10,7 @@ import {
   type DiskSpace,
 } from '../env.ts'
 import { BlockSizes } from './block-sizes.ts'
+import { descriptorLimit } from './descriptor-limit.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
@@ -21,6 +22,9 @@ const RENAME_AGAIN_MS = 20
 const NO_SUCH_FOLDER = '.ottla-probe'
 /** Stands for the device of any path outside the locked directories. */
 const OTHER_DEVICE = 0
+
+/** The disks that hold a lock. Each is that of one node, and they share the process's descriptors. */
+const inUse = new Set<NodeDisk>()
 
 /** The file systems of the machine, accessed with node:fs. */
 export class NodeDisk implements Disk {
@@ -150,6 +154,10 @@ export class NodeDisk implements Disk {
     }
   }
 
+  descriptorLimit(): number {
+    return Math.floor(descriptorLimit() / Math.max(1, inUse.size))
+  }
+
   isSlow(): boolean {
     return diskCalls.isSlow
   }
@@ -180,7 +188,13 @@ export class NodeDisk implements Disk {
     } catch (error) {
       throw diskError(error, directory, 'stat')
     }
-    return lockDirectory(directory)
+    const lock = await lockDirectory(directory)
+    inUse.add(this)
+    const release = () => {
+      inUse.delete(this)
+      lock.release()
+    }
+    return { release }
   }
 
   identityOf(directory: string): string {

@@ -1,4 +1,5 @@
 import { loadKoffi } from './koffi.ts'
+import { residentBytes } from './resident-memory.ts'
 
 const MAX_ADJUSTABLE_BYTES = 31 * 1024 * 1024
 const TRIM_MS = 60_000
@@ -35,10 +36,10 @@ export function trimFreedMemory(): void {
   isTrimming = true
   let trim: (() => void) | undefined
   const timer = setInterval(() => {
-    if (process.memoryUsage.rss() < TRIM_FROM_BYTES) return
+    if (residentBytes() < TRIM_FROM_BYTES) return
+    // Loading is tried each time, since it also fails for lack of a file descriptor.
     trim ??= loadTrim()
-    if (trim === undefined) clearInterval(timer)
-    else trim()
+    trim?.()
   }, TRIM_MS)
   timer.unref()
 }

@@ -2,7 +2,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { readFileSync, writeFile } from 'node:fs'
 import { getHeapStatistics } from 'node:v8'
 import { bundledScript } from '../../base/packages.ts'
-import { type Ending, endingOf } from './process-ending.ts'
+import { type Ending, endingOf, killChild } from './process-ending.ts'
+import { residentBytes } from './resident-memory.ts'
 
 /** A child process that has this process's environment and flags, and never outlives it. */
 export interface GuardedProcess {
@@ -49,7 +50,7 @@ export function startGuardedProcess(
     // A message that cannot be sent has no receiver any more, which `ended` reports.
     tell: (message) => void (child.connected && child.send(message, () => undefined)),
     residentBytes: () => residentBytesOf(child.pid),
-    kill: () => void child.kill('SIGKILL'),
+    kill: () => killChild(child),
   }
 }
 
@@ -95,5 +96,5 @@ export function leaveSupervisor(): void {
 
 export function resourceUse(): { readonly residentBytes: number; readonly cpuSeconds: number } {
   const { user, system } = process.cpuUsage()
-  return { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 }
+  return { residentBytes: residentBytes(), cpuSeconds: (user + system) / 1e6 }
 }

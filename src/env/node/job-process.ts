@@ -1,4 +1,5 @@
-import { type Ending, endingOf } from './process-ending.ts'
+import { type Ending, endingOf, killChild } from './process-ending.ts'
+import { residentBytes } from './resident-memory.ts'
 import { scriptWords } from './script-words.ts'
 
 export type { Ending }
@@ -84,21 +85,23 @@ export function startJobProcess(
     ),
     // A message that cannot be sent has no receiver any more, which `ended` reports.
     tell: (message) => void (child.connected && child.send(message, () => undefined)),
-    kill: () => void child.kill('SIGKILL'),
+    kill: () => killChild(child),
   }
 }
 
 /**
  * The script of a thread that kills the job at its memory limit or when its parent is gone, even
  * while the main thread is busy. It uses SIGKILL, since `process.exit` would wait for native code.
+ * Reading the memory fails while there is no file descriptor.
  */
 const WATCHDOG = `
 const { parent, folder, maxMemoryBytes } = require('node:worker_threads').workerData
 const fs = require('node:fs')
 const endAfter = (run) => { try { run() } finally { process.kill(process.pid, 'SIGKILL') } }
+const rss = () => { try { return process.memoryUsage.rss() } catch { return 0 } }
 setInterval(() => {
   if (process.ppid !== parent) endAfter(() => fs.rmSync(folder, ${JSON.stringify(REMOVAL)}))
-  if (process.memoryUsage.rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
+  if (rss() > maxMemoryBytes) endAfter(() => fs.writeSync(2, 'out of memory'))
 }, 25)`
 
 /** Does what `WATCHDOG` does, but with a timer, which saves the 12 MB of a thread. */
@@ -106,7 +109,7 @@ function watchBetweenTurns({ parent, folder, maxMemoryBytes }: Arguments): void 
   const { rmSync, writeSync } = process.getBuiltinModule('node:fs')
   setInterval(() => {
     const isOrphan = process.ppid !== parent || !process.connected
-    if (!isOrphan && process.memoryUsage.rss() <= maxMemoryBytes) return
+    if (!isOrphan && residentBytes() <= maxMemoryBytes) return
     try {
       if (isOrphan) rmSync(folder, REMOVAL)
       else writeSync(2, 'out of memory')

@@ -11,6 +11,11 @@ export interface Ending {
 const OUT_OF_MEMORY = /Last few GCs|out of memory|bad_alloc|invalid (table )?size/i
 const MAX_STDERR_CHARACTERS = 2_000
 
+/** Kills a child. One that could not be started has no pid, and Node would signal a wrong one. */
+export function killChild(child: ChildProcess): void {
+  if (child.pid !== undefined) child.kill('SIGKILL')
+}
+
 /** Resolves when a child has ended, or could not be started. Its standard error must be a pipe. */
 export function endingOf(child: ChildProcess): Promise<Ending> {
   let stderr = ''

@@ -1,5 +1,6 @@
 import { readdirSync, statSync } from 'node:fs'
 import type { ProcessFigures } from '../process-figures.ts'
+import { residentBytes } from './resident-memory.ts'
 
 /** The unit in which Linux counts what a process reads and writes. */
 const BLOCK_BYTES = 512
@@ -14,7 +15,7 @@ export function watchProcess(): () => ProcessFigures {
     return {
       idleShare: 1 - utilization,
       cpuSeconds: (userCPUTime + systemCPUTime) / 1e6,
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: residentBytes(),
       startSeconds: performance.timeOrigin / 1_000,
       diskReadBytes: fsRead * BLOCK_BYTES,
       diskWrittenBytes: fsWrite * BLOCK_BYTES,

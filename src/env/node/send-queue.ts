@@ -218,7 +218,7 @@ function queueable(chunk: Chunk): Buffer | Part {
   if (Buffer.isBuffer(chunk)) return chunk
   const { position, length, reload } = chunk
   const file = chunk.open()
-  if (!(file instanceof NodeDiskFile)) return inMemory(chunk)
+  if (!(file instanceof NodeDiskFile && file.mayRetain)) return inMemory(chunk)
   const part = { file, position, length, reload, isLost: false, isReadAhead: false }
   file.retain(part)
   return part

@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import type { StartWorker } from '../env.ts'
+import { killChild } from './process-ending.ts'
 import { scriptWords } from './script-words.ts'
 
 // A thread would be cheaper, but its heap limit protects nobody: when one large allocation exceeds
@@ -27,7 +28,7 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
   let stderr = ''
   const end = () => {
     isEnded = true
-    child.kill('SIGKILL')
+    killChild(child)
   }
   const fail = (error: Error, isOutOfMemory = false) => {
     if (isEnded) return
@@ -47,7 +48,8 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
     fail(new Error(`the process of ${script} ended with ${signal ?? code}: ${stderr}`))
   })
   return {
-    tell: (message) => child.send(message),
+    // A child that found no file descriptor has no channel, and `failed` reports that.
+    tell: (message) => void (child.connected && child.send(message)),
     keepProcessAlive: (isKept) => {
       // The pipes to a child are sockets, which keep the process alive too. In Bun, the channel
       // has neither method, and follows the child.

@@ -28,9 +28,11 @@ export class OttlaProcess {
     cwd: string,
     variables: Record<string, string> = {},
     main = built,
+    wrapper: readonly string[] = [],
   ) {
     const env = { PATH: process.env['PATH'] ?? '', ...variables }
-    const child = spawn(process.execPath, [main, ...argv], { cwd, env })
+    const [command = '', ...words] = [...wrapper, process.execPath, main, ...argv]
+    const child = spawn(command, words, { cwd, env })
     child.stdout.on('data', (chunk: Buffer) => {
       this.#stdout += chunk
     })

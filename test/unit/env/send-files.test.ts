@@ -220,14 +220,18 @@ test.runIf(process.platform === 'linux')('a file is closed when the client leave
   await vi.waitFor(() => expect(isOpen(file)).toBe(false))
 })
 
-test.each(['shorter', 'shorter, and then longer with other content'])(
+test.each(['shorter', 'shorter, and then longer with other content', 'other after a reopening'])(
   'the connection ends if the file has become %s',
   async (change) => {
     const { server, client, receiver } = await connected()
     const shrinking = path.join(scratch, 'shrinking')
     fs.copyFileSync(contentPath, shrinking)
-    const file = new NodeDisk().open(shrinking, 'existing')
+    let file = new NodeDisk().open(shrinking, 'existing')
     server.write([part(file, 0, content.length), Buffer.from('next answer')])
+    if (change === 'other after a reopening') {
+      file.close()
+      file = new NodeDisk().open(shrinking, 'existing')
+    }
     file.truncate(16 * MIB)
     if (change !== 'shorter') file.writeSync(Buffer.alloc(8 * MIB), 16 * MIB)
     const arrived = await read(client)

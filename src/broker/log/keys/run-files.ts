@@ -1,9 +1,7 @@
 import type { Disk, DiskFile } from '../../../env/env.ts'
+import { fileLimits } from '../segments/file-limits.ts'
 import { Entries } from './entries.ts'
 import { checkPages, PAGE_BYTES, PAGE_ENTRIES, type Summary } from './run-format.ts'
-
-/** Files that stay open for look-ups, in all indexes together. */
-const MAX_OPEN_FILES = 256
 
 export interface RunFile {
   readonly path: string
@@ -13,6 +11,8 @@ export interface RunFile {
 /** Reads pages for look-ups, and keeps the most recently used files open. */
 export class RunFiles {
   readonly #disk: Disk
+  /** The most files that stay open for look-ups, in all indexes together. */
+  readonly #maxCount: number
   readonly #open = new Map<RunFile, DiskFile>()
   readonly #page = new Entries(PAGE_ENTRIES)
   #lastUsed: RunFile | undefined
@@ -22,6 +22,7 @@ export class RunFiles {
 
   constructor(disk: Disk) {
     this.#disk = disk
+    this.#maxCount = fileLimits(disk).keyIndexes
   }
 
   /** Returns the open file of a run. It stays open until the next call. */
@@ -32,7 +33,7 @@ export class RunFiles {
     this.#open.delete(run)
     this.#open.set(run, file)
     for (const oldest of this.#open.keys()) {
-      if (this.#open.size <= MAX_OPEN_FILES) break
+      if (this.#open.size <= this.#maxCount) break
       this.close(oldest)
     }
     return file

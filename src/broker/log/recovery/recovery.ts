@@ -91,7 +91,7 @@ class Recovery {
       return this.#result(logStartOffset, this.#endOffset)
     }
     const isAsSummed = summary?.segments === segmentsChecksum(this.#segments, hints)
-    const clean = hints.clean && (await this.#readTail())
+    const clean = hints.clean && (await this.#active.hold(() => this.#readTail()))
     if (!clean) await this.#checkTail()
     if (!isAsSummed || first.baseOffset > logStartOffset) await this.#checkGaps()
     await this.#settleOrphans()
@@ -545,15 +545,16 @@ class Recovery {
 const REWRITE_BYTES = 1024 * 1024
 
 /**
- * Writes [start, end) again with the same content, so that the pages are dirty and the next sync
- * has to store them.
+ * Writes [start, end) again with the same content, so that the pages are dirty, and syncs them
+ * before the file can be closed.
  */
 async function rewrite(file: DiskFile, start: number, end: number): Promise<void> {
   const window = Buffer.allocUnsafe(Math.min(REWRITE_BYTES, Math.max(0, end - start)))
   for (let position = start; position < end; ) {
     const filled = await file.read(window.subarray(0, end - position), position)
-    if (filled === 0) return
+    if (filled === 0) break
     await file.write([window.subarray(0, filled)], position)
     position += filled
   }
+  await file.sync()
 }

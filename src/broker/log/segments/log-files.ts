@@ -98,7 +98,8 @@ export class LogFiles {
    */
   prepareFolder(durably = false): Promise<void> | undefined {
     const topicId = this.#unstoredTopicId
-    return topicId === undefined ? undefined : this.#storeTopicId(topicId, durably)
+    if (topicId === undefined) return undefined
+    return this.#context.openFiles.withSmallFile(() => this.#storeTopicId(topicId, durably))
   }
 
   /**
@@ -152,10 +153,11 @@ export class LogFiles {
   }
 
   flushIndexes(segment: Segment, durably: boolean): Promise<void> {
-    return this.#serially(async () => {
-      if (segment.removed || !segment.exists) return
-      await segment.flushIndexes(this.#context.env.disk, durably)
-    })
+    const { env, openFiles } = this.#context
+    const flush = async () => {
+      if (!segment.removed && segment.exists) await segment.flushIndexes(env.disk, durably)
+    }
+    return this.#serially(() => openFiles.withSmallFile(flush))
   }
 
   /**

@@ -3,6 +3,7 @@ import { BrokenInvariant } from '../../../base/assert.ts'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { type Clock, DiskError, type DiskFile } from '../../../env/env.ts'
 import type { LogContext } from '../log-context.ts'
+import type { SegmentWriter } from '../segments/open-files.ts'
 import type { Segment } from '../segments/segment.ts'
 import { MAX_BLOCK_BYTES } from './block-pool.ts'
 
@@ -20,7 +21,7 @@ export interface WrittenBatches {
   readonly endOffset: number
 }
 
-export interface AppenderHost {
+export interface AppenderHost extends SegmentWriter {
   /** Resolves once the folder has its topic id, and may get a segment; undefined if it has. */
   prepareFolder(): Promise<void> | undefined
   /** Returns the file of a segment, open for writing. Creates it if necessary. */
@@ -175,18 +176,18 @@ export class Appender {
 
   /** Writes a group of batches. Returns true if that was done synchronously. */
   #write(group: WriteGroup): boolean {
-    const { pace } = this.#context
+    const { pace, openFiles } = this.#context
     const { segment, chunks } = group
     const writable = segment.exists ? undefined : pace.whenWritable(dirname(segment.path('.log')))
-    if (writable !== undefined) {
-      const write = () => this.#host.fileOf(segment).write(chunks, group.position)
-      this.#follow(group, writable.then(write))
-      return false
-    }
     try {
+      if (writable !== undefined || !openFiles.hasRoom(segment)) {
+        const write = () => openFiles.withRoom(segment, () => this.#writeOnThread(group))
+        this.#follow(group, writable?.then(write) ?? write())
+        return false
+      }
       const file = this.#host.fileOf(segment)
       if (group.sizeBytes > MAX_BLOCK_BYTES || !pace.writes.allowsSync) {
-        this.#follow(group, file.write(chunks, group.position))
+        this.#follow(group, this.#writeOnThread(group))
         return false
       }
       const startMs = this.#clock.monotonicMs()
@@ -196,6 +197,7 @@ export class Appender {
         position += chunk.length
       }
       pace.writes.observe(startMs)
+      openFiles.wrote(segment, this.#host)
     } catch (error) {
       this.#failed(group, error)
       return false
@@ -204,12 +206,18 @@ export class Appender {
     return true
   }
 
+  #writeOnThread({ segment, chunks, position }: WriteGroup): Promise<void> {
+    return segment.hold(async () => {
+      await this.#host.fileOf(segment).write(chunks, position)
+      this.#context.openFiles.wrote(segment, this.#host)
+    })
+  }
+
   #follow(group: WriteGroup, writing: Promise<void>): void {
     this.#inFlight = group
-    group.segment.pins++
     writing.then(
       () => {
-        this.#landed(group)
+        this.#inFlight = undefined
         this.#finished(group)
         this.#host.writesDone()
         this.drain()
@@ -217,16 +225,11 @@ export class Appender {
         this.#tellIdle()
       },
       (error: unknown) => {
-        this.#landed(group)
+        this.#inFlight = undefined
         this.#failed(group, error)
         this.#tellIdle()
       },
     )
-  }
-
-  #landed(group: WriteGroup): void {
-    group.segment.pins--
-    this.#inFlight = undefined
   }
 
   #finished(group: WriteGroup): void {

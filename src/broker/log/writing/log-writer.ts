@@ -92,6 +92,7 @@ export class LogWriter {
       written: (batches) => this.#written(batches),
       writesDone: () => this.#writesDone(),
       writeFailed: (error) => this.#writeFailed(error),
+      syncFailed: (error) => this.fail(error),
     })
     this.#flusher = new Flusher(context, files, {
       writtenUpTo: (what) => (what === 'all' ? this.writtenOffset : this.#sealedUpTo),
@@ -239,7 +240,7 @@ export class LogWriter {
 
   #fileOf(segment: Segment): DiskFile {
     if (!segment.exists) {
-      segment.file = this.#context.env.disk.open(segment.path('.log'), 'create')
+      this.#context.openFiles.use(segment, 'create')
       segment.exists = true
       this.#flusher.directoriesChanged()
     }

@@ -349,9 +349,9 @@ describe('read', () => {
   })
 
   it('closes the file of a deleted segment after the last read', async () => {
-    const { disk } = testEnv(new MemoryDisk())
+    const { disk, logger } = testEnv(new MemoryDisk())
     disk.makeDirectory('/data')
-    const files = new OpenFiles(disk, { count: 10, indexBytes: 1_000 })
+    const files = new OpenFiles({ disk, logger }, { count: 10, indexBytes: 1_000 })
     const [deleted, other] = [0, 5].map((baseOffset) => {
       const segment = new Segment('/data', baseOffset, 0)
       disk.open(segment.path('.log'), 'create').close()
