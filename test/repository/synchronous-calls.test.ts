@@ -91,7 +91,7 @@ it('each file of the environment with synchronous calls of node:fs has a reason'
   const reasons = {
     'They implement the calls above.': ['direct-writer', 'disk', 'disk-file', 'send-queue'],
     'A start, a login or a connection to another node waits for the file.': ['config-file'],
-    'They run when the node starts or stops.': ['directory-lock'],
+    'They run when the node starts or stops.': ['descriptor-limit', 'directory-lock'],
     'They read /proc.': ['guarded-process', 'network-host', 'process-figures'],
     'They use a standard stream, as the log lines do.': ['broken-pipe', 'line-writer', 'terminal'],
     'Commands and services use them, and a broker does not.': [

@@ -310,7 +310,8 @@ export class LogCleaner {
 
   #tolerate(log: Log, error: unknown): void {
     if (error instanceof CleaningEnded || error instanceof KafkaError || !log.isOpen) return
-    if (!(error instanceof DiskError || error instanceof NoThread)) throw error
+    if (!(error instanceof DiskError || error instanceof NoThread || isRetriable(error)))
+      throw error
     if (error instanceof DiskError && !isRetriable(error)) {
       log.fail(error)
       return

@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../../env/env.ts'
 
 /** The most folders removed at a time. Thousands would delay all other work on the disk. */
 const MAX_REMOVERS = 2
+const RETRY_MS = 10_000
 
 /** Removes the folders of deleted logs in the background. */
 export class FolderRemover {
@@ -25,6 +26,10 @@ export class FolderRemover {
   removeAfter(delayMs: number, name: string): void {
     const timer = this.#clock.after(delayMs, () => this.remove(name))
     this.#delayed.set(name, timer)
+  }
+
+  retryLater(name: string): void {
+    this.removeAfter(RETRY_MS, name)
   }
 
   endDelays(): void {

@@ -524,6 +524,7 @@ export class LogDirectory implements LogHome {
       await onRemoved?.()
     } catch (error) {
       this.#tolerate(error, 'a deleted partition could not be removed')
+      if (isRetriable(error) && isDeletedFolder(name)) this.#remover.retryLater(name)
     }
   }
 

@@ -1,3 +1,4 @@
+import { BrokenInvariant } from '../../../base/assert.ts'
 import { coalescedMs } from '../../../env/coalescing.ts'
 import type { Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
@@ -74,10 +75,20 @@ export class LogTasks {
     const delayMs = Math.max(MIN_INTERVAL_MS, firstMs)
     const timer = this.#options.env.clock.after(delayMs, async () => {
       this.#timers.delete(timer)
-      await run()
+      await this.#attempt(run)
       this.#every(intervalMs, run)
     })
     this.#timers.add(timer)
+  }
+
+  /** Runs a task. Only a broken invariant ends the node, since the next run may succeed. */
+  async #attempt(run: () => unknown): Promise<void> {
+    try {
+      await run()
+    } catch (error) {
+      if (error instanceof BrokenInvariant) throw error
+      this.#options.env.logger.error({ err: error }, 'a periodic task failed; will retry')
+    }
   }
 
   async #checkSpace(directory: LogDirectory): Promise<void> {
@@ -89,7 +100,7 @@ export class LogTasks {
     if (isShared) directory.ballast.refill(measured, directory.logs.size)
     if (!isShort) return
     // Retention runs after each check: it may have been lowered, and its next run be minutes away.
-    this.#freeing ??= this.#applyRetention().finally(() => {
+    this.#freeing ??= this.#attempt(this.#applyRetention).finally(() => {
       this.#freeing = undefined
     })
   }

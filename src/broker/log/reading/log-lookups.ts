@@ -20,7 +20,8 @@ export class LogLookups {
     upperOffset: number,
   ): Promise<TimestampOffset | undefined> {
     const visible = this.#visibleUpTo(upperOffset)
-    const found = await this.#parts.reader.offsetForTimestamp(timestampMs, visible)
+    const { reader } = this.#parts
+    const found = await reader.translated(reader.offsetForTimestamp(timestampMs, visible))
     // The wanted record may be a lost one. The start of the lost range is returned, so that the
     // consumer learns of the loss.
     const lost = this.#parts.damaged.ranges.find(({ to }) => to === (found?.offset ?? visible.to))
@@ -30,7 +31,8 @@ export class LogLookups {
 
   /** Finds the first record with the largest timestamp below `upperOffset` (KIP-734). */
   offsetOfMaxTimestamp(upperOffset: number): Promise<TimestampOffset | undefined> {
-    return this.#parts.reader.offsetOfMaxTimestamp(this.#visibleUpTo(upperOffset))
+    const { reader } = this.#parts
+    return reader.translated(reader.offsetOfMaxTimestamp(this.#visibleUpTo(upperOffset)))
   }
 
   /** Finds the first batch with records of a producer in [fromOffset, upperOffset). */

@@ -1,5 +1,5 @@
+import { lacksDescriptor } from '../../../base/descriptors.ts'
 import { DiskError } from '../../../env/env.ts'
-import { lacksDescriptor } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import type { Segment } from '../segments/segment.ts'
