@@ -7,7 +7,7 @@ export const SETS = {
   release: ['test/{package,releases}/**/*.test.ts'],
   /** Long simulations, models, clusters of processes and walks through the manual. */
   slow: [
-    'test/{cluster,slow}/**/*.test.ts',
+    'test/{cluster,operator,slow}/**/*.test.ts',
     'test/sim/{breakages,cluster,enumeration,failover,metadata-damage,quorum,simulate}.test.ts',
     'test/sim/services/simulate.test.ts',
     'test/docs/{examples,first-pages}.test.ts',

@@ -13,6 +13,8 @@ export interface BrokerCommand {
   /** Default: 127.0.0.1. */
   readonly host?: string
   readonly port: number
+  /** Default: the broker answers a client that does not log in. */
+  readonly isReady?: () => boolean
   /** Contains the data directory and the broker's log; removed by `dispose`. */
   readonly folder: string
   readonly dataDirectory: string
@@ -65,7 +67,7 @@ export class BrokerProcess implements Server {
             `${this.kind} ended with ${child.exitCode ?? child.signalCode}:\n${this.log()}`,
           )
         }
-        return responses(this.host, this.options.port)
+        return this.options.isReady?.() ?? responses(this.host, this.options.port)
       },
       180_000,
     )

@@ -9,7 +9,7 @@ const VALUE_BYTES = 100_000
 const RESUMES_WITHIN_MS = 10_000
 
 /** Fills the volume. */
-function fill(path: string): void {
+export function fill(path: string): void {
   const file = openSync(path, 'w')
   const chunk = Buffer.alloc(64 * 1024)
   try {

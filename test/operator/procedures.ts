@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict'
+import { rmSync } from 'node:fs'
+import { join as joinPath } from 'node:path'
+import { ottlaMain } from '../../compat-tests/servers/ottla.ts'
+import { fill } from '../disk/full.ts'
+import type { SeededRandom } from '../sim/seeded-random.ts'
+import { checkSettings, whenInSync } from './checks.ts'
+import { type Cluster, eventually } from './cluster.ts'
+import { commandOf } from './guides.ts'
+import type { Node } from './node.ts'
+
+/** Carries out a procedure, and resolves to a note on what it has done. */
+type Procedure = (cluster: Cluster, random: SeededRandom) => Promise<string>
+
+export const PROCEDURES = {
+  join,
+  rebalance,
+  drain,
+  remove,
+  'replace a disk': replaceDisk,
+  'fill a disk': fillDisk,
+  'change a setting': changeSetting,
+  upgrade,
+} satisfies Record<string, Procedure>
+export type Step = keyof typeof PROCEDURES
+
+/** Returns the step that has to come before this one, if any. */
+export function neededBefore(step: Step, cluster: Cluster): Step | undefined {
+  // The guide asks for an upgrade before new features are used.
+  if ((step === 'join' || step === 'fill a disk') && cluster.main !== ottlaMain) return 'upgrade'
+  if (step === 'drain' && inUse(cluster).length <= 3) return 'join'
+  if (step !== 'remove') return undefined
+  if (!cluster.nodes.some(({ isDrained }) => isDrained)) return 'drain'
+  return needsVoter(cluster) ? 'join' : undefined
+}
+
+function inUse({ nodes }: Cluster): Node[] {
+  return nodes.filter(({ isDrained }) => !isDrained)
+}
+
+function needsVoter(cluster: Cluster): boolean {
+  return inUse(cluster).filter(({ isVoter }) => isVoter).length < 3
+}
+
+function joinCommand(node: Node, { address }: Node): string {
+  const ours = { '127.0.0.1:9092': address, 9095: node.port, './fourth': './data' }
+  const command = commandOf('cluster', 'ottla serve --join', ours)
+  return `${command}${node.isVoter ? ' --voter' : ''} -c server.properties`
+}
+
+async function join(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const node = await cluster.newNode()
+  node.isVoter = random.oneIn(2) || needsVoter(cluster)
+  node.command = joinCommand(node, random.pick(cluster.nodes))
+  await node.start(cluster.main)
+  cluster.nodes.push(node)
+  return `node ${node.id}${node.isVoter ? ', a voter' : ''}`
+}
+
+async function move(cluster: Cluster, command: string): Promise<string> {
+  const { moves }: { moves: unknown[] } = JSON.parse(await cluster.type(`${command} --yes -o json`))
+  return `${moves.length} moves`
+}
+
+function rebalance(cluster: Cluster): Promise<string> {
+  return move(cluster, commandOf('cluster', 'ottla cluster rebalance'))
+}
+
+function drainCommand({ id }: Node): string {
+  return commandOf('cluster', 'ottla cluster drain', { 3: id })
+}
+
+async function drain(cluster: Cluster, random: SeededRandom): Promise<string> {
+  // The newest node may have nothing to give away.
+  const node = random.pick(inUse(cluster).slice(0, -1))
+  node.isDrained = true
+  return `node ${node.id}, ${await move(cluster, drainCommand(node))}`
+}
+
+/** Follows the steps that a drain prints. */
+async function remove(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const node = random.pick(cluster.nodes.filter(({ isDrained }) => isDrained))
+  const [, steps = ''] = (await cluster.type(`${drainCommand(node)} --yes`)).split('To retire it:')
+  for (const line of steps.split('\n').map((each) => each.trim())) {
+    if (line.startsWith('ottla ')) await cluster.type(line)
+    else if (line.includes('stop it')) {
+      cluster.nodes = cluster.nodes.filter((other) => other !== node)
+      await node.process?.stop()
+    } else if (line.includes('take it out of controller.quorum.voters')) {
+      for (const { properties } of cluster.nodes) {
+        const voters = properties['controller.quorum.voters']?.split(',')
+        const left = voters?.filter((voter) => !voter.startsWith(`${node.id}@`))
+        if (left !== undefined) properties['controller.quorum.voters'] = left.join()
+      }
+    }
+  }
+  assert(!cluster.nodes.includes(node), `the steps do not stop the node: ${steps}`)
+  return `node ${node.id}`
+}
+
+async function replaceDisk(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const node = random.pick(cluster.nodes)
+  await node.process?.stop()
+  node.replaceDisk()
+  if (node.command.includes('--join')) {
+    // Only its disk knew its id, and the node that it has joined may be gone.
+    node.properties['node.id'] = String(node.id)
+    node.command = joinCommand(node, random.pick(cluster.nodes.filter((other) => other !== node)))
+  }
+  await node.start(cluster.main)
+  return `node ${node.id}`
+}
+
+/** Another program takes the last byte, and the operator gives up the records of a topic. */
+async function fillDisk(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const node = random.pick(inUse(cluster))
+  if (!node.hasVolume) return 'LEFT OUT, since no tmpfs can be mounted'
+  const others = inUse(cluster).filter((other) => other !== node)
+  const replicas = [node, ...others.slice(0, 2)].map(({ id }) => id).join(':')
+  await cluster.type(`ottla kafka-topics --create --topic bulk --replica-assignment ${replicas}`)
+  await cluster.type('ottla produce bulk', `${'x'.repeat(500_000)}\n`.repeat(32))
+  await whenInSync(cluster)
+  const foreignFile = joinPath(node.dataDirectory, 'foreign')
+  fill(foreignFile)
+  await eventually(async () => {
+    const bulk = (await others[0]!.metadata()).topics.find(({ name }) => name === 'bulk')
+    assert.notEqual(bulk?.partitions[0]?.leaderId, node.id, 'the full node goes on leading')
+  })
+  const deletion = 'ottla topic delete bulk'
+  const remedy = random.pick([
+    `${commandOf('disks', 'ottla topic trim')} bulk`,
+    'ottla config set -t bulk retention.ms=1',
+    deletion,
+  ])
+  const isKilled = random.oneIn(3)
+  if (isKilled) await node.process?.kill()
+  await Promise.all([isKilled && node.start(cluster.main), cluster.type(remedy)])
+  await whenInSync(cluster)
+  rmSync(foreignFile)
+  if (remedy !== deletion) await cluster.type(deletion)
+  return `node ${node.id}, ${isKilled ? 'kill -9, ' : ''}${remedy}`
+}
+
+/** Changes one setting while the nodes run, and another in their files. */
+async function changeSetting(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const command = commandOf('recovery', 'ottla config set')
+  await cluster.type(command)
+  const [liveKey = '', liveValue = ''] = command.split(' ').at(-1)!.split('=')
+  cluster.settings[liveKey] = liveValue
+  for (const node of cluster.nodes) await eventually(() => checkSettings(node, cluster.settings))
+  const [key, value] = random.pick([
+    ['log.retention.ms', String(365 * 24 * 3_600_000)],
+    ['offsets.retention.minutes', '100000'],
+    ['message.max.bytes', '2000000'],
+  ] as const)
+  cluster.settings[key] = value
+  for (const node of cluster.nodes) node.properties[key] = value
+  await restartEach(cluster, random)
+  return `${key}=${value}`
+}
+
+async function upgrade(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const former = cluster.main
+  cluster.main = ottlaMain
+  await restartEach(cluster, random)
+  return former === ottlaMain ? 'ONLY RESTARTS, with the same build' : `from ${former}`
+}
+
+async function restartEach(cluster: Cluster, random: SeededRandom): Promise<void> {
+  const underReplicated = commandOf('upgrading', 'ottla kafka-topics --describe')
+  for (const node of shuffled(cluster.nodes, random)) {
+    await node.process?.stop()
+    await node.start(cluster.main)
+    await eventually(async () => assert.equal(await cluster.type(underReplicated), ''))
+  }
+}
+
+export function shuffled<T>(items: readonly T[], random: SeededRandom): T[] {
+  const left = [...items]
+  return items.flatMap(() => left.splice(random.below(left.length), 1))
+}
