@@ -144,7 +144,7 @@ export function configuredVoters(config: BrokerConfig): Voter[] {
   return voters
 }
 
-function configuredServers(config: BrokerConfig): NodeEndpoint[] {
+export function configuredServers(config: BrokerConfig): NodeEndpoint[] {
   const key = 'controller.quorum.bootstrap.servers'
   return config
     .get(key)

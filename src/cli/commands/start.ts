@@ -10,6 +10,7 @@ import type { BrokerOptions } from '../../broker/options.ts'
 import type { OnWaiting } from '../../broker/quorum/start-watch.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { lenderOf, listenersOf, strayListenerKeys } from '../../config/listeners.ts'
+import { isAlone } from '../../config/node-roles.ts'
 import type { UnusedVariables } from '../../config/variable-names.ts'
 import type { AdminPort } from '../../embed/admin-port.ts'
 import type { ChaosAndCheck } from '../../embed/chaos-and-check.ts'
@@ -239,9 +240,23 @@ async function configInCluster(
     ports.starting(`looking for the cluster at ${options.join.join(', ')}`)
     return keptAlive(configToJoin(configuration, env, dataDirs))
   }
-  if (ofImage === undefined) return undefined
+  if (ofImage === undefined) return configOfEmptyNode(configuration, env, dataDirs)
   ports.starting('looking for other nodes')
   return keptAlive(configInImage(configuration, env, dataDirs))
+}
+
+/** Returns the configuration of a node that has no cluster id yet, if its cluster already runs. */
+async function configOfEmptyNode(
+  { config, withMembership }: Configuration,
+  env: Env,
+  dataDirs: readonly string[],
+): Promise<BrokerConfig | undefined> {
+  const key = 'ottla.new.cluster.id'
+  if (isAlone(config) || (config.get('ottla.cluster.id') ?? config.get(key))) return undefined
+  if (dataDirs.some((path) => existsSync(join(path, 'meta.properties')))) return undefined
+  const { runningClusterId } = await import('../local-cluster/running-cluster.ts')
+  const value = await keptAlive(runningClusterId(config, env, readConfigFile))
+  return value ? withMembership([{ key, value, source: 'the controllers' }]) : undefined
 }
 
 function clientPorts(broker: Broker, config: BrokerConfig): BannerFacts['clients'] {

@@ -86,3 +86,21 @@ it('a node names what it cannot take over, and joins once it has that', async ()
   expect((await serve(`${joining} --admin-port 0`, secret).end()).stderr).toContain(strict)
   await second(secret).ready()
 })
+
+it('a node with an empty disk finds its cluster, though the list of controllers has changed', async () => {
+  const [quorum, stranger] = [`${HOST}:${await freePort()}`, `${HOST}:${await freePort()}`]
+  const start = (id: number, ...settings: string[]) =>
+    serve(`--data-dir ${id}`, `node.id=${id}`, 'controller.listener.names=CONTROLLER', ...settings)
+  const listeners = `listeners=PLAINTEXT://${HOST}:0`
+  await start(
+    1,
+    `${listeners},CONTROLLER://${quorum}`,
+    `controller.quorum.voters=1@${quorum}`,
+  ).ready()
+  const outcomes = [quorum, `${quorum},${stranger}`].map(async (list, at) => {
+    const servers = `controller.quorum.bootstrap.servers=${list}`
+    const node = start(2 + at, listeners, 'process.roles=broker', servers)
+    return (await node.prints(/"ready"|belongs to another/))[0]
+  })
+  expect(await Promise.all(outcomes)).toEqual(['"ready"', 'belongs to another'])
+})
