@@ -2,7 +2,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { Run } from '../../src/broker/log/keys/run.ts'
+import { MetadataDelta } from '../../src/broker/metadata/metadata-delta.ts'
 import { FetchResponseBuilder } from '../../src/broker/replica/fetch-response-builder.ts'
+import { FollowerHealing } from '../../src/broker/replica/follower-healing.ts'
 import { RemoteReader } from '../../src/broker/tiered/reading/remote-reader.ts'
 import {
   acknowledgementsLost,
@@ -17,11 +19,13 @@ import {
   noTimeouts,
   nothingHeldBack,
   positionsLost,
+  removeAtOnce,
   staleReads,
   syncWaitsForBucket,
 } from './breakages.ts'
 import type { FaultName } from './faults.ts'
 import { type Breakage, simulate } from './simulate.ts'
+import { simulateCluster } from './simulate-cluster.ts'
 import type { Cast } from './workload/cast.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
@@ -144,3 +148,42 @@ test('the checks detect aborted transactions that the bucket does not list', asy
   onTestFinished(() => spy.mockRestore())
   expect(await brokenWithBucket(transactions)).toMatch(/^only-committed /m)
 })
+
+async function earlyLossIn(options: {
+  damage?: boolean
+  crashes?: boolean
+}): Promise<string | undefined> {
+  for (let seed = 1; seed <= FEW_SEEDS; seed++) {
+    const { broken } = await simulateCluster({
+      seed,
+      cast: counters,
+      tiered: false,
+      durationMs: 5_000,
+      ...options,
+    })
+    const found = broken.find((line) => line.includes('no-copy-goes-early'))
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+test('the checks detect a move to fewer replicas that does not wait', async () => {
+  const { finish } = MetadataDelta.prototype
+  const spy = vi.spyOn(MetadataDelta.prototype, 'finish')
+  spy.mockImplementation(function (this: MetadataDelta, endOffset) {
+    const result = finish.call(this, endOffset)
+    for (const { partitions } of result.image.topicsById.values()) partitions.forEach(removeAtOnce)
+    return result
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect(await earlyLossIn({ crashes: true })).toMatch(/moved from/)
+}, 300_000)
+
+test('the checks detect a damaged replica that discards its log to fetch it again', async () => {
+  const spy = vi.spyOn(FollowerHealing.prototype, 'heal')
+  spy.mockImplementation(async ({ partition: { isElectable, truncation, log } }) => {
+    if (!isElectable) await Promise.allSettled([truncation.restartAt(log.logStartOffset)])
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect(await earlyLossIn({ damage: true })).toMatch(/cut its log/)
+}, 300_000)

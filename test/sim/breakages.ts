@@ -1,3 +1,4 @@
+import type { PartitionImage } from '../../src/broker/metadata/image.ts'
 import { type Disk, DiskError, type DiskFile } from '../../src/env/env.ts'
 import type { ObjectStore } from '../../src/env/object-store.ts'
 import type { SimulatedDisk } from './disk.ts'
@@ -101,6 +102,15 @@ export function syncWaitsForBucket(): Breakage {
         return forwardingFile(file, { sync })
       }),
   }
+}
+
+/** Completes a move that only removes followers, whether or not those that stay are in sync. */
+export function removeAtOnce(partition: PartitionImage): void {
+  const { replicas, inSyncReplicas, addingReplicas, removingReplicas, leaderId } = partition
+  const stays = (brokerId: number) => !removingReplicas.includes(brokerId)
+  if (addingReplicas.length > 0 || replicas.every(stays) || leaderId < 0 || !stays(leaderId)) return
+  const left = { replicas: replicas.filter(stays), inSyncReplicas: inSyncReplicas.filter(stays) }
+  Object.assign(partition, { removingReplicas: [], ...left })
 }
 
 /** The write-ahead log is off, as it would restore these records together with all others. */

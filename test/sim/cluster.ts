@@ -109,6 +109,14 @@ export class SimCluster {
     return this.brokers[leaderOf(this.#newestImage(), { partition })]
   }
 
+  /** If one of three replicas is out of sync, returns it and the leader: the worst two to keep. */
+  leaderAndLagging({ topic, index }: Partition): readonly number[] | undefined {
+    const image = this.#newestImage()?.topicsByName.get(topic)?.partitions[index]
+    const lagging = image?.replicas.find((id) => !image.inSyncReplicas.includes(id))
+    if (lagging === undefined || image?.inSyncReplicas.length !== 2) return undefined
+    return [image.leaderId, lagging]
+  }
+
   /**
    * Returns the log of a partition as each of its replicas has it on disk. They may start at
    * different segments.

@@ -1,5 +1,8 @@
 import { groupBy } from '../../src/base/group-by.ts'
+import { baseOffsetOf, HEADER_BYTES, sizeOf } from '../../src/records/batch.ts'
 import { FILE_FAULTS, type FileFault } from '../file-faults.ts'
+import type { SimBroker } from './broker.ts'
+import type { Partition } from './client.ts'
 import type { SimulatedDisk } from './disk.ts'
 import type { SimulatedBucket } from './object-store.ts'
 import type { SeededRandom } from './seeded-random.ts'
@@ -65,6 +68,41 @@ export class FileDamage {
     const where = this.#random.below(1_000_000) / 1_000_000
     this.#disk.damage(file, fault, where, this.#older.readWhole(file))
   }
+}
+
+/** Flips a bit in another committed batch on each replica, and returns their offsets. */
+export function strikeEachReplica(
+  brokers: readonly SimBroker[],
+  partition: Partition,
+  random: SeededRandom,
+): number[] {
+  const replicas = brokers.filter((broker) => broker.replicaOf(partition) !== undefined)
+  const places = replicas.map((broker) => committedBatches(broker, partition))
+  const shared = [...(places[0]?.keys() ?? [])].filter((at) => places.every((it) => it.has(at)))
+  if (replicas.length < 2 || shared.length < replicas.length) return []
+  return replicas.map(({ disk }, index) => {
+    const offset = shared.splice(random.below(shared.length), 1)[0]!
+    const { file, end } = places[index]!.get(offset)!
+    disk.flipBit(file, end - 1, 0)
+    return offset
+  })
+}
+
+/** Returns where the committed batches of a replica end, by their offsets. */
+function committedBatches(broker: SimBroker, partition: Partition) {
+  const { log, highWatermark } = broker.replicaOf(partition)!
+  const places = new Map<number, { file: string; end: number }>()
+  for (const segment of log.scrub.segments()) {
+    const file = segment.path('.log')
+    const bytes = broker.disk.readWhole(file) ?? Buffer.alloc(0)
+    for (let end = 0; end + HEADER_BYTES <= bytes.length; ) {
+      const offset = baseOffsetOf(bytes, end)
+      end += Math.max(sizeOf(bytes, end), HEADER_BYTES)
+      if (offset >= log.localLogStartOffset && offset < highWatermark)
+        places.set(offset, { file, end })
+    }
+  }
+  return places
 }
 
 function kindOf(file: string): string {

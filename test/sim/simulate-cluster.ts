@@ -6,7 +6,8 @@ import { logStartNeverBack } from './checks/log-start-never-back.ts'
 import { topicsAreRegisters } from './checks/topic-lifetime.ts'
 import { keyOf, type Partition } from './client.ts'
 import { LOG_DIRECTORIES, SimCluster } from './cluster.ts'
-import { FileDamage } from './file-damage.ts'
+import { CopyWatch } from './copy-watch.ts'
+import { FileDamage, strikeEachReplica } from './file-damage.ts'
 import { History } from './history.ts'
 import { SimInternet } from './network.ts'
 import { NORMAL_PACE } from './paced-disk.ts'
@@ -65,7 +66,9 @@ const CRASHES = [
   'power twice',
   'power twice',
 ] as const
-type Blow = (typeof BLOWS | typeof CRASHES)[number]
+/** With `each replica`, all replicas of a partition are damaged at once, in different batches. */
+const DAMAGE = ['any file', 'running', 'each replica'] as const
+type Blow = (typeof BLOWS | typeof CRASHES | typeof DAMAGE)[number]
 /** The default, which no run fills, and two limits at which the files take turns all the time. */
 const WAL_LIMITS: readonly Settings[] = [
   {},
@@ -130,7 +133,7 @@ export async function simulateCluster(options: {
   readonly upkeep?: boolean
   /** Only crashes, most of them power cuts, in quick succession. */
   readonly crashes?: boolean
-  /** Only damage to one file after the other. */
+  /** Only damage to files, each after the last has healed. */
   readonly damage?: boolean
   /** Whether all topics are tiered. Default: for every fourth seed. */
   readonly tiered?: boolean
@@ -172,7 +175,7 @@ class ClusterSimulation {
   ) {
     this.#cast = cast
     this.#hasUpkeep = upkeep
-    this.#blows = damage ? ['any file', 'running'] : crashes ? CRASHES : BLOWS
+    this.#blows = damage ? DAMAGE : crashes ? CRASHES : BLOWS
     this.#isQuick = crashes || damage
     const world = new World(seed)
     this.world = world
@@ -201,7 +204,9 @@ class ClusterSimulation {
       topicConfigs: tiering?.topicConfigs,
     })
     const recorder = new Recorder(world, this.#history)
+    const copies = new CopyWatch(world, [...cast.partitions, ...cast.coordinators])
     for (const broker of cluster.brokers) {
+      copies.watch(broker)
       this.#damage.set(broker, new FileDamage(broker.disk, world.random.fork()))
       broker.onEnd = (kind) =>
         recorder.add('world', world.nowMs, 'ok', { action: 'crash', kind, flushPolicy: 'sync' })
@@ -247,6 +252,7 @@ class ClusterSimulation {
     const faults = Promise.all([
       this.#strikeAgainAndAgain(),
       this.#moveAgainAndAgain(),
+      this.#shrinkDuringFaults(),
       ...(this.#hasUpkeep ? [this.#moveLogs()] : []),
     ])
     await world.finish(world.sleep(durationMs), 2 * durationMs, 'work')
@@ -299,6 +305,20 @@ class ClusterSimulation {
     }
   }
 
+  /** Moves partitions to fewer replicas just when one that stays is out of sync. */
+  async #shrinkDuringFaults(): Promise<void> {
+    const random = this.world.random.fork()
+    const client = this.#scene.client('shrinker', random)
+    while (!this.#isHealing) {
+      await this.world.sleep(100)
+      const partition = random.pick([...this.#cast.partitions, ...this.#cast.coordinators])
+      const replicas = this.#cluster.leaderAndLagging(partition)
+      if (replicas === undefined) continue
+      await this.#scene.attempt(() => client.reassign(partition, replicas))
+      await this.#scene.pause(random, 5_000)
+    }
+  }
+
   /** Moves logs between the directories of their brokers. */
   async #moveLogs(): Promise<void> {
     const random = this.world.random.fork()
@@ -345,6 +365,8 @@ class ClusterSimulation {
         } else if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
       } else if (blow === 'running') {
         if (this.#cluster.isWhole) await this.#damageRunning(random.pick(victims))
+      } else if (blow === 'each replica') {
+        if (this.#cluster.isWhole) await this.#damageEachReplica()
       } else if (blow === 'sync fails' || blow === 'write fails') {
         await this.#failDisks(victims, blow === 'sync fails' ? 'sync' : 'write')
       } else if (blow === 'replaced') {
@@ -401,6 +423,15 @@ class ClusterSimulation {
     const what = this.#damage.get(victim)!.strikeSegment()
     this.#faults.push(`${this.world.nowMs.toFixed(1)} ms: ${victim.name}, running, ${what}`)
     await this.#healed(victim)
+  }
+
+  async #damageEachReplica(): Promise<void> {
+    const { random, nowMs } = this.world
+    const { brokers } = this.#cluster
+    const partition = random.pick([...this.#cast.partitions, ...this.#cast.coordinators])
+    const offsets = strikeEachReplica(brokers, partition, random)
+    this.#faults.push(`${nowMs.toFixed(1)} ms: ${keyOf(partition)}, offsets ${offsets}`)
+    await Promise.all(brokers.map((broker) => this.#healed(broker)))
   }
 
   /** Waits until a pass of the scrub that began after the damage has left nothing to heal. */
