@@ -25,11 +25,11 @@ export async function runningClusterId(
   const ids = controllers.map(async (controller) => {
     try {
       const { quorumState } = await peers.to(controller).control({ quorumState: {} }, timeoutMs)
-      const { clusterId, voters = [] } = quorumState ?? {}
+      const { clusterId, voters } = quorumState ?? {}
       const hasAll = controllers.every(({ host, port }) =>
-        voters.some(({ endpoint }) => endpoint?.host === host && endpoint.port === port),
+        voters?.some(({ endpoint }) => endpoint?.host === host && endpoint.port === port),
       )
-      return hasAll ? clusterId : undefined
+      return hasAll && clusterId ? clusterId : undefined
     } catch (error) {
       if (error instanceof NetworkError || error instanceof ProtocolError) return undefined
       throw error
