@@ -14,6 +14,7 @@ import { lostFolders, topicIdOf } from '../recovery/lost-folders.ts'
 import type { LogHints } from '../recovery/recovery-options.ts'
 import {
   clearSyncFailure,
+  hasMarker,
   hasSyncFailure,
   markSyncFailure,
   placeMarker,
@@ -144,7 +145,7 @@ export class LogDirectory implements LogHome {
       this.#env.logger.warn({ directory: this.path, file }, 'a damaged checkpoint is ignored')
     }
     const marker = `${this.path}/${CLEAN_SHUTDOWN}`
-    this.#wasMarked = this.#disk.readWhole(marker) !== undefined
+    this.#wasMarked = hasMarker(this.#disk, marker)
     this.wasClean = this.#wasMarked && checkpoints.hasRecoveryPoints
     this.#hasSyncFailure = hasSyncFailure(this.#disk, this.path)
     if (this.#hasSyncFailure) {

@@ -1,3 +1,4 @@
+import { lacksDescriptor } from '../../../base/descriptors.ts'
 import { type Disk, DiskError } from '../../../env/env.ts'
 
 const MARKER = '.ottla-doubtful'
@@ -12,13 +13,26 @@ export function markSyncFailure(disk: Disk, directory: string): void {
   placeMarker(disk, `${directory}/${MARKER}`)
 }
 
-/** Creates an empty file, if the device can take one. */
+/** Creates an empty file, if the device can take one. Without a descriptor it creates a folder. */
 export function placeMarker(disk: Disk, path: string): void {
+  for (const create of [() => disk.open(path, 'create').close(), () => disk.makeDirectory(path)]) {
+    try {
+      create()
+      return
+    } catch (error) {
+      // A disk error is ignored: a device that takes no file is unusable for the next start too.
+      if (!(error instanceof DiskError)) throw error
+      if (!lacksDescriptor(error)) return
+    }
+  }
+}
+
+export function hasMarker(disk: Disk, path: string): boolean {
   try {
-    disk.open(path, 'create').close()
+    return disk.readWhole(path) !== undefined
   } catch (error) {
-    // A disk error is ignored: a device that takes no file is unusable for the next start too.
-    if (!(error instanceof DiskError)) throw error
+    if (error instanceof DiskError && error.code === 'EISDIR') return true
+    throw error
   }
 }
 
@@ -27,7 +41,7 @@ export function placeMarker(disk: Disk, path: string): void {
  * before it is used.
  */
 export function hasSyncFailure(disk: Disk, directory: string): boolean {
-  return disk.readWhole(`${directory}/${MARKER}`) !== undefined
+  return hasMarker(disk, `${directory}/${MARKER}`)
 }
 
 /** Called when everything above the recovery points has been written and synced again. */

@@ -1,11 +1,20 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { BrokenInvariant } from '../../../../src/base/assert.ts'
 import { LogTasks } from '../../../../src/broker/log/directories/log-tasks.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
+import {
+  clearSyncFailure,
+  hasSyncFailure,
+  markSyncFailure,
+} from '../../../../src/broker/log/recovery/sync-failure-marker.ts'
 import { MetadataStorage } from '../../../../src/broker/quorum/metadata-storage.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { DiskError } from '../../../../src/env/env.ts'
+import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { append, openLog, TOPIC_ID, testEnv, topicConfig, until } from './harness.ts'
 
@@ -45,6 +54,18 @@ describe('after a lack of descriptors', () => {
     env.disk.inject({ operation: 'remove', path: /delete/, code: 'EMFILE', times: 1 })
     await inTime(() => !env.disk.list('/data').some(({ isDirectory }) => isDirectory))
     expect(env.lines).toMatchObject([{ message: 'a deleted partition could not be removed' }])
+  })
+
+  it('the next start knows of a sync that has failed meanwhile', async () => {
+    const [disk, folder] = [new NodeDisk(), mkdtempSync(join(tmpdir(), 'ottla-marker-'))]
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    vi.spyOn(disk, 'open').mockImplementationOnce(() => {
+      throw NONE
+    })
+    markSyncFailure(disk, folder)
+    expect(hasSyncFailure(disk, folder)).toBe(true)
+    await clearSyncFailure(disk, folder)
+    expect(hasSyncFailure(disk, folder)).toBe(false)
   })
 
   it('a lookup by time may be repeated', async () => {
