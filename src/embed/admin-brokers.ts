@@ -81,11 +81,20 @@ export class AdminBrokers {
   }
 }
 
+/** The keys that give connectors the variables or credentials of the process. */
+export const LENDING_KEYS = [
+  'ottla.connect.allowed.variables',
+  'ottla.connect.lend.aws.credentials',
+] as const
+
 /** Callers control the data of the broker, but no other file that the process may read or write. */
 function refusePaths({ properties = {} }: NewBroker): void {
   for (const [key, value] of Object.entries(properties)) {
     // The setting is parsed as `startBroker` parses it, which trims keys and unquotes values.
     const setting = commandLineSetting(`${key}=${value}`, 'properties')
+    if (LENDING_KEYS.some((lending) => lending === setting.key)) {
+      throw new HttpError(400, `${setting.key} can be set only on the node of the admin port`)
+    }
     if (!namesPath(setting)) continue
     throw new HttpError(400, `${setting.key} names a path, and the admin port takes none`)
   }

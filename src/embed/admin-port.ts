@@ -16,7 +16,7 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { adminApi, isWait } from './admin-api.ts'
-import { AdminBrokers } from './admin-brokers.ts'
+import { AdminBrokers, LENDING_KEYS } from './admin-brokers.ts'
 import type { EmbeddedBroker, StartBrokerOptions } from './contract.ts'
 import type { Init } from './init/init-host.ts'
 import type { Instruments } from './instruments.ts'
@@ -31,6 +31,8 @@ const INHERITED = [
   'ottla.check',
   'ottla.check.allow',
   'ottla.connect.allowed.folders',
+  'ottla.connect.allowed.files',
+  ...LENDING_KEYS,
 ] as const
 const AUDIT = 'ottla.audit.log.enable'
 

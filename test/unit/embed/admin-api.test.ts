@@ -68,6 +68,7 @@ describe('the admin API', () => {
       const error = expect.stringContaining('names a path')
       expect(await add(properties)).toEqual({ status: 400, body: { error } })
     }
+    expect((await add({ 'ottla.connect.allowed.variables': 'HOME' })).status).toBe(400)
     expect((await add({ 'config.providers': 'file' })).body.error).toMatch('is not a broker config')
     expect((await exchange('POST', '/v1/test/brokers', { init: 'absent' })).status).toBe(400)
     const inline = {
