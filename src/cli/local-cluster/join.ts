@@ -209,8 +209,9 @@ async function firstResponse(
   throw new NoResponse(`cannot join the cluster: ${why}`)
 }
 
-function peersOf(
-  { config, env, readFile }: JoinOptions,
+/** Returns connections that log in to brokers or to controllers, for a process without an id. */
+export function peersOf(
+  { config, env, readFile }: Pick<JoinOptions, 'config' | 'env' | 'readFile'>,
   kind: Question['listener'],
   clusterId: string,
 ): Peers {

@@ -1,10 +1,8 @@
 import { ProtocolError } from '#protocol'
-import { Peers } from '../../broker/peer/peers.ts'
 import { configuredServers, configuredVoters } from '../../broker/quorum/quorum-config.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { nodeListeners } from '../../config/listeners.ts'
 import { type Env, NetworkError } from '../../env/env.ts'
-import { NodeLogin } from '../../security/node-login.ts'
+import { peersOf } from './join.ts'
 
 /**
  * Returns the id of the running cluster whose voters include all configured controllers, if there is
@@ -17,10 +15,7 @@ export async function runningClusterId(
 ): Promise<string | undefined> {
   const named = configuredVoters(config).map(({ endpoint }) => endpoint)
   const controllers = named.length > 0 ? named : configuredServers(config)
-  const listener = nodeListeners(config).ofControllers
-  const mechanismKey = 'sasl.mechanism.controller.protocol'
-  const login = listener && new NodeLogin({ ...env, config, readFile, listener, mechanismKey })
-  const peers = new Peers({ ...env, config, clusterId: '', nodeId: -1, login })
+  const peers = peersOf({ config, env, readFile }, 'ofControllers', '')
   const timeoutMs = config.get('controller.quorum.request.timeout.ms')
   const ids = controllers.map(async (controller) => {
     try {
