@@ -70,7 +70,7 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'They follow an error of the disk, or run when the node stops.': {
     'log/keys/key-index.ts': 'list',
-    'log/recovery/sync-failure-marker.ts': 'open readWhole',
+    'log/recovery/sync-failure-marker.ts': 'makeDirectory open readWhole',
     'log/wal/write-ahead-log.ts': 'close',
   },
 }
