@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { ottlaMain } from '../../compat-tests/servers/ottla.ts'
+import { CONTROLLER_PORT_DISTANCE } from '../../src/config/cluster-nodes.ts'
 import { fill } from '../disk/full.ts'
 import type { SeededRandom } from '../sim/seeded-random.ts'
 import { checkSettings, whenInSync } from './checks.ts'
@@ -91,6 +92,15 @@ async function remove(cluster: Cluster, random: SeededRandom): Promise<string> {
         const voters = properties['controller.quorum.voters']?.split(',')
         const left = voters?.filter((voter) => !voter.startsWith(`${node.id}@`))
         if (left !== undefined) properties['controller.quorum.voters'] = left.join()
+      }
+    } else if (line.includes('Add the voters that have joined')) {
+      const voters = cluster.nodes.filter((other) => other.isVoter && other !== node)
+      const list = voters.map(
+        ({ id, port }) => `${id}@127.0.0.1:${port + CONTROLLER_PORT_DISTANCE}`,
+      )
+      for (const { properties } of cluster.nodes) {
+        if ('controller.quorum.voters' in properties)
+          properties['controller.quorum.voters'] = list.join()
       }
     }
   }

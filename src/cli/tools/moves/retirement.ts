@@ -85,6 +85,8 @@ function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica
       what: 'It is a controller. Take its vote, and take it out of controller.quorum.voters:',
       command: `ottla kafka-metadata-quorum remove-controller -i ${id} -d=${voter.directoryId}`,
     })
+    // A node whose list has only itself would begin a new cluster if it got an empty disk.
+    steps.push({ what: 'Add the voters that have joined to that key, wherever it is set.' })
   }
   if (isRunning)
     steps.push({ what: 'Take it out of the bootstrap servers of clients, and stop it.' })
