@@ -116,7 +116,7 @@ export function makeNode(
 
 /** Creates the parts that check the settings of nodes, and the replicas of internal topics. */
 function makeReviews(
-  { env, config, clock, connectionClock, brokerId, metadata }: NodeContext,
+  { env, config, clock, connectionClock, brokerId, metadata, readFile = noFile }: NodeContext,
   metadataLog: RaftDriver,
   channel: ControllerChannel | undefined,
   peers: Pick<SettingsWatchOptions, 'brokers' | 'controllers' | 'listenerName'>,
@@ -124,7 +124,7 @@ function makeReviews(
   const logger = env.logger.child({ room: 'controller' })
   const shared = { clock: connectionClock ?? clock, logger, config, brokerId, metadata }
   const voters = () => metadataLog.raft.voters.voters
-  const settingsWatch = new SettingsWatch({ ...shared, ...peers, voters })
+  const settingsWatch = new SettingsWatch({ ...shared, ...peers, voters, readFile })
   const replicaReview =
     channel &&
     new ReplicaReview({

@@ -1,21 +1,15 @@
-import { pbkdf2Sync } from 'node:crypto'
 import { type ControlRequest, type ControlResponseBody, KafkaError } from '#protocol'
 import { Backoff } from '../base/backoff.ts'
 import { coalesceCalls } from '../base/coalesced.ts'
 import { getOrMake } from '../base/get-or-make.ts'
 import type { Endpoint } from '../base/host-port.ts'
-import { HIDDEN } from '../base/secrets.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Difference, differencesOf, valuesText } from '../config/cluster/differences.ts'
-import {
-  isClusterWide,
-  type NodeSettings,
-  settingsOfConfig,
-} from '../config/cluster/node-settings.ts'
-import { isBrokerKey } from '../config/keys.ts'
-import { splitList } from '../config/value.ts'
+import type { NodeSettings } from '../config/cluster/node-settings.ts'
 import { type Clock, type Logger, NetworkError, type Timer } from '../env/env.ts'
+import type { ReadFile } from '../security/listener-tls.ts'
 import type { MetadataView } from './metadata/image.ts'
+import { ownSettings } from './own-settings.ts'
 import { describeNode, nodeToWire } from './peer/describe-node.ts'
 import type { Peers } from './peer/peers.ts'
 
@@ -23,6 +17,7 @@ export interface SettingsWatchOptions {
   readonly clock: Clock
   readonly logger: Logger
   readonly config: BrokerConfig
+  readonly readFile: ReadFile
   readonly brokerId: number
   readonly metadata: MetadataView
   /** The name of the listener on which brokers reach each other. */
@@ -35,8 +30,6 @@ export interface SettingsWatchOptions {
 const SOON_MS = 200
 /** The metadata does not show the restart of a node that is only a controller, so it is polled. */
 const INTERVAL_MS = 60_000
-/** A digest is as hard to guess from as the SCRAM credentials that every node can read. */
-const DIGEST_ITERATIONS = 4096
 
 /** Compares the cluster-wide settings of all nodes that are in service, and logs where they differ. */
 export class SettingsWatch {
@@ -46,7 +39,6 @@ export class SettingsWatch {
   readonly #backoff = new Backoff({ firstMs: SOON_MS, longestMs: INTERVAL_MS })
   /** This node's settings, by the state of its configuration. */
   readonly #own = new WeakMap<object, NodeSettings>()
-  readonly #digests = new Map<string, string>()
   #others: readonly NodeSettings[] = []
   /** A node has all dynamic values once it has applied the metadata up to here. */
   #configsOffset = 0
@@ -86,29 +78,10 @@ export class SettingsWatch {
     return { describeNode: nodeToWire({ ...this.own, metadataOffset, listeners }) }
   }
 
-  /** This node's settings. Its secrets have digests, which only other nodes may see. */
   get own(): NodeSettings {
-    const { config } = this.#options
-    return getOrMake(this.#own, config.state, () => {
-      const settings = settingsOfConfig(config)
-      const [values, given] = [new Map(settings.values), new Map(settings.given)]
-      for (const [key, value] of values) {
-        const secret = value === HIDDEN && isBrokerKey(key) && config.get(key)
-        if (secret === '') for (const map of [values, given]) map.delete(key)
-        else if (typeof secret === 'string' && isClusterWide(key)) {
-          values.set(key, `${HIDDEN}${this.#digestOf(key, secret)}`)
-        }
-      }
-      return { ...settings, values, given }
-    })
-  }
-
-  #digestOf(key: string, secret: string): string {
-    return getOrMake(this.#digests, key, () => {
-      const salt = `${this.#options.metadata.current.clusterId} ${key}`
-      const text = splitList(secret).toSorted().join()
-      return pbkdf2Sync(text, salt, DIGEST_ITERATIONS, 16, 'sha256').toString('hex')
-    })
+    const { config, metadata, readFile } = this.#options
+    const { clusterId } = metadata.current
+    return getOrMake(this.#own, config.state, () => ownSettings(config, clusterId, readFile))
   }
 
   /** Updates `differences`, and resolves to true if they cover all brokers that are in service. */

@@ -5,6 +5,7 @@ import { namesPath } from '../broker-config.ts'
 import {
   baseKeyOf,
   isClusterWide,
+  JAAS_USERS,
   type NodeSettings,
   PROTOCOLS,
   settingOf,
@@ -16,6 +17,9 @@ export interface Difference {
   readonly values: readonly { readonly value: string; readonly nodeIds: readonly number[] }[]
 }
 
+const STORAGE = 'ottla.storage'
+/** These keys belong to a node, but are compared among the nodes that tell their values. */
+const OF_NODES: readonly string[] = [PROTOCOLS, JAAS_USERS, STORAGE]
 /** The keys that matter on a node which is only a controller, and often has few other settings. */
 const OF_CONTROLLERS: readonly string[] = [
   'authorizer.class.name',
@@ -34,8 +38,10 @@ export function differencesOf(nodes: readonly NodeSettings[]): Difference[] {
   const sorted = nodes.toSorted((left, right) => left.nodeId - right.nodeId)
   const names = new Set(nodes.flatMap(({ given }) => [...given.keys()]))
   return [...names].sort().flatMap((key) => {
-    if (!isClusterWide(key) && key !== PROTOCOLS && key !== 'ottla.storage') return []
-    const compared = sorted.filter(({ isBroker }) => isBroker || OF_CONTROLLERS.includes(key))
+    if (!isClusterWide(key) && !OF_NODES.includes(key)) return []
+    const compared = sorted
+      .filter(({ isBroker }) => isBroker || OF_CONTROLLERS.includes(key))
+      .filter(({ values }) => isClusterWide(key) || key === STORAGE || values.has(key))
     const texts = compared.map((node) => comparable(key, settingOf(node, key)))
     const groups = groupBy([...compared.keys()], (at) => shown(texts[at] ?? '', texts))
     const values = [...groups].map(([value, places]) => {

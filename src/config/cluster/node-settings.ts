@@ -35,6 +35,8 @@ export interface DescribedKey {
 export const PROTOCOLS = 'listener.security.protocol.map'
 /** The protocol of an SSL listener that requires a certificate from its clients. */
 export const MUTUAL_TLS = 'mTLS'
+/** JAAS has a node's own login too, so the value under this key stands only for its users. */
+export const JAAS_USERS = 'sasl.jaas.config'
 export const SECRET_KEYS = 'ottla.secrets.keys'
 const SECRET_KEYS_FILE = 'ottla.secrets.keys.file'
 /** These keys of a node are read too, since they show whether another node can take its place. */

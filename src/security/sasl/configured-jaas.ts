@@ -27,6 +27,18 @@ export function configuredJaas(place: Place, mechanism: string): readonly JaasEn
   return contexts.get(`${listener.toLowerCase()}.KafkaServer`) ?? contexts.get('KafkaServer') ?? []
 }
 
+/** Returns the passwords of the users that JAAS names for PLAIN. Throws `ConfigError`. */
+export function jaasPasswords(place: Place): ReadonlyMap<string, string> {
+  const passwords = new Map<string, string>()
+  for (const { loginModule, options } of configuredJaas(place, 'PLAIN')) {
+    if (!loginModule.endsWith('PlainLoginModule')) continue
+    for (const [option, value] of options) {
+      if (option.startsWith('user_')) passwords.set(option.slice('user_'.length), value)
+    }
+  }
+  return passwords
+}
+
 function read({ readFile }: Place, path: string): string {
   try {
     return fileText(readFile(path))

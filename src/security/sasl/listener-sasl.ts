@@ -8,7 +8,7 @@ import type { Clock, Logger, Random } from '../../env/env.ts'
 import { tokenHmac } from '../delegation-tokens.ts'
 import type { ReadFile } from '../listener-tls.ts'
 import { parsePrincipal } from '../principal.ts'
-import { configuredJaas } from './configured-jaas.ts'
+import { jaasPasswords } from './configured-jaas.ts'
 import { DerivedCredentials } from './derived-credentials.ts'
 import type { SaslExchange } from './exchange.ts'
 import type { HttpGet } from './key-set.ts'
@@ -206,14 +206,7 @@ export class ListenerSasl implements SaslMechanisms {
   }
 
   #configuredPasswords(): ReadonlyMap<string, string> {
-    const passwords = new Map(this.#ownUsers)
-    for (const { loginModule, options } of configuredJaas(this.#options, 'PLAIN')) {
-      if (!loginModule.endsWith('PlainLoginModule')) continue
-      for (const [option, value] of options) {
-        if (option.startsWith('user_')) passwords.set(option.slice('user_'.length), value)
-      }
-    }
-    return passwords
+    return new Map([...this.#ownUsers, ...jaasPasswords(this.#options)])
   }
 
   #get<K extends BrokerKey>(key: K) {

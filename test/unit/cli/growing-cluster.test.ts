@@ -129,6 +129,21 @@ it('cluster info compares brokers that cannot ask each other', async () => {
   expect((await cluster.info()).differingSettings).toMatchObject([{ key: 'num.partitions' }])
 })
 
+it("the users in JAAS are compared, but not a node's own login", async () => {
+  const cluster = await newCluster()
+  const users = ['user_ann="a" user_bob="b"', 'user_bob="b" user_ann="a"', 'user_ann="a"']
+  for (const [id, list] of users.entries()) {
+    await cluster.start(id, {
+      listeners: `PLAINTEXT://${HOST}:0,SASL_PLAINTEXT://${HOST}:0`,
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'sasl.jaas.config': `PlainLoginModule required username="n${id}" password="p" ${list};`,
+    })
+  }
+  expect((await cluster.info()).differingSettings).toMatchObject([
+    { key: 'sasl.jaas.config', values: [{ nodeIds: [0, 1] }, { nodeIds: [2] }] },
+  ])
+})
+
 it('secrets and controllers are compared too, for those who may see configs', async () => {
   const cluster = await newCluster({ ...ACLS, 'delete.topic.enable': 'false' })
   await cluster.start(0, { ...ACLS, 'ottla.sasl.users': 'ann:one,bob:two' })
