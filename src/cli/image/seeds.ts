@@ -1,5 +1,5 @@
 import { type Endpoint, hostPort, isAllInterfaces } from '../../base/host-port.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { listenersOf, printEndpoint } from '../../config/listeners.ts'
 import { splitList } from '../../config/value.ts'
@@ -43,7 +43,9 @@ export async function settingsOfSeeds(node: ImageNode): Promise<Values> {
   const reached = told ?? seeds.find((_, at) => isOwn[at]) ?? guessedAddress(config, bound)
   const listeners = listenerSettings(config, bound, reached)
   const isFirst = isOwn[0] ?? true
-  return { ...listeners, ...(await membership(node, others, isFirst)) }
+  const added = Object.entries(listeners).map(([key, value]) => ({ key, value, source: 'seeds' }))
+  const joining = { ...node, config: new BrokerConfig(config.settings, added) }
+  return { ...listeners, ...(await membership(joining, others, isFirst)) }
 }
 
 async function membership(node: ImageNode, others: string[], isFirst: boolean): Promise<Values> {

@@ -5,10 +5,9 @@ import {
   type MetaProperties,
   readMetaProperties,
 } from '../../broker/log/directories/meta-properties.ts'
-import { describeNode } from '../../broker/peer/describe-node.ts'
+import { type DescribedNode, describeNode } from '../../broker/peer/describe-node.ts'
 import { Peers } from '../../broker/peer/peers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { NodeSettings } from '../../config/cluster/node-settings.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { nodeListeners } from '../../config/listeners.ts'
 import { type Env, NetworkError } from '../../env/env.ts'
@@ -135,7 +134,7 @@ async function findCluster(options: JoinOptions): Promise<FoundCluster> {
  * Returns the settings of the brokers that answer. Those of a node that is only a controller count
  * only while the cluster has no broker in service. Rejects with `NoResponse`.
  */
-async function describeNodes(options: JoinOptions, found: FoundCluster): Promise<NodeSettings[]> {
+async function describeNodes(options: JoinOptions, found: FoundCluster): Promise<DescribedNode[]> {
   const { config } = options
   const peers = peersOf(options, 'ofBrokers', found.clusterId)
   const timeoutMs = config.get('controller.quorum.request.timeout.ms')

@@ -1,8 +1,9 @@
 import { makeLogDirectory } from '../../broker/log/directories/make-directory.ts'
+import type { DescribedNode } from '../../broker/peer/describe-node.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { NodeSettings } from '../../config/cluster/node-settings.ts'
 import { takeoverOf } from '../../config/cluster/takeover.ts'
 import type { Setting } from '../../config/config-error.ts'
+import { servedListeners } from '../../config/node-roles.ts'
 import {
   applyingSettings,
   formatStoredSettings,
@@ -25,10 +26,11 @@ interface JoiningNode {
 export async function takeOver(
   { config, env: { disk, logger }, dataDirs }: JoiningNode,
   clusterId: string,
-  nodes: readonly NodeSettings[],
+  nodes: readonly DescribedNode[],
   hasData: boolean,
 ): Promise<Setting[]> {
-  const { settings, missing } = takeoverOf(nodes, config, hasData)
+  const { settings, missing: lacking } = takeoverOf(nodes, config, hasData)
+  const missing = [...lacking, ...missingListeners(nodes, config, logger)]
   if (missing.length > 0 && !hasData) {
     throw new UsageError(
       `cannot take over these settings of the cluster, so give them to this node with --set or --config: ${missing.join(', ')}`,
@@ -49,6 +51,24 @@ export async function takeOver(
   const taken = applyingSettings(settings, config)
   nameTakenSettings(taken, logger)
   return taken
+}
+
+/**
+ * Names the key `listeners` if no listener of this broker has a name that the others use. Neither
+ * they nor their clients would find it, though it gets partitions. It warns if some names are missing.
+ */
+function missingListeners(
+  nodes: readonly DescribedNode[],
+  config: BrokerConfig,
+  logger: Logger,
+): string[] {
+  const own = servedListeners(config).ofClients.map(({ name }) => name)
+  const used = new Set(nodes.flatMap(({ listeners }) => listeners.map(({ name }) => name)))
+  const listeners = [...used].filter((name) => !own.includes(name))
+  if (own.length === 0 || listeners.length === 0) return []
+  logger.warn({ listeners }, 'this node lacks listeners, whose clients cannot reach its partitions')
+  if (listeners.length < used.size) return []
+  return [`listeners (the other brokers name theirs ${listeners.join(' and ')})`]
 }
 
 export function nameTakenSettings(taken: readonly Setting[], logger: Logger): void {

@@ -84,6 +84,8 @@ it('a node names what it cannot take over, and joins once it has that', async ()
   expect(stderr).toContain('delegation.token.secret.key (a secret)')
   expect(stdout + stderr).not.toContain('hush')
   expect((await serve(`${joining} --admin-port 0`, secret).end()).stderr).toContain(strict)
+  const unreachable = await second(secret, `listeners=OTHER://${HOST}:0`).end()
+  expect(unreachable.stderr).toContain('listeners (the other brokers name theirs PLAINTEXT)')
   await second(secret).ready()
 })
 
