@@ -158,6 +158,8 @@ const cases = [
 const PASSING = {
   '*.deleted': 'is removed by the next start',
   '*.cleaned': 'is removed by the next start',
+  '*.part.tmp': 'is removed by the next start; test/unit/broker/log/healing-crash.test.ts',
+  '.ottla-ballast': 'is never read',
   '*.swap': 'exists during a swap; test/unit/broker/log/crash.test.ts',
   '*.start': 'is empty, and exists while a disk is full; test/unit/broker/log/absence.test.ts',
   'bootstrap.ottla': 'is only read before there are records',
