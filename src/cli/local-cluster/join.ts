@@ -65,6 +65,9 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
     )
   }
   const nodes = found && !options.hasTakenOver && (await ask(() => describeNodes(options, found)))
+  if (!nodes && !options.hasTakenOver) {
+    env.logger.warn({}, 'the cluster does not answer, so this node starts without its settings')
+  }
   const taken = nodes ? await takeOver(options, found.clusterId, nodes, known !== undefined) : []
   const settings: Record<string, string> = {
     'ottla.cluster.id': known?.clusterId ?? found?.clusterId ?? '',

@@ -37,7 +37,8 @@ export async function takeOver(
     )
   }
   const pairs = settings.map(({ key, value }) => [key, value] as const)
-  const content = formatStoredSettings('serve --join', [['ottla.cluster.id', clusterId], ...pairs])
+  // The id comes last, so that a file which has lost its end does not count.
+  const content = formatStoredSettings('serve --join', [...pairs, ['ottla.cluster.id', clusterId]])
   for (const directory of dataDirs) {
     try {
       await makeLogDirectory(disk, directory)
