@@ -18,9 +18,9 @@ import { noHttp } from './no-http.ts'
 export const CLUSTER_ID = 'nodes-of-a-test'
 const network = new NodeNetwork({ logger: quietLogger })
 
-/** Returns a free port of `HOST`, which later calls do not return again. */
-export async function freePort(): Promise<number> {
-  const [port = 0] = await reservedPorts(network, HOST, 1)
+/** Returns a free port of the host, which later calls do not return again. */
+export async function freePort(host = HOST): Promise<number> {
+  const [port = 0] = await reservedPorts(network, host, 1)
   return port
 }
 

@@ -191,7 +191,7 @@ export async function oneBroker(
   settings: Settings = {},
   { login = {}, logger = quietLogger }: { login?: Settings; logger?: Logger } = {},
 ): Promise<OneBroker> {
-  const address = `127.0.0.1:${await freePort()}`
+  const address = `127.0.0.1:${await freePort('127.0.0.1')}`
   const listeners = `${login['security.protocol'] ?? 'PLAINTEXT'}://${address}`
   const disk = new MemoryDisk()
   const start = () => startTestBroker({ ...QUICK, listeners, ...settings }, logger, undefined, disk)
