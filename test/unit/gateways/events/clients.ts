@@ -25,7 +25,13 @@ export const soon = <Value>(read: () => Value) => expect.poll(read, { interval: 
 /** Follows a stream with `eventsource` until the end of the test. Resolves at `subscribed`. */
 export async function openStream(url: string, headers: Record<string, string> = {}) {
   const source = new EventSource(url, {
-    fetch: (to, init) => fetch(to, { ...init, headers: { ...headers, ...init.headers } }),
+    fetch: async (to, init) => {
+      const send = () => fetch(to, { ...init, headers: { ...headers, ...init.headers } })
+      const response = await send()
+      // fetch may pick a connection that it has never used, just as the server times that out. HTTP
+      // lets a client repeat such a request, but fetch does not do so.
+      return response.status === 408 ? send() : response
+    },
   })
   onTestFinished(() => source.close())
   const records: Received<RecordEvent>[] = []
