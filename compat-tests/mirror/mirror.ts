@@ -61,7 +61,9 @@ try {
       const line = `mirror create old --source-config ${propertiesOf('mirror', 'not-the-secret')}`
       const { code, stderr } = await attempt(ottla, line)
       assert.equal(code, 1)
-      assert.match(stderr, /^ottla: the source: the credentials are refused: .*\n$/)
+      // On a busy machine, a line of progress comes first.
+      const errors = stderr.replace(/^still trying: \S+ has not answered yet\n/, '')
+      assert.match(errors, /^ottla: the source: the credentials are refused: .*\n$/)
       assert.doesNotMatch(stderr + ottla.log(), /not-the-secret/)
     },
   )
