@@ -2,7 +2,7 @@ import { deepEqual } from 'node:assert/strict'
 import { join } from 'node:path'
 import axe from 'axe-core'
 import type { Browser, Page } from 'playwright-core'
-import { check, isQuick } from '../runner/check.ts'
+import { check } from '../runner/check.ts'
 import type { Shop } from './shop.ts'
 import { press, rowOf, visiting } from './visit.ts'
 
@@ -100,7 +100,7 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
   const look = async (page: Page) => {
     const flaws: string[] = []
     await page.evaluate(axe.source)
-    for (const [index, [name, place, text, ...buttons]] of SCENES.entries()) {
+    for (const [name, place, text, ...buttons] of SCENES) {
       await page.goto(`${shop.url}/#/nowhere`)
       await page.getByText('There is no page').waitFor()
       await page.goto(`${shop.url}/#/${place}`)
@@ -110,9 +110,7 @@ export async function checkLooks(browser: Browser, shop: Shop): Promise<void> {
       const late = LATE.get(name)
       if (late !== undefined) await page.getByText(late).filter({ visible: true }).first().waitFor()
       if (name === 'letters') await rowOf(page, 'from jobs').first().click()
-      for (const [width, colorScheme] of isQuick
-        ? VIEWS.slice(index % VIEWS.length).slice(0, 1)
-        : VIEWS) {
+      for (const [width, colorScheme] of VIEWS) {
         await page.setViewportSize({ width, height: 800 })
         await page.emulateMedia({ colorScheme })
         const scene = `${name}-${width}-${colorScheme}`

@@ -3,7 +3,7 @@
 // transactions, and another reads the copies. OTTLA_TEST_SEED chooses other lengths and victims.
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { check, isQuick, print } from '../runner/check.ts'
+import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { python } from '../runner/toolchains.ts'
 import { type ServerCluster, startCluster } from '../servers/cluster.ts'
@@ -80,7 +80,7 @@ async function runOn(product: 'Ottla' | 'Kafka', cluster: ServerCluster, network
   await check('network', `${product}: all clients go on after each round of faults`, async () => {
     for (const group of groups) group.resize(1)
     await goOn()
-    for (const { members, faults } of schedule(seed, isQuick)) {
+    for (const { members, faults } of schedule(seed)) {
       for (const group of groups) group.resize(members)
       for (const fault of faults) {
         await momentFor(fault)
@@ -132,8 +132,7 @@ async function runOn(product: 'Ottla' | 'Kafka', cluster: ServerCluster, network
 const script = 'import confluent_kafka; print(confluent_kafka.libversion()[0])'
 const version = (await run(python(), ['-c', script])).stdout.toString().trim()
 print({ client: 'librdkafka on a busy machine', version })
-const besideKafka = isQuick ? (['Ottla'] as const) : (['Ottla', 'Kafka'] as const)
-for (const product of target() === 'real' ? (['Kafka'] as const) : besideKafka) {
+for (const product of target() === 'real' ? (['Kafka'] as const) : (['Ottla', 'Kafka'] as const)) {
   const network = new Network()
   const cluster = await startCluster(
     { 'group.consumer.heartbeat.interval.ms': String(HEARTBEAT_INTERVAL_MS) },

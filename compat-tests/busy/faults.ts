@@ -61,11 +61,11 @@ export interface Round {
 }
 
 /** Groups start with one member. Each pair of rounds has every kind of fault once. */
-export function schedule(seed: number, isShort: boolean): Round[] {
+export function schedule(seed: number): Round[] {
   const random = new SeededRandom(seed)
   const draw = (kind: Fault['kind']): Fault => ({
     kind,
-    ms: isShort ? random.between(1_500, 2_500) : random.between(100, 5_000),
+    ms: random.between(100, 5_000),
     victim: random.below(3),
   })
   const pair = (): Round[] => [
@@ -82,7 +82,6 @@ export function schedule(seed: number, isShort: boolean): Round[] {
       ],
     },
   ]
-  if (isShort) return pair()
   const split: Fault = { kind: 'all nodes are cut off', ms: 12_000, victim: 0 }
   return [...pair(), ...pair(), { members: 2, faults: [split] }]
 }

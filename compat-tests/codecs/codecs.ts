@@ -4,7 +4,7 @@ import { equal, ok } from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { BrokerClient } from '../../test/broker-client.ts'
 import { compressedCases } from '../../test/hostile/compressed-batches.ts'
-import { check, isQuick, print } from '../runner/check.ts'
+import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { kcat } from '../runner/toolchains.ts'
 import { ottlaMain, startOttla } from '../servers/ottla.ts'
@@ -22,7 +22,6 @@ const ottla = async (...words: string[]) =>
 const lines = execFileSync('apt-cache', ['dumpavail'], { encoding: 'utf8', maxBuffer: 1e9 })
   .trim()
   .split(/\n\n+/)
-  .filter((_, index) => !isQuick || index % 10 === 0)
   .map((text) => `${/^Package: (.*)$/m.exec(text)?.[1]}\t${text.replaceAll('\n', '\\n')}\n`)
 ok(lines.length > 1_000, 'apt has no list of packages: apt-get update')
 /** Every tenth package changes, so that compaction has to rewrite nearly every batch. */

@@ -1,5 +1,5 @@
 // Tests of the container image; see README.md of compat-tests.
-import { isQuick, print } from '../runner/check.ts'
+import { print } from '../runner/check.ts'
 import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
 import { init } from './init.ts'
@@ -13,8 +13,6 @@ await codecs()
 await ottlaContainer()
 await init()
 await sql()
-if (!isQuick) {
-  await contracts()
-  await recipes()
-  await severalNodes()
-}
+await contracts()
+await recipes()
+await severalNodes()

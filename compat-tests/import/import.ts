@@ -1,7 +1,7 @@
 import { deepEqual, match } from 'node:assert/strict'
 import type { Admin, Kafka, Producer } from 'kafkajs'
 import { Tools } from '../cluster/tools.ts'
-import { check, isQuick, print } from '../runner/check.ts'
+import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { kafkaVersion } from '../runner/toolchains.ts'
 import { ottlaMain, ottlaProcess } from '../servers/ottla.ts'
@@ -16,7 +16,6 @@ import { ACL, fill, GROUP, newKafka, settings } from './filled-cluster.ts'
 print({ client: 'clients after an import from Apache Kafka', version: kafkaVersion })
 
 for (const how of ['stop', 'kill'] as const) {
-  if (isQuick && how === 'stop') continue
   const source = await startRealKafka({ ...testSettings, ...settings })
   const { address, dataDirectory = '' } = source
   const ottla = ottlaProcess({ ...testSettings, ...settings }, Number(address.split(':')[1]))

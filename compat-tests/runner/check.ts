@@ -12,26 +12,21 @@ export interface CheckResult {
   readonly message?: string
 }
 
-/** The columns of the results table. */
-export const areas = [
-  'metadata',
-  'produce',
-  'compression',
-  'idempotence',
-  'transactions',
-  'consume',
-  'offsets',
-  'groups',
-  'consumer groups',
-  'admin',
-  'network',
-  'restart',
-  'security',
-] as const
-export type Area = (typeof areas)[number]
-
-/** True if the suite is to leave out its `slowPart`. */
-export const isQuick = process.env['COMPAT_QUICK'] === 'true'
+/** The subject of a check, which the report of a failure names. */
+export type Area =
+  | 'metadata'
+  | 'produce'
+  | 'compression'
+  | 'idempotence'
+  | 'transactions'
+  | 'consume'
+  | 'offsets'
+  | 'groups'
+  | 'consumer groups'
+  | 'admin'
+  | 'network'
+  | 'restart'
+  | 'security'
 
 export function print(line: Line): void {
   process.stdout.write(`${JSON.stringify(line)}\n`)

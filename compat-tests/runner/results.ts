@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+// The last recorded result of each suite: results.json, and its table in README.md.
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { areas, type CheckResult } from './check.ts'
+import type { CheckResult } from './check.ts'
 import { compatFolder } from './toolchains.ts'
 
 export interface SuiteResult {
@@ -15,62 +16,54 @@ export interface SuiteResult {
   readonly brokerLog?: string
 }
 
-/**
- * The last result of every suite, without values that differ in every run. Results of Apache Kafka
- * are not kept: a suite that fails there is corrected, so they would only say that it passes.
- */
-interface Results {
-  readonly ottla: Readonly<Record<string, Omit<SuiteResult, 'seconds' | 'brokerLog'>>>
+export interface Recorded {
+  readonly client: string
+  readonly passed: number
+  readonly failed: number
+  readonly seconds: number
+  readonly commit: string
 }
 
-const resultsFile = join(compatFolder, 'results.json')
-const page = join(compatFolder, 'README.md')
+export const RESULT_FILES = ['compat-tests/results.json', 'compat-tests/README.md'] as const
+const resultsFile = join(compatFolder, '..', RESULT_FILES[0])
+const page = join(compatFolder, '..', RESULT_FILES[1])
 
-function readResults(): Results {
-  if (!existsSync(resultsFile)) return { ottla: {} }
+/** The keys are the names of suites. */
+export function readResults(): Readonly<Record<string, Recorded>> {
   return JSON.parse(readFileSync(resultsFile, 'utf8'))
 }
 
-/** Replaces the results of the given suites; those of others are kept. */
-export function keepResults(fresh: readonly SuiteResult[]): void {
-  const results = { ...readResults().ottla }
-  for (const { suite, client, version, tests } of fresh) {
-    // Sorted, because tests that run in parallel end in varying order.
-    const outcomes = tests
-      .map(({ area, test, passed }) => ({ area, test, passed }))
-      .sort((a, b) => `${a.area} ${a.test}`.localeCompare(`${b.area} ${b.test}`))
-    results[suite] = { suite, client, version, tests: outcomes }
-  }
-  const sorted: Results = {
-    ottla: Object.fromEntries(Object.entries(results).sort(([a], [b]) => a.localeCompare(b))),
-  }
-  writeFileSync(resultsFile, `${JSON.stringify(sorted, null, 1)}\n`)
-  writeTable(table(sorted))
-}
-
-function cell(tests: readonly CheckResult[]): string {
-  if (tests.length === 0) return ''
-  const passed = tests.filter((test) => test.passed).length
-  return passed === tests.length ? String(passed) : `**${passed}/${tests.length}**`
-}
-
-/** A table of clients by area; cells with failures are bold. */
-function table({ ottla }: Results): string {
-  const rows = Object.values(ottla).map((suite) => [
-    `${suite.client} ${suite.version}`,
-    ...areas.map((area) => cell(suite.tests.filter((test) => test.area === area))),
-    cell(suite.tests),
-  ])
-  const head = ['client', ...areas, 'all']
-  return [head, head.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |\n`).join('')
+/** Replaces the result of one suite, also with a failure. */
+export function record({ suite, client, version, seconds, tests }: SuiteResult, commit: string) {
+  const failed = tests.filter((test) => !test.passed).length
+  const passed = tests.length - failed
+  const fresh: Recorded = { client: `${client} ${version}`.trim(), passed, failed, seconds, commit }
+  const sorted = Object.entries({ ...readResults(), [suite]: fresh }).sort(([a], [b]) =>
+    a < b ? -1 : 1,
+  )
+  const lines = sorted.map(([name, result]) => `  "${name}": ${JSON.stringify(result)}`)
+  writeFileSync(resultsFile, `{\n${lines.join(',\n')}\n}\n`)
+  writeFileSync(page, withTable(readFileSync(page, 'utf8')))
 }
 
 const [opening, closing] = ['<!-- results -->', '<!-- /results -->']
 
-function writeTable(content: string): void {
-  const text = readFileSync(page, 'utf8')
+/** Returns the text of README.md with the table of the recorded results. */
+export function withTable(text: string): string {
   const start = text.indexOf(opening)
   const end = text.indexOf(closing)
   if (start === -1 || end === -1) throw new Error(`${page} has lost the marks of its table`)
-  writeFileSync(page, `${text.slice(0, start)}${opening}\n${content}${text.slice(end)}`)
+  const rows = Object.entries(readResults()).map(([suite, { client, passed, failed, commit }]) => [
+    `\`${suite}\``,
+    client,
+    failed === 0 ? passed : `**${passed} of ${passed + failed}**`,
+    commit,
+  ])
+  const table = [
+    ['suite', 'with', 'checks passed', 'commit'],
+    ['---', '---', '---:', '---'],
+    ...rows,
+  ]
+  const lines = table.map((row) => `| ${row.join(' | ')} |\n`).join('')
+  return `${text.slice(0, start)}${opening}\n${lines}${text.slice(end)}`
 }

@@ -61,24 +61,11 @@ export interface Suite {
   /** True for suites whose broker also has a Schema Registry. They get its URL. */
   readonly schemaRegistry?: boolean
   /**
-   * Marks a slow suite, which runs only if it is named or with `--all`. Says which code it guards:
-   * whoever changes that code runs the suite.
-   */
-  readonly guards?: string
-  /** What the suite does only if it is named or with `--all`. It asks `isQuick` of check.ts. */
-  readonly slowPart?: string
-  /**
-   * True for slow suites that `--all` leaves out too, because they need root or take many minutes.
-   */
-  readonly onDemand?: boolean
-  /**
    * A suite that keeps the processors `busy` starts beside three that are mostly `waiting`. Only for
    * suites with deadlines that hold on a loaded machine, and whose ports come from `freePort`. A
    * suite without a lane runs alone.
    */
   readonly lane?: 'busy' | 'waiting'
-  /** Lists an `onDemand` suite in the results tables, with its last result. */
-  readonly isListed?: boolean
   /**
    * Installs what the suite needs. Throws `ToolchainMissing` if that is not possible on this
    * machine.
@@ -87,14 +74,8 @@ export interface Suite {
 }
 
 const minutes = (count: number) => count * 60_000
-const CODEC_CODE = 'src/records, compaction in src/broker/log, the optional packages'
-const VERSIONS_CODE = 'versions of requests in src/broker/api and protocol'
 const SHORT_LIVED = ['-Xmx512m', ...SHORT_LIVED_JVM]
 const tsx = ['--import', 'tsx']
-
-function slow(guards: string, suite: Suite): Suite {
-  return { ...suite, guards }
-}
 
 function typescript(path: string, ...words: string[]): Program {
   return { command: process.execPath, parameters: [...tsx, join(compatFolder, path), ...words] }
@@ -131,12 +112,11 @@ function codecs(name: string, what: string, node: () => string): Suite {
   return {
     name,
     what,
-    slowPart: 'all the data, instead of a tenth',
     limitMs: minutes(5),
     lane: 'busy',
     ownBroker: true,
     prepare() {
-      if (target() !== 'ottla') throw new ToolchainMissing('it is about the package of Ottla')
+      requireOttla()
       kcat()
       requireProgram('apt-cache')
       return { ...typescript('codecs/codecs.ts'), command: node() }
@@ -281,10 +261,7 @@ function goClient(name: string, what: string): Suite {
 
 export const suites: readonly Suite[] = [
   kafkajs('kafkajs', 'kafkajs 2.2.4, the main suite', () => process.execPath),
-  {
-    ...kafkajs('kafkajs-node24', 'kafkajs and the broker on Node 24', () => node24().node),
-    guards: 'src/env/node, scripts/bundle.js',
-  },
+  kafkajs('kafkajs-node24', 'kafkajs and the broker on Node 24', () => node24().node),
   {
     name: 'kcat',
     what: 'kcat on librdkafka 2.0.2',
@@ -297,15 +274,11 @@ export const suites: readonly Suite[] = [
       return typescript('kcat/kcat.ts')
     },
   },
-  {
-    ...codecs('codecs', 'real data in every codec, through compaction', () => process.execPath),
-    guards: CODEC_CODE,
-  },
+  codecs('codecs', 'real data in every codec, through compaction', () => process.execPath),
   codecs('codecs-node22', 'real data in every codec, on Node 22', () => nodeOf('22.24.0')),
   codecs('codecs-node24', 'real data in every codec, on Node 24', () => node24().node),
   {
     name: 'console',
-    guards: 'src/broker/api, src/cli/tools/kafka',
     what: 'Java console tools',
     limitMs: minutes(9),
     lane: 'busy',
@@ -320,7 +293,6 @@ export const suites: readonly Suite[] = [
     name: 'tools',
     what: "our command line beside Kafka's",
     limitMs: minutes(9),
-    guards: 'src/cli/tools/kafka',
     lane: 'busy',
     ownBroker: true,
     prepare() {
@@ -331,7 +303,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'browser',
-    slowPart: 'each page in four views, instead of one',
     what: 'the web console in Chromium',
     limitMs: minutes(12),
     lane: 'busy',
@@ -355,13 +326,12 @@ export const suites: readonly Suite[] = [
     },
   },
   kinesisSdk('js', 'the AWS SDK for JavaScript'),
-  slow('src/gateways/kinesis', kinesisSdk('boto3', 'boto3', boto3)),
-  slow('src/gateways/kinesis', kinesisSdk('java', 'the AWS SDK for Java', javaSdkClassPath)),
+  kinesisSdk('boto3', 'boto3', boto3),
+  kinesisSdk('java', 'the AWS SDK for Java', javaSdkClassPath),
   {
     name: 'kcl',
     what: 'the Kinesis Client Library, with fan-out and polling, through a split and a merge',
     limitMs: minutes(15),
-    guards: 'shards, sequence numbers and consumers in src/gateways/kinesis',
     lane: 'waiting',
     ownBroker: true,
     prepare() {
@@ -375,16 +345,10 @@ export const suites: readonly Suite[] = [
     requireProgram('curl')
     return typescript('pubsub/node-checks.ts')
   }),
-  slow(
-    'src/gateways/pubsub',
-    pubsub('pubsub-python', 'Python', () =>
-      typescript('pubsub/sdks.ts', pubsubPython(), join(compatFolder, 'pubsub/python_checks.py')),
-    ),
+  pubsub('pubsub-python', 'Python', () =>
+    typescript('pubsub/sdks.ts', pubsubPython(), join(compatFolder, 'pubsub/python_checks.py')),
   ),
-  slow(
-    'src/gateways/pubsub',
-    pubsub('pubsub-go', 'Go', () => typescript('pubsub/sdks.ts', pubsubGoChecks())),
-  ),
+  pubsub('pubsub-go', 'Go', () => typescript('pubsub/sdks.ts', pubsubGoChecks())),
   {
     name: 'event-hubs',
     what: 'the guide to Event Hubs with the Java client and confluent-kafka',
@@ -402,25 +366,15 @@ export const suites: readonly Suite[] = [
   eventHubs('processors', 'two event processors, while a node of three is killed', () =>
     typescript('event-hubs/processors.ts'),
   ),
-  slow(
-    'src/gateways/event-hubs',
-    eventHubs('python', "Azure's SDK for Python, and Qpid Proton", () =>
-      typescript('event-hubs/sdks.ts', ...eventHubsPython()),
-    ),
+  eventHubs('python', "Azure's SDK for Python, and Qpid Proton", () =>
+    typescript('event-hubs/sdks.ts', ...eventHubsPython()),
   ),
-  slow(
-    'src/gateways/event-hubs',
-    eventHubs('java', "Azure's SDK for Java", () =>
-      typescript('event-hubs/sdks.ts', 'java', ...SHORT_LIVED, ...eventHubsJava()),
-    ),
+  eventHubs('java', "Azure's SDK for Java", () =>
+    typescript('event-hubs/sdks.ts', 'java', ...SHORT_LIVED, ...eventHubsJava()),
   ),
-  slow(
-    'src/gateways/event-hubs',
-    eventHubs('go', "Azure's SDK for Go", () => typescript('event-hubs/sdks.ts', eventHubsGo())),
-  ),
+  eventHubs('go', "Azure's SDK for Go", () => typescript('event-hubs/sdks.ts', eventHubsGo())),
   {
     name: 'orders',
-    guards: 'examples/orders, src/embed',
     what: 'examples/orders with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -447,7 +401,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'replace-kafka',
-    guards: 'examples/replace-kafka, ottla run',
     what: 'suites in Node, Python and Java with the packed package, on one node and on three',
     limitMs: minutes(8),
     lane: 'busy',
@@ -460,7 +413,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'fraud',
-    guards: 'examples/fraud, src/services/sql',
     what: 'examples/fraud with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -472,7 +424,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'sensors',
-    guards: 'examples/sensors, src/gateways/mqtt',
     what: 'examples/sensors with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -510,7 +461,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'ledger',
-    guards: 'examples/ledger, src/broker/log/keys',
     what: 'examples/ledger with the packed package',
     limitMs: minutes(5),
     lane: 'busy',
@@ -522,7 +472,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'chaos',
-    guards: 'src/embed/chaos',
     what: 'right programs of stock clients, and the examples, under --chaos with several seeds',
     limitMs: minutes(20),
     lane: 'waiting',
@@ -553,7 +502,6 @@ export const suites: readonly Suite[] = [
   {
     name: 'bugs',
     what: 'applications with classic bugs, and their mended twins, under --chaos and --check',
-    guards: 'src/embed/{chaos,check}',
     limitMs: minutes(40),
     ownBroker: true,
     prepare() {
@@ -565,14 +513,8 @@ export const suites: readonly Suite[] = [
     },
   },
   eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
-  {
-    ...eventStore('event-store-long', 'the same with more kills', 12),
-    guards: 'src/broker/log/keys, producer state in src/broker/log',
-  },
-  slow(
-    'examples/cdc, src/services/connect',
-    onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
-  ),
+  eventStore('event-store-long', 'the same with more kills', 12),
+  onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
   onPostgres(
     'postgres-source',
     'the source on PostgreSQL, interrupted everywhere, and its errors',
@@ -580,7 +522,6 @@ export const suites: readonly Suite[] = [
   ),
   {
     name: 'debezium',
-    guards: 'src/services/connect/postgres/source',
     what: "the source's records beside Debezium's, byte for byte, and a worker that is killed",
     limitMs: minutes(10),
     lane: 'busy',
@@ -595,7 +536,7 @@ export const suites: readonly Suite[] = [
     },
   },
   onPostgres('postgres-sink', 'the sink on PostgreSQL, batch by batch', 'postgres-sink/sink.ts'),
-  slow('src/services/connect/{postgres,converters/json}', {
+  {
     ...onPostgres(
       'postgres-random',
       'random tables of every type, and random ALTER TABLE, through the source and the sink',
@@ -603,14 +544,11 @@ export const suites: readonly Suite[] = [
       ...['3', '62'],
     ),
     limitMs: minutes(20),
-  }),
-  slow(
-    'src/services/connect/{postgres,runtime}',
-    onPostgres(
-      'pgbench',
-      'a database copied under load, while workers, broker and connections are killed',
-      'postgres-sink/pgbench.ts',
-    ),
+  },
+  onPostgres(
+    'pgbench',
+    'a database copied under load, while workers, broker and connections are killed',
+    'postgres-sink/pgbench.ts',
   ),
   {
     ...onPostgres(
@@ -621,23 +559,16 @@ export const suites: readonly Suite[] = [
       '--faults=12',
     ),
     limitMs: minutes(40),
-    guards: 'src/services/connect/{postgres,runtime}, src/services/jobs',
   },
-  slow(
-    'src/services/sql/{continuous,flink,script}',
-    flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
+  flink('flink', "continuous queries beside Flink's, also while nodes are killed", minutes(15)),
+  flink(
+    'flink-seeds',
+    'the same with more seeds and kills',
+    minutes(40),
+    '--seeds=2,3,4',
+    '--kills=9',
+    '--thorough',
   ),
-  {
-    ...flink(
-      'flink-seeds',
-      'the same with more seeds and kills',
-      minutes(40),
-      '--seeds=2,3,4',
-      '--kills=9',
-      '--thorough',
-    ),
-    guards: 'src/services/sql/{continuous,flink,script}',
-  },
   {
     name: 'connect-client',
     what: 'kafka-connect-py manages a connector of ottla connect',
@@ -650,20 +581,16 @@ export const suites: readonly Suite[] = [
       return typescript('connect-api/stock-client.ts')
     },
   },
-  {
-    ...onPostgres(
-      'connect-in-a-cluster',
-      'connectors in nodes that are killed, hang, and lose their majority for a minute',
-      'connect-runtime/in-a-cluster.ts',
-      '--outage=60',
-    ),
-    guards: 'src/services/connect/runtime, src/services/jobs',
-  },
+  onPostgres(
+    'connect-in-a-cluster',
+    'connectors in nodes that are killed, hang, and lose their majority for a minute',
+    'connect-runtime/in-a-cluster.ts',
+    '--outage=60',
+  ),
   {
     name: 'connect-on-kafka',
     what: 'workers of ottla connect on Apache Kafka, which hang and are killed',
     limitMs: minutes(8),
-    guards: 'src/services/connect/runtime, src/services/jobs',
     lane: 'busy',
     ownBroker: true,
     prepare() {
@@ -680,7 +607,6 @@ export const suites: readonly Suite[] = [
     limitMs: minutes(10),
     lane: 'busy',
     ownBroker: true,
-    guards: 'src/services/connect/rest',
     prepare() {
       requireOttla()
       requireProgram('javac')
@@ -694,7 +620,6 @@ export const suites: readonly Suite[] = [
     limitMs: minutes(30),
     lane: 'busy',
     ownBroker: true,
-    guards: 'src/config/{keys,like}, src/broker/api',
     prepare() {
       requireOttla()
       requireProgram('java')
@@ -729,7 +654,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'security',
-    slowPart: 'Java and aiokafka with each kind of login',
     what: 'stock clients over TLS and SASL',
     limitMs: minutes(9),
     lane: 'busy',
@@ -757,13 +681,12 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'import',
-    slowPart: 'the import after a clean stop',
     what: 'clients of an Apache Kafka that is replaced by Ottla with its data',
     limitMs: minutes(12),
     lane: 'busy',
     ownBroker: true,
     prepare() {
-      if (target() !== 'ottla') throw new ToolchainMissing('only Ottla imports')
+      requireOttla()
       requireProgram('java')
       kafkaJars()
       return typescript('import/import.ts')
@@ -789,7 +712,6 @@ export const suites: readonly Suite[] = [
     name: 'mirror-cluster',
     what: 'the cut-over from three brokers of Apache Kafka, while one of them is killed',
     limitMs: minutes(10),
-    guards: 'src/mirror, src/cli/tools/mirror, src/client/cleaned-tails.ts',
     ownBroker: true,
     prepare() {
       requireOttla()
@@ -802,7 +724,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'tiered',
-    slowPart: 'the comparison with Kafka',
     what: "tiered storage in SeaweedFS: Kafka's answers, and leaders that die during uploads",
     limitMs: minutes(12),
     lane: 'waiting',
@@ -862,7 +783,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'busy',
-    slowPart: 'more and longer faults, and the same faults on Apache Kafka',
     what: 'librdkafka on three nodes, through pauses, starved processors and network cuts',
     limitMs: minutes(15),
     ownBroker: true,
@@ -877,9 +797,7 @@ export const suites: readonly Suite[] = [
     name: 'streams',
     what: 'Kafka Streams, exactly once, on three nodes that are killed',
     limitMs: minutes(12),
-    guards: 'src/broker/{txn,group,coordinator}',
     ownBroker: true,
-    onDemand: true,
     prepare() {
       requireProgram('java')
       streamsJars()
@@ -890,9 +808,7 @@ export const suites: readonly Suite[] = [
     name: 'separation',
     what: 'three nodes that cannot hear each other (root, iptables)',
     limitMs: minutes(12),
-    guards: 'src/broker/{quorum,controller,replica,peer}',
     ownBroker: true,
-    onDemand: true,
     prepare() {
       requireProgram('java')
       requireProgram('iptables')
@@ -904,9 +820,7 @@ export const suites: readonly Suite[] = [
     name: 'disks',
     what: 'three nodes whose volumes run full or fail (root, a C compiler)',
     limitMs: minutes(12),
-    guards: 'disk errors in src/broker/{log,replica,quorum}',
     ownBroker: true,
-    onDemand: true,
     prepare() {
       requireProgram('java')
       requireProgram('cc')
@@ -918,9 +832,7 @@ export const suites: readonly Suite[] = [
     name: 'kafka-tests',
     what: `integration tests of Apache Kafka ${kafkaVersion}`,
     limitMs: minutes(60),
-    guards: 'src/broker/{api,group,share,txn,controller}',
     ownBroker: true,
-    onDemand: true,
     prepare() {
       requireProgram('java')
       const program = 'org.apache.kafka.common.test.junit.KafkaTests'
@@ -962,11 +874,10 @@ export const suites: readonly Suite[] = [
     },
   },
   javaClient('4.4.0'),
-  slow(VERSIONS_CODE, javaClient('3.9.1')),
-  slow(VERSIONS_CODE, javaClient('3.0.2')),
+  javaClient('3.9.1'),
+  javaClient('3.0.2'),
   {
     name: 'platformatic',
-    guards: VERSIONS_CODE,
     what: '@platformatic/kafka 2 on Node 24',
     limitMs: minutes(4),
     lane: 'waiting',
@@ -982,7 +893,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers',
-    slowPart: 'stand-ins for other images, compose files, several nodes',
     what: 'the container image, compose files, OttlaContainer',
     limitMs: minutes(10),
     ownBroker: true,
@@ -1005,7 +915,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers-java',
-    guards: 'Dockerfile, deploy/docker',
     what: 'the image under Testcontainers for Java',
     limitMs: minutes(10),
     ownBroker: true,
@@ -1018,7 +927,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers-python',
-    guards: 'Dockerfile, deploy/docker',
     what: 'the image under Testcontainers for Python',
     limitMs: minutes(5),
     ownBroker: true,
@@ -1030,7 +938,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'containers-go',
-    guards: 'Dockerfile, deploy/docker',
     what: 'the image under Testcontainers for Go',
     limitMs: minutes(5),
     ownBroker: true,
@@ -1044,34 +951,31 @@ export const suites: readonly Suite[] = [
     name: 'containers-rust',
     what: 'the image under Testcontainers for Rust (minutes to build)',
     limitMs: minutes(5),
-    guards: 'deploy/docker, the lines of --ready-lines, dynamic advertised.listeners',
     ownBroker: true,
-    onDemand: true,
     prepare() {
       containerImage()
       return typescript('containers/rust-modules.ts', rustProgram('containers/rust', 'containers'))
     },
   },
-  slow(VERSIONS_CODE, pythonClient('aiokafka', 'aiokafka')),
-  slow(VERSIONS_CODE, pythonClient('kafka-python', 'kafka-python')),
+  pythonClient('aiokafka', 'aiokafka'),
+  pythonClient('kafka-python', 'kafka-python'),
   pythonClient('confluent', 'confluent-kafka on the newest librdkafka'),
   {
     ...pythonClient('schema-registry', 'the serializers of confluent-kafka'),
     schemaRegistry: true,
     prepare() {
-      if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
+      requireOttla()
       return pythonProgram('schema-registry')
     },
   },
   {
     name: 'avro',
-    guards: 'Avro in src/services/schemas/formats',
     what: "the Schema Registry's verdicts beside those of Avro for Java",
     limitMs: minutes(10),
     lane: 'busy',
     ownBroker: true,
     prepare() {
-      if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
+      requireOttla()
       requireProgram('java')
       avroJars()
       return typescript('avro/avro.ts')
@@ -1093,7 +997,6 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'transform-pipelines',
-    guards: 'transforms and converters/registry in src/services/connect',
     what: "transforms and Protobuf between PostgreSQL, files and Confluent's deserializer",
     limitMs: minutes(8),
     lane: 'waiting',
@@ -1108,13 +1011,12 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'protoc',
-    guards: 'Protobuf in src/services/schemas/formats',
     what: "the Schema Registry's descriptors beside those of protoc",
     limitMs: minutes(10),
     lane: 'busy',
     ownBroker: true,
     prepare() {
-      if (target() !== 'ottla') throw new ToolchainMissing('Apache Kafka has no Schema Registry')
+      requireOttla()
       protoc()
       return typescript('protoc/protoc.ts')
     },
@@ -1122,7 +1024,6 @@ export const suites: readonly Suite[] = [
   {
     name: 'runtimes',
     what: "the packed package with Yarn's Plug'n'Play and in Bun",
-    slowPart: 'npm, pnpm, Yarn 1, git URLs, Deno, and each pool and environment of Jest and Vitest',
     limitMs: minutes(25),
     lane: 'busy',
     ownBroker: true,
@@ -1134,15 +1035,12 @@ export const suites: readonly Suite[] = [
     },
   },
   goClient('franz-go', 'franz-go'),
-  slow(VERSIONS_CODE, goClient('sarama', 'sarama')),
+  goClient('sarama', 'sarama'),
   {
     name: 'confluent-rust',
     what: "Confluent's client in Rust (minutes to build)",
     limitMs: minutes(5),
-    guards: VERSIONS_CODE,
     ownBroker: false,
-    onDemand: true,
-    isListed: true,
     prepare: () => ({ command: rustProgram(), parameters: [] }),
   },
 ]

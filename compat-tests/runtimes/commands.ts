@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isQuick } from '../runner/check.ts'
 import type { Command } from '../runner/command.ts'
 import { strace } from '../runner/toolchains.ts'
 import { until } from '../servers/until.ts'
@@ -45,15 +44,14 @@ async function registerSchema(registry: string): Promise<void> {
 export const serve: Use = async (project, ottla) => {
   const options = ['--host=127.0.0.1', '--port=0', `--data-dir=${newFolder(project)}`]
   const words: Words = [...ottla, 'serve', ...options]
-  const first = project.start([...words, isQuick ? '--with=registry' : '--with=registry,sql'])
+  const first = project.start([...words, '--with=registry,sql'])
   await serving(first, READY, 'SIGKILL', async (line) => {
     const { addresses, schemaRegistry, sql } = JSON.parse(line)
     await registerSchema(schemaRegistry)
     const record = ['--schema=orders-value', '--value="tea"', '--compression=zstd']
     await project.run([...ottla, 'produce', 'orders', ...record, '-b', addresses[0]])
-    if (!isQuick) assert.match(await post(`${sql}/sql`, 'select * from orders'), /"tea"/)
+    assert.match(await post(`${sql}/sql`, 'select * from orders'), /"tea"/)
   })
-  if (isQuick) return
   const second = project.start(words)
   await serving(second, READY, 'SIGINT', async (line) => {
     const from = ['--from=start', '--exit', '--decode', '-b', JSON.parse(line).addresses[0]]

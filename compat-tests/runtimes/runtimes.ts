@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pack } from '../../test/package/pack.ts'
-import { check, isQuick, print } from '../runner/check.ts'
+import { check, print } from '../runner/check.ts'
 import { compatFolder } from '../runner/toolchains.ts'
 import * as commands from './commands.ts'
 import { fromGit } from './from-git.ts'
@@ -36,8 +36,8 @@ async function install(installer: Installer): Promise<Project> {
   const dependencies = {
     ottla: `file:${archive}`,
     kafkajs: '2.2.4',
-    ...(!isQuick && { '@duckdb/node-api': manifest.peerDependencies['@duckdb/node-api'] }),
-    ...(!isQuick && [NPM, PLUG_N_PLAY].includes(installer) && TEST_RUNNERS),
+    '@duckdb/node-api': manifest.peerDependencies['@duckdb/node-api'],
+    ...([NPM, PLUG_N_PLAY].includes(installer) && TEST_RUNNERS),
   }
   const project = new Project(join(work, installer.name), installer, { dependencies })
   await project.run(installer.install())
@@ -56,7 +56,7 @@ async function checkRuntime(installer: Installer, runtime: string, script: Words
   await checkIn(installer, `the library in ${runtime}`, async (project) => {
     assert.match(await project.run([...script, 'program.mjs']), /all uses ran/)
   })
-  for (const [name, use] of Object.entries(isQuick ? { serve: commands.serve } : commands)) {
+  for (const [name, use] of Object.entries(commands)) {
     await checkIn(installer, `${name} in ${runtime}`, (project) => use(project, ottla))
   }
 }
@@ -93,16 +93,13 @@ async function checkTestRunners(installer: Installer, pools: string[], environme
 print({ client: 'installers and runtimes', version: '' })
 await checkNode(PLUG_N_PLAY)
 await checkBun()
-if (!isQuick) {
-  for (const installer of [NPM, PNPM, YARN_MODULES, YARN_CLASSIC, BUN]) await checkNode(installer)
-  await checkDeno()
-  const bunTest: Words = [tool('bun'), 'test', '--no-install', '--timeout=120000', './bun.test.mjs']
-  await checkIn(BUN, 'bun test', (project) => project.run(bunTest))
-  await checkTestRunners(NPM, POOLS, ENVIRONMENTS)
-  await checkTestRunners(PLUG_N_PLAY, ['forks'], ['node'])
-  for (const [name, use] of Object.entries(fromGit)) {
-    const test = `from git: ${name}`
-    if (selected.test(test))
-      await check('restart', test, () => use(mkdtempSync(join(work, 'git-'))))
-  }
+for (const installer of [NPM, PNPM, YARN_MODULES, YARN_CLASSIC, BUN]) await checkNode(installer)
+await checkDeno()
+const bunTest: Words = [tool('bun'), 'test', '--no-install', '--timeout=120000', './bun.test.mjs']
+await checkIn(BUN, 'bun test', (project) => project.run(bunTest))
+await checkTestRunners(NPM, POOLS, ENVIRONMENTS)
+await checkTestRunners(PLUG_N_PLAY, ['forks'], ['node'])
+for (const [name, use] of Object.entries(fromGit)) {
+  const test = `from git: ${name}`
+  if (selected.test(test)) await check('restart', test, () => use(mkdtempSync(join(work, 'git-'))))
 }

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { kafkaJava } from '../java/kafka-java.ts'
-import { check, isQuick, print } from '../runner/check.ts'
+import { check, print } from '../runner/check.ts'
 import { Command, type CommandOptions, run } from '../runner/command.ts'
 import { compatFolder, kafkaVersion, kcat, python } from '../runner/toolchains.ts'
 import { BrokerProcess } from '../servers/broker-process.ts'
@@ -145,8 +145,6 @@ for (const profile of [
       deepEqual(lines(stdout.toString()), values)
     })
   }
-
-  if (isQuick && profile !== token) continue
 
   await check('security', `Java console producer and consumer over ${profile.name}`, async () => {
     const topic = fresh('java')

@@ -1,17 +1,14 @@
 // Tiered storage in SeaweedFS, beside Apache Kafka with its store for tests.
-import { isQuick, print } from '../runner/check.ts'
+import { print } from '../runner/check.ts'
 import { seaweedVersion, startSeaweed } from '../servers/seaweed.ts'
 import { answersOfKafka, compareAnswers } from './answers.ts'
 import { tierThroughFaults } from './faults.ts'
 import { makeMistakes } from './mistakes.ts'
 
 print({ client: 'tiered storage in SeaweedFS', version: seaweedVersion })
-const [seaweed, ofKafka] = await Promise.all([
-  startSeaweed(),
-  isQuick ? undefined : answersOfKafka(),
-])
+const [seaweed, ofKafka] = await Promise.all([startSeaweed(), answersOfKafka()])
 try {
-  if (ofKafka !== undefined) await compareAnswers(seaweed, ofKafka)
+  await compareAnswers(seaweed, ofKafka)
   await makeMistakes(seaweed)
   await tierThroughFaults(seaweed)
 } finally {

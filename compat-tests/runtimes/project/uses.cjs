@@ -38,7 +38,7 @@ function request(method, url, json) {
   })
 }
 
-const basic = {
+const uses = {
   async 'keeps records on disk, and locks the directory'({ startBroker }) {
     const storage = { dir: newFolder() }
     await using(startBroker({ storage }), async (broker) => {
@@ -72,9 +72,6 @@ const basic = {
       assert.match(await request('POST', url, { schema: '"string"' }), /^200 .*"id":4/)
       assert.match(await request('POST', url, { schema: '"strung"' }), /^422 /)
     }),
-}
-
-const further = {
   'compacts zstd': ({ startBroker }) =>
     using(startBroker({ storage: { dir: newFolder() } }), async (broker) => {
       const configs = {
@@ -150,6 +147,4 @@ const further = {
     }),
 }
 
-module.exports = Object.entries(
-  process.env.COMPAT_QUICK === 'true' ? basic : { ...basic, ...further },
-)
+module.exports = Object.entries(uses)
