@@ -25,12 +25,13 @@ import {
 } from '../acl-words.ts'
 import type { ToolContext } from '../context.ts'
 import {
-  chosenAction,
+  chosenOption,
   connect,
   controllerOptions,
   type KafkaTool,
   refuseTogether,
 } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 type Resource = Pick<Acl, 'resourceName' | 'patternType'> & {
   readonly resourceType: keyof typeof OPERATIONS_ON
@@ -97,9 +98,9 @@ export const command: KafkaTool = {
     force: { doc: 'remove without confirmation' },
   },
   className: 'org.apache.kafka.tools.AclCommand',
-  failure: { prefix: 'Error while executing ACL command: ', to: 'output', namesException: true },
+  failure: { prefix: ToolPhrase.aclCommandFailed, to: 'output', namesException: true },
   async run(options, context) {
-    const action = chosenAction(options, ['list', 'add', 'remove'], '--list, --add, --remove. ')
+    const action = chosenOption(options, ['list', 'add', 'remove'])
     refuseTogether(options, [
       ['principal', 'add'],
       ['principal', 'remove'],
@@ -117,7 +118,7 @@ export const command: KafkaTool = {
     for (const [{ resourceType }, entries] of acls) requireOperations(resourceType, entries)
     if (action === 'add' && acls.some(([, entries]) => entries.length === 0)) {
       throw new UsageError(
-        'You must specify one of: --allow-principal, --deny-principal when trying to add ACLs.',
+        'An ACL applies to a principal. Name one with --allow-principal or --deny-principal.',
       )
     }
     const client = await connect(options, context)
@@ -129,16 +130,16 @@ export const command: KafkaTool = {
 /** Throws `UsageError` if --producer or --consumer lacks one of the resources that it is about. */
 function requireResources(options: ParsedOptions): void {
   if (options.has('producer') && !options.has('topic')) {
-    throw new UsageError('With --producer you must specify a --topic')
+    throw new UsageError('--producer grants rights on topics. Name one with --topic.')
   }
   if (options.has('idempotent') && !options.has('producer')) {
-    throw new UsageError('The --idempotent option is only available if --producer is set')
+    throw new UsageError('--idempotent is a right of producers. Add --producer.')
   }
   const isForOthers =
     !options.has('producer') && (options.has('cluster') || options.has('transactional-id'))
   if (options.has('consumer') && !(options.has('topic') && options.has('group') && !isForOthers)) {
     throw new UsageError(
-      'With --consumer you must specify a --topic and a --group and no --cluster or --transactional-id option should be specified.',
+      '--consumer grants rights on topics and groups. Give --topic and --group, and use --cluster or --transactional-id only with --producer.',
     )
   }
 }
@@ -147,7 +148,9 @@ function requireOperations(type: Resource['resourceType'], entries: readonly Ent
   const valid: readonly number[] = [...OPERATIONS_ON[type], Operation.ALL]
   if (entries.every(({ operation }) => valid.includes(operation))) return
   const names = valid.map(operationName).join(', ')
-  throw new UsageError(`ResourceType ${resourceName(type)} only supports operations [${names}]`)
+  throw new UsageError(
+    `An --operation does not apply to resources of the type ${resourceName(type)}. Choose from ${names}.`,
+  )
 }
 
 async function add(
@@ -158,11 +161,11 @@ async function add(
   for (const [resource, wanted] of acls) {
     const existing = new Set((await listAcls(client, { ...ANY_ACL, ...resource })).map(entryText))
     for (const entry of wanted.filter((each) => existing.has(entryText(each)))) {
-      print(`Acl (pattern=${resourceText(resource)}, entry=${entryText(entry)}) already exists.`)
+      print(ToolPhrase.aclExists(resourceText(resource), entryText(entry)))
     }
     const entries = wanted.filter((each) => !existing.has(entryText(each)))
     if (entries.length === 0) continue
-    print(`Adding ACLs for resource \`${resourceText(resource)}\`: \n ${entryLines(entries)}\n`)
+    print(`${ToolPhrase.aclsAdded(resourceText(resource))}\n ${entryLines(entries)}\n`)
     await createAcls(
       client,
       entries.map((entry) => ({ ...resource, ...entry })),
@@ -180,8 +183,8 @@ async function remove(
     const filter = `ResourcePatternFilter${resourceText(resource).slice('ResourcePattern'.length)}`
     const question =
       entries.length === 0
-        ? `Are you sure you want to delete all ACLs for resource filter \`${filter}\`? (y/n)`
-        : `Are you sure you want to remove ACLs: \n ${entryLines(entries)} \n from resource filter \`${filter}\`? (y/n)`
+        ? `This removes every ACL that matches \`${filter}\`. Go on? (y/n)`
+        : `This removes these ACLs from the resources that match \`${filter}\`:\n${entryLines(entries)}\nGo on? (y/n)`
     if (!options.has('force') && !(await context.confirm(question))) continue
     const filters: AclFilter[] =
       entries.length === 0
@@ -203,12 +206,12 @@ async function list(
   const principals = options.all('principal').map(principalOf)
   const tell = (acls: readonly Acl[]) => {
     for (const [resource, entries] of groupBy(acls, resourceText)) {
-      print(`Current ACLs for resource \`${resource}\`:\n${entryLines(entries)}\n`)
+      print(`${ToolPhrase.aclsOfResource(resource)}\n${entryLines(entries)}\n`)
     }
   }
   if (principals.length === 0) tell(found)
   for (const principal of principals) {
-    print(`ACLs for principal \`${principal}\``)
+    print(ToolPhrase.aclsOfPrincipal(principal))
     tell(found.filter((acl) => acl.principal === principal))
   }
 }
@@ -240,7 +243,7 @@ function resourcesOf(options: ParsedOptions): Resource[] {
   if (options.has('cluster') || options.has('idempotent')) named.push(CLUSTER)
   if (named.length === 0 && !options.has('list')) {
     throw new UsageError(
-      'You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token <Delegation Token ID>',
+      'An ACL applies to a resource. Name one with --topic, --group, --cluster, --transactional-id, --delegation-token or --user-principal.',
     )
   }
   return named

@@ -5,6 +5,7 @@ import type { ScramMechanism } from '../../../security/sasl/scram.ts'
 import { javaDouble } from '../../../services/connect/data/java-numbers.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
+import { ToolPhrase } from './phrases.ts'
 
 export interface Changes {
   readonly added: ReadonlyMap<string, string>
@@ -24,8 +25,8 @@ const NAMES = { user: 'user-principal', 'client-id': 'client-id', ip: 'ip' } as 
 
 export function completionMessage(kind: string, name: string): string {
   return name === ''
-    ? `Completed updating default config for ${kind} in the cluster.`
-    : `Completed updating config for ${kind.slice(0, -1)} ${name}.`
+    ? ToolPhrase.defaultChanged(kind)
+    : ToolPhrase.configChanged(kind.slice(0, -1), name)
 }
 
 /** Throws `UsageError` for kinds without quotas. */
@@ -49,7 +50,9 @@ export async function alterClients(
 ): Promise<void> {
   const [[kind, name] = ['users', undefined]] = clients
   if ([...clients.values()].includes(undefined) || name === undefined) {
-    throw new UsageError('An entity name must be specified for every entity type')
+    throw new UsageError(
+      '--alter needs to know what to change. Give each --entity-type an --entity-name.',
+    )
   }
   if ([...added.keys(), ...deleted].some(isScram)) {
     if (kind !== 'users' || clients.size > 1 || name === '') {
@@ -68,7 +71,7 @@ export async function alterClients(
     for (const [key, text] of added) {
       const value = Number(text)
       if (text === '' || Number.isNaN(value)) {
-        throw new UsageError(`Cannot parse quota configuration value for ${key}: ${text}`)
+        throw new UsageError(`The quota ${key} must be a number, not "${text}".`)
       }
       limits.set(key, value)
     }
@@ -93,7 +96,7 @@ export async function describeClients(
       name === null ? `the default ${NAMES[type]}` : `${NAMES[type]} '${name}'`,
     )
     const values = [...limits].map(([key, value]) => `${key}=${javaDouble(value)}`)
-    print(`Quota configs for ${whom.join(', ')} are ${values.join(', ')}`)
+    print(ToolPhrase.quotasOf(whom.join(', '), values.join(', ')))
   }
   const user = clients.get('users')
   if (!clients.has('users') || clients.size > 1 || user === '') return
@@ -101,7 +104,7 @@ export async function describeClients(
     const known = credentials.map(
       ({ mechanism, iterations }) => `${mechanism}=iterations=${iterations}`,
     )
-    print(`SCRAM credential configs for user-principal '${name}' are ${known.join(', ')}`)
+    print(ToolPhrase.credentialsOf(name, known.join(', ')))
   }
 }
 

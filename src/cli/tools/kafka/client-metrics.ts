@@ -10,7 +10,8 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
-import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { chosenOption, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const ACTIONS = ['alter', 'delete', 'describe', 'list'] as const
 /** The config key that each of these options sets. */
@@ -35,9 +36,9 @@ export const command: KafkaTool = {
     metrics: { argument: 'PREFIX,…', doc: 'the metrics that they push; * for all' },
   },
   className: 'org.apache.kafka.tools.ClientMetricsCommand',
-  failure: { prefix: 'Error while executing client metrics command : ', to: 'output' },
+  failure: { prefix: ToolPhrase.commandFailed('client metrics'), to: 'output' },
   async run(options, context) {
-    const action = chosenAction(options, ACTIONS, '--alter, --delete, --describe or --list.')
+    const action = chosenOption(options, ACTIONS)
     const settings = action === 'alter' ? [] : ['generate-name', ...Object.keys(KEYS)]
     const unusable = [...settings, ...(action === 'list' ? ['name'] : [])]
     const excess = unusable.find((option) => options.has(option))
@@ -55,9 +56,7 @@ async function alter(
   options: ParsedOptions,
   { print, world }: ToolContext,
 ): Promise<void> {
-  if (options.has('name') === options.has('generate-name')) {
-    throw new UsageError('One of --name or --generate-name must be specified with --alter.')
-  }
+  chosenOption(options, ['name', 'generate-name'])
   if (options.one('interval') !== '') options.number('interval')
   const name = options.one('name') ?? randomUuid(world.random)
   const changes = Object.entries(KEYS).flatMap(([option, key]): ConfigChange[] => {
@@ -68,13 +67,13 @@ async function alter(
     ]
   })
   await alterConfigs(client, resourceOf(name), changes)
-  print(`Altered client metrics config for ${name}.`)
+  print(ToolPhrase.subscriptionChanged('Altered', name))
 }
 
 async function remove(client: KafkaClient, name: string, { print }: ToolContext): Promise<void> {
   const deletions = Object.values(KEYS).map((key) => ({ name: key, operation: 'delete' as const }))
   await alterConfigs(client, resourceOf(name), deletions)
-  print(`Deleted client metrics config for ${name}.`)
+  print(ToolPhrase.subscriptionChanged('Deleted', name))
 }
 
 async function describe(
@@ -84,12 +83,12 @@ async function describe(
 ): Promise<void> {
   const existing = await listConfigResources(client, ResourceType.clientMetrics)
   if (name !== undefined && !existing.includes(name)) {
-    print(`The client metric resource ${name} doesn't exist and doesn't have dynamic config.`)
+    print(ToolPhrase.entityMissing(`client metric resource ${name}`))
     return
   }
   const names = name === undefined ? existing : [name]
   for (const [index, entries] of (await describeConfigs(client, names.map(resourceOf))).entries()) {
-    print(`Client metrics configs for ${names[index]} are:`)
+    print(ToolPhrase.subscriptionOf(names[index] ?? ''))
     for (const entry of entries) print(`  ${entry.name}=${entry.value}`)
   }
 }

@@ -2,6 +2,7 @@ import { type BrokerInfo, describeCluster, unregisterBroker } from '../../../cli
 import { UsageError } from '../../usage-error.ts'
 import { type Column, grid } from './columns.ts'
 import { connect, connectionOptions, controllerOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 export const command: KafkaTool = {
   usage: 'cluster-id | list-endpoints | unregister --id ID [OPTIONS]',
@@ -27,9 +28,9 @@ export const command: KafkaTool = {
       context.print(`Cluster ID: ${(await describeCluster(client)).clusterId}`)
     } else if (verb === 'unregister') {
       const id = options.number('id')
-      if (id === undefined) throw new UsageError('argument --id/-i is required')
+      if (id === undefined) throw new UsageError('unregister needs the id of the broker in --id.')
       await unregisterBroker(client, id)
-      context.print(`Broker ${id} is no longer registered.`)
+      context.print(ToolPhrase.brokerUnregistered(id))
     } else if (verb === 'list-endpoints') {
       const { brokers } = await describeCluster(client)
       const areControllers = options.has('bootstrap-controller')

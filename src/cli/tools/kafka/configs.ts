@@ -24,12 +24,13 @@ import {
   describeClients,
 } from './client-configs.ts'
 import {
-  chosenAction,
+  chosenOption,
   connect,
   controllerOptions,
   type KafkaTool,
   refuseTogether,
 } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 /** Configurable resources, by Kafka's plural names. */
 const RESOURCES = {
@@ -86,12 +87,12 @@ export const command: KafkaTool = {
   },
   className: 'kafka.admin.ConfigCommand',
   failure: {
-    prefix: (args) => `Error while executing config command with args '${args.join(' ')}'\n`,
+    prefix: ToolPhrase.configCommandFailed,
     to: 'error',
     namesException: true,
   },
   async run(options, context) {
-    const action = chosenAction(options, ['describe', 'alter'], '--describe, --alter')
+    const action = chosenOption(options, ['describe', 'alter'])
     refuseTogether(options, [
       ['describe', 'add-config'],
       ['describe', 'delete-config'],
@@ -156,13 +157,19 @@ function entitiesOf(options: ParsedOptions): Entity[] {
   })
   if (short.length > 0 && long.length + ordered.length > 0) {
     throw new UsageError(
-      '--entity-{type,name,default} should not be used in conjunction with specific entity flags',
+      'Name the entities either with --entity-type, or with short options such as --topic, but not in both ways.',
     )
   }
   const entities = [...short, ...long]
-  if (entities.length === 0) throw new UsageError('At least one entity type must be specified')
+  if (entities.length === 0) {
+    throw new UsageError(
+      'Say whose configuration is meant, with --entity-type or a short option such as --topic.',
+    )
+  }
   if (ordered.length > long.length) {
-    throw new UsageError('More entity names specified than entity types')
+    throw new UsageError(
+      'Each --entity-name and --entity-default needs an --entity-type of its own.',
+    )
   }
   if (new Set(entities.map(({ kind }) => kind)).size < entities.length) {
     throw new UsageError('Each entity type can be specified only once')
@@ -186,7 +193,7 @@ function changesOf(options: ParsedOptions, context: ToolContext): Changes {
     .map((key) => key.trim())
   if (added.size + deleted.length > 0) return { added, deleted }
   throw new UsageError(
-    'At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter',
+    '--alter has nothing to change. Add --add-config, --add-config-file or --delete-config.',
   )
 }
 
@@ -197,7 +204,9 @@ async function alter(
   context: ToolContext,
 ): Promise<void> {
   if (name === undefined || (name === '' && kind !== 'brokers')) {
-    throw new UsageError('An entity name must be specified for every entity type')
+    throw new UsageError(
+      '--alter needs to know what to change. Give each --entity-type an --entity-name.',
+    )
   }
   const changes: ConfigChange[] = [
     ...[...added].map(([key, value]) => ({ name: key, operation: 'set' as const, value })),
@@ -217,7 +226,7 @@ function addedConfigs(text: string): [string, string][] {
     const equals = pair.indexOf('=')
     if (equals < 1) {
       throw new UsageError(
-        'Invalid entity config: all configs to be added must be in the format "key=val".',
+        '--add-config takes KEY=VALUE pairs with commas between them. Put a value that has commas in brackets.',
       )
     }
     const value = pair.slice(equals + 1).trim()
@@ -237,7 +246,7 @@ async function describe(
   const isTakenAsGiven = name !== undefined && (describesAll || asksControllers)
   const existing = isTakenAsGiven ? [name] : await list(client, kind)
   if (name !== undefined && !existing.includes(name)) {
-    print(`The ${kind.slice(0, -1)} '${name}' doesn't exist and doesn't have dynamic config.`)
+    print(ToolPhrase.entityMissing(`${kind.slice(0, -1)} '${name}'`))
     return
   }
   const names = name === undefined ? existing : [name]
@@ -252,8 +261,8 @@ async function describe(
       .sort((left, right) => (left.name < right.name ? -1 : 1))
     print(
       entity === ''
-        ? `Default configs for ${kind} in the cluster are:`
-        : `${describesAll ? 'All' : 'Dynamic'} configs for ${kind.slice(0, -1)} ${entity} are:`,
+        ? ToolPhrase.defaultsOf(kind)
+        : ToolPhrase.configsOf(describesAll ? 'All' : 'Dynamic', kind.slice(0, -1), entity),
     )
     for (const entry of shown) print(entryLine(entry))
   }

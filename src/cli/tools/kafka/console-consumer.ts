@@ -7,8 +7,9 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { printable } from '../printable.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { connectionOptions, type KafkaTool, refuseTogether } from './kafka-tool.ts'
 import { messageFormatter } from './message-formatter.ts'
+import { ToolPhrase } from './phrases.ts'
 import { topicsOf } from './topic-filter.ts'
 
 export const command: KafkaTool = {
@@ -84,7 +85,7 @@ export const command: KafkaTool = {
       await print(consumer, format, processed, options, context)
     } finally {
       await consumer.close()
-      context.terminal.complain(`Processed a total of ${processed.count} messages\n`)
+      context.terminal.complain(`${ToolPhrase.recordsRead(processed.count)}\n`)
       if (options.has('enable-systest-events')) context.print('shutdown_complete')
     }
   },
@@ -141,22 +142,20 @@ function startOf(options: ParsedOptions, properties: ReadonlyMap<string, string>
     const reset = properties.get('auto.offset.reset')
     if (fromBeginning && reset !== undefined && reset !== 'earliest') {
       throw new UsageError(
-        `Can't simultaneously specify --from-beginning and 'auto.offset.reset=${reset}', please remove one option`,
+        `--from-beginning contradicts auto.offset.reset=${reset}. Remove one of them.`,
       )
     }
     return fromBeginning || reset === 'earliest' ? 'earliest' : 'latest'
   }
   if (!options.has('partition')) {
-    throw new UsageError('The partition is required when offset is specified.')
+    throw new UsageError('An offset belongs to one partition. Add --partition to --offset.')
   }
-  if (fromBeginning) {
-    throw new UsageError('Options from-beginning and offset cannot be specified together.')
-  }
+  refuseTogether(options, [['from-beginning', 'offset']])
   const word = offset.toLowerCase()
   if (word === 'earliest' || word === 'latest') return word
   if (/^\d{1,19}$/.test(offset)) return { offset: Number(offset) }
   throw new UsageError(
-    `The provided offset value '${offset}' is incorrect. Valid values are 'earliest', 'latest', or a non-negative long.`,
+    `--offset must be earliest, latest or a whole number from 0, not "${offset}".`,
   )
 }
 
@@ -171,7 +170,9 @@ function groupOf(
   }
   const groupId = group ?? configured
   if (groupId !== undefined && options.has('partition')) {
-    throw new UsageError('Options group and partition cannot be specified together.')
+    throw new UsageError(
+      'A group assigns the partitions itself. Remove --partition, or read without a group.',
+    )
   }
   return groupId
 }

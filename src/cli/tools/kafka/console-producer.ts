@@ -9,6 +9,7 @@ import {
 import type { ParsedOptions } from '../../parse-options.ts'
 import { acksOf, codecOf } from '../producer-words.ts'
 import { connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const WITHOUT_EFFECT = 'accepted, without effect'
 
@@ -94,7 +95,7 @@ export const command: KafkaTool = {
           const { delivery } = await producer.send({ topic, ...toRecord(line, number) })
           const reported = delivery.catch((error: unknown) => {
             const why = errorText(error)
-            context.complain(`ERROR Error when sending message to topic ${topic}: ${why}`)
+            context.complain(ToolPhrase.recordNotSent(topic, why))
           })
           if (options.has('sync')) await reported
         }

@@ -32,7 +32,7 @@ import {
 } from './group-columns.ts'
 import {
   type Action,
-  chosenAction,
+  chosenOption,
   connect,
   connectionOptions,
   type KafkaTool,
@@ -40,6 +40,7 @@ import {
 } from './kafka-tool.ts'
 import { newPositions, printResets, resetOptions, stateForReset } from './offset-resets.ts'
 import { formatAssignment, partitionsOf } from './partition-words.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 
@@ -77,19 +78,15 @@ export const command: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
   failure: {
-    prefix: '\nError: Executing consumer group command failed due to ',
+    prefix: ToolPhrase.groupCommandFailed('consumer'),
     to: 'output',
     namesException: (args) => !args.includes('--reset-offsets'),
     exitCode: 0,
   },
   async run(options, context) {
-    const list = '--list, --describe, --delete, --reset-offsets, --delete-offsets'
-    const action = chosenAction(options, ACTIONS, list)
-    if (action !== 'list' && !options.has('group') && !options.has('all-groups')) {
-      throw new UsageError(`Option [${action}] takes one of these options: [all-groups], [group]`)
-    }
+    const action = chosenOption(options, ACTIONS)
+    if (action !== 'list') chosenOption(options, ['group', 'all-groups'])
     refuseTogether(options, [
-      ['group', 'all-groups'],
       ['topic', 'delete'],
       ['topic', 'describe'],
       ['execute', 'dry-run'],
@@ -175,9 +172,9 @@ async function describe(
 /** Prints the warnings that Kafka's tool adds to the table. */
 function tell({ groupId, state }: GroupDescription, { complain }: ToolContext): void {
   if (state === 'Empty') {
-    complain(`\nConsumer group '${groupId}' has no active members.`)
+    complain(`\n${ToolPhrase.noMembers('Consumer', groupId)}`)
   } else if (state !== 'Stable') {
-    complain(`\nWarning: Consumer group '${groupId}' is rebalancing.`)
+    complain(`\n${ToolPhrase.rebalancing(groupId)}`)
   }
 }
 
@@ -242,15 +239,13 @@ async function resetOffsets(
 ): Promise<void> {
   const hasScope = ['topic', 'all-topics', 'from-file'].some((option) => options.has(option))
   if (!hasScope) {
-    throw new UsageError('One of the reset scopes should be defined: --all-topics, --topic.')
+    throw new UsageError('Say which offsets to reset, with --topic, --all-topics or --from-file.')
   }
   const planned = new Map<string, readonly Position[]>()
   for (const groupId of await groupsOf(client, options)) {
     const state = await stateForReset(describeConsumerGroups(client, [groupId]))
     if (state !== 'Empty') {
-      context.print(
-        `\nError: Assignments can only be reset if the group '${groupId}' is inactive, but the current state is ${state}.`,
-      )
+      context.print(`\n${ToolPhrase.activeAtReset(groupId, state)}`)
       planned.set(groupId, [])
       continue
     }
@@ -276,7 +271,7 @@ async function forgetOffsets(
   const groupId = options.required('group')
   const words = options.all('topic')
   if (words.length === 0) {
-    throw new UsageError('Option [delete-offsets] takes the following options: [topic], [group]')
+    throw new UsageError('Say which offsets to delete, with --topic.')
   }
   const statuses: {
     topic: string
@@ -298,9 +293,7 @@ async function forgetOffsets(
   })
   const failure = results.find(({ refusal }) => refusal !== undefined)?.refusal
   context.print(
-    failure === undefined
-      ? `Request succeeded for deleting offsets from group ${groupId}.`
-      : `\nError: ${reasonOf(failure)}`,
+    failure === undefined ? ToolPhrase.offsetsDeleted(groupId) : `\nError: ${reasonOf(failure)}`,
   )
   pushAll(statuses, results)
   const columns: Column<(typeof statuses)[number]>[] = [
@@ -318,8 +311,8 @@ async function forgetOffsets(
 function reasonOf({ code, message }: BrokerError): string {
   if (isOfGroup(code)) return message
   return OF_PARTITIONS.has(code)
-    ? 'Encountered some partition-level error, see the follow-up details.'
-    : `Encountered some unknown error: ${errorName(code)}`
+    ? 'Some offsets were not deleted. The table gives the reason for each partition.'
+    : `The broker answered the deletion with ${errorName(code)}.`
 }
 
 const OF_PARTITIONS: ReadonlySet<number> = new Set([

@@ -76,7 +76,7 @@ export const command: KafkaTool = {
     await consumer.close()
     if (count < wanted) {
       context.print(
-        `WARNING: Exiting before consuming the expected number of messages: timeout (${timeoutMs} ms) exceeded. You can use the --timeout option to increase the timeout.`,
+        `WARNING: Only ${count} of ${wanted} records were read, because none arrived for ${timeoutMs} ms. Raise --timeout to wait longer.`,
       )
     }
     if (isDetailed) return

@@ -9,7 +9,8 @@ import { dateAt } from '../../../env/node/date-at.ts'
 import { UsageError } from '../../usage-error.ts'
 import { principalOf } from '../acl-words.ts'
 import { type Column, grid } from './columns.ts'
-import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { chosenOption, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const ACTIONS = ['create', 'renew', 'expire', 'describe'] as const
 
@@ -37,35 +38,31 @@ export const command: KafkaTool = {
   failure: { prefix: '', to: 'error', namesException: true },
   async run(options, context) {
     const { print } = context
-    const action = chosenAction(options, ACTIONS, '--create, --renew, --expire or --describe')
+    const action = chosenOption(options, ACTIONS)
     const owners = options.all('owner-principal').map(principalOf)
     if (action === 'create') {
       if (owners.length > 1) throw new UsageError('--create takes only one --owner-principal')
       const renewers = options.all('renewer-principal').map(principalOf)
       const lifetimeMs = options.requiredNumber('max-life-time-period', -1)
-      print(
-        `Calling create token operation with renewers :${listed(renewers)} , max-life-time-period :${lifetimeMs}`,
-      )
+      print(`Asking for a token with the renewers ${listed(renewers)}.`)
       const client = await connect(options, context)
       const token = await createToken(client, renewers, lifetimeMs, owners[0])
-      print(`Created delegation token with tokenId : ${token.tokenId}\n`)
+      print(`${ToolPhrase.tokenCreated(token.tokenId)}\n`)
       for (const line of tokenTable([token])) print(line)
     } else if (action === 'describe') {
-      const whose = owners.length === 0 ? 'current user.' : `owners: ${listed(owners)}`
-      print(`Calling describe token operation for ${whose}`)
+      const whose = owners.length === 0 ? 'that you may see' : `of ${listed(owners)}`
+      print(`Asking for the tokens ${whose}.`)
       const tokens = await describeTokens(await connect(options, context), owners)
-      print(`Total number of tokens : ${tokens.length}`)
+      print(ToolPhrase.tokenCount(tokens.length))
       for (const line of tokenTable(tokens)) print(line)
     } else {
       const [change, period] =
         action === 'renew' ? [renewToken, 'renew-time-period'] : [expireToken, 'expiry-time-period']
       const hmac = Buffer.from(options.required('hmac'), 'base64')
       const periodMs = options.requiredNumber(period, -1)
-      print(
-        `Calling ${action} token operation with hmac :${hmac.toString('base64')} , ${action}-time-period :${periodMs}`,
-      )
+      print(`Asking the broker to ${action} the token.`)
       const expiresAtMs = await change(await connect(options, context), hmac, periodMs)
-      print(`Completed ${action} operation. New expiry date : ${minuteOf(expiresAtMs)}`)
+      print(ToolPhrase.tokenChanged(action, minuteOf(expiresAtMs)))
     }
   },
 }

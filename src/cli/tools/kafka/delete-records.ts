@@ -4,6 +4,7 @@ import { partitionsInFile } from '../json-file.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { javaText } from './exceptions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 export const command: KafkaTool = {
   options: {
@@ -23,9 +24,9 @@ export const command: KafkaTool = {
       throw new ToolFailure(`${partitionKey({ topic, partition })} has no "offset"`)
     })
     const client = await connect(options, context)
-    context.print('Executing records delete operation')
+    context.print('Deleting the records before the given offsets.')
     const results = await deleteRecords(client, positions)
-    context.print('Records delete operation completed:')
+    context.print(ToolPhrase.recordsDeleted)
     for (const { topic, partition, lowWatermark, refusal } of results) {
       const result =
         refusal === undefined ? `low_watermark: ${lowWatermark}` : `error: ${javaText(refusal)}`

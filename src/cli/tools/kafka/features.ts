@@ -2,6 +2,7 @@ import { describeFeatures, FeatureChange, updateFeatures } from '../../../client
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const METADATA = 'metadata.version'
 /** The releases of the metadata.version levels, starting with level 1. */
@@ -23,12 +24,7 @@ const RELEASE_FEATURES = [
   { name: 'transaction.version', level: 2, from: 24 },
 ] as const
 
-const DONE = {
-  upgrade: ['was upgraded', 'can be upgraded'],
-  downgrade: ['was downgraded', 'can be downgraded'],
-  disable: ['was disabled', 'can be disabled'],
-} as const
-type Change = keyof typeof DONE
+type Change = 'upgrade' | 'downgrade' | 'disable'
 
 export const command: KafkaTool = {
   usage: 'describe | upgrade | downgrade | disable [OPTIONS]',
@@ -76,9 +72,7 @@ export const command: KafkaTool = {
     const isDry = options.has('dry-run')
     await updateFeatures(client, levels, codeOf(change, options.has('unsafe')), isDry)
     for (const [name, level] of [...levels].sort()) {
-      const outcome = DONE[change][isDry ? 1 : 0]
-      const to = change === 'disable' ? '' : ` to ${level}`
-      context.print(`${name} ${outcome}${to}.`)
+      context.print(ToolPhrase.featureChanged(name, change, isDry, level))
     }
   },
 }
@@ -93,27 +87,33 @@ function levelsOf(options: ParsedOptions, change: Change): Map<string, number> {
   const release = options.one('release-version')
   if (release !== undefined && change !== 'disable') {
     if (metadata === undefined && !options.has('feature')) return levelsOfRelease(release, change)
-    throw new UsageError('Can not specify `release-version` with other feature flags.')
+    throw new UsageError(
+      '--release-version sets all features. Remove it, or remove --feature and --metadata.',
+    )
   }
   const words = [
     ...options.all('feature'),
     ...(metadata === undefined ? [] : [`${METADATA}=${metadata}`]),
   ]
-  if (words.length === 0) throw new UsageError('You must specify at least one feature to change.')
+  if (words.length === 0) throw new UsageError(`Name the feature to ${change} with --feature.`)
   return new Map(
     words.map((word) => {
       const [name = '', text = ''] = word.split('=')
       if (change === 'disable') return [name, 0]
       const level = (name === METADATA ? releaseLevel(text) : undefined) ?? Number(text)
       if (text !== '' && Number.isInteger(level)) return [name, level]
-      throw new UsageError(`Can't parse feature=level string ${word}`)
+      throw new UsageError(`--feature must be like group.version=1, not "${word}".`)
     }),
   )
 }
 
 function levelsOfRelease(release: string, change: Change): Map<string, number> {
   const metadata = releaseLevel(release)
-  if (metadata === undefined) throw new UsageError(`Unknown metadata.version '${release}'`)
+  if (metadata === undefined) {
+    throw new UsageError(
+      `--release-version must be a release of Kafka from ${METADATA_VERSIONS[0]} to ${METADATA_VERSIONS.at(-1)}, not "${release}".`,
+    )
+  }
   const levels = new Map([[METADATA, metadata]])
   for (const { name, level, from } of RELEASE_FEATURES) {
     if (metadata >= from) levels.set(name, level)

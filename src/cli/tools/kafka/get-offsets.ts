@@ -6,6 +6,7 @@ import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { wordsOf } from './group-actions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 import { topicFilter } from './topic-filter.ts'
 
 const TIMES: ReadonlyMap<string, number> = new Map([
@@ -32,7 +33,7 @@ export const command: KafkaTool = {
     'exclude-internal-topics': { doc: 'omit internal topics' },
   },
   className: 'org.apache.kafka.tools.GetOffsetShell',
-  failure: { prefix: 'Error occurred: ', to: 'error' },
+  failure: { prefix: ToolPhrase.offsetsFailed, to: 'error' },
   async run(options, context) {
     const time = timeOf(options.one('time') ?? 'latest')
     const isMeant = filterOf(options)
@@ -44,7 +45,7 @@ export const command: KafkaTool = {
       )
       .filter(isMeant)
     if (partitions.length === 0) {
-      throw new ToolFailure('Could not match any topic-partitions with the specified filters')
+      throw new ToolFailure(ToolPhrase.noPartitionMatches)
     }
     const responses = await listOffsets(
       client,
@@ -68,7 +69,7 @@ function timeOf(text: string): number {
   const time = TIMES.get(text) ?? (/^-?\d{1,15}$/.test(text) ? Number(text) : undefined)
   if (time !== undefined) return time
   throw new ToolFailure(
-    `Malformed time argument ${text}. Please use -1 or latest / -2 or earliest / -3 or max-timestamp / -4 or earliest-local / -5 or latest-tiered, or a specified long format timestamp`,
+    `--time must be milliseconds since 1970, or one of ${[...TIMES.keys()].join(', ')}, not "${text}".`,
   )
 }
 
@@ -84,7 +85,9 @@ function filterOf(options: ParsedOptions): Filter {
       isTopic(name) && (numbers.length === 0 || numbers.includes(partition))
   }
   if (options.has('topic') || options.has('partitions')) {
-    throw new ToolFailure('--topic-partitions cannot be used with --topic or --partitions')
+    throw new ToolFailure(
+      '--topic-partitions names both topics and partitions. Remove --topic and --partitions.',
+    )
   }
   const filters = rules.split(',').map(ruleOf)
   return (partition) => filters.some((isMeant) => isMeant(partition))

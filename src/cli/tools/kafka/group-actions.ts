@@ -7,13 +7,14 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { type Column, grid } from './columns.ts'
 import { javaText } from './exceptions.ts'
+import { ToolPhrase } from './phrases.ts'
 
 /** Parses `--state empty,stable`. Throws `UsageError` if a state is not one of `valid`. */
 export function statesOf(options: ParsedOptions, valid: readonly string[]): string[] {
   return wordsOf(options.one('state')).map((text) => {
     const state = valid.find((each) => each.toLowerCase() === text.toLowerCase())
     if (state !== undefined) return state
-    throw new UsageError(`Invalid state list '${text}'. Valid states are: ${valid.join(', ')}`)
+    throw new UsageError(`--state must be one of ${valid.join(', ')}, not "${text}".`)
   })
 }
 
@@ -54,17 +55,15 @@ export function printDeletion(
     .flatMap(([id, brokerError]) => (brokerError ? [] : `'${id}'`))
     .join(', ')
   const failures = [...results].flatMap(([groupId, brokerError]) =>
-    brokerError === undefined
-      ? []
-      : [`* Group '${groupId}' could not be deleted due to: ${javaText(brokerError)}`],
+    brokerError === undefined ? [] : [ToolPhrase.groupNotDeleted(groupId, javaText(brokerError))],
   )
   if (failures.length === 0) {
-    print(`Deletion of requested ${kind} groups (${deleted}) was successful.`)
+    print(ToolPhrase.allGroupsDeleted(kind, deleted))
     return
   }
-  print(`\nError: Deletion of some ${kind} groups failed:`)
+  print(`\n${ToolPhrase.deletionFailed(kind)}`)
   for (const failure of failures) print(failure)
-  if (deleted !== '') print(`\nThese ${kind} groups were deleted successfully: ${deleted}`)
+  if (deleted !== '') print(`\n${ToolPhrase.someGroupsDeleted(kind, deleted)}`)
 }
 
 /** Reports whether an error concerns the whole group, so --delete-offsets prints its message. */

@@ -1,7 +1,8 @@
 import { type GroupListing, listGroups } from '../../../client/groups.ts'
 import { UsageError } from '../../usage-error.ts'
 import { type Column, capitalize, grid, widthOf } from './columns.ts'
-import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { chosenOption, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const TYPES = ['classic', 'consumer', 'share', 'streams'] as const
 
@@ -19,11 +20,9 @@ export const command: KafkaTool = {
     streams: { doc: 'only streams groups' },
   },
   className: 'org.apache.kafka.tools.GroupsCommand',
-  failure: { prefix: 'Error while executing groups command : ', to: 'output' },
+  failure: { prefix: ToolPhrase.commandFailed('groups'), to: 'output' },
   async run(options, context) {
-    if (!options.has('list')) {
-      throw new UsageError('Command must include exactly one action: --list.')
-    }
+    chosenOption(options, ['list'])
     const type = ['share', 'streams'].find((each) => options.has(each)) ?? options.one('group-type')
     if (type !== undefined && !TYPES.some((each) => each === type.toLowerCase())) {
       throw new UsageError(`--group-type must be one of ${TYPES.join(', ')}, not "${type}"`)

@@ -63,15 +63,17 @@ export type Action = (
   context: ToolContext,
 ) => Promise<void>
 
-/** Returns the only action on the command line, or throws a `UsageError` that quotes `list`. */
-export function chosenAction<Name extends string>(
+/** Returns the one of `names` that is given. Throws `UsageError` for none, and for several. */
+export function chosenOption<Name extends string>(
   options: ParsedOptions,
-  actions: readonly Name[],
-  list: string,
+  names: readonly Name[],
 ): Name {
-  const [action, another] = actions.filter((each) => options.has(each))
-  if (action !== undefined && another === undefined) return action
-  throw new UsageError(`Command must include exactly one action: ${list}`)
+  const [name, another] = names.filter((each) => options.has(each))
+  if (name !== undefined && another === undefined) return name
+  const flags = names.map((each) => `--${each}`)
+  const last = flags.pop()
+  const wanted = flags.length === 0 ? last : `exactly one of ${flags.join(', ')} and ${last}`
+  throw new UsageError(`This command needs ${wanted}.`)
 }
 
 /**
@@ -84,7 +86,7 @@ export function refuseTogether(
 ): void {
   const pair = pairs.find(([option, other]) => options.has(option) && options.has(other))
   if (pair === undefined) return
-  throw new UsageError(`Option "[${pair[0]}]" can't be used with option "[${pair[1]}]"`)
+  throw new UsageError(`--${pair[0]} and --${pair[1]} do not go together. Remove one of them.`)
 }
 
 export function connect(options: ParsedOptions, context: ToolContext) {

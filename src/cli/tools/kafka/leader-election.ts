@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { countWithNoun } from '../../../base/plural.ts'
 import { hasCode } from '../../../client/broker-error.ts'
 import { type Election, electLeaders } from '../../../client/elections.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
@@ -8,7 +9,8 @@ import type { ToolContext } from '../context.ts'
 import { partitionsInFile } from '../json-file.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { javaText } from './exceptions.ts'
-import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { chosenOption, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 export const command: KafkaTool = {
   options: {
@@ -42,7 +44,8 @@ export const command: KafkaTool = {
     const elections = await electLeaders(client, type, partitions).catch((error: unknown) => {
       const isRefused = hasCode(error, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
       if (!isRefused) throw error
-      const reason = 'Not authorized to perform leader election'
+      const reason =
+        'You are not authorized to elect leaders. That needs the right Alter on the cluster.'
       // Java's tool prints the reason on both outputs, too.
       context.print(reason)
       throw new ToolFailure(reason)
@@ -54,32 +57,23 @@ export const command: KafkaTool = {
     const kind = type.toUpperCase()
     if (elected.length > 0) {
       const names = named(elected)
-      context.print(`Successfully completed leader election (${kind}) for partitions ${names}`)
+      context.print(ToolPhrase.elected(kind, names))
     }
     if (idle.length > 0 && partitions !== undefined) {
-      context.print(`Valid replica already elected for partitions ${named(idle)}`)
+      context.print(ToolPhrase.alreadyElected(named(idle)))
     }
     for (const each of failed) {
       const why = each.refusal === undefined ? '' : javaText(each.refusal)
-      context.print(
-        `Error completing leader election (${kind}) for partition: ${named([each])}: ${why}`,
-      )
+      context.print(ToolPhrase.notElected(kind, named([each]), why))
     }
     if (failed.length > 0) {
-      throw new ToolFailure(`${failed.length} replica(s) could not be elected`)
+      throw new ToolFailure(`The election failed for ${countWithNoun(failed.length, 'partition')}.`)
     }
   },
 }
 
 function partitionsOf(options: ParsedOptions, context: ToolContext): TopicPartition[] | undefined {
-  const scopes = ['topic', 'path-to-json-file', 'all-topic-partitions'].filter((option) =>
-    options.has(option),
-  )
-  if (scopes.length !== 1) {
-    throw new UsageError(
-      'One and only one of the following options is required: --topic, --path-to-json-file, --all-topic-partitions',
-    )
-  }
+  chosenOption(options, ['topic', 'path-to-json-file', 'all-topic-partitions'])
   const file = options.one('path-to-json-file')
   if (file !== undefined) return partitionsInFile(context, file)
   const topic = options.one('topic')

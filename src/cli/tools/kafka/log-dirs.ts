@@ -5,6 +5,7 @@ import { ToolFailure } from '../tool-failure.ts'
 import { exceptionOf } from './exceptions.ts'
 import { wordsOf } from './group-actions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 export const command: KafkaTool = {
   options: {
@@ -23,13 +24,13 @@ export const command: KafkaTool = {
     const missing = wanted.filter((id) => !existing.includes(id))
     if (missing.length > 0) {
       throw new ToolFailure(
-        `ERROR: The given brokers do not exist from --broker-list: ${missing}. Current existent brokers: ${existing}`,
+        `ERROR: The cluster has no running broker with the id ${missing.join(' or ')}. Choose from ${existing.join(', ')} for --broker-list.`,
       )
     }
     const ids = wanted.length === 0 ? existing : wanted
-    context.print('Querying brokers for log directories information')
+    context.print(ToolPhrase.directoriesAsked)
     const brokers = await describeLogDirs(client, ids)
-    context.print(`Received log directory information from brokers ${ids.join(',')}`)
+    context.print(ToolPhrase.directoriesReceived(ids))
     context.print(
       JSON.stringify({
         brokers: brokers.map(({ brokerId, directories }) => ({

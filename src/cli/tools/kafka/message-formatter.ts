@@ -1,9 +1,12 @@
+import { countWithNoun } from '../../../base/plural.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import { javaDouble, javaFloat } from '../../../services/connect/data/java-numbers.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
 type Deserializer = (bytes: Buffer) => Buffer
+
+const REMEDY = 'Choose another deserializer, or add --skip-message-on-error.'
 
 const text = (value: string | number | bigint | boolean) => Buffer.from(String(value))
 
@@ -24,13 +27,15 @@ const DESERIALIZERS: ReadonlyMap<string, Deserializer> = new Map<string, Deseria
 function ofSize(size: number, read: (bytes: Buffer) => Parameters<typeof text>[0]): Deserializer {
   return (bytes) => {
     if (bytes.length === size) return text(read(bytes))
-    throw new ToolFailure(`Size of data received by the deserializer is not ${size}`)
+    throw new ToolFailure(
+      `The deserializer reads ${countWithNoun(size, 'byte')}, but a record has ${bytes.length}. ${REMEDY}`,
+    )
   }
 }
 
 function booleanOf(byte: number): boolean {
   if (byte === 0 || byte === 1) return byte === 1
-  throw new ToolFailure(`Unexpected byte received by BooleanDeserializer: ${byte}`)
+  throw new ToolFailure(`A boolean is 0 or 1, but a record has ${byte}. ${REMEDY}`)
 }
 
 const WITHOUT_VALUES = /NoOpMessageFormatter$/

@@ -22,6 +22,7 @@ import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { table } from './columns.ts'
 import { connect, controllerOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 import { directoriesOf, metaOf, serverConfig } from './server-config.ts'
 
 export const command: KafkaTool = {
@@ -71,7 +72,7 @@ async function describe(
     return replicationOf(quorum, isReadable ? world.clock.now() : undefined)
   }
   if (isReadable) {
-    throw new UsageError('The option --human-readable is only supported along with --replication')
+    throw new UsageError('--status shows no times. Remove --human-readable, or use --replication.')
   }
   const { clusterId } = await describeCluster(client)
   return statusOf(clusterId, await describeQuorum(client))
@@ -117,7 +118,7 @@ function replicationOf({ leader, voters, observers }: Quorum, nowMs: number | un
     if (nowMs === undefined || atMs < 0) return String(atMs)
     if (atMs <= nowMs) return `${nowMs - atMs} ms ago`
     throw new ToolFailure(
-      `Error while computing relative time, possible drift in system clock.\nCurrent timestamp is ${nowMs}, that of a replica is ${atMs}`,
+      `A replica's time is ${atMs - nowMs} ms ahead of this machine's. Synchronize the clocks, or remove --human-readable.`,
     )
   }
   const cells = (replica: QuorumReplica, status: string) => [
@@ -160,13 +161,17 @@ async function add(
   const directory = config.get('metadata.log.dir') ?? first
   const directoryId = metaOf(new NodeDisk(), directory)?.directoryId
   if (directoryId === undefined) {
-    throw new ToolFailure(`Unable to read meta.properties from ${directory}`)
+    throw new ToolFailure(
+      `${directory} has no meta.properties with a directory id. Format it with kafka-storage, and start the controller first.`,
+    )
   }
   const listeners = controllerListeners(config)
   const isDry = options.has('dry-run')
   if (!isDry) await addVoter(client, { id, directoryId }, listeners)
   const endpoints = listeners.map(listenerText).join(', ')
-  return `${isDry ? 'DRY RUN of adding' : 'Added'} controller ${id} with directory id ${directoryId} and endpoints: ${endpoints}`
+  return isDry
+    ? `Without --dry-run, controller ${id} would be added at ${endpoints}, with the directory id ${directoryId}.`
+    : ToolPhrase.controllerAdded(id, directoryId, endpoints)
 }
 
 function controllerListeners(config: BrokerConfig): ControllerListener[] {
@@ -185,12 +190,16 @@ function controllerListeners(config: BrokerConfig): ControllerListener[] {
 
 async function remove(client: KafkaClient, options: ParsedOptions): Promise<string> {
   const id = options.number('controller-id')
-  if (id === undefined) throw new UsageError('argument --controller-id/-i is required')
+  if (id === undefined) {
+    throw new UsageError('remove-controller needs the id of the controller in --controller-id.')
+  }
   const directoryId = options.required('controller-directory-id')
   if (!/^[\w-]{22}$/.test(directoryId)) {
     throw new UsageError(`--controller-directory-id must be a UUID in base64, not "${directoryId}"`)
   }
   const isDry = options.has('dry-run')
   if (!isDry) await removeVoter(client, { id, directoryId })
-  return `${isDry ? 'DRY RUN of removing' : 'Removed'} KRaft controller ${id} with directory id ${directoryId}`
+  return isDry
+    ? `Without --dry-run, controller ${id} with the directory id ${directoryId} would be removed.`
+    : ToolPhrase.controllerRemoved(id, directoryId)
 }

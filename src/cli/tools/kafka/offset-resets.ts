@@ -64,7 +64,9 @@ export async function newPositions(
 ): Promise<readonly Position[]> {
   if (options.has('from-file')) {
     const positions = positionsFromFile(options, context, groupId)
-    if (positions.length === 0) context.print(`\nError: No reset plan for group ${groupId} found.`)
+    if (positions.length === 0) {
+      context.print(`\nError: The file of --from-file has no offsets for the group ${groupId}.`)
+    }
     return withinLogs(client, positions)
   }
   const destination = destinationOf(options, context)
@@ -82,7 +84,7 @@ export async function newPositions(
     for (const [index, { topic, partition, offset }] of positions.entries()) {
       if (offset !== ends[index]?.offset) continue
       context.print(
-        `\nWarn: Partition ${partition} from topic ${topic} is empty. Falling back to latest known offset.`,
+        `\nWarn: Partition ${partition} of ${topic} has no record since that time, so its new offset is the end of the log.`,
       )
     }
   }
@@ -101,7 +103,7 @@ async function requireExisting(
   if (missing.length === 0) return
   throw new BrokerError(
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-    `The partitions "${missing.map(partitionKey)}" do not exist`,
+    `Some partitions do not exist: ${missing.map(partitionKey).join(', ')}. kafka-topics --describe lists those that do.`,
   )
 }
 
@@ -154,7 +156,7 @@ function destinationOf(options: ParsedOptions, { world: { clock } }: ToolContext
   const [destination] = chosen
   if (destination !== undefined && chosen.length === 1) return destination
   throw new UsageError(
-    "Option '[reset-offsets]' requires one of the following scenarios: [[by-duration], [to-latest], [to-current], [to-earliest], [to-offset], [shift-by], [from-file], [to-datetime]]",
+    'Say where to move the offsets, with exactly one of --to-earliest, --to-latest, --to-current, --to-offset, --to-datetime, --shift-by, --by-duration and --from-file.',
   )
 }
 

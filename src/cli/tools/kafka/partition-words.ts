@@ -26,7 +26,7 @@ function somePartitions(word: string): TopicPartition[] {
   const [topic = '', numbers = ''] = word.split(':')
   return numbers.split(',').map((text) => {
     if (topic !== '' && /^\d{1,9}$/.test(text)) return { topic, partition: Number(text) }
-    throw new UsageError(`Invalid topic arg '${word}', expected topic name and partitions`)
+    throw new UsageError(`--topic must be like orders or orders:0,2, not "${word}".`)
   })
 }
 

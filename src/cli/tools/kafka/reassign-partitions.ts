@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { countWithNoun } from '../../../base/plural.ts'
 import { describeCluster } from '../../../client/cluster-info.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { describeLogDirs, moveReplica, type Placement } from '../../../client/log-dirs.ts'
@@ -17,11 +18,12 @@ import { PlainFailure, ToolFailure } from '../tool-failure.ts'
 import { wordsOf } from './group-actions.ts'
 import {
   type Action,
-  chosenAction,
+  chosenOption,
   connect,
   controllerOptions,
   type KafkaTool,
 } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 import { clearThrottles, throttleMoves, throttleReplication } from './reassignment-throttles.ts'
 
 const ACTIONS = ['generate', 'execute', 'verify', 'cancel', 'list'] as const
@@ -66,8 +68,7 @@ export const command: KafkaTool = {
   className: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
   failure: { prefix: 'Error: ', to: 'output' },
   async run(options, context) {
-    const list = '--generate, --execute, --verify, --cancel, --list'
-    const action = chosenAction(options, ACTIONS, list)
+    const action = chosenOption(options, ACTIONS)
     if (options.has('bootstrap-controller') && action !== 'list' && action !== 'cancel') {
       throw new PlainFailure(
         `--${action} needs --bootstrap-server: controllers only take --list and --cancel.`,
@@ -92,10 +93,10 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
   async list(client, _given, context) {
     const active = await listReassignments(client)
     if (active.length === 0) {
-      context.print('No partition reassignments found.')
+      context.print(ToolPhrase.noReassignments)
       return
     }
-    context.print('Current partition reassignments:')
+    context.print(ToolPhrase.reassignments)
     for (const each of inOrder(active)) {
       const adding = each.addingReplicas.length === 0 ? '' : ` adding: ${each.addingReplicas}.`
       const removing =
@@ -135,7 +136,7 @@ async function generate(
   const largest = current.reduce((most, { replicas }) => Math.max(most, replicas.length), 0)
   if (largest > brokers.length) {
     throw new ToolFailure(
-      `Replication factor: ${largest} larger than available brokers: ${brokers.length}.`,
+      `A partition has ${countWithNoun(largest, 'replica')}, but --broker-list names only ${brokers.length} of the cluster's brokers. Add more of them.`,
     )
   }
   // Each partition starts at the next broker, to spread the leaders.
@@ -144,9 +145,9 @@ async function generate(
     partition,
     replicas: replicas.map((_, place) => brokers[(index + place) % brokers.length] ?? 0),
   }))
-  context.print('Current partition replica assignment')
+  context.print(ToolPhrase.currentAssignment)
   context.print(`${assignmentJson(current, await directoriesOf(client))}\n`)
-  context.print('Proposed partition reassignment configuration')
+  context.print(ToolPhrase.proposedAssignment)
   context.print(assignmentJson(proposed, new Map()))
 }
 
@@ -162,31 +163,31 @@ async function execute(
   const active = await listReassignments(client)
   if (!options.has('additional') && active.length > 0) {
     throw new ToolFailure(
-      'Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment.',
+      `${ToolPhrase.otherReassignment} Wait until --list shows none, or add --additional to start this one anyway or to change a throttle.`,
     )
   }
   await requireBrokers(client, wanted)
   const current = await assignmentOf(client, wanted)
-  print('Current partition replica assignment\n')
+  print(`${ToolPhrase.currentAssignment}\n`)
   print(`${assignmentJson(current, await directoriesOf(client))}\n`)
-  print('Save this to use as the --reassignment-json-file option during rollback')
+  print(ToolPhrase.saveForRollback)
   const placements = wanted.flatMap(placementsOf)
   if (replicationRate >= 0 || moveRate >= 0) {
     print(
-      'Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.',
+      'Warning: The throttle does not end by itself. Repeat --verify until everything has moved, and it clears the throttle.',
     )
   }
   if (replicationRate >= 0) {
     await throttleReplication(client, { active, current, wanted }, replicationRate, context)
-    print(`The inter-broker throttle limit was set to ${replicationRate} B/s`)
+    print(ToolPhrase.throttleSet('inter-broker', replicationRate))
   }
   if (moveRate >= 0) {
     await throttleMoves(client, new Set(placements.map(({ brokerId }) => brokerId)), moveRate)
-    print(`The replica-alter-dir throttle limit was set to ${moveRate} B/s`)
+    print(ToolPhrase.throttleSet('replica-alter-dir', moveRate))
   }
   await carryOut(client, wanted, !options.has('disallow-replication-factor-change'))
   const noun = wanted.length === 1 ? 'reassignment' : 'reassignments'
-  print(`Successfully started partition ${noun} for ${named(wanted)}`)
+  print(ToolPhrase.reassignmentStarted(noun, named(wanted)))
   await startMoves(client, placements, context)
 }
 
@@ -194,7 +195,10 @@ async function execute(
 async function requireBrokers(client: KafkaClient, wanted: readonly Assigned[]): Promise<void> {
   const known = new Set((await describeCluster(client)).brokers.map(({ id }) => id))
   const unknown = wanted.flatMap(({ replicas }) => replicas).find((id) => !known.has(id))
-  if (unknown !== undefined) throw new ToolFailure(`Unknown broker id ${unknown}`)
+  if (unknown === undefined) return
+  throw new ToolFailure(
+    `The file names broker ${unknown}, which the cluster does not have. Choose from ${[...known].join(', ')}.`,
+  )
 }
 
 async function startMoves(
@@ -205,9 +209,7 @@ async function startMoves(
   for (const placement of placements) {
     await moveReplica(client, placement)
     const { brokerId, logDir } = placement
-    print(
-      `Successfully started moving log directory to ${logDir} for replica ${partitionKey(placement)} with broker ${brokerId} `,
-    )
+    print(ToolPhrase.moveStarted(logDir, partitionKey(placement), brokerId))
   }
 }
 
@@ -226,19 +228,19 @@ async function cancel(
   const meant = new Set(wanted.map(partitionKey))
   const active = (await listReassignments(client)).filter((each) => meant.has(partitionKey(each)))
   if (active.length === 0) {
-    context.print('None of the specified partition reassignments are active.')
+    context.print(ToolPhrase.nothingToCancel('reassignments'))
   } else {
     await carryOut(
       client,
       active.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
     )
     const noun = active.length === 1 ? 'reassignment' : 'reassignments'
-    context.print(`Successfully cancelled partition ${noun} for: ${named(active)}`)
+    context.print(ToolPhrase.reassignmentCancelled(noun, named(active)))
   }
   const origins = await originsOf(client, placements)
   // As in Java's tool, this line has no line break.
   if (origins.length === 0) {
-    context.terminal.write('None of the specified partition moves are active.')
+    context.terminal.write(ToolPhrase.nothingToCancel('moves'))
   }
   await startMoves(client, origins, context)
   // The active reassignments are passed too: at a controller, only they name the source brokers.
@@ -271,18 +273,16 @@ async function verify(
   const current = new Map(
     (await assignmentOf(client, wanted)).map((each) => [partitionKey(each), each]),
   )
-  context.print('Status of partition reassignment:')
+  context.print(ToolPhrase.reassignmentStatus)
   for (const move of inOrder(wanted)) {
     const name = partitionKey(move)
     const { replicas = [] } = current.get(name) ?? {}
     if (active.has(name)) {
-      context.print(`Reassignment of partition ${name} is still in progress.`)
+      context.print(ToolPhrase.stillMoving('partition', name))
     } else if (replicas.join() === move.replicas.join()) {
-      context.print(`Reassignment of partition ${name} is completed.`)
+      context.print(ToolPhrase.partitionMoved(name))
     } else {
-      context.print(
-        `There is no active reassignment of partition ${name}, but replica set is ${replicas} rather than ${move.replicas}.`,
-      )
+      context.print(ToolPhrase.partitionNotMoving(name, replicas, move.replicas))
     }
   }
   const placements = inOrder(wanted).flatMap(placementsOf)
@@ -308,13 +308,11 @@ async function verifyPlacements(
     const name = partitionKey(placement)
     const replica = replicaKey(placement)
     if (moving.has(replica)) {
-      print(`Reassignment of replica ${replica} is still in progress.`)
+      print(ToolPhrase.stillMoving('replica', replica))
     } else if (current.get(replica) === logDir) {
-      print(`Reassignment of replica ${replica} completed successfully.`)
+      print(ToolPhrase.replicaMoved(replica))
     } else {
-      print(
-        `Partition ${name} on broker ${brokerId} is not being moved from log dir ${current.get(replica)} to ${logDir}.`,
-      )
+      print(ToolPhrase.replicaNotMoving(name, brokerId, current.get(replica), logDir))
     }
   }
   return !placements.some((placement) => moving.has(replicaKey(placement)))
@@ -361,7 +359,9 @@ async function carryOut(
       : [`${partitionKey(partition)}: ${refusal.message}`],
   )
   if (failures.length > 0) {
-    throw new ToolFailure(`Error reassigning partition(s):\n${failures.join('\n')}`)
+    throw new ToolFailure(
+      `The cluster refused the change for these partitions:\n${failures.join('\n')}`,
+    )
   }
 }
 

@@ -5,6 +5,7 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { Assigned, Reassignment } from '../../../client/reassignments.ts'
 import { byTopic, partitionKey } from '../../../client/topic-partition.ts'
 import type { ToolContext } from '../context.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const REPLICATION_RATES = [
   'leader.replication.throttled.rate',
@@ -92,13 +93,13 @@ export async function clearThrottles(
   const all = new Set([...listed, ...wanted.flatMap(({ replicas }) => replicas)])
   const brokers = await availableOf(client, [...all], context)
   brokers.sort((left, right) => left - right)
-  print(`Clearing broker-level throttles on ${nounFor(brokers.length, 'broker')} ${brokers}`)
+  print(ToolPhrase.throttlesCleared('broker', `${nounFor(brokers.length, 'broker')} ${brokers}`))
   for (const id of brokers) {
     const resource = { type: ResourceType.broker, name: String(id) }
     await alterConfigs(client, resource, [...REPLICATION_RATES, MOVE_RATE].map(deletion))
   }
   const topics = [...new Set(wanted.map(({ topic }) => topic))].sort()
-  print(`Clearing topic-level throttles on ${nounFor(topics.length, 'topic')} ${topics}`)
+  print(ToolPhrase.throttlesCleared('topic', `${nounFor(topics.length, 'topic')} ${topics}`))
   for (const name of topics) {
     const resource = { type: ResourceType.topic, name }
     await alterConfigs(client, resource, [LEADERS, FOLLOWERS].map(deletion))

@@ -16,7 +16,6 @@ import {
 } from '../../../client/share-offsets.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
-import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { PlainFailure } from '../tool-failure.ts'
 import { type Column, grid } from './columns.ts'
@@ -31,7 +30,7 @@ import {
 } from './group-columns.ts'
 import {
   type Action,
-  chosenAction,
+  chosenOption,
   connect,
   connectionOptions,
   type KafkaTool,
@@ -39,6 +38,7 @@ import {
 } from './kafka-tool.ts'
 import { newPositions, printResets, resetOptions, stateForReset } from './offset-resets.ts'
 import { formatAssignment } from './partition-words.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const ACTIONS = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 const STATES = ['Empty', 'Stable', 'Dead']
@@ -71,19 +71,15 @@ export const command: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.consumer.group.ShareGroupCommand',
   failure: {
-    prefix: '\nError: Executing share group command failed due to ',
+    prefix: ToolPhrase.groupCommandFailed('share'),
     to: 'output',
     namesException: (args) => args.includes('--describe'),
     exitCode: 0,
   },
   async run(options, context) {
-    const list = '--list, --describe, --delete, --reset-offsets, --delete-offsets.'
-    const action = chosenAction(options, ACTIONS, list)
+    const action = chosenOption(options, ACTIONS)
     refuseTogether(options, [['topic', 'delete']])
-    for (const names of REQUIRED[action]) {
-      if (names.filter((option) => options.has(option)).length === 1) continue
-      throw new UsageError(`Option [${action}] takes one of these options: ${names.join(', ')}`)
-    }
+    for (const names of REQUIRED[action]) chosenOption(options, names)
     const client = await connect(options, context)
     await actionOf[action](client, options, context)
   },
@@ -131,10 +127,17 @@ function listShareGroups(client: KafkaClient) {
 /** Returns an error unless this is an empty share group. The broker would delete any kind. */
 function errorOfDeleting(groupId: string, state: string | undefined): BrokerError | undefined {
   if (state === undefined) {
-    return new BrokerError(ErrorCode.GROUP_ID_NOT_FOUND, `Group '${groupId}' is not a share group.`)
+    return new BrokerError(
+      ErrorCode.GROUP_ID_NOT_FOUND,
+      `No share group is named '${groupId}'. --list shows their names.`,
+    )
   }
   if (state === 'Empty') return undefined
-  return new BrokerError(ErrorCode.NON_EMPTY_GROUP, `Share group '${groupId}' is not EMPTY.`)
+  return new BrokerError(ErrorCode.NON_EMPTY_GROUP, stillActive(groupId))
+}
+
+function stillActive(groupId: string): string {
+  return `The share group '${groupId}' still has members. Stop its consumers first.`
 }
 
 async function describe(
@@ -150,7 +153,7 @@ async function describe(
     const { groupId, state, members } = group
     if (options.has('members') || options.has('state')) {
       if (state === 'Empty') {
-        context.complain(`\nShare group '${groupId}' has no active members.`)
+        context.complain(`\n${ToolPhrase.noMembers('Share', groupId)}`)
       }
       const hasMembers = options.has('members')
       if (hasMembers && members.length === 0) continue
@@ -160,7 +163,7 @@ async function describe(
     }
     const partitions = await shareProgress(client, groupId)
     if (partitions.length === 0) {
-      context.print(`\nShare group '${groupId}' has no offset information.`)
+      context.print(`\n${ToolPhrase.noShareOffsets(groupId)}`)
       continue
     }
     for (const line of offsetTable(groupId, partitions, isVerbose))
@@ -218,7 +221,7 @@ async function resetOffsets(
       throw error instanceof BrokerError ? new PlainFailure(error.message) : error
     },
   )
-  if (state !== 'Empty') throw new PlainFailure(`Share group '${groupId}' is not empty.`)
+  if (state !== 'Empty') throw new PlainFailure(stillActive(groupId))
   const positions = await newPositions(client, groupId, options, context, () =>
     shareProgress(client, groupId),
   )
@@ -249,7 +252,7 @@ async function deleteOffsets(
     print(
       isOfGroup(failure.code)
         ? `\nError: ${failure.message}`
-        : `\nError: Encounter some unknown error: ${javaText(failure)}`,
+        : `\nError: The broker answered the deletion with ${javaText(failure)}`,
     )
   }
   const columns: Column<ForgottenTopic>[] = [

@@ -22,6 +22,7 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext, ToolWorld } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type KafkaTool, refuseTogether } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 import { directoriesOf, metaOf, serverConfig } from './server-config.ts'
 
 export const command: KafkaTool = {
@@ -90,18 +91,18 @@ async function format(options: ParsedOptions, context: ToolContext): Promise<voi
     if (meta === undefined) return true
     if (meta.clusterId !== clusterId) {
       throw new ToolFailure(
-        `Invalid cluster.id in: ${join(directory, 'meta.properties')}. Expected ${clusterId}, but read ${meta.clusterId}`,
+        ToolPhrase.otherCluster(join(directory, 'meta.properties'), clusterId, meta.clusterId),
       )
     }
     if (options.has('ignore-formatted')) return false
     throw new ToolFailure(
-      `Log directory ${directory} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
+      `${ToolPhrase.alreadyFormatted(directory)} Add --ignore-formatted to format only those that are not.`,
     )
   })
-  if (unformatted.length === 0) context.print('All of the log directories are already formatted.')
+  if (unformatted.length === 0) context.print(ToolPhrase.allFormatted)
   for (const directory of unformatted) {
     const isMetadata = directory === directories[0]
-    context.print(`Formatting ${isMetadata ? 'metadata' : 'data'} directory ${directory}.`)
+    context.print(ToolPhrase.formatting(isMetadata ? 'metadata' : 'data', directory))
     disk.makeDirectory(directory)
     const own = isMetadata ? listed?.find(({ id }) => id === nodeId) : undefined
     const directoryId = own?.directoryId ?? randomUuid(world.random)
@@ -157,8 +158,11 @@ function controllerOf(text: string): Voter {
 function ownVoter(config: BrokerConfig, directoryId: string): Voter {
   const listeners = listenersOf(config).filter(({ isController }) => isController)
   const { endpoint } = quorumPlace(config, listeners, directoryId, hostname())
-  if (endpoint === undefined)
-    throw new ToolFailure('You can only use --standalone on a controller.')
+  if (endpoint === undefined) {
+    throw new ToolFailure(
+      'This node is not a controller, so it cannot begin a cluster. Remove --standalone.',
+    )
+  }
   return { id: config.get('node.id'), directoryId, endpoint }
 }
 
@@ -177,7 +181,7 @@ function info(options: ParsedOptions, context: ToolContext): void {
   }
   const missing = directories.filter((_, index) => metas[index] === undefined)
   if (missing.length === 0) return
-  throw new ToolFailure(`Found problem:\n  ${missing.join(', ')} is not formatted.\n`)
+  throw new ToolFailure(ToolPhrase.notFormatted(missing.join(', ')))
 }
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const

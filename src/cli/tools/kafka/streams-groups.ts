@@ -8,12 +8,12 @@ import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { startingPoints } from '../../../client/starting-points.ts'
 import { partitionKey } from '../../../client/topic-partition.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
-import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { type Column, grid } from './columns.ts'
 import { printGroups } from './group-actions.ts'
 import { groupColumn, MISSING, PARTITION_COLUMNS, stateTable } from './group-columns.ts'
-import { chosenAction, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { chosenOption, connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 
 const STATES = ['Empty', 'NotReady', 'Stable', 'Assigning', 'Reconciling', 'Dead']
 
@@ -36,15 +36,13 @@ export const command: KafkaTool = {
   },
   className: 'org.apache.kafka.tools.streams.StreamsGroupCommand',
   failure: {
-    prefix: '\nError: Executing streams group command failed due to ',
+    prefix: ToolPhrase.groupCommandFailed('streams'),
     to: 'output',
     namesException: true,
   },
   async run(options, context) {
-    const action = chosenAction(options, ['list', 'describe'], '--list, --describe')
-    if (action === 'describe' && options.has('group') === options.has('all-groups')) {
-      throw new UsageError('Option [describe] takes one of these options: [all-groups], [group]')
-    }
+    const action = chosenOption(options, ['list', 'describe'])
+    if (action === 'describe') chosenOption(options, ['group', 'all-groups'])
     const client = await connect(options, context)
     if (action === 'list') await printGroups(client, 'streams', STATES, options, context)
     else await describe(client, options, context)
@@ -64,7 +62,7 @@ async function describe(
     const group = await client.withRetries(() => describeStreamsGroup(client, groupId))
     if (options.has('state')) {
       if (group.state === 'Empty') {
-        print(`\nError: Streams group '${groupId}' has no active members.`)
+        print(`\nError: ${ToolPhrase.noMembers('Streams', groupId)}`)
       }
       for (const line of stateTable(group, isVerbose)) print(shown(line))
     } else if (group.members.length > 0) {

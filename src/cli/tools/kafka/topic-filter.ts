@@ -1,6 +1,7 @@
 import { OWN_PREFIX } from '../../../config/own-topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import { chosenOption } from './kafka-tool.ts'
 
 /**
  * Returns a predicate for `--topic`: regular expressions, separated by commas, that must match the
@@ -11,7 +12,9 @@ export function topicFilter(text: string): (name: string) => boolean {
     const pattern = new RegExp(`^(?:${expressionOf(text)})$`)
     return (name) => pattern.test(name)
   } catch {
-    throw new UsageError(`${text} is an invalid regex.`)
+    throw new UsageError(
+      `Topics are chosen by a regular expression, and "${text}" is not a valid one.`,
+    )
   }
 }
 
@@ -35,10 +38,7 @@ function expressionOf(text: string): string {
  * given.
  */
 export function topicsOf(options: ParsedOptions): readonly string[] | ((name: string) => boolean) {
-  const topic = options.one('topic')
-  const include = options.one('include')
-  if ((topic === undefined) === (include === undefined)) {
-    throw new UsageError('Exactly one of --include/--topic is required. ')
-  }
-  return topic === undefined ? topicFilter(include ?? '') : [topic]
+  const option = chosenOption(options, ['topic', 'include'])
+  const text = options.required(option)
+  return option === 'topic' ? [text] : topicFilter(text)
 }

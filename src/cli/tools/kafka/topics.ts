@@ -26,12 +26,13 @@ import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import {
   type Action,
-  chosenAction,
+  chosenOption,
   connect,
   connectionOptions,
   type KafkaTool,
   refuseTogether,
 } from './kafka-tool.ts'
+import { ToolPhrase } from './phrases.ts'
 import { isAimedAt, topicFilter } from './topic-filter.ts'
 
 const topicOptions = {
@@ -74,10 +75,9 @@ const ACTIONS = ['create', 'list', 'alter', 'describe', 'delete'] as const
 export const command: KafkaTool = {
   options: topicOptions,
   className: 'org.apache.kafka.tools.TopicCommand',
-  failure: { prefix: 'Error while executing topic command : ', to: 'output' },
+  failure: { prefix: ToolPhrase.commandFailed('topic'), to: 'output' },
   async run(options, context) {
-    const list = '--list, --describe, --create, --alter or --delete'
-    const action = chosenAction(options, ACTIONS, list)
+    const action = chosenOption(options, ACTIONS)
     if (action !== 'list' && action !== 'describe') options.required('topic')
     if (action === 'alter') options.required('partitions')
     refuseTogether(options, [['config', 'alter']])
@@ -94,7 +94,7 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
 
   async create(client, options, context) {
     const name = options.required('topic')
-    if (/[._]/.test(name)) context.print(COLLISION_WARNING)
+    if (/[._]/.test(name)) context.print(ToolPhrase.namesCollide)
     try {
       await createTopic(client, {
         name,
@@ -103,7 +103,7 @@ const actionOf: Readonly<Record<(typeof ACTIONS)[number], Action>> = {
         ...assignmentOf(options),
         configs: new Map(options.all('config').map(configOf)),
       })
-      context.print(`Created topic ${name}.`)
+      context.print(ToolPhrase.topicCreated(name))
     } catch (error) {
       const exists = hasCode(error, ErrorCode.TOPIC_ALREADY_EXISTS)
       if (!exists || !options.has('if-not-exists')) throw error
@@ -166,10 +166,6 @@ async function visibleReassignments(client: KafkaClient): Promise<readonly Reass
   }
 }
 
-const COLLISION_WARNING =
-  "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. " +
-  'To avoid issues it is best to use either, but not both.'
-
 /** Returns the topics selected by the options. Throws if a requested topic does not exist. */
 async function chosen(
   client: KafkaClient,
@@ -186,9 +182,9 @@ async function chosen(
     topicId === undefined ? isMeant(topic.name) : topic.topicId === topicId,
   )
   const isOptional = options.has('if-exists') || options.has('list')
-  if (found.length === 0 && !isOptional && (topicId ?? name) !== undefined) {
-    const requested = topicId === undefined ? `Topic '${name}'` : `TopicId '${topicId}'`
-    const reason = `${requested} does not exist as expected`
+  const requested = topicId ?? name
+  if (found.length === 0 && !isOptional && requested !== undefined) {
+    const reason = ToolPhrase.topicMissing(topicId === undefined ? 'Topic' : 'TopicId', requested)
     throw new ToolFailure(reason, 'java.lang.IllegalArgumentException')
   }
   return topicId === undefined ? withoutServices(client, found, options, context) : found
@@ -228,9 +224,7 @@ function assignmentOf(options: ParsedOptions): { assignment?: number[][] } {
 function configOf(text: string): [string, string] {
   const equals = text.indexOf('=')
   if (equals > 0) return [text.slice(0, equals).trim(), text.slice(equals + 1).trim()]
-  throw new UsageError(
-    'Invalid topic config: all configs to be added must be in the format "key=val".',
-  )
+  throw new UsageError(`--config must be like retention.ms=60000, not "${text}".`)
 }
 
 const REPORTS = [

@@ -236,6 +236,6 @@ async function openTransaction(
   const found = producers.find((each) => each.transactionStartOffset === startOffset)
   if (found !== undefined) return found
   throw new ToolFailure(
-    `Could not find any open transactions starting at offset ${startOffset} on partition ${partitionKey(where)}`,
+    `No open transaction begins at offset ${startOffset} of ${partitionKey(where)}. describe-producers shows where they begin.`,
   )
 }

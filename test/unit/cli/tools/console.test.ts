@@ -91,7 +91,9 @@ describe('console producer and consumer', () => {
       'IntegerDeserializer',
     )
     expect([failed.code, failed.stdout]).toEqual([1, '1633771873\n1650614882\n'])
-    expect(failed.stderr).toMatch(/^Processed a total of 2 messages\n.+ is not 4\n/)
+    expect(failed.stderr).toMatch(
+      /^Processed a total of 2 messages\nThe deserializer reads 4 bytes, but a record has 1\. /,
+    )
     expect((await consume('mixed', 2, ...group)).stdout).toBe('c\ndddd\n')
     await groups('--delete', '--group', 'picky')
   })
@@ -145,10 +147,10 @@ describe('kafka-consumer-groups', () => {
     expect((await groups('--describe', '--group', 'team')).stdout).toMatch(/ 4 +4 +0 /)
     const late = await reset('--to-datetime', '2100-01-01T00:00:00.000')
     expect(late.stdout).toMatch(
-      /^\nWarn: Partition 0 from topic work is empty\. Falling back to latest known offset\.\n\nGROUP .+\nteam +work +0 +4\n$/,
+      /^\nWarn: Partition 0 of work has no record since that time, .+\n\nGROUP .+\nteam +work +0 +4\n$/,
     )
     expect((await reset('--topic', 'work:7', '--to-latest')).stdout).toBe(
-      '\nError: Executing consumer group command failed due to The partitions "work-7" do not exist\n',
+      '\nError: Executing consumer group command failed due to Some partitions do not exist: work-7. kafka-topics --describe lists those that do.\n',
     )
     await reset('--to-datetime', '2000-01-01T00:00:00.000', '--execute')
     expect((await read(1)).stdout).toBe('0\n')

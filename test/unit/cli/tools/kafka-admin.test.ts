@@ -117,7 +117,7 @@ describe("Kafka's administration", () => {
     ['kafka-reassign-partitions --list', 'Error: Cluster authorization failed.\n'],
     [
       'kafka-leader-election --election-type preferred --all-topic-partitions',
-      'Not authorized to perform leader election\n',
+      'You are not authorized to elect leaders. That needs the right Alter on the cluster.\n',
     ],
   ])('%s: fails without permission', async (line, message) => {
     const guarded = await startTestBroker({
@@ -217,7 +217,7 @@ describe("Kafka's administration", () => {
   it('kafka-delete-records', async () => {
     file('offsets.json', { version: 1, partitions: partitions.slice(1) })
     expect(await run('kafka-delete-records --offset-json-file @offsets.json')).toMatch(
-      /^Executing records delete operation\nRecords delete operation completed:\npartition: t-1\tlow_watermark: \d+\n$/,
+      /^Deleting .+\nRecords delete operation completed:\npartition: t-1\tlow_watermark: \d+\n$/,
     )
   })
 
@@ -232,7 +232,7 @@ describe("Kafka's administration", () => {
     ]
     file('missing.json', { version: 1, partitions: wanted })
     expect(await run('kafka-delete-records --offset-json-file @missing.json')).toBe(
-      'Executing records delete operation\nRecords delete operation completed:\n' +
+      'Deleting the records before the given offsets.\nRecords delete operation completed:\n' +
         `partition: missing-0\terror: ${unknown}: there is no topic missing\n` +
         `partition: short-9\terror: ${unknown}: there is no partition short-9\n` +
         'partition: short-0\tlow_watermark: 2\n',
@@ -333,11 +333,11 @@ describe("Kafka's administration", () => {
   })
 
   it.each([
-    ['--list --describe', 'exactly one action'],
+    ['--list --describe', 'exactly one of --alter, --delete, --describe and --list.'],
     ['--list --name slow', '--list cannot be used with --name'],
     ['--delete --name slow --interval 1', '--delete cannot be used with --interval'],
     ['--delete', '"--name"'],
-    ['--alter --interval 1000', 'One of --name or --generate-name'],
+    ['--alter --interval 1000', 'exactly one of --name and --generate-name'],
     ['--alter --name slow --interval often', '--interval must be a whole number'],
   ])('kafka-client-metrics %s is invalid', async (line, reason) => {
     const { code, stderr } = await tool(['kafka-client-metrics', ...line.split(' ')])
@@ -366,7 +366,9 @@ describe("Kafka's administration", () => {
     const words = `${line} ${more} --bootstrap-server 127.0.0.1:${broker.port}`.split(' ')
     const { code, stdout, stderr } = await tool(words)
     expect([code, stdout]).toEqual([1, ''])
-    expect(stderr).toMatch(/^Option "\[[a-z-]+\]" can't be used with option "\[[a-z-]+\]"\n/)
+    const [reason] = stderr.split('\n')
+    expect(reason).toMatch(/ do not go together\. |^This command needs exactly one of /)
+    expect(reason).toContain(more.split(' ')[0])
   })
 
   it.each([
@@ -385,11 +387,11 @@ describe("Kafka's administration", () => {
     ],
     [
       'kafka-configs --alter --entity-type topics --entity-name t --entity-name u --add-config retention.ms=1000',
-      'More entity names specified than entity types',
+      'needs an --entity-type of its own',
     ],
     [
       'kafka-configs --alter --user ada --entity-type clients --entity-name app --add-config producer_byte_rate=1',
-      '--entity-{type,name,default} should not be used',
+      'but not in both ways',
     ],
     [
       'kafka-configs --alter --user ada --user-defaults --add-config producer_byte_rate=1',
@@ -403,12 +405,12 @@ describe("Kafka's administration", () => {
   })
 
   it.each([
-    ['--operation Write --group g', 'ResourceType GROUP only supports operations [READ, '],
-    ['--operation Read --topic t --cluster', 'ResourceType CLUSTER only supports'],
-    ['--idempotent --topic t', 'The --idempotent option is only available if --producer is set'],
-    ['--producer --group g', 'With --producer you must specify a --topic'],
-    ['--consumer --topic t', 'With --consumer you must specify a --topic and a --group'],
-    ['--consumer --topic t --group g --cluster', 'With --consumer you must specify'],
+    ['--operation Write --group g', 'of the type GROUP. Choose from READ, '],
+    ['--operation Read --topic t --cluster', 'does not apply to resources of the type CLUSTER'],
+    ['--idempotent --topic t', 'Add --producer.'],
+    ['--producer --group g', 'Name one with --topic.'],
+    ['--consumer --topic t', 'Give --topic and --group'],
+    ['--consumer --topic t --group g --cluster', 'only with --producer'],
   ])('kafka-acls --add does not accept %s', async (line, reason) => {
     const words = `kafka-acls --add --allow-principal User:ada ${line}`.split(' ')
     const server = ['--bootstrap-server', `127.0.0.1:${broker.port}`]
@@ -483,7 +485,7 @@ describe('kafka-topics', () => {
   it('an invalid command line prints the options', async () => {
     const { code, stderr } = await topics('--list', '--create')
     expect(code).toBe(1)
-    expect(stderr).toMatch(/^Command must include exactly one action: /)
+    expect(stderr).toMatch(/^This command needs exactly one of --create, /)
     expect(stderr).toMatch(/--replication-factor N/)
   })
 })

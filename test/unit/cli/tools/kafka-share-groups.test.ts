@@ -56,12 +56,16 @@ describe('kafka-share-groups', () => {
     )
     expect(await run('--delete --group workers --group none')).toBe(
       '\nError: Deletion of some share groups failed:\n' +
-        "* Group 'workers' could not be deleted due to: org.apache.kafka.common.errors.GroupNotEmptyException: Share group 'workers' is not EMPTY.\n" +
-        "* Group 'none' could not be deleted due to: org.apache.kafka.common.errors.GroupIdNotFoundException: Group 'none' is not a share group.\n",
+        "* Group 'workers' could not be deleted due to: org.apache.kafka.common.errors.GroupNotEmptyException: The share group 'workers' still has members. Stop its consumers first.\n" +
+        "* Group 'none' could not be deleted due to: org.apache.kafka.common.errors.GroupIdNotFoundException: No share group is named 'none'. --list shows their names.\n",
     )
     expect(
       await call(`kafka-share-groups ${reset} --all-topics --to-latest --execute`),
-    ).toMatchObject({ code: 1, stdout: '', stderr: "Share group 'workers' is not empty.\n" })
+    ).toMatchObject({
+      code: 1,
+      stdout: '',
+      stderr: "The share group 'workers' still has members. Stop its consumers first.\n",
+    })
 
     await worker.heartbeat(-1)
     const moved = (offset: number) =>
@@ -100,7 +104,7 @@ describe('kafka-share-groups', () => {
   ])('%s: an option is missing', async (line) => {
     const { code, stdout, stderr } = await call(`kafka-share-groups ${line}`)
     expect([code, stdout]).toEqual([1, ''])
-    expect(stderr).toMatch(/^Option \[[a-z-]+\] takes one of these options: /)
+    expect(stderr).toMatch(/^This command needs (exactly one of )?--/)
   })
 
   it('a group that does not exist cannot be described', async () => {

@@ -62,7 +62,7 @@ describe('kafka-storage', () => {
     const again = await format()
     expect(again.code).toBe(1)
     expect(again.stderr).toMatch(
-      /^Log directory \S+\/one is already formatted. Use --ignore-formatted/,
+      /^Log directory \S+\/one is already formatted. Add --ignore-formatted/,
     )
     const ignoring = await format('--ignore-formatted')
     expect([ignoring.code, ignoring.stdout]).toEqual([

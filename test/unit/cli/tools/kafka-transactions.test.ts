@@ -170,7 +170,7 @@ describe('kafka-transactions', () => {
   it.each([
     ['describe --transactional-id nobody', 'TransactionalIdNotFoundException'],
     ['describe-producers --topic nobody --partition 0', 'UnknownTopicOrPartitionException'],
-    ['abort --topic one --partition 0 --start-offset 7', 'starting at offset 7 on partition one-0'],
+    ['abort --topic one --partition 0 --start-offset 7', 'begins at offset 7 of one-0'],
     ['abort --topic one --partition 0', 'abort requires --start-offset, or'],
     ['find-hanging --partition 0', '--topic or --broker-id'],
     ['find-hanging --broker-id 1 --partition 0', '--partition requires --topic'],

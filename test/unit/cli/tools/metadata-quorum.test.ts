@@ -73,7 +73,7 @@ it('kafka-metadata-quorum describes the quorum and changes its voters', async ()
   )
   const added = `controller 2 with directory id ${ids[1]} and endpoints: CONTROLLER://${HOST}:${second}\n`
   const add = ['add-controller', '--command-config', config, ...brokers]
-  expect(await run(...add, '--dry-run')).toBe(`DRY RUN of adding ${added}`)
+  expect(await run(...add, '--dry-run')).toMatch(/^Without --dry-run, controller 2 would be added /)
   expect(await run(...add)).toBe(`Added ${added}`)
   appendFileSync(config, 'listeners=CONTROLLER://:9093\n')
   expect(await run(...add, '--dry-run')).toContain(`CONTROLLER://${hostname()}:9093`)
@@ -96,7 +96,9 @@ it('kafka-metadata-quorum describes the quorum and changes its voters', async ()
 
   const remove = ['remove-controller', '-i', '2', '-d', ids[1] ?? '', ...controllers]
   const removed = `KRaft controller 2 with directory id ${ids[1]}\n`
-  expect(await run(...remove, '--dry-run')).toBe(`DRY RUN of removing ${removed}`)
+  expect(await run(...remove, '--dry-run')).toMatch(
+    /^Without --dry-run, controller 2 .+ removed\.\n$/,
+  )
   expect(await run(...remove)).toBe(`Removed ${removed}`)
   await expect.poll(() => replicas(...brokers)).toMatchObject([{}, { Status: 'Observer' }])
   const again = await tool(['kafka-metadata-quorum', ...remove])

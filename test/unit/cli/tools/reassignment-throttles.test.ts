@@ -60,7 +60,7 @@ it('kafka-reassign-partitions --throttle limits a reassignment until it is compl
   await run('kafka-topics --create --topic t --replica-assignment 1,1')
   await run('kafka-producer-perf-test --topic t --num-records 200 --record-size 10000')
   expect(await reassign('--execute --throttle 1000')).toContain(
-    'to ensure the throttle is removed.\nThe inter-broker throttle limit was set to 1000 B/s\n',
+    'and it clears the throttle.\nThe inter-broker throttle limit was set to 1000 B/s\n',
   )
   const replicas = [
     'follower.replication.throttled.replicas=0:2',
