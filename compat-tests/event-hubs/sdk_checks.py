@@ -185,10 +185,13 @@ def _():
 
 @check("offsets", "a reader starts at an offset, a sequence number, a time or the end")
 def _():
-    for position in ("1", 1, datetime.fromtimestamp(1.6e9 + 1, UTC)):
-        for inclusive, first in ((True, "1"), (False, "2")):
+    for position in ("0", 0, datetime.fromtimestamp(1.6e9, UTC)):
+        for inclusive, first in ((True, "0"), (False, "1")):
             start = {"starting_position": position, "starting_position_inclusive": inclusive}
             equal(first, read("from-kafka", 1, **start)[0].offset)
+    # All three were stored after this time, whatever their producer's timestamps say.
+    later = datetime.fromtimestamp(1.6e9 + 60, UTC)
+    equal("0", read("from-kafka", 1, starting_position=later)[0].offset)
     hub = next(hubs)
     send(hub, [EventData("old")])
     with Reader(hub, starting_position="@latest") as reader:

@@ -175,14 +175,17 @@ func main() {
 
 	check("offsets", "a reader starts at an offset, a sequence number, a time or the end", func(hub string) {
 		for _, start := range []eh.StartPosition{
-			{Offset: new("1")}, {SequenceNumber: new(int64(1))}, {EnqueuedTime: new(time.Unix(1.6e9+1, 0))},
+			{Offset: new("0")}, {SequenceNumber: new(int64(0))}, {EnqueuedTime: new(time.Unix(1.6e9, 0))},
 		} {
-			for inclusive, first := range map[bool]string{true: "1", false: "2"} {
+			for inclusive, first := range map[bool]string{true: "0", false: "1"} {
 				start.Inclusive = inclusive
 				reader := plain.reader("from-kafka", "0", eh.PartitionClientOptions{StartPosition: start})
 				Equal(first, take(reader, 1)[0].Offset)
 			}
 		}
+		// All three were stored after this time, whatever their producer's timestamps say.
+		later := eh.StartPosition{EnqueuedTime: new(time.Unix(1.6e9+60, 0))}
+		Equal("0", take(plain.reader("from-kafka", "0", eh.PartitionClientOptions{StartPosition: later}), 1)[0].Offset)
 		plain.send(hub, toFirst, data("old"))
 		reader := plain.reader(hub, "0", eh.PartitionClientOptions{StartPosition: eh.StartPosition{Latest: new(true)}})
 		received := make(chan []*eh.ReceivedEventData, 1)
