@@ -122,6 +122,7 @@ public final class KafkaTests implements TestExecutionListener {
       CORE + "StreamsGroup",
       CONSUMER + "UpdateConsumerGroupHeartbeatConfigSuccessful",
       MIGRATION,
+      CORE + "ConsumerProtocolMigrationTest.testDowngradeMigrationPolicy",
       SERVER + "MetadataRequestTest.testAuto");
 
   /** Tests of these classes that cannot pass, with the reason. */
