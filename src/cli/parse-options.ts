@@ -57,9 +57,7 @@ export class ParsedOptions {
   one(name: string): string | undefined {
     const values = this.all(name)
     if (values.length > 1 && this.#refusesSeveral) {
-      throw new UsageError(
-        `Found multiple arguments for option ${name}, but you asked for only one`,
-      )
+      throw new UsageError(`--${name} takes one value. Give it only once.`)
     }
     return values.at(-1)
   }
@@ -70,7 +68,7 @@ export class ParsedOptions {
 
   required(name: string): string {
     const value = this.one(name)
-    if (value === undefined) throw new UsageError(`Missing required argument "--${name}"`)
+    if (value === undefined) throw new UsageError(`This command needs --${name}.`)
     return value
   }
 

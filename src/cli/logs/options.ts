@@ -81,7 +81,7 @@ export function parseKafkaDumpLog(args: readonly string[]): LogsCommand {
   const [extra] = parsed.words
   if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
   const files = (parsed.one('files') ?? '').split(',').filter((file) => file !== '')
-  if (files.length === 0) throw new UsageError('Missing required argument "[files]"')
+  if (files.length === 0) throw new UsageError('This command needs --files.')
   const decodesMetadata = parsed.has('cluster-metadata-decoder')
   const printDataLog = decodesMetadata || parsed.has('print-data-log')
   return {

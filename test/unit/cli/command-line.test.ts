@@ -220,7 +220,7 @@ describe('the command line of the broker program', () => {
     ['serve --memory --data-dir x', '--memory and --data-dir cannot be combined'],
     ['logs', 'expected ottla logs dump, verify or repair; see ottla logs --help'],
     ['logs verify --deeper', 'unknown option --deeper; did you mean --deep?'],
-    ['kafka-dump-log', 'Missing required argument "[files]"'],
+    ['kafka-dump-log', 'This command needs --files.'],
   ]
   it.each(bad)('ottla %s: one clear line', async (argv, message) => {
     await expect(parse(argv)).rejects.toThrow(new UsageError(message))

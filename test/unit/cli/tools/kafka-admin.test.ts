@@ -336,7 +336,7 @@ describe("Kafka's administration", () => {
     ['--list --describe', 'exactly one of --alter, --delete, --describe and --list.'],
     ['--list --name slow', '--list cannot be used with --name'],
     ['--delete --name slow --interval 1', '--delete cannot be used with --interval'],
-    ['--delete', '"--name"'],
+    ['--delete', 'needs --name.'],
     ['--alter --interval 1000', 'exactly one of --name and --generate-name'],
     ['--alter --name slow --interval often', '--interval must be a whole number'],
   ])('kafka-client-metrics %s is invalid', async (line, reason) => {
@@ -372,18 +372,18 @@ describe("Kafka's administration", () => {
   })
 
   it.each([
-    ['kafka-topics --delete --topic t --topic u', 'Found multiple arguments for option topic'],
+    ['kafka-topics --delete --topic t --topic u', '--topic takes one value'],
     [
       'kafka-configs --alter --topic t --user ada --add-config retention.ms=1000',
       'topics cannot be named together with others',
     ],
     [
       'kafka-configs --alter --topic t --topic u --add-config retention.ms=1000',
-      'Found multiple arguments for option topic',
+      '--topic takes one value',
     ],
     [
       'kafka-configs --alter --topic t --add-config retention.ms=1000 --add-config segment.ms=1000',
-      'Found multiple arguments for option add-config',
+      '--add-config takes one value',
     ],
     [
       'kafka-configs --alter --entity-type topics --entity-name t --entity-name u --add-config retention.ms=1000',

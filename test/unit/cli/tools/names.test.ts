@@ -27,7 +27,7 @@ describe('the built program', () => {
   it('works as kafka-dump-log, which reads files', async () => {
     const link = join(directory, 'kafka-dump-log.sh')
     symlinkSync(main, link)
-    await expect(run(link)).rejects.toThrow('Missing required argument "[files]"')
+    await expect(run(link)).rejects.toThrow('This command needs --files.')
   })
 
   it.runIf(existsSync('/dev/full'))(
