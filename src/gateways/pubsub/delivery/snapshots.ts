@@ -1,3 +1,4 @@
+import { once } from '../../../base/once.ts'
 import { DAY_MS, HOUR_MS, MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { applyFieldMask, labelsOf, mapOf } from '../checks.ts'
@@ -7,7 +8,7 @@ import type { Handlers } from '../methods.ts'
 import { DELETED_TOPIC, nameOf, parseName, parseProject } from '../names.ts'
 import { pageOf } from '../paging.ts'
 import { authorize, may } from '../rights.ts'
-import { alreadyExists, invalid, notFound, notServed, StatusError } from '../status.ts'
+import { alreadyExists, invalid, notFound, StatusError } from '../status.ts'
 import type { StoredSnapshot } from '../stored.ts'
 import { refuseDetached } from './checks.ts'
 import type { DeliveryContext } from './context.ts'
@@ -108,13 +109,16 @@ function creationHandler(
   context: DeliveryContext,
   dispatchers: Dispatchers,
 ): SnapshotHandlers['CreateSnapshot'] {
-  const { store, names, clock, client } = context
+  const { store, names, clock, client, env } = context
+  const warnOfTags = once(() =>
+    env.logger.warn({}, 'the tags of a Pub/Sub snapshot have no effect'),
+  )
   return async (request, { user }) => {
     const { project } = parseName('subscriptions', request.subscription)
     const random = `snapshot-${client.world.random.bytes(8).toString('hex')}`
     const name = request.name || nameOf(project, 'snapshots', random)
     authorize(user, 'READ', 'GROUP', names.inAcls('snapshots', name))
-    if (request.tags.size > 0) throw notServed('the tags of Resource Manager (tags)')
+    if (request.tags.size > 0) warnOfTags()
     const labels = labelsOf(request.labels)
     await store.catchUp()
     const subscription = await dispatchers.find(request.subscription, user, refuseDetached)

@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
+import { once } from '../../../base/once.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { describeOwnership, editorsAfter, keepsOwner } from '../../../services/owners.ts'
 import type { KeyAndValue } from '../../../services/state/state-topic.ts'
@@ -38,6 +39,12 @@ export class Subscriptions {
   readonly #topics: Topics
   readonly #deletion: Deletion
   readonly #delivery: Delivery
+  readonly #warnOfDetached = once(() =>
+    this.#gateway.context.env.logger.warn(
+      {},
+      'detached has no effect on a new Pub/Sub subscription',
+    ),
+  )
 
   constructor(gateway: Gateway, topics: Topics, deletion: Deletion, delivery: Delivery) {
     this.#gateway = gateway
@@ -98,7 +105,7 @@ export class Subscriptions {
     const { project } = parseName('topics', given.topic)
     const name = given.name || nameOf(project, 'subscriptions', `subscription-${id}`)
     authorize(user, 'READ', 'GROUP', this.#groupOf(name))
-    if (given.detached) throw invalid('A new subscription cannot be detached.')
+    if (given.detached) this.#warnOfDetached()
     const settings = this.check(given)
     const topic = await this.#topics.find(given.topic, user, 'READ')
     const checkRoom = () => {

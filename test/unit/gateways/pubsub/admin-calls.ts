@@ -3,6 +3,7 @@ import { PubSub, type protos, v1 } from '@google-cloud/pubsub'
 import { expect } from 'vitest'
 import { CODES, type Code } from '../../../../src/gateways/pubsub/status.ts'
 import { pubsubOptions } from '../../../cloud-sdks.ts'
+import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import { startGateway } from '../gateway.ts'
 
 export type Subscription = protos.google.pubsub.v1.ISubscription
@@ -23,7 +24,9 @@ export function refused(call: Promise<unknown>, code: Code, text = '') {
 
 /** A broker with the stock clients for it, for the caller to close. */
 export async function startWithClients() {
-  const gateway = await startGateway({ http: false, pubsub: true })
+  const log: LogLine[] = []
+  const logger = recordingLogger(log, ['warn'])
+  const gateway = await startGateway({ http: false, pubsub: true, logger })
   const pubsub = new PubSub(pubsubOptions(gateway.broker.pubsubUrl))
   const options = await pubsub.getClientConfig()
   const publisher = new v1.PublisherClient(options)
@@ -51,5 +54,16 @@ export async function startWithClients() {
     await gateway.close()
   }
 
-  return { gateway, pubsub, publisher, subscriber, schemas, newTopic, subscribe, publish, close }
+  return {
+    gateway,
+    log,
+    pubsub,
+    publisher,
+    subscriber,
+    schemas,
+    newTopic,
+    subscribe,
+    publish,
+    close,
+  }
 }

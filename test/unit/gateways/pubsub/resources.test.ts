@@ -19,8 +19,18 @@ import {
 
 const DAY = 86_400
 
-const { gateway, pubsub, publisher, subscriber, schemas, newTopic, subscribe, publish, close } =
-  await startWithClients()
+const {
+  gateway,
+  log,
+  pubsub,
+  publisher,
+  subscriber,
+  schemas,
+  newTopic,
+  subscribe,
+  publish,
+  close,
+} = await startWithClients()
 
 afterAll(close)
 
@@ -301,17 +311,23 @@ describe('a subscription', () => {
       [{ pushConfig: { pushEndpoint: 'no url' } }, 'INVALID_ARGUMENT', 'endpoint'],
       [{ bigqueryConfig: { table: 't' } }, 'UNIMPLEMENTED', 'BigQuery'],
       [{ cloudStorageConfig: { bucket: 'b' } }, 'UNIMPLEMENTED', 'Cloud Storage'],
-      [{ detached: true }, 'INVALID_ARGUMENT', 'detached'],
     ]
     for (const [fields, code, text] of cases) await refused(subscribe(topic, fields), code, text)
     expect((await publisher.listTopicSubscriptions({ topic }))[0]).toEqual([])
   })
 })
 
-it('a snapshot is refused with tags', async () => {
-  const { name: subscription } = await subscribe(await newTopic())
-  const request = { name: fresh('snapshots'), subscription, tags: { a: 'b' } }
-  await refused(subscriber.createSnapshot(request), 'UNIMPLEMENTED', 'tags')
+it('detached and the tags of a snapshot have no effect, and each is warned of once', async () => {
+  const topic = await newTopic()
+  for (const name of [fresh('snapshots'), fresh('snapshots')]) {
+    const { name: subscription, detached } = await subscribe(topic, { detached: true })
+    expect(detached).toBe(false)
+    await subscriber.createSnapshot({ name, subscription, tags: { a: 'b' } })
+    expect((await subscriber.getSnapshot({ snapshot: name }))[0].topic).toBe(topic)
+  }
+  await expect
+    .poll(() => log.map(({ message }) => message).filter((text) => text.includes('no effect')))
+    .toEqual([expect.stringContaining('detached'), expect.stringContaining('tags')])
 })
 
 it('the pages of revisions neither repeat nor skip one when others come and go', async () => {
