@@ -1,13 +1,15 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { type LogLine, recordingLogger } from '../recording-logger.ts'
 import { startGateway, startGuardedGateway, type TestGateway } from './gateway.ts'
 import { expectDescribed } from './openapi.ts'
 
 const INDEXED = { 'ottla.key.index': 'true' }
 const KEY_PATH = '/v1/topics/{topic}/keys/{key}'
 
+const log: LogLine[] = []
 let gateway: TestGateway
 beforeAll(async () => {
-  gateway = await startGateway()
+  gateway = await startGateway({ logger: recordingLogger(log, ['warn']) })
 })
 afterAll(() => gateway.close())
 
@@ -165,6 +167,15 @@ describe('conditional append', () => {
     expect(await valuesOf(topic, 'a')).toEqual([])
   })
 
+  it('stores records whose If-None-Match has no effect, and warns once', async () => {
+    const topic = await gateway.topic(1, INDEXED)
+    for (const value of [1, 2]) await post(topic, 'key=a', [value], { 'if-none-match': '"7"' })
+    expect(await valuesOf(topic, 'a')).toEqual([1, 2])
+    await expect
+      .poll(() => log.filter(({ message }) => message.includes('If-None-Match')))
+      .toHaveLength(1)
+  })
+
   it('refuses what cannot be checked', async () => {
     const [topic, plain] = [await gateway.topic(1, INDEXED), await gateway.topic()]
     const answers = await Promise.all([
@@ -172,11 +183,10 @@ describe('conditional append', () => {
       post('missing', 'key=a&expected-offset=-1', [1]),
       post(topic, 'key=a&expected-offset=one', [1]),
       post(topic, 'key=a&expected-offset=1', [1], { 'if-match': '"2"' }),
-      post(topic, 'key=a', [1], { 'if-none-match': '"2"' }),
       post(topic, 'expected-offset=-1', [1]),
       post(topic, 'key=a&header=ottla-expected-offset=one', [1]),
     ])
-    expect(answers.map(({ status }) => status)).toEqual([400, 404, 400, 400, 400, 422, 422])
+    expect(answers.map(({ status }) => status)).toEqual([400, 404, 400, 400, 422, 422])
     expect([await gateway.broker.records(topic), await gateway.broker.records(plain)]).toEqual([
       [],
       [],
