@@ -13,6 +13,7 @@ import { NodeClock } from '../env/node/clock.ts'
 import { NodeDisk } from '../env/node/disk.ts'
 import { NodeNetwork } from '../env/node/network.ts'
 import { NodeRandom } from '../env/node/random.ts'
+import { warn } from '../env/node/warning.ts'
 import { PauseAwareClock } from '../env/pause-aware-clock.ts'
 import { otherSizeIn } from '../launch/cluster-size.ts'
 import { serviceSettings, settingOfNode } from '../launch/service-settings.ts'
@@ -134,17 +135,19 @@ function defaultsOf(options: StartClusterOptions, count: number): Setting[] {
   return Object.entries(defaults).map(([key, value]) => ({ key, value, source: SOURCE }))
 }
 
-/** Returns the cluster id in an existing directory, since a broker refuses another's data. */
+/**
+ * Returns the cluster id in an existing directory, since a broker refuses another's data. Warns if
+ * the directory has only the data of `ottla cluster`, which lies one folder deeper.
+ */
 function keptClusterId({ storage = 'memory' }: StartClusterOptions): string | undefined {
   if (storage === 'memory') return undefined
   const idIn = (folder: string) => readMetaProperties(new NodeDisk(), folder)?.clusterId
   const first = directoryOf(storage.dir, 0)
   const clusterId = idIn(first)
   if (clusterId !== undefined || idIn(join(first, 'data')) === undefined) return clusterId
-  const reason = `${storage.dir} has nodes of ottla cluster, whose records this cluster would not have`
-  throw new RangeError(
-    `${SOURCE}: ${reason}; start them with that command, or use another storage.dir`,
-  )
+  const reason = `${storage.dir} has nodes of ottla cluster, whose records this cluster does not have`
+  warn(`${SOURCE}: ${reason}; start them with that command, or use another storage.dir`)
+  return undefined
 }
 
 /** Throws if too few nodes of the cluster in an existing directory would start. */

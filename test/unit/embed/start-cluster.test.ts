@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel, type Producer } from 'kafkajs'
-import { describe, expect, inject, it, onTestFinished } from 'vitest'
+import { describe, expect, inject, it, onTestFinished, vi } from 'vitest'
 import { type EmbeddedCluster, startBroker, startCluster } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
@@ -141,10 +141,17 @@ it('a killed node is replaced without waiting for its session to end', async () 
   }
 }, 120_000)
 
-it('refuses a folder of ottla cluster, in which it would start without the records', async () => {
+it('starts empty in a folder of ottla cluster, warns, and leaves its records alone', async () => {
   const dir = mkdtempSync(join(inject('sharedFolder'), 'cluster-'))
-  await (await startBroker({ host: HOST, storage: { dir: join(dir, 'node-0', 'data') } })).close()
-  await expect(startCluster({ host: HOST, storage: { dir } })).rejects.toThrow(
-    'nodes of ottla cluster',
-  )
-})
+  const startNode = () => startBroker({ host: HOST, storage: { dir: join(dir, 'node-0', 'data') } })
+  const node = await startNode()
+  await node.produce('orders', ['kept']).finally(() => node.close())
+  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+  onTestFinished(() => warned.mockRestore())
+  const cluster = await startCluster({ host: HOST, storage: { dir }, brokers: 1 })
+  const [placed] = await cluster.produce('orders', ['new']).finally(() => cluster.close())
+  expect(placed?.offset).toBe(0)
+  expect(warned).toHaveBeenCalledWith(expect.stringContaining('of ottla cluster'), 'OttlaWarning')
+  await using again = await startNode()
+  expect((await again.records('orders')).map(({ value }) => String(value))).toEqual(['kept'])
+}, 60_000)
