@@ -1,6 +1,8 @@
 // Refuses what the test API does not understand. Vitest and Jest check no types, and an option that
 // is ignored lets a test pass without checking what it says.
+import { escapeControls } from '../base/escape-controls.ts'
 import { didYouMean } from '../base/nearest.ts'
+import { warn } from '../env/node/warning.ts'
 
 /** A rule for the values that an option or argument accepts. */
 export interface Kind {
@@ -11,6 +13,8 @@ export interface Kind {
   readonly isRequired?: boolean
   /** If the value is an object, all fields that it may have. */
   readonly fields?: Readonly<Record<string, Kind>>
+  /** If true, a field that resembles none of `fields` gets a warning instead of an error. */
+  readonly allowsOthers?: boolean
   /** If the value is a list or a map of names, the kind of each item. */
   readonly items?: Kind
   /** The accepted texts, from which an error message suggests the nearest. */
@@ -21,6 +25,9 @@ export type OptionKinds<Options> = Readonly<Record<keyof Options, Kind>>
 
 /** Error messages cut names at this length, which no name in the API exceeds. */
 const SHOWN_CHARACTERS = 60
+/** The names of the fields that were warned of. Callers of the admin port choose them too. */
+const warnedFields = new Set<string>()
+const MAX_WARNED_FIELDS = 100
 
 export const ANYTHING: Kind = { is: 'anything', accepts: () => true }
 export const FLAG: Kind = { is: 'true or false', accepts: (value) => typeof value === 'boolean' }
@@ -55,6 +62,11 @@ export function objectOf<Options>(fields: OptionKinds<Options>): Kind {
   return { ...OBJECT, is: `an object with { ${Object.keys(fields).join(', ')} }`, fields }
 }
 
+/** Like `objectOf`, for a topic, user or group, which programs describe with own fields too. */
+export function descriptionOf<Options>(fields: OptionKinds<Options>): Kind {
+  return { ...objectOf(fields), allowsOthers: true }
+}
+
 export function listOf(is: string, item: Kind): Kind {
   return { is: `a list of ${is}`, accepts: Array.isArray, items: required(item) }
 }
@@ -86,7 +98,7 @@ export function checkValue(name: string, value: unknown, kind: Kind): void {
     throw new TypeError(`${name} must be ${kind.is}${contrast(value)}${hint}`)
   }
   if (fields !== undefined && OBJECT.accepts(value)) {
-    checkFields(`${name} has no field`, `${name}.`, Object(value), fields)
+    checkFields(`${name} has no field`, `${name}.`, Object(value), fields, kind.allowsOthers)
   } else if (items !== undefined && (Array.isArray(value) || OBJECT.accepts(value))) {
     for (const [key, item] of Object.entries(Object(value)))
       checkValue(`${name}[${key}]`, item, items)
@@ -104,6 +116,7 @@ function checkFields(
   prefix: string,
   given: Readonly<Record<string, unknown>>,
   kinds: Readonly<Record<string, Kind>>,
+  allowsOthers = false,
 ): void {
   // Fields are read by their known names, since they may be getters of a class.
   const known = Object.entries(kinds)
@@ -113,8 +126,12 @@ function checkFields(
   for (const [name, value] of Object.entries(given)) {
     if (value === undefined || Object.hasOwn(kinds, name)) continue
     const names = Object.keys(kinds)
-    const hint = didYouMean(cut(name), names, `; it takes ${names.join(', ') || 'none'}`)
-    throw new TypeError(`${complaint} ${cut(name)}${hint}`)
+    const nearest = didYouMean(cut(name), names)
+    const hint = nearest || `; it takes ${names.join(', ') || 'none'}`
+    if (nearest !== '' || !allowsOthers) throw new TypeError(`${complaint} ${cut(name)}${hint}`)
+    if (warnedFields.has(cut(name)) || warnedFields.size >= MAX_WARNED_FIELDS) continue
+    warnedFields.add(cut(name))
+    warn(`${prefix}${escapeControls(cut(name))} has no effect${hint}`)
   }
   for (const [name, kind] of known) {
     if (given[name] === undefined && kind.isRequired) checkValue(prefix + name, undefined, kind)

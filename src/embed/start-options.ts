@@ -1,6 +1,7 @@
 import {
   COUNT,
   COUNT_OR_DIGITS,
+  descriptionOf,
   either,
   FLAG,
   type Kind,
@@ -24,7 +25,7 @@ const OFFSET = objectOf({
   partition: required(COUNT_OR_DIGITS),
   offset: required(either(NUMBER, COUNT_OR_DIGITS, COUNT.is)),
 })
-const GROUP = objectOf<GroupSpec>({
+const GROUP = descriptionOf<GroupSpec>({
   groupId: required(TEXT),
   offsets: required(listOf('{ topic, partition, offset }', OFFSET)),
 })

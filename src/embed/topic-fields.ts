@@ -1,6 +1,7 @@
 import {
   ANYTHING,
   COUNT_OR_DIGITS,
+  descriptionOf,
   either,
   type Kind,
   listOf,
@@ -45,7 +46,7 @@ const FIELDS = {
 
 export const TOPICS = listOf(
   'names or { name, partitions, configs }',
-  either(TEXT, objectOf(FIELDS), 'a name or { name, partitions, configs }'),
+  either(TEXT, descriptionOf(FIELDS), 'a name or { name, partitions, configs }'),
 )
 
 /** A topic with all fields filled in. A count of -1 stands for the broker's default. */

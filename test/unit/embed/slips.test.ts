@@ -1,7 +1,7 @@
 // Walks the whole test API. From one right call of each function it makes wrong ones: with another
 // argument, with a value of another type, and with each field misspelt.
 import { readFileSync } from 'node:fs'
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { adminApi, adminRoutes } from '../../../src/embed/admin-api.ts'
 import { AdminBrokers } from '../../../src/embed/admin-brokers.ts'
 import * as library from '../../../src/embed/index.ts'
@@ -225,6 +225,21 @@ describe('the library', () => {
     await expect(broker.waitForRecords('orders', { where })).rejects.toThrow('not a Promise')
     const headers = new Map([['a', 'b']])
     await expect(broker.produce('orders', [{ headers }])).rejects.toThrow('not a Map')
+  })
+
+  it('warns once of each field that a program has added to a topic, user or group', async () => {
+    const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined)
+    onTestFinished(() => warned.mockRestore())
+    await using own = await startBroker({
+      users: [{ ...GATEWAYS.users[0], role: 'clerk' }],
+      topics: ['orders', 'other'].map((name) => ({ name, owner: 'shop' })),
+      groups: [{ ...START.groups[0], team: 'finance' }],
+    })
+    expect(await own.records('other')).toEqual([])
+    const fields = warned.mock.calls.flatMap(
+      ([text]) => /(\w+) has no effect/.exec(text)?.[1] ?? [],
+    )
+    expect(fields).toEqual(['role', 'owner', 'team'])
   })
 
   it('takes what hooks, `map` and variables add to a right call', async (context) => {
