@@ -61,7 +61,7 @@ export function eventRouter(config: Config, warn: Warn, logger: Logger): Transfo
       if (data === undefined) continue
       if (place === 'header') headers.push({ key: name, data })
       else if (place === 'envelope') members.push([name, data])
-      else partition = partitionIn(data, column)
+      else partition = partitionIn(data, column, warn)
     }
     if (partition !== undefined && record.origin)
       warn('a sink ignores the column for the partition')
@@ -102,11 +102,12 @@ function expanding(config: Config, warn: Warn): (payload: Data) => Data {
   }
 }
 
-function partitionIn(data: Data, column: string): number | undefined {
+function partitionIn(data: Data, column: string, warn: Warn): number | undefined {
   if (data.value === null) return undefined
   const partition = naturalIn(data, MAX_INT32)
   if (partition !== undefined) return partition
-  throw new DataError(`the column ${JSON.stringify(column)} has no number of a partition`)
+  warn(`a value of the column ${JSON.stringify(column)} is no partition, and has no effect`)
+  return undefined
 }
 
 /** Reads a whole number that is not negative from a number, a decimal or text. */

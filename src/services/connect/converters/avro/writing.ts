@@ -8,7 +8,7 @@ import { type AvroRecord, type AvroType, typeName } from '../../../schemas/forma
 import { logicalTypeOf } from '../../data/logical-types.ts'
 import type { Field, Schema, Value } from '../../data/schema.ts'
 import { bytesOf, inField, integerOf, itemsOf, stringOf } from '../../data/values.ts'
-import { DataError } from '../../errors.ts'
+import { ConnectError, DataError } from '../../errors.ts'
 import type { Output } from './binary.ts'
 import { scrubName } from './names.ts'
 
@@ -62,7 +62,10 @@ function presentWriter(schema: Schema, type: AvroType, keepsNull: boolean): Avro
   const unit = logicalNameOf(type) ?? ''
   const digits = 3 + 3 * ['millis', 'micros', 'nanos'].findIndex((each) => unit.endsWith(each))
   if (digits > 0 && logical && 'digits' in logical && logical.digits !== digits) {
-    throw new DataError(`${schema.name} has another unit than ${unit}`)
+    // Null is right in any unit. Every other value would fail, so the first one fails the task.
+    return () => {
+      throw new ConnectError(`${schema.name} has another unit than ${unit} in the subject's schema`)
+    }
   }
   switch (type.kind) {
     case 'boolean':

@@ -322,6 +322,15 @@ describe("AvroConverter in a subject's latest schema", () => {
     }
     const long = (unit: string) => ({ type: 'long', logicalType: `timestamp-${unit}` })
     expect(await copy('micros', long('micros'), time)).toBe('{"a":5}')
-    await expect(copy('millis', long('millis'), time)).rejects.toThrow('another unit')
+    await expect(copy('millis', long('millis'), time)).rejects.toMatchObject({
+      name: 'ConnectError',
+      message: expect.stringContaining('another unit'),
+    })
+  })
+
+  it('writes a time that is null in any unit', async () => {
+    const schema = optional('int64', { name: 'io.debezium.time.MicroTimestamp' })
+    const type = ['null', { type: 'long', logicalType: 'timestamp-millis' }]
+    expect(await copy('no-time', type, { schema, value: null })).toBe('{"a":null}')
   })
 })

@@ -153,6 +153,14 @@ it('EventRouter takes a partition and a topic from a column of any type', async 
   )
 })
 
+it('EventRouter passes on an event whose column has no partition, and warns', () => {
+  const { logger, warnings } = statusLogger()
+  const placement = { 'table.fields.additional.placement': 'a:partition' }
+  const event = routed(placement, { schema: optional('string'), value: 'north' }, logger)
+  expect([event.topic, event.partition]).toEqual(['outbox.event.t', undefined])
+  expect(warnings).toEqual([expect.stringContaining('"a"')])
+})
+
 it.each<[Data, number, number]>([
   ...typedFormsOf('86400000').map((data): [Data, number, number] => [data, 86_400_000, 0]),
   [{ schema: optional('string'), value: '1970-01-02 00:00:00.5' }, 86_400_500, 0],
