@@ -38,6 +38,8 @@ export interface RegistrationParts {
   readonly configuration: Configuration
   readonly work: SchemaWork
   readonly equal: EqualSchemas
+  /** Called when an import without `force` has given a permanently deleted id another schema. */
+  readonly onReusedId?: ((added: StoredSchema) => void) | undefined
 }
 
 export interface NewSchema extends Schema {
@@ -47,7 +49,7 @@ export interface NewSchema extends Schema {
 }
 
 export interface RegisterOptions extends WorkOptions {
-  /** Whether to skip the check of compatibility, and to import under a permanently deleted id. */
+  /** Whether to skip the check of compatibility, and the warning of a reused id. */
   readonly force: boolean
 }
 
@@ -56,6 +58,12 @@ interface Accepted extends DescribedSchema {
   readonly subject: string
   readonly version: number
   readonly id: number | undefined
+}
+
+interface Addition {
+  readonly added: StoredSchema
+  /** True if its id had another schema, which was deleted permanently. */
+  readonly reusesId: boolean
 }
 
 /** Handles the requests that contain a schema: to find it, to check it, or to register it. */
@@ -163,11 +171,13 @@ export class Registration {
       const basis = this.#basis(subject, wanted)
       const checked = await this.#checked(subject, wanted, how)
       if ('guid' in checked) return checked
-      const added = await log.change<StoredSchema | undefined>(() => {
+      const addition = await log.change<Addition | undefined>(() => {
         const isCurrent = this.#basis(subject, wanted).every((each, at) => each === basis[at])
-        return isCurrent ? this.#added(checked, how.force) : { records: [], result: undefined }
+        return isCurrent ? this.#added(checked) : { records: [], result: undefined }
       })
-      if (added === undefined) continue
+      if (addition === undefined) continue
+      const { added, reusesId } = addition
+      if (reusesId && !how.force) this.#parts.onReusedId?.(added)
       const applied = stored.version(subject, added.version)
       const { text, fingerprints } = checked.description
       if (applied?.schema === text) stored.content.parsed(applied, fingerprints)
@@ -235,7 +245,7 @@ export class Registration {
     return { ...accepted, given }
   }
 
-  #added(accepted: Accepted, force: boolean): Decision<StoredSchema> {
+  #added(accepted: Accepted): Decision<Addition> {
     const { stored, equal } = this.#parts
     const { subject, version, given, description, id: givenId } = accepted
     const context = contextOf(subject)
@@ -253,14 +263,11 @@ export class Registration {
     // An existing id keeps its stored text, even if this request formats the schema differently.
     const content = { ...given, schema: same?.schema ?? description.text }
     const added = { ...content, subject, version, id, guid: guidOf(content), deleted: false }
-    const formerGuid = same === undefined && !force ? stored.deletedGuid(id, context) : undefined
-    if (formerGuid !== undefined && formerGuid !== added.guid && formerGuid !== guidOf(given)) {
-      throw notPermitted(
-        `The id ${id} had another schema, which was deleted permanently. If no record has that id any more, import with force=true.`,
-      )
-    }
+    const formerGuid = same === undefined ? stored.deletedGuid(id, context) : undefined
+    const reusesId =
+      formerGuid !== undefined && formerGuid !== added.guid && formerGuid !== guidOf(given)
     const ofContext = stored.hasContext(context) ? [] : [contextRecord(context, true)]
-    return { records: [...ofContext, schemaRecord(added)], result: added }
+    return { records: [...ofContext, schemaRecord(added)], result: { added, reusesId } }
   }
 
   #optionsFor(subject: string, { client, normalize }: WorkOptions): WorkOptions {

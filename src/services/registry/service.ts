@@ -1,6 +1,7 @@
 import { errorText } from '../../base/error-text.ts'
 import { version } from '../../base/version.ts'
 import { SCHEMAS_LOST } from '../../config/own-topics.ts'
+import { logLimit } from '../../env/log-limit.ts'
 import { openHttpPort } from '../../http/http-port.ts'
 import { allowedBy } from '../../http/origin-guard.ts'
 import type { StartService } from '../service.ts'
@@ -8,6 +9,9 @@ import { correctAndTell } from '../state/review.ts'
 import { registryApi } from './http-api.ts'
 import { registryOffer } from './offer.ts'
 import { Registry } from './registry.ts'
+
+const ID_REUSED =
+  'an import has reused the id of a permanently deleted schema; records that still have it will be misread'
 
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
 export const start: StartService = async (context) => {
@@ -22,6 +26,7 @@ export const start: StartService = async (context) => {
       env.logger.warn({ topic, reason: errorText(error) }, 'retention may delete the schemas')
     })
   schemas.cache.observer = { onLoss, onOpen }
+  const mayLog = logLimit(clock)
   const registry = new Registry({
     clock,
     workers: schemas,
@@ -29,6 +34,9 @@ export const start: StartService = async (context) => {
     stored,
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
     isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
+    onReusedId: ({ id, subject }) => {
+      if (mayLog()) env.logger.warn({ id, subject }, ID_REUSED)
+    },
   })
   if (config.get('ottla.schema.registry.warm.up')) {
     // A failure does not stop the start, since each request tries to start a worker again.
