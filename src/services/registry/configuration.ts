@@ -9,6 +9,7 @@ import {
 import { modeRecord, settingsRecord } from '../schemas/schema-records.ts'
 import {
   changedSettings,
+  ignoredFieldsIn,
   type Mode,
   type Settings,
   type SettingsInForce,
@@ -30,6 +31,8 @@ export interface ConfigurationOptions {
   /** The compatibility level that applies while the topic stores none. */
   readonly defaultLevel: CompatibilityLevel
   readonly isModeMutable: boolean
+  /** Called with each field of a change whose value has no effect. */
+  readonly onIgnoredField?: (field: string) => void
 }
 
 /**
@@ -41,10 +44,12 @@ export class Configuration {
   readonly #stored: StoredSchemas
   readonly #defaultLevel: CompatibilityLevel
   readonly #isModeMutable: boolean
+  readonly #onIgnoredField: ConfigurationOptions['onIgnoredField']
 
-  constructor({ log, stored, defaultLevel, isModeMutable }: ConfigurationOptions) {
+  constructor({ log, stored, defaultLevel, isModeMutable, onIgnoredField }: ConfigurationOptions) {
     this.#defaultLevel = defaultLevel
     this.#isModeMutable = isModeMutable
+    this.#onIgnoredField = onIgnoredField
     this.#log = log
     this.#stored = stored
   }
@@ -78,6 +83,7 @@ export class Configuration {
   /** Returns the settings after the change. */
   async changeSettings(scope: string, change: JsonObject): Promise<Settings> {
     mustBeValidScope(scope)
+    for (const field of ignoredFieldsIn(change)) this.#onIgnoredField?.(field)
     return this.#log.change(() => {
       this.mustBeWritable(scope)
       const before = this.#stored.settings.get(scope)

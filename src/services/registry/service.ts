@@ -34,6 +34,9 @@ export const start: StartService = async (context) => {
     stored,
     defaultLevel: config.get('ottla.schema.registry.compatibility.level'),
     isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
+    onIgnoredField: (field) => {
+      if (mayLog()) env.logger.warn({ field }, 'a setting of the registry has no effect')
+    },
     onReusedId: ({ id, subject }) => {
       if (mayLog()) env.logger.warn({ id, subject }, ID_REUSED)
     },

@@ -35,6 +35,12 @@ export type SettingsInForce = Settings & { readonly compatibilityLevel: Compatib
 /** Throws `RegistryError`. */
 type Reader<Value> = (value: Json, field: string) => Value
 
+const FIXED_READERS = {
+  validateFields: only(false),
+  validateRules: only(true),
+  compatibilityPolicy: only('STRICT'),
+  aliasForDeks: only(''),
+}
 const READERS: { readonly [Field in keyof Required<Settings>]: Reader<Settings[Field]> } = {
   compatibilityLevel: levelIn,
   alias: textIn,
@@ -45,10 +51,7 @@ const READERS: { readonly [Field in keyof Required<Settings>]: Reader<Settings[F
   overrideMetadata: metadataIn,
   defaultRuleSet: ruleSetIn,
   overrideRuleSet: ruleSetIn,
-  validateFields: only(false),
-  validateRules: only(true),
-  compatibilityPolicy: only('STRICT'),
-  aliasForDeks: only(''),
+  ...FIXED_READERS,
 }
 const READER_OF: ReadonlyMap<string, Reader<unknown>> = new Map(Object.entries(READERS))
 
@@ -61,6 +64,14 @@ export function changedSettings(before: Settings, change: JsonObject): Settings 
     return [field, read(value, field)]
   })
   return { ...before, ...Object.fromEntries(changed) }
+}
+
+/** Returns the fields to which a change gives a value that this registry does not obey. */
+export function ignoredFieldsIn(change: JsonObject): string[] {
+  return Object.entries(FIXED_READERS).flatMap(([field, read]) => {
+    const value = change[field] ?? null
+    return value !== null && read(value, field) === undefined ? field : []
+  })
 }
 
 /** Leaves out each field that another registry has stored and this one would not obey. */
@@ -109,12 +120,10 @@ function booleanIn(value: Json, field: string): boolean {
   throw new RegistryError(RegistryErrorCode.INVALID_REQUEST, `${field} must be true or false`)
 }
 
-/** Accepts only the value of a field that describes what this registry always does. */
-function only<const Value extends string | boolean>(supported: Value): Reader<Value> {
-  return (value, field) => {
-    if (plainText(value)?.toUpperCase() === String(supported).toUpperCase()) return supported
-    throw notSupported(`The config field ${field} with the value ${JSON.stringify(value)}`)
-  }
+/** Keeps only the value of a field that describes what this registry always does. */
+function only<const Value extends string | boolean>(supported: Value): Reader<Value | undefined> {
+  return (value) =>
+    plainText(value)?.toUpperCase() === String(supported).toUpperCase() ? supported : undefined
 }
 
 function plainText(value: Json): string | undefined {

@@ -4,7 +4,7 @@ import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.t
 import { clusterClient } from '../../../cluster-client.ts'
 import { registryOfFile } from './registry-client.ts'
 
-const { send, get, register, inherit, bootstrapServers } = registryOfFile()
+const { send, get, register, inherit, bootstrapServers, warnings } = registryOfFile()
 const record = (name: string, ...fields: readonly object[]) => ({ type: 'record', name, fields })
 
 describe('contexts', () => {
@@ -127,9 +127,16 @@ describe('the rest of the API', () => {
     expect(await get('/subjects/a/versions?deletedAsNegative=true')).toEqual([-1, 2])
   })
 
+  it('warns of the settings that it does not obey, and stores the others', async () => {
+    const ignored = { validateFields: true, compatibilityPolicy: 'LENIENT' }
+    await send('PUT', '/config', { compatibility: 'NONE', validateRules: true, ...ignored })
+    expect(await get('/config')).toEqual({ compatibilityLevel: 'NONE', validateRules: true })
+    await expect
+      .poll(() => warnings.flatMap(({ fields }) => fields['field'] ?? []))
+      .toEqual(Object.keys(ignored))
+  })
+
   it.each([
-    ['PUT', '/config', { validateFields: true }, 'validateFields'],
-    ['PUT', '/config', { compatibilityPolicy: 'LENIENT' }, 'compatibilityPolicy'],
     ['PUT', '/config', { compatability: 'NONE' }, 'compatability'],
     ['PUT', '/config', { normalize: 'yes' }, 'normalize'],
     ['PUT', '/config', { alias: 'a' }, 'alias'],

@@ -3,6 +3,7 @@ import { Producer } from '../../../../src/client/producer.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/start-broker.ts'
 import { clusterClient } from '../../../cluster-client.ts'
+import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 
 /** The fields that tests look at one by one. */
 interface Body {
@@ -13,9 +14,13 @@ interface Body {
 
 /** One registry for the tests of a file, which is empty at the start of each. */
 export function registryOfFile() {
+  const warnings: LogLine[] = []
   let broker: EmbeddedBroker
   beforeAll(async () => {
-    broker = await startBroker({ schemaRegistry: true })
+    broker = await startBroker({
+      schemaRegistry: true,
+      logger: recordingLogger(warnings, ['warn']),
+    })
   })
   beforeEach(async () => {
     await broker.reset()
@@ -33,6 +38,7 @@ export function registryOfFile() {
 
   return {
     send,
+    warnings,
     get: (path: string) => send('GET', path),
     register: (subject: string, schema: unknown, more: object = {}) =>
       send('POST', `/subjects/${subject}/versions`, { schema: JSON.stringify(schema), ...more }),
