@@ -1,4 +1,5 @@
 import type { Replay } from './cold-consumer.ts'
+import { COMPARISONS } from './kafka-results.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
 import type { Sent } from './order-clients.ts'
@@ -43,11 +44,6 @@ type Columns = (figures: Figures) => number[]
 const ofProducer: Columns = ({ rate, p99Ms, cpuSecondsPerGB }) => [rate, p99Ms, cpuSecondsPerGB]
 const ofColdConsumer: Columns = ({ cold }) => [cold!.rate, cold!.p99Ms]
 
-const COMPARISONS: readonly Pair<string>[] = [
-  ['sync', 'flushed'],
-  ['os', 'kafka'],
-  ['sync', 'kafka'],
-]
 const TITLES: Readonly<Record<string, string>> = { kafka: 'Kafka', flushed: 'flushed Kafka' }
 
 const titleOf = (contender: string) => TITLES[contender] ?? `\`${contender}\``
@@ -86,7 +82,7 @@ export function summary(figures: Figures): string {
 function comparisonsOf(names: readonly string[]): Pair<string>[] {
   const ofKind = (kind: string) => names.filter((name) => name.split(' ')[0] === kind)
   const ofVariants = ['sync', 'os'].map((kind): Pair<string> => [kind, kind])
-  return [...COMPARISONS, ...ofVariants].flatMap(([ours, theirs]) => {
+  return [...Object.values(COMPARISONS), ...ofVariants].flatMap(([ours, theirs]) => {
     const [own] = ofKind(ours).sort()
     if (own === undefined) return []
     return ofKind(theirs)
@@ -95,15 +91,21 @@ function comparisonsOf(names: readonly string[]): Pair<string>[] {
   })
 }
 
-const medians = (lines: readonly number[][]) =>
+export const medians = (lines: readonly number[][]) =>
   (lines[0] ?? []).map((_, column) => median(lines.map((line) => line[column]!)))
 
+interface Compared {
+  /** The median of each column. */
+  readonly ratios: number[]
+  /** The number of valid rounds. */
+  readonly rounds: number
+  readonly isClientBound: boolean
+  /** Says why no round is valid. */
+  readonly reason: string | undefined
+}
+
 /** Compares two contenders within each round. A repeated turn replaces the one before it. */
-function compare(
-  turns: readonly Turn[],
-  names: Pair<string>,
-  columns: Columns,
-): { cell: string; rounds: number } {
+export function compare(turns: readonly Turn[], names: Pair<string>, columns: Columns): Compared {
   const roundOf = ({ run, round }: Turn) => `${run} ${round}`
   const pairs = distinct(turns.map(roundOf)).flatMap((round): Pair<Figures>[] => {
     const [own, other] = names.map(
@@ -112,20 +114,55 @@ function compare(
     )
     return own && other ? [[own, other]] : []
   })
-  if (pairs.length === 0) return { cell: '', rounds: 0 }
   const valid = pairs.filter((pair) => !pair.some(whyVoid))
   const shown = valid.length === 0 && turns[0]!.isTrial ? pairs : valid
   const ratios = shown.map(([own, other]) =>
     columns(own).map((value, at) => value / columns(other)[at]!),
   )
-  const texts = medians(ratios).map((ratio) => ratio.toFixed(2))
-  if (2 * shown.filter(([own]) => isClientBound(own)).length > shown.length) texts[0] += '†'
-  if (valid.length === 0) texts.push(`void: ${pairs.at(-1)!.map(whyVoid).find(Boolean)}`)
-  return { cell: texts.join(', '), rounds: valid.length }
+  return {
+    ratios: medians(ratios),
+    rounds: valid.length,
+    isClientBound: 2 * shown.filter(([own]) => isClientBound(own)).length > shown.length,
+    reason: valid.length === 0 ? pairs.at(-1)?.map(whyVoid).find(Boolean) : undefined,
+  }
 }
 
+function cellOf({ ratios, isClientBound, reason }: Compared): string {
+  const texts = ratios.map((ratio) => ratio.toFixed(2))
+  if (isClientBound) texts[0] += '†'
+  if (reason !== undefined) texts.push(`void: ${reason}`)
+  return texts.join(', ')
+}
+
+/** A line of a table, with the turns of its row. */
+export interface Line {
+  readonly title: string
+  readonly turns: readonly Turn[]
+  readonly columns: Columns
+}
+
+const rowsIn = (turns: readonly Turn[]) =>
+  allRows
+    .map((row) => ({ ...row, turns: turns.filter((turn) => turn.row === row.name) }))
+    .filter((row) => row.turns.length > 0)
+
+export const pacedRowsOf = (turns: readonly Turn[]) => rowsIn(turns).filter((row) => row.isPaced)
+
+/** Returns the lines of the rows in which the broker sets the rate. */
+export function linesOf(all: readonly Turn[]): Line[] {
+  return rowsIn(all).flatMap(({ title, turns, hasColdConsumer, isPaced }) => {
+    const cold = { title: 'that cold consumer', turns, columns: ofColdConsumer }
+    return isPaced
+      ? []
+      : [{ title, turns, columns: ofProducer }, ...(hasColdConsumer ? [cold] : [])]
+  })
+}
+
+export const commitsOf = (turns: readonly Turn[]) =>
+  distinct(turns.map(({ commit }) => commit)).join(', ')
+
 /** Returns the figures of a contender that count. */
-function figuresOf(turns: readonly Turn[], name: string): Figures[] {
+export function figuresOf(turns: readonly Turn[], name: string): Figures[] {
   return turns.flatMap(({ contender, figures, isTrial }) =>
     contender === name && figures && (isTrial || !whyVoid(figures)) ? [figures] : [],
   )
@@ -140,7 +177,7 @@ function markdown(head: readonly string[], lines: readonly string[][]): string[]
 function ratioTable(turns: readonly Turn[], names: readonly string[]): string[] {
   const comparisons = comparisonsOf(names)
   const first = names.includes('sync') ? 'sync' : (comparisons[0] ?? names)[0]!
-  const line = (title: string, ofRow: readonly Turn[], columns: Columns) => {
+  const lines = linesOf(turns).map(({ title, turns: ofRow, columns }) => {
     const own = figuresOf(ofRow, first)
     const [rate = '', p99 = '', cpu = ''] = medians(own.map(columns)).map(digits)
     const shares = own.flatMap(({ rate, limit }) => (limit ? [rate / limit] : []))
@@ -148,13 +185,7 @@ function ratioTable(turns: readonly Turn[], names: readonly string[]): string[] 
     const compared = comparisons.map((pair) => compare(ofRow, pair, columns))
     const counts = compared.map(({ rounds }) => rounds)
     const rounds = distinct(counts).length > 1 ? counts.join('/') : `${counts[0] ?? own.length}`
-    return [title, rate, p99, cpu, ofLimit, ...compared.map(({ cell }) => cell), rounds]
-  }
-  const lines = allRows.flatMap(({ name, title, hasColdConsumer, isPaced }) => {
-    const ofRow = turns.filter(({ row }) => row === name)
-    if (ofRow.length === 0 || isPaced) return []
-    const cold = hasColdConsumer ? [line('that cold consumer', ofRow, ofColdConsumer)] : []
-    return [line(title, ofRow, ofProducer), ...cold]
+    return [title, rate, p99, cpu, ofLimit, ...compared.map(cellOf), rounds]
   })
   const head = [
     turns[0]!.isTrial ? 'load (trial)' : 'load',
@@ -182,15 +213,12 @@ function latencyTable(title: string, ofRow: readonly Turn[], names: readonly str
 export function table(turns: readonly Turn[]): string {
   const names = distinct(turns.map(({ contender }) => contender))
   if (names.length === 0) return 'There are no turns.'
-  const latencies = allRows.flatMap(({ name, title, isPaced }) => {
-    const ofRow = turns.filter(({ row }) => row === name)
-    return isPaced ? latencyTable(title, ofRow, names) : []
-  })
+  const latencies = pacedRowsOf(turns).flatMap((row) => latencyTable(row.title, row.turns, names))
   const failed = turns.filter(({ failure }) => failure !== undefined)
   return [
     ...ratioTable(turns, names),
     ...latencies,
-    `† The clients limit Ottla's rate. Measured at ${distinct(turns.map(({ commit }) => commit)).join(', ')}.`,
+    `† The clients limit Ottla's rate. Measured at ${commitsOf(turns)}.`,
     ...failed.map(({ row, contender, failure }) => `Failed: ${row} on ${contender}: ${failure}`),
   ].join('\n')
 }

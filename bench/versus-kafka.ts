@@ -12,18 +12,21 @@
  * --again                 keeps Kafka warm after the table. Each line of input starts a further
  *                         run, with Ottla's build of that time; the line may name other contenders.
  * --file PATH             gets a line of JSON for each turn
+ * --record                replaces kafka-results.json with the medians of that file's full turns
  *
  * The table has all full turns of the file, or else the trials of its last run. The exit code is 1
  * if a turn has failed.
  */
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, readFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
+import { kafkaVersion } from '../compat-tests/runner/toolchains.ts'
 import { type Contender, parseContender, startContender } from './contenders.ts'
 import { DiskLimit } from './disk-limit.ts'
+import { RESULTS_FILE } from './kafka-results.ts'
 import { defaultRows, type Row, rowsNamed } from './kafka-rows.ts'
 import {
   type Figures,
@@ -34,6 +37,7 @@ import {
   WARM_JIT_SHARE,
 } from './kafka-table.ts'
 import { OrderClients } from './order-clients.ts'
+import { resultsOf } from './record-results.ts'
 import { progress, Turns } from './turns.ts'
 
 /** A turn is repeated while Kafka's JVM is still compiling. */
@@ -47,6 +51,7 @@ const { values: options } = parseArgs({
     seconds: { type: 'string', default: `${FULL_SECONDS}` },
     again: { type: 'boolean', default: false },
     file: { type: 'string', default: join(tmpdir(), 'ottla-beside-kafka.jsonl') },
+    record: { type: 'boolean', default: false },
   },
 })
 const [rounds, seconds] = [Number(options.rounds), Number(options.seconds)]
@@ -96,13 +101,15 @@ async function takeTurn(round: number, row: Row, contender: Contender): Promise<
   return turn
 }
 
+function turnsInFile(): Turn[] {
+  const lines = readFileSync(options.file, 'utf8').split('\n').filter(Boolean)
+  return lines.map((line) => JSON.parse(line) as Turn)
+}
+
 function printTable(): void {
   if (current === undefined) return
   current = undefined
-  const lines = readFileSync(options.file, 'utf8').split('\n').filter(Boolean)
-  const alike = lines
-    .map((line) => JSON.parse(line) as Turn)
-    .filter((turn) => turn.isTrial === isTrial)
+  const alike = turnsInFile().filter((turn) => turn.isTrial === isTrial)
   console.log(`\n${table(alike.filter((turn) => !isTrial || turn.run === alike.at(-1)!.run))}`)
 }
 
@@ -153,4 +160,9 @@ for await (const line of options.again ? createInterface(process.stdin) : []) {
   await runRows(names).catch((error: Error) => progress(error.message))
 }
 await stopClusters(false)
+if (options.record) {
+  const results = resultsOf(turnsInFile(), kafkaVersion)
+  writeFileSync(RESULTS_FILE, `${JSON.stringify(results, null, 2)}\n`)
+  progress('recorded; npm run docs writes the page and the chart')
+}
 process.exit()

@@ -2,6 +2,7 @@
 // the version wherever a page or the chart names it.
 import { writeFileSync } from 'node:fs'
 import { apisPage } from './apis-page.ts'
+import { writeBenchmarks } from './benchmarks-page.ts'
 import { cliPage } from './cli-page.ts'
 import { keysPage } from './keys-page.ts'
 import { outdatedMentions } from './version-mentions.ts'
@@ -13,3 +14,4 @@ for (const [name, text] of Object.entries(pages)) {
 for (const { path, text } of outdatedMentions()) {
   writeFileSync(new URL(`../${path}`, import.meta.url), text)
 }
+writeBenchmarks()

@@ -22,6 +22,10 @@
 //     are made to collect it after each kill. The heap that remains may grow by 10 % and 2 MB.
 //   - The p99 of writes is the median over the fifths of a period. It may grow by half and 10 ms.
 //
+// Some growth is no leak: V8 goes on compiling functions, the times of appends and the state of
+// producers fill up to their limits, a heap gets more room with a bucket (heap-room.ts), and malloc
+// keeps holes until they are returned (freed-memory.ts).
+//
 // A run of a few minutes ends within the warm-up, so its memory is seldom flat. The folder that is
 // printed keeps samples.jsonl, memory.jsonl and all logs, and after a failure the data of the nodes.
 import '../../test/cloud-sdks.ts'

@@ -1,0 +1,51 @@
+// The recorded comparison with Kafka. `npm run bench:kafka -- --record` writes it, and
+// `npm run docs` makes the chart and the tables of docs/benchmarks.md from it.
+
+export const RESULTS_FILE = new URL('kafka-results.json', import.meta.url)
+
+/** The contender of Ottla and that of Kafka in each comparison. */
+export const COMPARISONS = {
+  'both wait for the disk': ['sync', 'flushed'],
+  'neither waits': ['os', 'kafka'],
+  'both defaults': ['sync', 'kafka'],
+} as const
+
+export type Comparison = keyof typeof COMPARISONS
+
+export interface Medians {
+  readonly rate: number
+  readonly p99Ms: number
+  /** The cold consumer has none, since it shares the broker with a producer. */
+  readonly cpuSecondsPerGB?: number | undefined
+  readonly rounds: number
+}
+
+/** Ottla's figures as multiples of Kafka's in the same round. */
+export interface Ratios extends Medians {
+  readonly isClientBound: boolean
+}
+
+/** A load at full speed. What has no valid round is left out. */
+export interface LoadResult {
+  readonly title: string
+  /** The figures of Ottla with its defaults. */
+  readonly sync?: Medians | undefined
+  readonly ratios: Readonly<Partial<Record<Comparison, Ratios>>>
+}
+
+/** A contender under a load whose rate the client sets. */
+export interface Latency {
+  readonly contender: string
+  readonly p50Ms: number
+  readonly p99Ms: number
+  readonly cores: number
+  readonly rounds: number
+}
+
+export interface KafkaResults {
+  /** The commit that was measured, or several with commas between them. */
+  readonly commit: string
+  readonly kafkaVersion: string
+  readonly loads: readonly LoadResult[]
+  readonly paced: readonly { readonly title: string; readonly latencies: readonly Latency[] }[]
+}

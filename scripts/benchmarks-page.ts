@@ -1,0 +1,89 @@
+// Makes the chart of docs/benchmarks.md, and the parts of that page between marks, from the recorded
+// comparison with Kafka.
+import { readFileSync, writeFileSync } from 'node:fs'
+import {
+  type KafkaResults,
+  type LoadResult,
+  type Medians,
+  RESULTS_FILE,
+} from '../bench/kafka-results.ts'
+import { benchmarksChart, CHART_TITLE, comparisons, rateText } from './benchmarks-chart.ts'
+
+const PAGE = 'benchmarks.md'
+const CHART = 'benchmarks.svg'
+const CONTENDERS: Readonly<Record<string, string>> = {
+  sync: 'Ottla, `sync`',
+  os: 'Ottla, `os`',
+  kafka: 'Kafka',
+  flushed: 'Kafka, `flush.messages=1`',
+}
+
+const inDocs = (name: string) => new URL(`../docs/${name}`, import.meta.url)
+
+function table(head: readonly string[], lines: readonly string[][]): string {
+  const rule = head.map((_, column) => (column === 0 ? '---' : '---:'))
+  return [head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
+}
+
+function loadTable(loads: readonly LoadResult[], figure: keyof Medians, unit: string): string {
+  const lines = loads.map((load) => [
+    load.title,
+    load.sync?.[figure]?.toLocaleString('en') ?? '',
+    ...comparisons.map((name) =>
+      figure === 'rate' ? rateText(load, name) : (load.ratios[name]?.[figure]?.toFixed(2) ?? ''),
+    ),
+  ])
+  const filled = lines.filter(([, ...cells]) => cells.some((cell) => cell !== ''))
+  return table(['load', `\`sync\`: ${unit}`, ...comparisons], filled)
+}
+
+function pacedTable({ title, latencies }: KafkaResults['paced'][number]): string {
+  const lines = latencies.map(({ contender, p50Ms, p99Ms, cores }) => [
+    CONTENDERS[contender] ?? contender,
+    ...[p50Ms, p99Ms, cores].map((value) => value.toLocaleString('en')),
+  ])
+  return table([title, 'p50 ms', 'p99 ms', 'cores'], lines)
+}
+
+function origin({ commit, kafkaVersion, loads, paced }: KafkaResults): string {
+  const rounds = [
+    ...loads.flatMap(({ ratios }) => Object.values(ratios)),
+    ...paced.flatMap(({ latencies }) => latencies),
+  ].map((each) => each.rounds)
+  const [least, most] = [Math.min(...rounds), Math.max(...rounds)]
+  const count = least === most ? `${least}` : `${least} to ${most}`
+  return [
+    `These figures compare Ottla at commit ${commit} with Kafka ${kafkaVersion}.`,
+    `Each is the median of ${count} ${most === 1 ? 'round' : 'rounds'}.`,
+  ].join('\n')
+}
+
+/** Replaces what stands between `<!--generated:NAME-->` and `<!--end-->`. */
+function withPart(page: string, [name, text]: [string, string]): string {
+  const mark = `<!--generated:${name}-->`
+  const start = page.indexOf(mark)
+  const end = page.indexOf('<!--end-->', start)
+  if (start === -1 || end === -1) throw new Error(`docs/${PAGE} lacks the marks of "${name}"`)
+  return `${page.slice(0, start)}${mark}\n\n${text}\n\n${page.slice(end)}`
+}
+
+/** Returns the text of the page and of the chart, by their names in docs/. */
+export function benchmarkFiles(
+  results: KafkaResults = JSON.parse(readFileSync(RESULTS_FILE, 'utf8')),
+): Record<string, string> {
+  const { loads, paced } = results
+  const parts = {
+    chart: `![${CHART_TITLE}, as bars. The first table has the same numbers.](${CHART})`,
+    origin: origin(results),
+    rate: loadTable(loads, 'rate', 'records/s'),
+    p99: loadTable(loads, 'p99Ms', 'p99 ms'),
+    paced: paced.map(pacedTable).join('\n\n'),
+    processor: loadTable(loads, 'cpuSecondsPerGB', 's/GB'),
+  }
+  const page = Object.entries(parts).reduce(withPart, readFileSync(inDocs(PAGE), 'utf8'))
+  return { [PAGE]: page, [CHART]: benchmarksChart(loads) }
+}
+
+export function writeBenchmarks(): void {
+  for (const [name, text] of Object.entries(benchmarkFiles())) writeFileSync(inDocs(name), text)
+}

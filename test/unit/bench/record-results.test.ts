@@ -1,0 +1,61 @@
+import { expect, it } from 'vitest'
+import type { Figures, Turn } from '../../../bench/kafka-table.ts'
+import { resultsOf } from '../../../bench/record-results.ts'
+import { benchmarkFiles } from '../../../scripts/benchmarks-page.ts'
+
+const VALID: Figures = {
+  ...{ records: 1, bytes: 1, seconds: 1, cpuSeconds: 1, p50Ms: 1, p99Ms: 2, p999Ms: 3 },
+  ...{ rate: 1_000, cpuSecondsPerGB: 4, brokerCores: 1, clientCores: 0.5 },
+  ...{ jitShare: 0, rolled: 1, deleted: 1 },
+}
+
+function turn(round: number, contender: string, figures: Partial<Figures>, row = '16k-12'): Turn {
+  const run = { run: 'first', commit: 'abc1234', isTrial: false }
+  return { ...run, round, row, contender, figures: { ...VALID, ...figures } }
+}
+
+const TURNS = [
+  ...[3_000, 1_500, 2_000].flatMap((rate, round) => [
+    turn(round, 'sync', { rate, p99Ms: 3 }),
+    turn(round, 'kafka', {}),
+  ]),
+  turn(3, 'flushed', { jitShare: 0.5 }),
+  turn(0, 'os --cpu-prof', {}),
+  { ...turn(0, 'os', {}), isTrial: true, commit: 'another' },
+  turn(0, 'kafka', { p99Ms: 8.126 }, 'paced'),
+]
+
+it('records the medians of valid rounds, without trials and variants', () => {
+  const ratios = { rate: 2, p99Ms: 1.5, cpuSecondsPerGB: 1, rounds: 3, isClientBound: false }
+  expect(resultsOf(TURNS, '4.4.0')).toEqual({
+    commit: 'abc1234',
+    kafkaVersion: '4.4.0',
+    loads: [
+      {
+        title: '16 KB, 12 partitions',
+        sync: { rate: 2_000, p99Ms: 3, cpuSecondsPerGB: 4, rounds: 3 },
+        ratios: { 'both defaults': ratios },
+      },
+    ],
+    paced: [
+      {
+        title: 'three nodes, 5,000 a second',
+        latencies: [{ contender: 'kafka', p50Ms: 1, p99Ms: 8.13, cores: 1, rounds: 1 }],
+      },
+    ],
+  })
+})
+
+it('records nothing if Kafka was never warm', () => {
+  const turns = [turn(0, 'sync', {}), turn(0, 'kafka', { jitShare: 0.5 })]
+  expect(() => resultsOf(turns, '4.4.0')).toThrow('no full round')
+})
+
+it('the page and the chart show what was recorded, and leave the rest empty', () => {
+  const { 'benchmarks.md': page, 'benchmarks.svg': chart } = benchmarkFiles(resultsOf(TURNS, '9.9'))
+  expect(page).toContain('abc1234 with Kafka 9.9.\nEach is the median of 1 to 3 rounds.')
+  expect(page).toContain('| 16 KB, 12 partitions | 2,000 |  |  | 2.00 |')
+  expect(page).toContain('| 16 KB, 12 partitions | 3 |  |  | 1.50 |')
+  expect(page).toContain('| Kafka | 1 | 8.13 | 1 |')
+  expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<'])
+})
