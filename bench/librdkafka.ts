@@ -54,7 +54,7 @@ function performanceProgram(): string | undefined {
   return program
 }
 
-export interface CProduce {
+interface CProduce {
   readonly topic: string
   readonly recordBytes: number
   readonly count: number
@@ -69,29 +69,13 @@ const optionsOf = (settings: Readonly<Record<string, string>>) =>
  * Returns the messages per second that the program reports. With an empty `address` it uses
  * librdkafka's mock cluster.
  */
-export async function produceInC(address: string, load: CProduce): Promise<number> {
+async function produceInC(address: string, load: CProduce): Promise<number> {
   const { topic, recordBytes, count, acks } = load
   const printed = await runProgram([
     ...['-P', '-t', topic, '-s', `${recordBytes}`, '-c', `${count}`, '-a', `${acks}`, '-q'],
     ...(address === '' ? ['-X', 'test.mock.num.brokers=1'] : ['-b', address]),
     ...optionsOf(load.settings),
   ])
-  return lastNumber(/([\d]+) msgs\/s/g, printed)
-}
-
-export interface CConsume {
-  readonly topic: string
-  readonly partitions: number
-  readonly count: number
-  readonly settings?: Readonly<Record<string, string>>
-}
-
-/** Reads the partitions from the beginning until `count` messages have arrived. */
-export async function consumeInC(address: string, load: CConsume): Promise<number> {
-  const { topic, partitions, count, settings = {} } = load
-  const all = Array.from({ length: partitions }, (_, index) => ['-p', `${index}`]).flat()
-  const common = ['-t', topic, '-b', address, '-c', `${count}`, '-q', ...optionsOf(settings)]
-  const printed = await runProgram(['-C', ...common, ...all, '-o', 'beginning'])
   return lastNumber(/([\d]+) msgs\/s/g, printed)
 }
 
@@ -106,7 +90,7 @@ function runProgram(options: readonly string[]): Promise<string> {
   })
 }
 
-export function lastNumber(pattern: RegExp, printed: string): number {
+function lastNumber(pattern: RegExp, printed: string): number {
   const match = [...printed.matchAll(pattern)].at(-1)
   if (!match) throw new Error(`no figure in: ${printed.slice(-500)}`)
   return Number(match[1])
