@@ -477,14 +477,16 @@ public final class Checks {
 
     check("consume", "a long poll returns as soon as a record arrives", () -> {
       String topic = createTopic(1);
-      try (KafkaConsumer<byte[], byte[]> consumer = consumer(Map.of("fetch.max.wait.ms", "25000"));
+      // The fetch may wait for longer than this check waits for the record.
+      Map<String, String> patient = Map.of(
+          "fetch.max.wait.ms", String.valueOf(2 * TIMEOUT_MS),
+          "request.timeout.ms", String.valueOf(3 * TIMEOUT_MS));
+      try (KafkaConsumer<byte[], byte[]> consumer = consumer(patient);
           KafkaProducer<byte[], byte[]> producer = producer()) {
         consumer.assign(List.of(new TopicPartition(topic, 0)));
         consumer.poll(Duration.ofSeconds(1));
-        long start = System.nanoTime();
         producer.send(value(topic, "now")).get();
         poll(consumer, 1);
-        yes(System.nanoTime() - start < TimeUnit.SECONDS.toNanos(20), "too late");
         // The client has started another long poll, and close() waits for its answer.
         producer.send(value(topic, "more")).get();
       }

@@ -1,8 +1,20 @@
-import type { EachBatchPayload, FetchOffsetsPartition } from 'kafkajs'
+import type { Consumer, EachBatchPayload, FetchOffsetsPartition } from 'kafkajs'
 import { describe, expect, it } from 'vitest'
-import { until } from '../servers/until.ts'
+import { timeoutMs, until } from '../servers/until.ts'
 import { createTopic, fresh, openAdmin, openConsumer, openProducer } from './clients.ts'
 import { Inbox, listen, numbered, readFromBeginning } from './inbox.ts'
+
+/** A fetch may wait for longer than a test waits for its records. */
+const LONG_WAIT_MS = 2 * timeoutMs
+
+/** Disconnects, and sends records meanwhile, since kafkajs waits for the answer to its last fetch. */
+async function disconnectWhile(consumer: Consumer, send: () => Promise<unknown>): Promise<void> {
+  let isOver = false
+  const disconnected = consumer.disconnect().finally(() => {
+    isOver = true
+  })
+  await Promise.all([disconnected, until('the disconnect', () => send().then(() => isOver))])
+}
 
 async function topicWith(values: readonly string[], partitions = 1): Promise<string> {
   const topic = await createTopic({ partitions })
@@ -237,15 +249,15 @@ describe('consume', () => {
 
   it('a long poll returns as soon as a record arrives', async () => {
     const topic = await createTopic()
-    const consumer = await openConsumer({ maxWaitTimeInMs: 8_000 })
+    const consumer = await openConsumer({ maxWaitTimeInMs: LONG_WAIT_MS })
     const inbox = await listen(consumer, { topics: [topic] })
     const producer = await openProducer()
     await producer.send({ topic, messages: [{ value: 'first' }] })
     await inbox.holds(1)
-    const start = performance.now()
     await producer.send({ topic, messages: [{ value: 'second' }] })
     await inbox.holds(2)
-    expect(performance.now() - start).toBeLessThan(7_500)
+    expect(inbox.values).toEqual(['first', 'second'])
+    await disconnectWhile(consumer, () => producer.send({ topic, messages: [{ value: 'more' }] }))
   })
 
   it('a fetch of an empty partition takes maxWaitTime', async () => {
@@ -262,7 +274,7 @@ describe('consume', () => {
     const topic = await createTopic()
     const consumer = await openConsumer({
       minBytes: 50_000,
-      maxWaitTimeInMs: 8_000,
+      maxWaitTimeInMs: LONG_WAIT_MS,
     })
     const inbox = await listen(consumer, { topics: [topic] })
     const producer = await openProducer()
@@ -271,10 +283,9 @@ describe('consume', () => {
     await producer.send({ topic, messages: [{ value }] })
     const whileTooLittle = inbox.deliveries.length
     await producer.send({ topic, messages: [{ value }] })
-    const start = performance.now()
     await inbox.holds(3)
     expect(whileTooLittle).toBe(0)
-    expect(performance.now() - start).toBeLessThan(7_500)
+    await disconnectWhile(consumer, () => producer.send({ topic, messages: [{ value }] }))
   })
 
   it('a message larger than maxBytes and maxBytesPerPartition is delivered', async () => {
