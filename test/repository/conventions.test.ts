@@ -90,6 +90,33 @@ describe('conventions', () => {
     expect(offences(tests, banned, codeOnly)).toEqual([])
   })
 
+  it('no test measures time: it may set a deadline, and counts work or moves a clock', () => {
+    const exceptions = {
+      'test/disk/': 'programs that print their times, and judge none',
+      'test/operator/': 'a program that prints its times, and judges none',
+      'test/hostile/fuzz.ts': 'it prints how long it has run',
+      'test/sim/run.ts': 'it prints how long it has run',
+      'test/sim/world.': 'a deadline in processor time',
+      'test/hostile/process-usage.ts': 'only processor time shows that a request blocks the loop',
+      'test/fuzz/parser.ts': 'only processor time shows what any parser has done with an input',
+    }
+    const tests = everything.filter(
+      ({ path }) =>
+        path.startsWith('test/') && !Object.keys(exceptions).some((one) => path.startsWith(one)),
+    )
+    const stopwatch = /\bperformance\.now\b(?!\(\) [+<>])|\bDate\.now\(\) - [a-z][\w.]*\b(?! \*)/
+    expect(offences(tests, stopwatch, codeOnly)).toEqual([])
+    const others = /\b(hrtime|cpuUsage|resourceUsage|monitorEventLoopDelay|process\.uptime)\b/
+    expect(offences(tests, others, codeOnly)).toEqual([])
+    const budgeted = tests.filter(({ text }) => /\b(cpuMs|processorUs)\(/.test(text))
+    expect(budgeted.map(({ path }) => basename(path)).sort()).toEqual([
+      'guided.ts',
+      'hostile-client.ts',
+      'hostile-suite.ts',
+      'quick.test.ts',
+    ])
+  })
+
   it('no error is swallowed', () => {
     const banned = /catch *(\([^)]*\))? *\{ *\}|\.catch\(\(\) *=> *(\{ *\}|undefined|null)\)/
     expect(offences(sourcesBelow('src'), banned, codeOnly)).toEqual([])

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { alterConfigs, ResourceType } from '../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { LeaseConsumer } from '../../../src/client/lease-consumer.ts'
@@ -125,17 +125,21 @@ it('settlements share requests while their leader is slow', async () => {
   await send(numbers(200))
   const consumer = leaser()
   const records = await consumer.next(200)
-  const slow = broker.faults.add({ api: 'OttlaControl', action: { delayMs: 100 } })
-  onTestFinished(() => slow.remove())
-  const startMs = performance.now()
+  const slow = broker.faults.add({ api: 'OttlaControl', action: { hang: true } })
+  onTestFinished(() => broker.faults.clear())
+  const timers = vi.spyOn(client.world.clock, 'after')
+  onTestFinished(() => timers.mockRestore())
   const settled = []
   for (const record of records) {
     settled.push(consumer.settle(record, ACCEPT))
     await new Promise(setImmediate)
   }
+  // Eight at a time, and one more after each pause of 20 ms.
+  await expect.poll(() => slow.fired).toBeGreaterThan(8)
+  const pauses = timers.mock.calls.filter(([delayMs]) => delayMs === 20).length
+  expect(slow.fired).toBeLessThan(20 + pauses)
+  broker.faults.clear()
   expect(await Promise.all(settled)).not.toContain(false)
-  // Eight at a time, and one more in 20 ms.
-  expect(slow.fired).toBeLessThan(20 + 0.15 * (performance.now() - startMs))
 })
 
 it('a lease has its own deadline, and is settled through another connection', async () => {

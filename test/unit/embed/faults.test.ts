@@ -6,6 +6,7 @@ import {
   type StartBrokerOptions,
   startBroker,
 } from '../../../src/embed/index.ts'
+import { NodeClock } from '../../../src/env/node/clock.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
@@ -100,13 +101,19 @@ describe('faults', () => {
     const broker = await started()
     const slow = await producerOf(broker, { clientId: 'slow-1' })
     const quick = await producerOf(broker, { clientId: 'quick' })
-    broker.faults.add({ api: 'Produce', clientId: /^slow-/, action: { delayMs: 300 } })
-    const startMs = performance.now()
-    await Promise.all([
-      slow.send({ topic: 'orders', messages: [{ value: 'late' }] }),
-      quick.send({ topic: 'orders', messages: [{ value: 'early' }] }),
-    ])
-    expect(performance.now() - startMs).toBeGreaterThanOrEqual(295)
+    const timers = vi.spyOn(NodeClock.prototype, 'after')
+    onTestFinished(() => timers.mockRestore())
+    const delayMs = 1_234_567
+    broker.faults.add({ api: 'Produce', clientId: /^slow-/, action: { delayMs } })
+    const late = slow.send({ topic: 'orders', messages: [{ value: 'late' }] })
+    const [, endDelay] = await vi.waitUntil(
+      () => timers.mock.calls.find(([ms]) => ms === delayMs),
+      TIMEOUT_MS,
+    )
+    await quick.send({ topic: 'orders', messages: [{ value: 'early' }] })
+    endDelay()
+    await late
+    expect(await values(broker)).toEqual(['early', 'late'])
     expect(broker.faults.log).toMatchObject([{ clientId: 'slow-1' }])
   })
 

@@ -57,7 +57,7 @@ describe('NodeClock', () => {
     await new Promise<void>((resolve) => clock.after(20, resolve))
     clearInterval(alive)
     expect(fired).toEqual([3])
-    expect(clock.monotonicMs() - before).toBeGreaterThan(10)
+    expect(clock.monotonicMs()).toBeGreaterThan(before)
   })
 
   it('does not run a timer early if its delay exceeds the maximum of setTimeout', async () => {

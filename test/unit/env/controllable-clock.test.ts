@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
+import { ManualClock } from '../manual-clock.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -11,40 +12,34 @@ function frozenClock(): ControllableClock {
 }
 
 describe('ControllableClock', () => {
-  it('follows the inner clock until it is controlled', async () => {
-    const clock = new ControllableClock(new NodeClock())
-    const startMs = clock.monotonicMs()
+  it('follows the inner clock until it is controlled', () => {
+    const inner = new ManualClock()
+    const clock = new ControllableClock(inner)
     const order: string[] = []
-    await new Promise<void>((resolve) => {
-      clock.after(20, () => {
-        order.push('later')
-        resolve()
-      })
-      clock.after(1, () => order.push('sooner'))
-      clock.after(5, () => order.push('never')).cancel()
-    })
+    clock.after(20, () => order.push('later'))
+    clock.after(1, () => order.push('sooner'))
+    clock.after(5, () => order.push('never')).cancel()
+    inner.advance(19)
+    expect(order).toEqual(['sooner'])
+    inner.advance(1)
     expect(order).toEqual(['sooner', 'later'])
-    expect(clock.monotonicMs() - startMs).toBeGreaterThanOrEqual(20)
-    const beforeMs = Date.now()
-    const nowMs = clock.now()
-    expect(nowMs).toBeGreaterThanOrEqual(beforeMs)
-    expect(nowMs).toBeLessThanOrEqual(Date.now())
+    expect([clock.now(), clock.monotonicMs()]).toEqual([inner.now(), 20])
   })
 
-  it('stops while frozen, and continues from there', async () => {
-    const clock = frozenClock()
+  it('stops while frozen, and continues from there', () => {
+    const inner = new ManualClock()
+    const clock = new ControllableClock(inner)
+    clock.freeze()
     const wallMs = clock.now()
-    const monotonicMs = clock.monotonicMs()
     let fired = false
     clock.after(1, () => {
       fired = true
     })
-    await new Promise((resolve) => setTimeout(resolve, 20))
-    expect([clock.now(), clock.monotonicMs(), fired]).toEqual([wallMs, monotonicMs, false])
-    const resumedMs = performance.now()
+    inner.advance(20)
+    expect([clock.now(), clock.monotonicMs(), fired]).toEqual([wallMs, 0, false])
     clock.resume()
-    expect(clock.monotonicMs() - monotonicMs).toBeLessThanOrEqual(performance.now() - resumedMs)
-    await expect.poll(() => fired).toBe(true)
+    inner.advance(1)
+    expect([clock.now(), clock.monotonicMs(), fired]).toEqual([wallMs + 1, 1, true])
   })
 
   it('advances both times together, and runs the due timers in order', async () => {

@@ -9,13 +9,16 @@ import {
 } from '../../../../src/broker/replica/partition-backlog.ts'
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { RawClient, requestFrame } from '../../../raw-client.ts'
 import { startTestBroker } from '../../../start-broker.ts'
 import { batchOf, TRANSACTION_SETTINGS, WireProducer } from '../../checked-topics.ts'
-import { ManualClock } from '../../manual-clock.ts'
+import { ManualClock, turns } from '../../manual-clock.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'
+import { waitedMs } from '../../waited-ms.ts'
 
 const { NONE, KAFKA_STORAGE_ERROR: HELD } = ErrorCode
 const kilobyte = (options = {}) => batchOf([Buffer.alloc(1_000)], options)
@@ -25,7 +28,8 @@ const soon = { interval: 10 }
 
 async function started(settings: Record<string, string> = {}) {
   const lines: LogLine[] = []
-  const broker = await startTestBroker(TRANSACTION_SETTINGS, recordingLogger(lines))
+  const clock = new ControllableClock(new NodeClock())
+  const broker = await startTestBroker(TRANSACTION_SETTINGS, recordingLogger(lines), clock)
   onTestFinished(() => broker.close())
   const client = await clusterClient(`127.0.0.1:${broker.port}`, { timeoutMs: 30_000 })
   onTestFinished(() => client.close())
@@ -45,7 +49,7 @@ async function started(settings: Record<string, string> = {}) {
     return all
   }
   const goesOn = () => expect.poll(() => producer.code('t', kilobyte()), soon).toBe(NONE)
-  return { broker, client, producer, partition, lines, commit, backlogs, codes, goesOn }
+  return { broker, clock, client, producer, partition, lines, commit, backlogs, codes, goesOn }
 }
 
 it('refuses a partition from the batch behind the limit on, until the group has caught up', async () => {
@@ -161,15 +165,17 @@ it('lets a throttled batch wait until the group has caught up, on any connection
 })
 
 it('stores a throttled request before its timeout, and makes the next wait for its pause', async () => {
-  const { producer, partition, codes } = await started(THROTTLE)
+  const { clock, producer, partition, codes } = await started(THROTTLE)
   await codes(3)
   const topicData = [{ name: 't', partitionData: [{ index: 0, records: kilobyte() }] }]
   const send = () => producer.client.send('Produce', 9, { acks: 1, timeoutMs: 300, topicData })
-  const startMs = performance.now()
-  const { throttleTimeMs } = await send()
-  await send()
+  let throttleTimeMs = 0
+  const bothMs = await waitedMs(clock, async () => {
+    throttleTimeMs = (await send()).throttleTimeMs
+    await send()
+  })
   expect(throttleTimeMs).toBeGreaterThanOrEqual(250)
-  expect(performance.now() - startMs).toBeGreaterThan(300 / 6 + throttleTimeMs - 5)
+  expect(bothMs).toBeGreaterThanOrEqual(300 / 6 + throttleTimeMs)
   expect(partition.log.logEndOffset).toBe(5)
 })
 
@@ -183,7 +189,7 @@ it('refuses only the held batch of another client with the versions of kafkajs',
 })
 
 it('throttles a producer with acks=0 instead of losing its records', async () => {
-  const { broker, partition, codes } = await started()
+  const { broker, clock, partition, codes } = await started()
   await codes(3)
   const connection = await RawClient.connect(broker.port)
   onTestFinished(() => connection.destroy())
@@ -194,12 +200,13 @@ it('throttles a producer with acks=0 instead of losing its records', async () =>
     timeoutMs: 1,
     topicData,
   })
-  const startMs = performance.now()
-  for (const end of [4, 5]) {
-    connection.send(frame)
-    await expect.poll(() => partition.log.logEndOffset, soon).toBe(end)
-  }
-  expect(performance.now() - startMs).toBeGreaterThan(245)
+  const bothMs = await waitedMs(clock, async () => {
+    for (const end of [4, 5]) {
+      connection.send(frame)
+      while (partition.log.logEndOffset < end) await turns()
+    }
+  })
+  expect(bothMs).toBeGreaterThanOrEqual(250)
 })
 
 it('keeps the last position of a group for a moment when its coordinator cannot tell', async () => {

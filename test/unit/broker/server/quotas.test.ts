@@ -1,17 +1,22 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { NODE_CLIENT_ID } from '../../../../src/broker/peer/peer.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { SOFTWARE_OF_SERVICES } from '../../../../src/security/principal.ts'
 import { BrokerClient } from '../../../broker-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
+import { waitedMs } from '../../waited-ms.ts'
 import { ShareClient } from '../share/share-client.ts'
 
 let broker: TestBroker
 let client: BrokerClient
+let clock: ControllableClock
 
 beforeEach(async () => {
-  broker = await startTestBroker()
+  clock = new ControllableClock(new NodeClock())
+  broker = await startTestBroker({}, undefined, clock)
   client = await BrokerClient.connect(broker.port)
   await create('orders')
 })
@@ -49,13 +54,13 @@ function fetch() {
 
 test('Produce above the quota is stored and answered at once; then the connection pauses', async () => {
   await setQuota('producer_byte_rate', 1_000)
-  const startMs = performance.now()
+  clock.freeze()
   const { throttleTimeMs, responses } = await produce(10_200)
   expect(responses[0]!.partitionResponses[0]).toMatchObject({ errorCode: 0, baseOffset: 0 })
   // 10,200 bytes and the request around them, averaged over ten seconds.
   expect(throttleTimeMs).toBeGreaterThan(200)
-  await client.send('ApiVersions', 0, {})
-  expect(performance.now() - startMs).toBeGreaterThan(throttleTimeMs * 0.95)
+  const pausedMs = await waitedMs(clock, () => client.send('ApiVersions', 0, {}))
+  expect(pausedMs).toBeGreaterThanOrEqual(throttleTimeMs)
 })
 
 test.each(['', 'AAAAAAAAAAAAAAAAAAAAAA'])(

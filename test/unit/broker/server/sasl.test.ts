@@ -3,8 +3,10 @@ import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type AlterUserScramCredentialsRequestDraft, ErrorCode } from '#protocol'
 import { apis } from '../../../../src/broker/api/table.ts'
+import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import type { Disk } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
+import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { saltedPassword } from '../../../../src/security/sasl/scram.ts'
 import { BrokerClient } from '../../../broker-client.ts'
 import { apiNames } from '../../../golden/every-codec.ts'
@@ -12,13 +14,16 @@ import { RawClient, requestFrame, responseIn } from '../../../raw-client.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'
 import { tool } from '../../cli/tools/tool-run.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'
+import { waitedMs } from '../../waited-ms.ts'
 
 const SECRETS = ['ann-secret', 'admin-secret', 'scram-secret', 'wrong-secret']
 const cleanUp: (() => unknown)[] = []
 let log: LogLine[] = []
+let clock: ControllableClock
 
 beforeEach(() => {
   log = []
+  clock = new ControllableClock(new NodeClock())
 })
 
 afterEach(async () => {
@@ -38,7 +43,7 @@ async function start(keys: Record<string, string> = {}, disk?: Disk): Promise<Te
       ...keys,
     },
     recordingLogger(log),
-    undefined,
+    clock,
     disk,
   )
   cleanUp.push(() => broker.close())
@@ -183,10 +188,11 @@ describe('invalid sequences', () => {
     const client = await rawClient(broker)
     client.send(handshake(1, 'PLAIN'))
     await client.responses(1)
-    const sentAt = performance.now()
-    client.send(Buffer.concat([token('\0ann\0wrong-secret'), metadata]))
-    await client.closing()
-    expect(performance.now() - sentAt).toBeGreaterThan(250)
+    const logIn = () => {
+      client.send(Buffer.concat([token('\0ann\0wrong-secret'), metadata]))
+      return client.closing()
+    }
+    expect(await waitedMs(clock, logIn)).toBeGreaterThanOrEqual(300)
     expect(client.frames).toHaveLength(2)
     expect(tokenResponse(client.frames[1]!).errorCode).toBe(ErrorCode.SASL_AUTHENTICATION_FAILED)
   })

@@ -221,8 +221,8 @@ describe('member-timeout', () => {
   it('finds a member that leaves without a reason after its poll interval, and rejoins', async () => {
     const broker = await checked()
     const consumer = await (await Consumer.of(broker, 'rdkafka')).join({ pollMs: 200 })
-    const joinedMs = performance.now()
-    await vi.waitUntil(() => performance.now() - joinedMs > 200)
+    const overdueMs = performance.now() + 200
+    await vi.waitUntil(() => performance.now() > overdueMs)
     await consumer.leave()
     await consumer.join()
     expect(await faultsOf(broker)).toEqual(['member-timeout rdkafka billing'])

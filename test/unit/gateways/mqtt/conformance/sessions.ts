@@ -180,11 +180,11 @@ export const sessions: Checks = {
 
   'keep-alive': async (stage) => {
     const watcher = await stage.watcher()
-    const startMs = performance.now()
     const silent = await stage.client({ keepalive: 1, will: willOf(stage, 'silent') })
     expect(silent.connack?.properties?.serverKeepAlive).toBeUndefined()
-    await silent.isDisconnected(0x8d)
-    expect(performance.now() - startMs).toBeGreaterThanOrEqual(1_500)
+    const properties = { reasonString: 'the client was silent for 1500 ms' }
+    const last = stage.version === 5 ? [{ cmd: 'disconnect', reasonCode: 0x8d, properties }] : []
+    expect(await silent.rest()).toMatchObject(last)
     expect(await watcher.payloads(1)).toEqual(['silent'])
   },
 
