@@ -1,5 +1,6 @@
 import { ApiKey, type ApiName } from '#protocol'
 import { apis, controllerApis } from '../src/broker/api/table.ts'
+import { wrapText } from '../src/cli/columns.ts'
 
 const INTRODUCTION = `# APIs
 
@@ -9,14 +10,12 @@ These are the Kafka APIs that a broker serves. A request of any other API or ver
 connection, except ApiVersions, which is answered with the supported versions.
 [Differences from Kafka](differences-from-kafka.md#apis) names the APIs that are missing.
 
-- **Old versions** are those of clients from before Kafka 0.11, which Kafka 4 no longer serves.
-  \`ottla.old.clients.enable=false\` turns them off. Produce is still advertised from version 0,
-  because librdkafka before 2.12 compresses only then (KAFKA-18659).
-- **Forwarded** requests are handled by the active controller, whichever broker gets them (KIP-590).
-- **Controller listener** means that a controller listener serves the API too (KIP-919).
+Old versions are those of clients from before Kafka 0.11, which Kafka 4 no longer serves.
+\`ottla.old.clients.enable=false\` turns them off. Produce is still advertised from version 0, because
+librdkafka before 2.12 compresses only then (KAFKA-18659).
 
-| key | API | versions | notes |
-| ---: | --- | --- | --- |
+| key | API | versions |
+| ---: | --- | --- |
 `
 
 const range = (lowest: number, highest: number): string =>
@@ -25,20 +24,24 @@ const range = (lowest: number, highest: number): string =>
 function line(name: ApiName): string {
   const row = apis[name]
   if (row === undefined) return ''
-  const { versions, modernFrom, enabledBy, forwarding, nodesOnly } = row
+  const { versions, modernFrom, enabledBy, nodesOnly } = row
   const notes = [
     modernFrom !== undefined && `old: ${range(versions[0], modernFrom - 1)}`,
     nodesOnly && 'only between nodes, not advertised',
     row.isUnadvertised && 'for the command `ottla`, not advertised',
     enabledBy && `only with \`${enabledBy}\``,
-    forwarding && 'forwarded',
-    name in controllerApis && 'controller listener',
   ].filter(Boolean)
-  return `| ${[ApiKey[name], name, range(...versions), notes.join('; ')].join(' | ')} |\n`
+  return `| ${[ApiKey[name], name, [range(...versions), ...notes].join('; ')].join(' | ')} |\n`
 }
 
 /** Returns the text of docs/reference/apis.md. */
 export function apisPage(): string {
   const names = (Object.keys(apis) as ApiName[]).sort((one, other) => ApiKey[one] - ApiKey[other])
-  return INTRODUCTION + names.map(line).join('')
+  const forwarded = names.filter((name) => apis[name]?.forwarding)
+  const ofControllers = names.filter((name) => name in controllerApis)
+  const sentences = [
+    `The active controller handles these requests, whichever broker gets them (KIP-590): ${forwarded.join(', ')}.`,
+    `A controller listener serves these APIs too (KIP-919): ${ofControllers.join(', ')}.`,
+  ].map((text) => wrapText(text, 100).join('\n'))
+  return `${INTRODUCTION}${names.map(line).join('')}\n${sentences.join('\n\n')}\n`
 }

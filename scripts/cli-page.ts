@@ -8,26 +8,33 @@ import {
 } from '../src/cli/command-table.ts'
 import { loadBrokerCommand } from '../src/cli/commands/dispatch.ts'
 import { optionRows, type Row, type Section } from '../src/cli/help.ts'
+import { TIME_FORMS } from '../src/cli/tools/moments.ts'
 import { clusterOptions, listedCommands, localOptions } from '../src/cli/tools/ottla/command.ts'
 import { loadNoun } from '../src/cli/tools/run-tool.ts'
 
 const WIDTH = 100
 
+/** The command that first explains each option on the page, by the line of that option. */
+type Explained = Map<string, string>
+
 /** Returns the content of docs/reference/cli.md. */
 export async function cliPage(): Promise<string> {
   const own = COMMANDS.filter((row) => !isKafkaCommand(row))
+  const explained: Explained = new Map()
+  const commands: string[] = []
+  for (const row of own) commands.push(...(await commandParts(row, explained)))
   const parts = [
     '# Commands',
     prose(
       'Written by `npm run docs` from `src/cli/command-table.ts` and the options of each command; do not edit.',
     ),
-    own.map((row) => `[\`${row.name}\`](#ottla-${fileNameOf(row)})`).join(' ·\n'),
+    own.map((row) => `[\`${row.name}\`](#ottla-${fileNameOf(row)})`).join(',\n'),
     prose(
-      `Without a command, \`ottla\` runs \`${DEFAULT_COMMAND}\`. [Kafka's tools](#kafkas-tools) are commands, too.`,
+      `Without a command, \`ottla\` runs \`${DEFAULT_COMMAND}\`. [Kafka's tools](#kafkas-tools) are commands, too. [Configuration keys](configuration.md) lists what \`--set\` takes.`,
     ),
     '## Options',
     prose(
-      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. Commands that connect to a cluster accept a name that is abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options. `-h` or `--help` explains any command.',
+      'An option is written as `--name value`, `--name=value`, `-n value` or `-nvalue`. Commands that connect to a cluster accept a name that is abbreviated while that is unambiguous; scripts should spell it out, because a release may add options. If an option is given twice and is not repeatable, the last value counts. `--` ends the options. `-h` or `--help` explains any command, and shows examples.',
     ),
     '### Times',
     prose(
@@ -38,28 +45,37 @@ export async function cliPage(): Promise<string> {
       'The commands that connect to a cluster work with any Kafka cluster, and have these options besides their own.',
     ),
     termList(optionRows(clusterOptions)),
-    ...(await Promise.all(own.map(commandParts))).flat(),
+    ...commands,
     "## Kafka's tools",
     prose(
-      'These take the options of the programs in the `bin` folder of Apache Kafka. Run `ottla kafka-topics`, or a link to `ottla` with the name `kafka-topics` or `kafka-topics.sh`. `--help` lists the options.',
+      'These take the options of the programs in the `bin` folder of Apache Kafka. Run `ottla kafka-topics`, or a link to `ottla` with the name `kafka-topics` or `kafka-topics.sh`. `--help` explains each tool.',
     ),
-    termList(COMMANDS.filter(isKafkaCommand).map(({ name, summary }) => [name, summary])),
+    prose(
+      COMMANDS.filter(isKafkaCommand)
+        .map(({ name }) => `\`${name}\``)
+        .join(', '),
+    ),
   ]
   return `${parts.filter(Boolean).join('\n\n')}\n`
 }
 
-async function commandParts(row: CommandRow): Promise<string[]> {
+async function commandParts(row: CommandRow, explained: Explained): Promise<string[]> {
   const head = `## ottla ${row.name}`
   if (row.program === 'broker') {
     const usage = [usageOf(row.name, row.words ?? '')]
     const { help = [{ usage }] } = await loadBrokerCommand(row)
-    return [head, sentence(row.summary), ...help.flatMap(sectionParts)]
+    const parts = help.flatMap((section) =>
+      section.heading === 'Options' && 'rows' in section
+        ? [optionList(section.rows, row.name, explained)]
+        : sectionParts(section),
+    )
+    return [head, sentence(row.summary), ...parts]
   }
   const noun = await loadNoun(row)
-  const { commands, examples } = noun
   const verbs = listedCommands(noun).map(([verb, command]) => {
     const isLocal = 'runLocally' in command
     return {
+      name: `${row.name} ${verb}`.trim(),
       usage: usageOf(row.name, verb, command.words),
       summary: `${command.summary}${isLocal ? '. It takes no client options' : ''}`,
       options: optionRows({ ...command.options, ...(isLocal ? localOptions : {}) }),
@@ -69,29 +85,47 @@ async function commandParts(row: CommandRow): Promise<string[]> {
     verbs.length > 1 &&
     verbs.every(({ options }) => options.some((other) => termList([other]) === termList([option])))
   const shared = termList(verbs[0]?.options.filter(isShared) ?? [])
-  const isSingle = Object.hasOwn(commands, '')
-  const parts = verbs.flatMap(({ usage, summary, options }) => [
-    isSingle ? shell([usage]) : `### \`${usage}\``,
-    sentence(summary),
-    termList(options.filter((option) => !isShared(option))),
-  ])
-  if (shared !== '') parts.unshift('All of these commands take:', shared)
-  const shown = examples.length === 0 ? [] : sectionParts({ heading: 'Examples', rows: examples })
-  return isSingle ? [head, ...parts, ...shown] : [head, sentence(row.summary), ...shown, ...parts]
+  const isSingle = Object.hasOwn(noun.commands, '')
+  const parts = verbs.map(({ name, usage, summary, options }) => {
+    const own = options.filter((option) => !isShared(option))
+    const list = optionList(own, name, explained)
+    if (isSingle) return [shell([usage]), sentence(summary), list]
+    return [`- \`${usage}\`: ${summary}`, list.replaceAll(/^-/gm, '  -')]
+  })
+  if (isSingle) return [head, ...parts.flat()]
+  const list = parts.flat().filter(Boolean).join('\n')
+  const common = shared === '' ? [] : ['All of these commands take:', shared]
+  return [head, sentence(row.summary), list, ...common]
 }
 
+/**
+ * Lists the options of a command. Those that an earlier command explains refer to that one, unless
+ * it is in another section and explains only one of them.
+ */
+function optionList(options: readonly Row[], command: string, explained: Explained): string {
+  const own = options.filter(([term]) => !term.endsWith('--help'))
+  const sourceOf = (option: Row) => explained.get(termList([option]))
+  const referred = new Set<Row>()
+  const references = [...new Set(own.map(sourceOf))].flatMap((source) => {
+    const same = own.filter((option) => sourceOf(option) === source)
+    const isNear = source?.split(' ')[0] === command.split(' ')[0]
+    if (source === undefined || (same.length === 1 && !isNear)) return []
+    for (const option of same) referred.add(option)
+    const names = same.map(([term]) => `\`${/--[\w-]+/.exec(term)?.[0]}\``)
+    return [`- ${names.join(', ')}: see \`${source}\``]
+  })
+  const rest = own.filter((option) => !referred.has(option))
+  for (const option of rest) explained.set(termList([option]), sourceOf(option) ?? command)
+  return [termList(rest), ...references].filter(Boolean).join('\n')
+}
+
+/** Leaves the examples to `--help`, and the ways to set a key to configuration.md. */
 function sectionParts(section: Section): string[] {
   const { heading } = section
   if ('usage' in section) return [shell(section.usage)]
   const title = heading === undefined ? [] : [`**${heading}**`]
   if ('text' in section) return [...title, prose(section.text)]
-  if (heading === 'Examples') {
-    return [
-      ...title,
-      shell(section.rows.map(([line, why]) => (why === '' ? line : `${line}  # ${why}`))),
-    ]
-  }
-  if (heading === 'Options') return [termList(section.rows)]
+  if (heading === 'Examples' || heading === 'Settings') return []
   return [...title, termList(section.rows)]
 }
 
@@ -105,6 +139,8 @@ function termList(rows: readonly Row[]): string {
     .filter(([term]) => !term.endsWith('--help'))
     .map(([term, text]) => `- \`${term.trim()}\`: ${text.replaceAll(/[*<]/g, '\\$&')}`)
     .join('\n')
+    .replaceAll(`a time: ${TIME_FORMS}`, 'a [time](#times)')
+    .replaceAll(TIME_FORMS, 'a [time](#times)')
 }
 
 function shell(lines: readonly string[]): string {

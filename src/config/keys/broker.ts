@@ -63,7 +63,7 @@ export const brokerOnlyKeys = {
     scope: 'node',
     default: null,
     min: MIB,
-    doc: 'Memory for the logs if ottla.storage is memory. At the limit the broker does what it does on a full disk: producers get a retriable error until records or topics are deleted. Unset: ottla.storage.memory.max.percent.',
+    doc: 'Memory for the logs if ottla.storage is memory. At the limit, producers get a retriable error, as on a full disk. Unset: ottla.storage.memory.max.percent.',
   },
   'ottla.storage.memory.max.percent': {
     type: 'double',
@@ -169,7 +169,7 @@ export const brokerOnlyKeys = {
     scope: 'node',
     default: [],
     check: (text) => problemOfList(text, ORIGIN, 'an origin such as https://app.example.com:8443'),
-    doc: 'Origins, such as http://localhost:3000, whose web pages may use the HTTP ports and read their responses (CORS); * for all, without cookies or logins. Other pages are refused with 403. Programs that send no Origin header are not affected.',
+    doc: 'Origins, such as http://localhost:3000, whose web pages may use the HTTP ports and read their responses (CORS); * for all, without cookies or logins. Other pages are refused with 403.',
   },
   'ottla.http.allowed.hosts': {
     type: 'list',
@@ -495,7 +495,7 @@ export const brokerOnlyKeys = {
     default: 500,
     min: 1,
     odd: [1],
-    doc: 'Maximum number of clients whose pushed metrics are kept. Pushes from others are answered with THROTTLING_QUOTA_EXCEEDED until one of those clients has disconnected or stopped pushing.',
+    doc: 'Maximum number of clients whose pushed metrics are kept. Others get THROTTLING_QUOTA_EXCEEDED.',
   },
   'ottla.client.telemetry.max.series': {
     type: 'int',

@@ -84,7 +84,7 @@ export const groupKeys = {
     min: 1,
     max: INT_MAX,
     dynamic: 'cluster',
-    doc: 'Maximum number of groups of all kinds that a broker coordinates. Further ones are refused with GROUP_MAX_SIZE_REACHED, and those of a single host already at seven eighths.',
+    doc: 'Maximum number of groups of all kinds that a broker coordinates.',
   },
   'ottla.group.memory.max.bytes': {
     type: 'long',
@@ -92,7 +92,7 @@ export const groupKeys = {
     default: 512 * MIB,
     min: 0,
     dynamic: 'cluster',
-    doc: 'Memory for the subscriptions and assignments of all group members on a broker, with at least 4 KiB per member. The clients of one host may use no more than they leave free for others, which is half of it if they are alone. Beyond that, new members are refused with GROUP_MAX_SIZE_REACHED. Members that need more memory than before may take seven times what is left free.',
+    doc: 'Memory for the subscriptions and assignments of all group members on a broker.',
   },
   'ottla.offsets.memory.max.bytes': {
     type: 'long',
@@ -100,7 +100,7 @@ export const groupKeys = {
     default: 512 * MIB,
     min: 0,
     dynamic: 'cluster',
-    doc: 'Memory for the committed offsets of all groups on a broker. Each counts as 400 bytes, and as more if its metadata exceeds 50 characters. Beyond that, offsets for further partitions are refused with INVALID_COMMIT_OFFSET_SIZE, and those from a single host already at seven eighths. Offsets that exist can always be replaced.',
+    doc: 'Memory for the committed offsets of all groups on a broker.',
   },
   'offset.metadata.max.bytes': {
     type: 'int',
@@ -664,7 +664,7 @@ export const groupKeys = {
     min: 1,
     max: INT_MAX,
     dynamic: 'cluster',
-    doc: 'Maximum number of transactional ids that a broker coordinates. Further ones are refused with POLICY_VIOLATION.',
+    doc: 'Maximum number of transactional ids that a broker coordinates.',
   },
   'transaction.max.timeout.ms': {
     type: 'int',

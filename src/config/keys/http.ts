@@ -29,7 +29,7 @@ export const httpKeys = {
     default: 20_000,
     min: 0,
     max: 1_000_000,
-    doc: 'Event streams and WebSockets that the HTTP gateway of one node keeps open. Further ones get 503.',
+    doc: 'Event streams and WebSockets that the HTTP gateway of one node keeps open.',
   },
   'ottla.services.memory.bytes': {
     type: 'long',

@@ -19,6 +19,6 @@ export const kinesisKeys = {
     type: 'list',
     scope: 'node',
     default: [],
-    doc: 'Streams that the Kinesis gateway creates when it starts, each as NAME or NAME:SHARDS. One whose topic exists is left as it is.',
+    doc: 'Streams that the Kinesis gateway creates when it starts, each as NAME or NAME:SHARDS. Existing topics stay unchanged.',
   },
 } as const satisfies BrokerKeyRows

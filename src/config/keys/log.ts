@@ -63,7 +63,7 @@ export const logKeys = {
     ephemeralDefault: 0,
     min: 0,
     odd: [0, 32 * KIB, 256 * KIB],
-    doc: 'Maximum size of the write-ahead log of a log directory, in which small appends to all partitions share one sync; at most a sixteenth of the volume. It grows as needed. With 0, each partition syncs its own segment, which is as safe and slower.',
+    doc: 'Maximum size of the write-ahead log of a log directory, in which small appends to all partitions share one sync; at most a sixteenth of the volume. With 0, each partition syncs its own segment, which is as safe and slower.',
   },
   'ottla.log.unwritten.max.bytes': {
     type: 'long',
@@ -86,7 +86,7 @@ export const logKeys = {
     default: 2,
     min: 0,
     max: 100,
-    doc: 'Like ottla.log.reserve.bytes, as a percentage of the file system. The larger of the two applies. The default reserves at most 4 GiB.',
+    doc: 'Like ottla.log.reserve.bytes, as a percentage of the file system. The larger of the two applies.',
   },
   'ottla.log.scrub.bytes.per.second': {
     type: 'long',
@@ -713,7 +713,7 @@ export const logKeys = {
     min: 1,
     max: INT_MAX,
     odd: [1_000],
-    doc: 'Maximum number of producer ids whose state all partitions of this broker keep together, at 300 to 600 bytes each. Beyond that, the partitions with the most drop those inactive for the longest time.',
+    doc: 'Maximum number of producer ids whose state all partitions of this broker keep together, at 300 to 600 bytes each.',
   },
   'ottla.producer.ids.per.partition.max': {
     type: 'int',
@@ -722,7 +722,7 @@ export const logKeys = {
     min: 1,
     max: INT_MAX,
     odd: [3],
-    doc: 'Maximum number of producer ids whose state a partition keeps. Beyond that, those inactive for the longest time are dropped first.',
+    doc: 'Maximum number of producer ids whose state a partition keeps.',
   },
 } as const satisfies BrokerKeyRows
 
@@ -772,7 +772,7 @@ export const topicOnlyKeys = {
     min: 1,
     max: INT_MAX,
     listedIfSet: true,
-    doc: 'Number of keys in a partition with ottla.key.index=true from which records with further keys are refused. Above 10,000 keys the count is an estimate, off by about 1%.',
+    doc: 'Number of keys in a partition with ottla.key.index=true from which records with further keys are refused. Above 10,000 keys the count is an estimate.',
   },
 } as const satisfies KeyRows
 

@@ -14,13 +14,13 @@ export const mirrorKeys = {
     scope: 'node',
     default: 2_000,
     min: 10,
-    doc: 'Pause after which a mirror looks for new topics and partitions, and copies configs, ACLs and group offsets. It is longer if that takes long.',
+    doc: 'Pause after which a mirror looks for new topics and partitions, and copies configs, ACLs and group offsets.',
   },
   'ottla.mirror.fetch.max.bytes': {
     type: 'int',
     scope: 'node',
     default: 64 * MIB,
     min: MIB,
-    doc: 'What all mirrors of a node ask their sources for at the same time, in equal shares for their connections. A source sends at least one batch.',
+    doc: 'What all mirrors of a node ask their sources for at the same time, in equal shares for their connections.',
   },
 } as const satisfies BrokerKeyRows

@@ -38,7 +38,7 @@ export const mqttStoreKeys = {
     scope: 'cluster',
     default: [],
     check: checkRoutes,
-    doc: 'Other topics for MQTT messages, as FILTER=TOPIC, such as sensors/#=readings. The first that matches applies. The same on all nodes.',
+    doc: 'Other topics for MQTT messages, as FILTER=TOPIC, such as sensors/#=readings. The first that matches applies.',
   },
   'ottla.mqtt.max.in.flight': {
     type: 'int',

@@ -63,7 +63,7 @@ export const mqttKeys = {
     default: 4 * MIB,
     min: KIB,
     max: 256 * MIB,
-    doc: 'Largest MQTT packet that a client may send. A client that announces a larger one is disconnected. Each message must also fit max.message.bytes of its topic.',
+    doc: 'Largest MQTT packet that a client may send. A larger one ends its connection. Each message must also fit max.message.bytes of its topic.',
   },
   'ottla.mqtt.max.connections': {
     type: 'int',

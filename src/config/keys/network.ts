@@ -12,14 +12,14 @@ export const networkKeys = {
     type: 'string',
     scope: 'node',
     default: '127.0.0.1',
-    doc: 'Address of the default listener (port 9092), which is used if neither listeners nor advertised.listeners is set. If it stands for all interfaces, as in the container image, so does a host name in listeners that does not resolve; otherwise the broker does not start.',
+    doc: 'Address of the default listener (port 9092), which is used if neither listeners nor advertised.listeners is set. If it stands for all interfaces, so does a host name in listeners that does not resolve.',
   },
   'advertised.listeners': {
     type: 'string',
     scope: 'node',
     default: null,
     dynamic: 'broker',
-    doc: 'The addresses to which clients are told to connect, in the form of listeners. Unset or `auto`: the address that the client has used. Only a single broker without a controller listener accepts a dynamic value, which applies to new connections.',
+    doc: 'The addresses to which clients are told to connect, in the form of listeners. Unset or `auto`: the address that the client has used. Only a single broker without a controller listener accepts a dynamic value.',
   },
   'ottla.published.listeners': {
     type: 'string',
@@ -182,7 +182,7 @@ export const networkKeys = {
     min: 0,
     dynamicMin: 1,
     dynamic: 'cluster',
-    doc: 'Maximum number of connections; with the prefix of a listener, for that listener. Further ones are closed at once. The total is at most 60 % of the files that the process may open.',
+    doc: 'Maximum number of connections; with the prefix of a listener, for that listener.',
   },
   'max.connections.per.ip': {
     type: 'int',
@@ -207,7 +207,7 @@ export const networkKeys = {
     min: 0,
     dynamicMin: 1,
     dynamic: 'cluster',
-    doc: 'Maximum number of new connections per second; with the prefix of a listener, for that listener. Further ones are delayed. Listeners that only nodes use have their own limit.',
+    doc: 'Maximum number of new connections per second; with the prefix of a listener, for that listener. Listeners that only nodes use have their own limit.',
   },
   'ottla.ssl.reload.interval.ms': {
     type: 'int',

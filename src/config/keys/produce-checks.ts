@@ -38,7 +38,7 @@ export const produceCheckKeys = {
   },
   'confluent.value.subject.name.strategy': {
     ...strategy,
-    doc: 'The subject for values: TOPIC-value, the name of the record type, or TOPIC- and that name. The package may be left out.',
+    doc: 'Like confluent.key.subject.name.strategy, for values; the default subject is TOPIC-value.',
   },
   'ottla.schema.validation': {
     type: 'string',

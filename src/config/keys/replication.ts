@@ -237,7 +237,7 @@ export const replicationKeys = {
     default: 10_000,
     min: 0,
     max: 1_000_000,
-    doc: 'Maximum number of users, client ids and addresses with a quota. Further ones are refused.',
+    doc: 'Maximum number of users, client ids and addresses with a quota.',
   },
   'client.quota.callback.class': {
     type: 'class',
@@ -259,6 +259,6 @@ export const replicationKeys = {
     min: 1,
     max: INT_MAX,
     odd: [200],
-    doc: 'Maximum number of partitions on this broker. Topics that would exceed it are refused.',
+    doc: 'Maximum number of partitions on this broker.',
   },
 } as const satisfies BrokerKeyRows

@@ -38,7 +38,7 @@ export const securityKeys = {
     default: 20_000,
     min: 0,
     max: 1_000_000,
-    doc: 'Maximum number of ACLs. Further ones are refused.',
+    doc: 'Maximum number of ACLs.',
   },
   'ottla.security.strict.enable': {
     type: 'boolean',
@@ -90,7 +90,7 @@ export const securityKeys = {
     type: 'password',
     scope: 'cluster',
     default: null,
-    doc: 'Users for PLAIN and SCRAM, as NAME:PASSWORD pairs separated by commas. SCRAM users can also be created while the broker runs (kafka-configs.sh).',
+    doc: 'Users for PLAIN and SCRAM, as NAME:PASSWORD pairs separated by commas.',
   },
   'ottla.sasl.jaas.file': {
     type: 'string',
@@ -388,7 +388,7 @@ export const securityKeys = {
     type: 'password',
     scope: 'cluster',
     default: null,
-    doc: 'Secret key that signs delegation tokens. It must be the same on all nodes. Unset: delegation tokens are disabled.',
+    doc: 'Secret key that signs delegation tokens. Unset: delegation tokens are disabled.',
   },
   'delegation.token.max.lifetime.ms': {
     type: 'long',
@@ -418,6 +418,6 @@ export const securityKeys = {
     default: 10_000,
     min: 0,
     max: 100_000,
-    doc: 'Maximum number of delegation tokens. Further ones are refused.',
+    doc: 'Maximum number of delegation tokens.',
   },
 } as const satisfies BrokerKeyRows

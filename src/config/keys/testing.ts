@@ -20,14 +20,14 @@ export const testingKeys = {
     default: null,
     values: RELEASES,
     listedIfSet: true,
-    doc: 'A release of Kafka whose APIs, defaults and refusals the broker takes on, like `--like`.',
+    doc: 'The same as `--like`.',
   },
   'ottla.chaos': {
     type: 'boolean',
     scope: 'node',
     default: false,
     listedIfSet: true,
-    doc: 'Whether clients meet rebalances, lost responses and moving leaders all the time, like `--chaos`. It is meant for tests.',
+    doc: 'The same as `--chaos`.',
   },
   'ottla.chaos.seed': {
     type: 'int',
@@ -35,7 +35,7 @@ export const testingKeys = {
     default: null,
     min: 0,
     listedIfSet: true,
-    doc: 'The seed from which chaos takes its decisions, like `--seed`. Without it, each start draws a new one.',
+    doc: 'The same as `--seed`.',
   },
   'ottla.chaos.without': {
     type: 'list',
@@ -44,14 +44,14 @@ export const testingKeys = {
     values: CHAOS_KINDS,
     mayBeEmpty: true,
     listedIfSet: true,
-    doc: 'The kinds of events that chaos leaves out, like `--chaos-without`.',
+    doc: 'The same as `--chaos-without`.',
   },
   'ottla.check': {
     type: 'boolean',
     scope: 'node',
     default: false,
     listedIfSet: true,
-    doc: 'Whether the broker watches its clients, and reports at its stop what would hurt in production, like `--check`. It is meant for tests.',
+    doc: 'The same as `--check`.',
   },
   'ottla.check.allow': {
     type: 'list',
@@ -59,7 +59,7 @@ export const testingKeys = {
     default: [],
     check: allowanceProblem,
     listedIfSet: true,
-    doc: 'The findings that fail nothing, as KIND or KIND:NAME, like `--check-allow`.',
+    doc: 'The same as `--check-allow`.',
   },
   'ottla.check.json': {
     type: 'string',
@@ -67,13 +67,13 @@ export const testingKeys = {
     default: null,
     listedIfSet: true,
     namesPath: true,
-    doc: 'A file that gets the report of the check as JSON, like `--check-json`.',
+    doc: 'A file for the report, like `--check-json`.',
   },
   'ottla.check.acls': {
     type: 'boolean',
     scope: 'node',
     default: false,
     listedIfSet: true,
-    doc: 'Whether the report ends with the least ACLs that the clients needed, like `--check-acls`.',
+    doc: 'The same as `--check-acls`.',
   },
 } as const satisfies BrokerKeyRows

@@ -4,7 +4,7 @@ import { keysPage } from '../../../scripts/keys-page.ts'
 import { BrokerConfig } from '../../../src/config/broker-config.ts'
 import { describeTopic } from '../../../src/config/describe.ts'
 import type { KeyRow } from '../../../src/config/keys/row.ts'
-import { brokerKeyRows, isBrokerKey, topicKeyRows } from '../../../src/config/keys.ts'
+import { brokerKeyRows, groupKeyRows, isBrokerKey, topicKeyRows } from '../../../src/config/keys.ts'
 import { formatValue, parseValue } from '../../../src/config/value.ts'
 
 const rows = [...brokerKeyRows, ...topicKeyRows]
@@ -81,6 +81,23 @@ describe('the table of keys', () => {
       'utf8',
     )
     expect(page).toBe(keysPage())
+  })
+
+  it('is on that page with every key', () => {
+    const page = keysPage()
+    expect(rows.map(([name]) => name).filter((name) => !page.includes(`\`${name}\``))).toEqual([])
+  })
+
+  it('has the inherited broker keys as that page describes them', () => {
+    const traitsOf = (heirs: typeof topicKeyRows) =>
+      new Set(
+        [...heirs.values()]
+          .flatMap(({ brokerKey }) => brokerKeyRows.get(brokerKey ?? '') ?? [])
+          .filter(({ effect }) => effect === undefined)
+          .map(({ scope, dynamic }) => `${scope}, ${dynamic === undefined ? 'static' : 'dynamic'}`),
+      )
+    expect([...traitsOf(topicKeyRows)]).toEqual(['cluster, dynamic'])
+    expect([...traitsOf(groupKeyRows)]).toEqual(['cluster, static'])
   })
 })
 
