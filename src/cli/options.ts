@@ -80,7 +80,7 @@ export const serveOptions = {
     doc: 'with --chaos: leave out these kinds of events; repeatable',
   },
   check: {
-    doc: 'for tests: watch the clients, and exit with 1 if one would do harm in production',
+    doc: 'for tests: watch the clients, and exit with 1 if one may do harm in production',
   },
   'check-allow': {
     argument: 'KIND[:NAME],…',

@@ -181,7 +181,7 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
 /** What a broker and a cluster report with the options `check` and `chaos`. */
 export interface Reports {
   /**
-   * Resolves to what the clients have done so far that would hurt in production. Needs `check`. The
+   * Resolves to what the clients have done so far that may hurt in production. Needs `check`. The
    * findings that it returns are left to the test, and no longer make `close` reject.
    */
   findings(): Promise<Finding[]>
@@ -263,7 +263,7 @@ export interface StartOptions extends ServiceOptions {
    */
   readonly chaos?: boolean | { readonly without?: readonly string[] }
   /**
-   * Like `--check`: watches the clients, and makes `close` reject if one would do harm in
+   * Like `--check`: watches the clients, and makes `close` reject if one may do harm in
    * production. `allow` has the findings that fail nothing, as 'KIND' or 'KIND:NAME'.
    */
   readonly check?: boolean | { readonly allow?: readonly string[] }

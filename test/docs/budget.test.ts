@@ -5,16 +5,11 @@ import { readPage } from './markdown.ts'
 /** Counts as `wc -w` does, with code and the marks of tables. */
 const wordsIn = (page: string) => readPage(page).trim().split(/\s+/).length
 const manual = pages.filter(isInManual)
-const reference = manual.filter((page) => page.startsWith('docs/reference/'))
-const guides = manual.filter((page) => !reference.includes(page))
+const guides = manual.filter((page) => !page.startsWith('docs/reference/'))
 const sumOf = (some: string[]) => some.map(wordsIn).reduce((sum, words) => sum + words)
 
-it('the manual has at most 54,000 words without its reference', () => {
-  expect(sumOf(guides)).toBeLessThanOrEqual(54_000)
-})
-
-it('the reference has at most 40,000 words', () => {
-  expect(sumOf(reference)).toBeLessThanOrEqual(40_000)
+it('the manual has at most 80,000 words with its reference', () => {
+  expect(sumOf(manual)).toBeLessThanOrEqual(80_000)
 })
 
 it('only pages of the reference have more than 2,500 words', () => {

@@ -29,7 +29,7 @@ export const connectKeys = {
     type: 'string',
     scope: 'cluster',
     default: JSON_CONVERTER,
-    doc: 'The same for values.',
+    doc: 'Like ottla.connect.key.converter, for values.',
   },
   'ottla.connect.key.converter.schemas.enable': {
     type: 'boolean',
@@ -41,13 +41,13 @@ export const connectKeys = {
     type: 'boolean',
     scope: 'cluster',
     default: true,
-    doc: 'The same for values.',
+    doc: 'Like ottla.connect.key.converter.schemas.enable, for values.',
   },
   'ottla.connect.schema.registry.url': {
     type: 'string',
     scope: 'node',
     default: null,
-    doc: 'The Schema Registry of those two converters, if they need one. ottla.connect.allowed.hosts applies to it too.',
+    doc: 'The Schema Registry of the default converters, if they need one. ottla.connect.allowed.hosts applies to it too.',
   },
   'ottla.connect.allowed.hosts': {
     type: 'list',

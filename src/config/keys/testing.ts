@@ -20,14 +20,14 @@ export const testingKeys = {
     default: null,
     values: RELEASES,
     listedIfSet: true,
-    doc: 'The same as `--like`.',
+    doc: 'A release of Kafka whose APIs, defaults and refusals the broker takes on, like `--like`.',
   },
   'ottla.chaos': {
     type: 'boolean',
     scope: 'node',
     default: false,
     listedIfSet: true,
-    doc: 'The same as `--chaos`.',
+    doc: 'Whether clients meet rebalances, lost responses and moving leaders all the time, like `--chaos`. It is meant for tests.',
   },
   'ottla.chaos.seed': {
     type: 'int',
@@ -35,7 +35,7 @@ export const testingKeys = {
     default: null,
     min: 0,
     listedIfSet: true,
-    doc: 'The same as `--seed`.',
+    doc: 'The seed from which chaos takes its decisions, like `--seed`. Without it, each start draws a new one.',
   },
   'ottla.chaos.without': {
     type: 'list',
@@ -44,14 +44,14 @@ export const testingKeys = {
     values: CHAOS_KINDS,
     mayBeEmpty: true,
     listedIfSet: true,
-    doc: 'The same as `--chaos-without`.',
+    doc: 'The kinds of events that chaos leaves out, like `--chaos-without`.',
   },
   'ottla.check': {
     type: 'boolean',
     scope: 'node',
     default: false,
     listedIfSet: true,
-    doc: 'The same as `--check`.',
+    doc: 'Whether the broker watches its clients, and reports at its stop what may hurt in production, like `--check`. It is meant for tests.',
   },
   'ottla.check.allow': {
     type: 'list',
@@ -59,7 +59,7 @@ export const testingKeys = {
     default: [],
     check: allowanceProblem,
     listedIfSet: true,
-    doc: 'The same as `--check-allow`.',
+    doc: 'The findings that fail nothing, as KIND or KIND:NAME, like `--check-allow`.',
   },
   'ottla.check.json': {
     type: 'string',
@@ -67,13 +67,13 @@ export const testingKeys = {
     default: null,
     listedIfSet: true,
     namesPath: true,
-    doc: 'A file for the report, like `--check-json`.',
+    doc: 'A file that gets the report of the check as JSON, like `--check-json`.',
   },
   'ottla.check.acls': {
     type: 'boolean',
     scope: 'node',
     default: false,
     listedIfSet: true,
-    doc: 'The same as `--check-acls`.',
+    doc: 'Whether the report ends with the least ACLs that the clients needed, like `--check-acls`.',
   },
 } as const satisfies BrokerKeyRows
