@@ -65,6 +65,19 @@ it('there is one WebSocket server for whole messages, and one for streams of byt
   ])
 })
 
+it('`--like` enters a module through its record of rules, and a handler through departsFor', () => {
+  const asking = filesWith(/\bdeparts(\(| as )/)
+  expect(asking.filter((path) => !path.startsWith('src/config/like/rules/'))).toEqual([
+    'src/broker/api/departs-for.ts',
+    // It computes the configs of topics, before any module exists.
+    'src/config/broker-config.ts',
+    'src/config/like/departures.ts',
+  ])
+  const handlesRequests = /^src\/(broker\/(api|server)|embed\/chaos)\//
+  expect(filesWith(/\bdepartsFor\b/).filter((path) => !handlesRequests.test(path))).toEqual([])
+  expect(filesWith(/\/like\/rules\//).filter((path) => handlesRequests.test(path))).toEqual([])
+})
+
 it('one function puts a noun into the plural', () => {
   expect(filesWith(/=== 1 \? '' : 's'|\}s`\): string \{\n.* === 1/)).toEqual(['src/base/plural.ts'])
 })

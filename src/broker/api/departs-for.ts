@@ -4,7 +4,10 @@ import { COMPLETION_WAIT_MS } from '../txn/limits.ts'
 import type { RequestContext } from './request-context.ts'
 import { isOwnRequest } from './services-of-nodes.ts'
 
-/** Like `departs`, but Ottla's own nodes, services and library keep the departure. */
+/**
+ * Reports whether the answer to a request departs from Kafka in this, as it does without
+ * `ottla.like`. Ottla's own nodes, services and library always keep the departure.
+ */
 export function departsFor(context: RequestContext, name: Departure): boolean {
   return departs(context.broker.config, name) || isOwnRequest(context)
 }

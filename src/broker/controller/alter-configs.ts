@@ -11,6 +11,7 @@ import {
   topicKeyRows,
 } from '../../config/keys.ts'
 import type { ReleaseFacts } from '../../config/like/facts.ts'
+import type { ControllerRules } from '../../config/like/rules/controller.ts'
 import { advertisedProblem } from '../../config/listeners.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import { validateTiering } from '../../config/tiering.ts'
@@ -49,6 +50,7 @@ export interface ResourceAlteration {
 export function decideAlterConfigs(
   image: MetadataImage,
   config: BrokerConfig,
+  rules: ControllerRules,
   { resources, validateOnly }: { resources: readonly ResourceAlteration[]; validateOnly: boolean },
 ): Decision<readonly Outcome<undefined>[]> {
   requireFewChanges(resources.length, 'resources')
@@ -68,7 +70,7 @@ export function decideAlterConfigs(
       }
       const addedBefore = added.get(resource.type) ?? 0
       const before = overridesOf(image, resource, addedBefore)
-      const after = alter(config, alteration, before, budget)
+      const after = alter(config, rules, alteration, before, budget)
       if (before.size === 0 && after.size > 0) added.set(resource.type, addedBefore + 1)
       return differences(resource, before, after)
     })
@@ -129,6 +131,7 @@ function configsByName(
 
 function alter(
   config: BrokerConfig,
+  rules: ControllerRules,
   { resource, alterations, replaceAll, release }: ResourceAlteration,
   before: ReadonlyMap<string, string>,
   budget: PatternBudget,
@@ -148,7 +151,7 @@ function alter(
     const value = altered.configs.get(name)
     if (value !== undefined) set.set(name, value)
   }
-  if (release !== undefined && kind !== 'client metrics') checkRelease(config, release, kind, set)
+  if (release !== undefined && kind !== 'client metrics') checkRelease(rules, release, kind, set)
   for (const [name, value] of set) {
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES)
       throw invalidConfig(name, 'has a value that is too long')
@@ -181,7 +184,7 @@ function alter(
     checkForeign(altered.configs)
     checkAddresses(config, altered.configs)
     if (release !== undefined)
-      checkBrokerChange(config, release, { resource, alterations, replaceAll }, set)
+      checkBrokerChange(config, rules, release, { resource, alterations, replaceAll }, set)
   }
   return altered.configs
 }

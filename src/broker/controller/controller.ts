@@ -8,7 +8,7 @@ import {
 } from '#protocol'
 import { prepareLinearPatterns } from '../../base/linear-pattern.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { departs } from '../../config/like/departures.ts'
+import { type ControllerRules, controllerRulesOf } from '../../config/like/rules/controller.ts'
 import { type Clock, type Logger, NetworkError, type Random } from '../../env/env.ts'
 import type { Acl, AclFilter } from '../../security/acls/acl.ts'
 import { applyBrokerConfigs } from '../metadata/broker-configs.ts'
@@ -69,6 +69,7 @@ export class Controller {
   readonly #random: Random
   readonly #logger: Logger
   readonly #config: BrokerConfig
+  readonly #rules: ControllerRules
   readonly #brokerId: number
   readonly #metadataLog: MetadataLog
   readonly #store: MetadataStore
@@ -82,6 +83,7 @@ export class Controller {
     this.#random = options.random
     this.#logger = options.logger
     this.#config = options.config
+    this.#rules = controllerRulesOf(options.config)
     this.#brokerId = options.brokerId
     this.#metadataLog = options.metadataLog
     this.#store = options.store
@@ -112,7 +114,7 @@ export class Controller {
       },
     })
     this.brokers = new BrokerRegistry(options, this.#writer)
-    this.topics = new TopicRegistry(options, this.#writer)
+    this.topics = new TopicRegistry(options, this.#writer, this.#rules)
   }
 
   /**
@@ -221,7 +223,7 @@ export class Controller {
       await prepareLinearPatterns()
     }
     const outcomes = await this.#writer.write((image) =>
-      decideAlterConfigs(image, this.#config, { resources, validateOnly }),
+      decideAlterConfigs(image, this.#config, this.#rules, { resources, validateOnly }),
     )
     if (validateOnly) return outcomes
     const altered = resources.filter((_, index) => outcomes[index]?.error === undefined)
@@ -240,9 +242,13 @@ export class Controller {
     deletions: readonly ScramDeletion[],
     upsertions: readonly ScramUpsertion[],
   ): Promise<ReadonlyMap<string, Outcome<undefined>>> {
-    const takesBoth = departs(this.#config, 'both SCRAM credentials')
     const outcomes = await this.#writer.write((image) =>
-      decideAlterScramCredentials(image, deletions, upsertions, takesBoth),
+      decideAlterScramCredentials(
+        image,
+        deletions,
+        upsertions,
+        this.#rules.takesBothScramCredentials,
+      ),
     )
     for (const [user, { error }] of outcomes) {
       if (error === undefined) this.#logger.info({ user }, 'SCRAM credentials altered')
@@ -272,9 +278,9 @@ export class Controller {
 
   /** Renews a delegation token, and resolves to its new expiry time. */
   async renewDelegationToken(change: TokenChange): Promise<number> {
-    const periodMs = departs(this.#config, 'long token renewal')
-      ? change.periodMs
-      : Math.min(change.periodMs, this.#tokenRules().renewalMs)
+    const periodMs = this.#rules.capsTokenRenewal
+      ? Math.min(change.periodMs, this.#tokenRules().renewalMs)
+      : change.periodMs
     return this.#writer.write((image) =>
       decideRenewToken(image, { ...change, periodMs }, this.#tokenRules()),
     )

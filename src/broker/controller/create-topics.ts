@@ -8,7 +8,7 @@ import {
 } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { CLUSTER_METADATA_TOPIC, isInternalTopic } from '../../config/internal-topics.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { ControllerRules } from '../../config/like/rules/controller.ts'
 import { validateTiering } from '../../config/tiering.ts'
 import { validateTopicConfigs } from '../../config/topic-config.ts'
 import type { Random } from '../../env/env.ts'
@@ -45,7 +45,7 @@ export interface CreatedTopic {
 }
 
 /** What the new topics depend on besides the image. */
-export interface TopicRules {
+export interface TopicRules extends ControllerRules {
   readonly config: BrokerConfig
   readonly random: Random
   readonly formerEpochs: Pick<FormerEpochs, 'firstEpoch'>
@@ -104,7 +104,7 @@ function create(
   topic: NewTopic,
 ): { created: CreatedTopic; topicRecords: MetadataRecord[] } {
   const { config, random, formerEpochs } = rules
-  const configs = configsOf(topic, config)
+  const configs = configsOf(topic, rules)
   const assignments = assignmentsOf(image, rules, request, topic)
   checkRoom(image, assignments, request.placed, config.get('ottla.partitions.per.broker.max'))
   const { name } = topic
@@ -125,7 +125,8 @@ function create(
 }
 
 /** Returns the configs of the topic. Throws if they are invalid. */
-function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, string> {
+function configsOf(topic: NewTopic, rules: TopicRules): ReadonlyMap<string, string> {
+  const { config } = rules
   const configs = new Map<string, string>(internalTopicConfigs(topic.name, config))
   for (const { name, value } of topic.configs) {
     if (value === null) {
@@ -134,7 +135,7 @@ function configsOf(topic: NewTopic, config: BrokerConfig): ReadonlyMap<string, s
     if (Buffer.byteLength(value) > MAX_CONFIG_VALUE_BYTES) {
       throw new KafkaError(ErrorCode.INVALID_CONFIG, `the value of ${name} is too long`)
     }
-    if (topic.release) checkRelease(config, topic.release, 'topic', new Map([[name, value]]))
+    if (topic.release) checkRelease(rules, topic.release, 'topic', new Map([[name, value]]))
     configs.set(name, value)
   }
   const refusal =
@@ -234,7 +235,7 @@ class RequestedTopics {
 
 function checkName(
   image: MetadataImage,
-  { config }: TopicRules,
+  { refusesCollisionsInRequest }: TopicRules,
   request: RequestedTopics,
   name: string,
 ): void {
@@ -246,7 +247,7 @@ function checkName(
   if (!mayCollide(name)) return
   const other =
     image.collidingNames.get(collisionKey(name)) ??
-    (departs(config, 'collisions in one request') ? request.nameCollidingWith(name) : undefined)
+    (refusesCollisionsInRequest ? request.nameCollidingWith(name) : undefined)
   if (other !== undefined) {
     throw new KafkaError(
       ErrorCode.INVALID_TOPIC_EXCEPTION,

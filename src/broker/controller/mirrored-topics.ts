@@ -214,7 +214,7 @@ class CopyDraft {
     })
     const resource = { type: ConfigResourceType.TOPIC, name: this.#source.name }
     const resources = [{ resource, alterations, replaceAll: false }]
-    const { records, response } = decideAlterConfigs(this.image, this.#rules.config, {
+    const { records, response } = decideAlterConfigs(this.image, this.#rules.config, this.#rules, {
       resources,
       validateOnly: false,
     })

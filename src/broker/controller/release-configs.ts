@@ -1,12 +1,13 @@
 // What the release of `ottla.like` refuses of configs, and Ottla otherwise accepts.
+
 import { ErrorCode, KafkaError, Phrase, phrased } from '#protocol'
 import type { Alteration } from '../../config/alter.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { MIB } from '../../config/keys/row.ts'
 import { isBrokerKey } from '../../config/keys.ts'
 import { refusalOfRelease } from '../../config/like/config-keys.ts'
-import { departs } from '../../config/like/departures.ts'
 import { hasClientMetrics, type KeyKind, type ReleaseFacts } from '../../config/like/facts.ts'
+import type { ControllerRules } from '../../config/like/rules/controller.ts'
 import { ConfigResourceType } from '../metadata/metadata-image.ts'
 
 const THREAD_POOL = /\.(threads|thread\.pool\.size|threads\.per\.data\.dir|replica\.fetchers)$/
@@ -28,7 +29,7 @@ export function requireResourceType(release: ReleaseFacts | undefined, type: num
 
 /** Throws the error with which the release refuses one of the configs. */
 export function checkRelease(
-  config: BrokerConfig,
+  rules: ControllerRules,
   release: ReleaseFacts,
   kind: KeyKind,
   configs: ReadonlyMap<string, string>,
@@ -48,11 +49,7 @@ export function checkRelease(
     )
   }
   const format = kind === 'topic' ? configs.get('message.format.version')?.trim() : undefined
-  if (
-    format !== undefined &&
-    !FORMAT_VERSION.test(format) &&
-    !departs(config, 'any format version')
-  ) {
+  if (format !== undefined && !FORMAT_VERSION.test(format) && rules.checksFormatVersion) {
     throw refuse('message.format.version must be a release of Kafka')
   }
 }
@@ -60,19 +57,20 @@ export function checkRelease(
 /** Throws if the release refuses a change of brokers for more than the type and bounds of a key. */
 export function checkBrokerChange(
   config: BrokerConfig,
+  rules: ControllerRules,
   release: ReleaseFacts,
   request: { resource: { name: string }; alterations: readonly Alteration[]; replaceAll: boolean },
   set: ReadonlyMap<string, string>,
 ): void {
   const isOfCluster = request.resource.name === ''
-  for (const [key, text] of departs(config, 'any change of brokers') ? [] : set) {
+  for (const [key, text] of rules.limitsBrokerChanges ? set : []) {
     const reason = release.broker.has(key) && faultOf(config, release, key, text, isOfCluster)
     if (reason) throw new KafkaError(ErrorCode.INVALID_REQUEST, `${key} ${reason} (ottla.like)`)
   }
   // Eligible leader replicas (KIP-966) need one minimum for all brokers.
   const isNamed = request.replaceAll || request.alterations.some(({ name }) => name === MIN_IN_SYNC)
   const isRefused = isOfCluster ? isNamed && !set.has(MIN_IN_SYNC) : set.has(MIN_IN_SYNC)
-  if (!isRefused || departs(config, 'minimum of one broker')) return
+  if (!isRefused || !rules.needsClusterWideMinIsr) return
   const reason = `${MIN_IN_SYNC} must be set for the cluster, and not for a broker (ottla.like)`
   throw new KafkaError(ErrorCode.INVALID_CONFIG, reason)
 }

@@ -3,7 +3,7 @@ import { assert } from '../../base/assert.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { ControllerRules } from '../../config/like/rules/controller.ts'
 import { ownTopic, QUERY_STATE_PREFIX, SCHEMAS_LOST } from '../../config/own-topics.ts'
 import { type Clock, type Logger, NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
@@ -65,7 +65,7 @@ export class TopicRegistry {
   /** The topics whose clash in case has been logged, so that a client's retries log nothing. */
   readonly #loggedClashes = new Set<string>()
 
-  constructor(options: ControllerOptions, writer: MetadataWriter) {
+  constructor(options: ControllerOptions, writer: MetadataWriter, rules: ControllerRules) {
     const { config, random, store, ignoresCase = false } = options
     this.#clock = options.clock
     this.#logger = options.logger
@@ -74,7 +74,7 @@ export class TopicRegistry {
     this.#writer = writer
     this.#partitions = options.partitions
     this.#remote = options.remote
-    this.rules = { config, random, ignoresCase, formerEpochs: new FormerEpochs(store) }
+    this.rules = { config, random, ignoresCase, formerEpochs: new FormerEpochs(store), ...rules }
   }
 
   /**
@@ -87,7 +87,7 @@ export class TopicRegistry {
   ): Promise<ReadonlyMap<string, Outcome<CreatedTopic>>> {
     const internal =
       this.#config.get('ottla.internal.topics.create.enable') ||
-      !departs(this.#config, 'no creation of internal topics')
+      this.rules.letsClientsCreateInternalTopics
     return this.#create(topics, { validateOnly, internal, charge }, timeoutMs)
   }
 

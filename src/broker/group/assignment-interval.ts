@@ -1,4 +1,3 @@
-import { departs } from '../../config/like/departures.ts'
 import { configOf, type ProtocolOptions } from './protocol-options.ts'
 
 interface AssignedGroup {
@@ -10,8 +9,8 @@ interface AssignedGroup {
 /** When the targets of each group were last computed. Noted only under `ottla.like`. */
 const assignedMs = new WeakMap<AssignedGroup, number>()
 
-export function noteAssignment({ config, clock }: ProtocolOptions, group: AssignedGroup): void {
-  if (!departs(config, 'no assignment interval')) assignedMs.set(group, clock.monotonicMs())
+export function noteAssignment({ rules, clock }: ProtocolOptions, group: AssignedGroup): void {
+  if (rules.waitsForAssignmentInterval) assignedMs.set(group, clock.monotonicMs())
 }
 
 /**

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { GroupRules } from '../../config/like/rules/groups.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
@@ -101,6 +101,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly #host: ShardHost<GroupRecord>
   readonly #clock: Clock
   readonly #config: BrokerConfig
+  readonly #rules: GroupRules
   readonly #metadata: MetadataView
   readonly #classic: ClassicProtocol
   readonly #migration: GroupMigration
@@ -121,6 +122,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     this.#host = options.host
     this.#clock = options.clock
     this.#config = options.config
+    this.#rules = options.rules
     this.#metadata = options.metadata
     this.#groups = new CountedGroups(options.groupCount)
     this.offsets = new GroupOffsets(options.groupCount)
@@ -138,8 +140,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     })
     this.#share = new ShareProtocol(options)
     this.#streams = new StreamsProtocol(options)
-    this.share = new ShareOperations(this.#groups, this.#share, this.#config)
-    this.streams = new StreamsOperations(this.#groups, this.#streams, this.#classic, this.#config)
+    this.share = new ShareOperations(this.#groups, this.#share, this.#rules)
+    this.streams = new StreamsOperations(this.#groups, this.#streams, this.#classic, this.#rules)
     this.#refreshPatterns = options.refreshPatterns
   }
 
@@ -277,7 +279,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
       this.#groups.set(groupId, group)
       return decision
     }
-    if (memberEpoch !== 0) throw missingGroup(this.#config, groupId, request.memberId)
+    if (memberEpoch !== 0) throw missingGroup(this.#rules, groupId, request.memberId)
     if (existing?.type === 'classic') return this.#upgrade(existing, request, pattern)
     throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a consumer group.`)
   }
@@ -427,12 +429,12 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   ): Decision<GroupRecord, readonly ErrorCode[]> {
     const group = this.#offsetGroup(request.groupId)
     const { topicsByName } = this.#metadata.current
-    requireCommitAllowed(group, request, producer !== undefined, topicsByName, this.#config)
+    requireCommitAllowed(group, request, producer !== undefined, topicsByName, this.#rules)
     if (group === undefined) this.#groups.requireRoom(request.groupId, request.clientHost)
     const nowMs = this.#clock.now()
     const hasRoom = this.offsets.roomFor(request, producer)
     const codes = request.offsets.map((offset) => {
-      const code = checkOffset(offset, this.#config)
+      const code = checkOffset(offset, this.#config, this.#rules)
       return code !== ErrorCode.NONE || hasRoom(offset)
         ? code
         : ErrorCode.INVALID_COMMIT_OFFSET_SIZE
@@ -465,7 +467,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
       offsetTombstone(groupId, each.topic, each.partition),
     )
     const isIdle = group.type === 'classic' && group.state === 'Empty' && group.pendingCount === 0
-    if (isIdle && !departs(this.#config, 'group without offsets')) {
+    if (isIdle && this.#rules.deletesGroupWithLastOffset) {
       const count = new Set(gone.map(({ topic, partition }) => keyOfPartition(topic, partition)))
         .size
       if (count === this.offsets.tombstones(groupId).length)

@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
-import { departs } from '../../config/like/departures.ts'
+import { type GroupRules, groupRulesOf } from '../../config/like/rules/groups.ts'
 import type { Random } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
@@ -63,15 +63,18 @@ export class GroupCoordinator {
   readonly shares: ShareGroups
   readonly streams: StreamsGroups
   readonly #options: GroupCoordinatorOptions
+  readonly #rules: GroupRules
   readonly #subscriptions: PatternSubscriptions
   readonly #topic: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
     const { clock, random, config, logger, metadata } = options
+    const rules = groupRulesOf(config)
+    this.#rules = rules
     const groupCount = new GroupCount(clock, logger, config)
     const refreshPatterns = () => this.#subscriptions.refreshSoon()
-    const parts = { clock, random, config, logger, metadata, groupCount, refreshPatterns }
+    const parts = { clock, random, config, rules, logger, metadata, groupCount, refreshPatterns }
     const groups = new CoordinatorTopic(
       OFFSETS_TOPIC,
       options,
@@ -81,7 +84,7 @@ export class GroupCoordinator {
     this.#topic = groups
     this.#subscriptions = new PatternSubscriptions(groups.runtime, clock, metadata, logger)
     this.shares = new ShareGroups({ groups, clock, metadata, persister: options.shareCoordinator })
-    this.streams = new StreamsGroups(groups, clock, config)
+    this.streams = new StreamsGroups(groups, clock, rules)
     metadata.subscribe((_image, delta) => this.#forgetDeletedTopics(delta))
   }
 
@@ -183,7 +186,7 @@ export class GroupCoordinator {
         ? undefined
         : await this.#subscriptions.resolve(regex, request.maySee)
     const { runtime } = this.#topic
-    if (!regex || !resolved || departs(this.#options.config, 'patterns before joining')) {
+    if (!regex || !resolved || this.#rules.resolvesPatternsBeforeJoin) {
       return runtime.run(partition, (shard) => shard.consumerHeartbeat(request, resolved))
     }
     // As in Kafka, a new pattern matches nothing until the heartbeat has been handled.
@@ -235,7 +238,7 @@ export class GroupCoordinator {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'too many offsets in one request')
     }
     const chunks = chunksOf(request, this.#topic.maxBatchBytes)
-    if (chunks.length > 1 && !departs(this.#options.config, 'large commits')) {
+    if (chunks.length > 1 && !this.#rules.splitsLargeCommits) {
       throw new KafkaError(ErrorCode.INVALID_COMMIT_OFFSET_SIZE)
     }
     if (chunks.length > 1) beforeTurns?.()

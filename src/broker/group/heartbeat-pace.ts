@@ -1,5 +1,4 @@
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { GroupRules } from '../../config/like/rules/groups.ts'
 import type { Clock } from '../../env/env.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
 import { EAGER_HEARTBEAT_MS } from './limits.ts'
@@ -17,11 +16,11 @@ interface HeartbeatingMember {
  */
 export class HeartbeatPace {
   readonly #clock: Clock
-  readonly #config: BrokerConfig
+  readonly #rules: GroupRules
   readonly #changedMs = new WeakMap<HeartbeatingMember, number>()
 
-  constructor({ clock, config }: { readonly clock: Clock; readonly config: BrokerConfig }) {
-    this.#config = config
+  constructor({ clock, rules }: { readonly clock: Clock; readonly rules: GroupRules }) {
+    this.#rules = rules
     this.#clock = clock
   }
 
@@ -36,7 +35,7 @@ export class HeartbeatPace {
     { state, memberEpoch }: Pick<CurrentAssignment, 'state' | 'memberEpoch'>,
     usualMs: number,
   ): number {
-    if (!departs(this.#config, 'shorter heartbeat interval')) return usualMs
+    if (!this.#rules.shortensHeartbeatInterval) return usualMs
     const changedMs = this.#changedMs.get(group) ?? Number.NEGATIVE_INFINITY
     const isChanging = memberEpoch > group.epoch || this.#clock.monotonicMs() - changedMs < usualMs
     if (state !== 'unreleased' && !isChanging) return usualMs

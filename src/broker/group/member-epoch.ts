@@ -1,6 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { GroupRules } from '../../config/like/rules/groups.ts'
 import type { ShardHost } from '../coordinator/coordinator-shard.ts'
 import { type Assignment, difference, isEmpty } from './assignment.ts'
 import type { CurrentAssignment } from './consumer/reconciliation.ts'
@@ -22,14 +21,14 @@ export function epochAfter(epoch: number): number {
 export function requireEpoch(
   { memberId, current }: { readonly memberId: string; readonly current: CurrentAssignment },
   { memberEpoch, owned }: { readonly memberEpoch: number; readonly owned: Assignment | undefined },
-  config: BrokerConfig,
+  rules: GroupRules,
 ): void {
   if (memberEpoch === current.memberEpoch) return
   const knewPrevious =
     memberEpoch === current.previousMemberEpoch && memberEpoch < current.memberEpoch
   const ownsNoMore =
     owned === undefined
-      ? departs(config, 'previous epoch without report')
+      ? rules.takesPreviousEpochWithoutReport
       : isEmpty(difference(owned, current.assigned))
   if (knewPrevious && ownsNoMore) return
   throw new KafkaError(
@@ -70,8 +69,8 @@ export function unreleasedInstance(
  * GROUP_ID_NOT_FOUND, which terminates Java consumers, and which librdkafka before 2.14.3 retries
  * forever.
  */
-export function missingGroup(config: BrokerConfig, groupId: string, memberId: string): KafkaError {
-  if (departs(config, 'unknown member of missing group')) return unknownMember(groupId, memberId)
+export function missingGroup(rules: GroupRules, groupId: string, memberId: string): KafkaError {
+  if (rules.asksToRejoinMissingGroup) return unknownMember(groupId, memberId)
   return new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
 }
 

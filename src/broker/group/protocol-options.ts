@@ -1,5 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { GroupConfig } from '../../config/group-config.ts'
+import type { GroupRules } from '../../config/like/rules/groups.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { ShardHost } from '../coordinator/coordinator-shard.ts'
 import type { MetadataView } from '../metadata/image.ts'
@@ -11,6 +12,7 @@ export interface ProtocolOptions {
   readonly host: ShardHost<GroupRecord>
   readonly clock: Clock
   readonly config: BrokerConfig
+  readonly rules: GroupRules
   readonly logger: Logger
   readonly metadata: MetadataView
   /** Counts the groups of all partitions of this broker. */

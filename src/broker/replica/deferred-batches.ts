@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol'
-import { departs } from '../../config/like/departures.ts'
+import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import {
   HEADER_BYTES,
   isTransactional,
@@ -30,7 +30,7 @@ export interface DeferredBatch {
 }
 
 export interface DeferredBatchesHost extends VerificationHost {
-  readonly replicas: { readonly retryOrder: RetryOrder }
+  readonly replicas: { readonly retryOrder: RetryOrder; readonly rules: ReplicaRules }
 }
 
 /**
@@ -81,7 +81,7 @@ export function appendDeferred(
 
 /** Appends or refuses each batch. With `isAtOnce`, all are refused if a key index refuses one. */
 function resumeDeferred(
-  { config, replicas: { retryOrder } }: DeferredBatchesHost,
+  { replicas: { retryOrder, rules } }: DeferredBatchesHost,
   appends: AppendRequest,
   deferred: readonly DeferredBatch[],
   refusalOf: (partition: Partition) => ErrorCode,
@@ -91,7 +91,7 @@ function resumeDeferred(
   for (const { append, topic, partition, batch, checked } of deferred) {
     const code = refusalOf(partition)
     const isAhead =
-      !departs(config, 'first batch after an unverified one') &&
+      rules.refusesBatchAheadOfUnverified &&
       partition.needsVerification(batch) &&
       partition.verifications.overtakesUnverified(batch, code === ErrorCode.NONE)
     if (code !== ErrorCode.NONE) appends.refuseDeferred(append, code)

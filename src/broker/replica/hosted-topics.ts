@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { coalescedMs } from '../../env/coalescing.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
@@ -102,6 +102,7 @@ export class HostedTopics {
 
   constructor(
     options: ReplicaManagerOptions,
+    rules: ReplicaRules,
     remoteLogOf: (partition: Partition) => Partition['remoteLog'],
   ) {
     const { clock, logger, config, brokerId, alterations, connect, lease } = options
@@ -123,7 +124,7 @@ export class HostedTopics {
       logger,
       events,
       lagTimeMaxMs: () => config.get('replica.lag.time.max.ms'),
-      awaitsIsr: !departs(config, 'error after append'),
+      rules,
       eligibleEpoch: (id, isNeeded) => {
         const broker = this.#registered(id)
         if (broker === undefined || (broker.lacksRoom && !isNeeded)) return undefined

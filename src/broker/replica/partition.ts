@@ -512,7 +512,7 @@ export class Partition {
       if (!this.leaderState.remote.isElrKnown) return
       offset = this.leaderState.remote.committedUpTo(offset)
       if (!this.hasEnoughInSync) {
-        if (this.#replication.awaitsIsr && !this.internal) return
+        if (this.#replication.rules.awaitsIsr && !this.internal) return
         // The records are stored, but on fewer replicas than the producer asked for.
         this.#awaitingCommit.settleUpTo(offset, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
         return

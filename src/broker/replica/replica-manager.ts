@@ -1,4 +1,5 @@
 import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } from '#protocol'
+import { type ReplicaRules, replicaRulesOf } from '../../config/like/rules/replicas.ts'
 import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { Scrubber } from '../log/scrub/scrubber.ts'
@@ -56,6 +57,7 @@ export interface FutureReplica {
 export class ReplicaManager {
   readonly #options: ReplicaManagerOptions
   readonly #topics: HostedTopics
+  readonly rules: ReplicaRules
   /** Limits what followers copy from this broker. */
   readonly throttle: ReplicationThrottle
   readonly retryOrder: RetryOrder
@@ -72,7 +74,10 @@ export class ReplicaManager {
   constructor(options: ReplicaManagerOptions) {
     const { clock, config, brokerId } = options
     this.#options = options
-    this.#topics = new HostedTopics(options, (partition) => this.remoteLogs?.attach(partition))
+    this.rules = replicaRulesOf(config)
+    this.#topics = new HostedTopics(options, this.rules, (partition) =>
+      this.remoteLogs?.attach(partition),
+    )
     this.retryOrder = new RetryOrder(clock)
     this.throttle = new ReplicationThrottle('leader', { config, clock, brokerId })
     this.fetchMemory = new FetchMemory(config)

@@ -1,3 +1,4 @@
+import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { PartitionEvents } from './partition-events.ts'
@@ -17,8 +18,7 @@ export interface Replication {
   readonly events: PartitionEvents
   /** Returns the value of `replica.lag.time.max.ms`. */
   readonly lagTimeMaxMs: () => number
-  /** True if appends that too few replicas have are left to time out, as in Kafka. */
-  readonly awaitsIsr: boolean
+  readonly rules: ReplicaRules
   /**
    * Returns the epoch of a broker that may join the ISR; undefined if it is unknown, fenced,
    * shutting down, or short of disk space. That does not count for a broker that `isNeeded` to

@@ -1,4 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { TransactionRules } from '../../config/like/rules/transactions.ts'
 import {
   isEpochUsedUp,
   LAST_EPOCH,
@@ -17,8 +18,8 @@ export interface EndRequest {
   readonly producerEpoch: number
   readonly committed: boolean
   readonly bumpsEpoch: boolean
-  /** True if a commit after the timeout gets INVALID_TXN_STATE, as in Kafka. */
-  readonly isLateInvalid?: boolean
+  /** True if one of Ottla's own clients sent it, which some rules exempt. */
+  readonly isOwn?: boolean
 }
 
 /**
@@ -38,8 +39,12 @@ const fenced = new KafkaError(ErrorCode.PRODUCER_FENCED)
 const otherProducer = new KafkaError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
 
 /** Decides what an EndTxn request does. Throws `KafkaError` if it must be refused. */
-export function judgeEnd(current: Transaction, request: EndRequest): EndVerdict {
-  return request.bumpsEpoch ? judgeBumping(current, request) : judgePlain(current, request)
+export function judgeEnd(
+  current: Transaction,
+  request: EndRequest,
+  rules: TransactionRules,
+): EndVerdict {
+  return request.bumpsEpoch ? judgeBumping(current, request, rules) : judgePlain(current, request)
 }
 
 function judgePlain(current: Transaction, request: EndRequest): EndVerdict {
@@ -60,9 +65,13 @@ function judgeRepeated(state: TransactionState, committed: boolean): EndVerdict 
  * since no client commits after its own abort. The error is PRODUCER_FENCED, from which Kafka
  * Streams recovers, whereas it dies of INVALID_TXN_STATE (KAFKA-20785).
  */
-function judgeRetry(state: TransactionState, { committed, isLateInvalid }: EndRequest): EndVerdict {
+function judgeRetry(
+  state: TransactionState,
+  { committed, isOwn }: EndRequest,
+  rules: TransactionRules,
+): EndVerdict {
   const isLate = committed && (state === 'PrepareAbort' || state === 'CompleteAbort')
-  if (isLate && !isLateInvalid) throw fenced
+  if (isLate && (isOwn || !rules.callsLateCommitInvalid)) throw fenced
   return judgeRepeated(state, committed)
 }
 
@@ -70,7 +79,11 @@ function judgeRetry(state: TransactionState, { committed, isLateInvalid }: EndRe
  * Judges an EndTxn request that bumps the epoch. A request with the current epoch is about the next
  * transaction. One with the epoch below is a retry after a lost response.
  */
-function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
+function judgeBumping(
+  current: Transaction,
+  request: EndRequest,
+  rules: TransactionRules,
+): EndVerdict {
   const { producerId, producerEpoch, state } = current
   const isRetryOfBump = request.producerEpoch + 1 === producerEpoch
   const isRetryOfMove =
@@ -91,11 +104,11 @@ function judgeBumping(current: Transaction, request: EndRequest): EndVerdict {
       // happen.
       if (isCurrent) return 'being done'
       if (!isRetryOfBump) throw fenced
-      return judgeRetry(state, request)
+      return judgeRetry(state, request, rules)
     case 'CompleteCommit':
     case 'CompleteAbort': {
       if (!isRetryOfBump && !isRetryOfMove) break
-      const verdict = judgeRetry(state, request)
+      const verdict = judgeRetry(state, request, rules)
       // The transaction timed out in the producer's last usable epoch. No producer may have the
       // epoch that fenced it, so an empty transaction is ended to give the producer a new id.
       return producerEpoch === LAST_EPOCH ? 'prepare empty' : verdict

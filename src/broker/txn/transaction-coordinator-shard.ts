@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { departs } from '../../config/like/departures.ts'
+import type { TransactionRules } from '../../config/like/rules/transactions.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
@@ -49,6 +49,7 @@ export interface TransactionCoordinatorShardOptions {
   readonly host: ShardHost<TransactionRecord>
   readonly clock: Clock
   readonly config: BrokerConfig
+  readonly rules: TransactionRules
   readonly logger: Logger
   /** Number of transactional ids in all shards of this broker, to which each shard adds its own. */
   readonly ids: { count: number }
@@ -59,8 +60,8 @@ export interface TransactionCoordinatorShardOptions {
 export interface InitRequest extends ProducerIdentity {
   readonly transactionalId: string
   readonly timeoutMs: number
-  /** True if a producer stays fenced once the coordinator has aborted its transaction (Kafka 3). */
-  readonly staysFenced?: boolean
+  /** True if one of Ottla's own clients sent it, which some rules exempt. */
+  readonly isOwn?: boolean
 }
 
 export interface AddRequest extends ProducerIdentity {
@@ -94,6 +95,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   readonly #host: ShardHost<TransactionRecord>
   readonly #clock: Clock
   readonly #config: BrokerConfig
+  readonly #rules: TransactionRules
   readonly #logger: Logger
   readonly #ids: { count: number }
   readonly #finish: (prepared: PreparedTransaction) => void
@@ -117,6 +119,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     this.#host = options.host
     this.#clock = options.clock
     this.#config = options.config
+    this.#rules = options.rules
     this.#logger = options.logger
     this.#ids = options.ids
     this.#finish = options.finish
@@ -140,7 +143,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
 
   loaded(): void {
     this.#isLoading = false
-    if (!departs(this.#config, 'init retry after failover')) {
+    if (!this.#rules.knowsInitRetryAfterLoad) {
       for (const [id, transaction] of this.#transactions) {
         this.#transactions.set(id, { ...transaction, lastProducerEpoch: NO_PRODUCER_EPOCH })
       }
@@ -214,7 +217,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       // A producer that is fenced itself must not fence another one.
       const isFenced =
         request.producerId !== NO_PRODUCER_ID && request.producerEpoch !== current.producerEpoch
-      if (isFenced && departs(this.#config, 'fenced producer aborts nothing')) {
+      if (isFenced && this.#rules.refusesInitWhenFenced) {
         throw new KafkaError(ErrorCode.PRODUCER_FENCED)
       }
       // The markers with this epoch fence the previous producer. The new one gets a higher epoch
@@ -223,13 +226,14 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       return { records: [record], response: 'being completed' }
     }
     const wasAborted = current.state === 'CompleteAbort' && request.producerId !== NO_PRODUCER_ID
-    if (request.staysFenced && wasAborted && request.producerEpoch !== current.producerEpoch) {
+    const staysFenced = this.#rules.keepsFencedAfterAbort && !request.isOwn
+    if (staysFenced && wasAborted && request.producerEpoch !== current.producerEpoch) {
       throw new KafkaError(ErrorCode.PRODUCER_FENCED)
     }
     const needsId = needsNewProducerId(current, request)
     if (needsId && newProducerId === undefined) return NEEDS_ID
     const epochs = nextEpochs(current, request, needsId ? newProducerId : undefined)
-    if (epochs === undefined && (!wasAborted || departs(this.#config, 'abort after a new epoch'))) {
+    if (epochs === undefined && !(wasAborted && this.#rules.forgetsAbortAtInit)) {
       return { records: [], response: { response: identityOf(current) } }
     }
     const next = ready(current, epochs ?? current, request.timeoutMs, nowMs)
@@ -313,7 +317,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     const current = this.#transactions.get(request.transactionalId)
     if (current === undefined) throw new KafkaError(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
     if (isNext(current, request)) return BEING_COMPLETED
-    const verdict = judgeEnd(current, request)
+    const verdict = judgeEnd(current, request, this.#rules)
     if (verdict === 'being done') return BEING_COMPLETED
     if (verdict === 'done') return { records: [], response: { response: afterEnd(current) } }
     const needsId = endNeedsProducerId(current, request)

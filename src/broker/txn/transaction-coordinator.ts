@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { gatherByKey } from '../../base/gathered.ts'
 import { TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
+import { transactionRulesOf } from '../../config/like/rules/transactions.ts'
 import { pause } from '../../env/pause.ts'
 import type { Decision } from '../coordinator/coordinator-shard.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
@@ -51,13 +52,15 @@ export class TransactionCoordinator {
     this.#options = options
     const { clock, config, logger, metadata, destination, retryClock = clock } = options
     this.#markers = new MarkerSender({ clock: retryClock, logger, metadata, destination })
+    const rules = transactionRulesOf(config)
     const ids = { count: 0 }
     const finish = (prepared: PreparedTransaction) => void this.#finish(prepared)
     this.#topic = new CoordinatorTopic(
       TRANSACTIONS_TOPIC,
       options,
       transactionRecordCodec(options.transactionVersion),
-      (host) => new TransactionCoordinatorShard({ host, clock, config, logger, ids, finish }),
+      (host) =>
+        new TransactionCoordinatorShard({ host, clock, config, rules, logger, ids, finish }),
     )
   }
 

@@ -68,11 +68,16 @@ export const DROPPED_BY_FACTS: readonly DroppedDeparture[] = [
 
 export type Departure = keyof typeof DROPPED
 
-/** Reports whether the broker departs from Kafka in this, as it does without `ottla.like`. */
-export function departs(
-  config: { get(key: 'ottla.like'): string | null },
-  name: Departure,
-): boolean {
+/** The part of a broker's configuration that names the release. It cannot change at run time. */
+export interface LikeSetting {
+  get(key: 'ottla.like'): string | null
+}
+
+/**
+ * Reports whether the broker departs from Kafka in this, as it does without `ottla.like`. A module
+ * with state reads its record in `rules/` instead, and a request handler asks `departsFor`.
+ */
+export function departs(config: LikeSetting, name: Departure): boolean {
   const like = config.get('ottla.like')
   if (like === null) return true
   const { releases = RELEASES }: DroppedDeparture = DROPPED[name]

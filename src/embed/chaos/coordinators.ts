@@ -1,10 +1,10 @@
 import { type ApiName, KafkaError } from '#protocol'
+import { departsFor } from '../../broker/api/departs-for.ts'
 import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { BrokerContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
 import { coordinatorPartition } from '../../broker/coordinator/java-hash.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
-import { departs } from '../../config/like/departures.ts'
 import { loseResponse } from './clients.ts'
 import { type Call, type Disturber, run } from './disturber.ts'
 import { moveLeader } from './move-leader.ts'
@@ -49,7 +49,7 @@ export class Coordinators {
     if (!isMoveDue) return run(call)
     move.hit()
     const hasMoved = await this.#move(call, TRANSACTIONS_TOPIC, request.transactionalId, subject)
-    const isUnshielded = !departs(context.broker.config, 'kafkajs follows moves')
+    const isUnshielded = !departsFor(context, 'kafkajs follows moves')
     if (hasMoved && isOfKafkajs && isUnshielded) this.#disturber.note(NOTES.transactionOfKafkajs)
     return hasMoved || isOfKafkajs ? run(call) : this.#feignMove(call, subject)
   }

@@ -1,7 +1,7 @@
+import { departsFor } from '../../broker/api/departs-for.ts'
 import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { Caller } from '../../broker/api/request-context.ts'
 import { ACKS_NONE } from '../../broker/replica/partition.ts'
-import { departs } from '../../config/like/departures.ts'
 import { baseSequenceOf, hasHeader, NO_PRODUCER_ID, producerIdOf } from '../../records/batch.ts'
 import { clientOf, loseResponse } from './clients.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
@@ -99,7 +99,7 @@ export class Producers {
       const next = await swapLeaders(context.broker, topic, index)
       if (next === undefined) return response
       this.#disturber.record('leader-move', context, `node ${next} took over ${topic}-${index}`)
-      const isUnshielded = !departs(context.broker.config, 'kafkajs follows moves')
+      const isUnshielded = !departsFor(context, 'kafkajs follows moves')
       if (isUnshielded && isKafkajs(context)) this.#disturber.note(NOTES.partialRetryOfKafkajs)
       return response
     })

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { assert } from '../../base/assert.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
-import { departs } from '../../config/like/departures.ts'
+import { type SaslRules, saslRulesOf } from '../../config/like/rules/sasl.ts'
 import { usersOf } from '../../config/users.ts'
 import type { Clock, Logger, Random } from '../../env/env.ts'
 import { tokenHmac } from '../delegation-tokens.ts'
@@ -63,6 +63,7 @@ export class ListenerSasl implements SaslMechanisms {
   /** Configured mechanisms that are not supported. */
   readonly unsupported: readonly string[]
   readonly #options: ListenerSaslOptions
+  readonly #rules: SaslRules
   /** Passwords from `ottla.sasl.users` by user name, valid for every mechanism. */
   readonly #ownUsers: ReadonlyMap<string, string>
   /** Passwords for PLAIN: `#ownUsers` and the users of the JAAS configuration. */
@@ -73,6 +74,7 @@ export class ListenerSasl implements SaslMechanisms {
 
   constructor(options: ListenerSaslOptions) {
     this.#options = options
+    this.#rules = saslRulesOf(options.config)
     this.#saltSecret = options.random.bytes(32)
     const requested = this.#get('sasl.enabled.mechanisms').map((name) => name.toUpperCase())
     this.names = OFFERABLE.filter((name) => requested.includes(name))
@@ -164,7 +166,7 @@ export class ListenerSasl implements SaslMechanisms {
       tokenOf: (tokenId) => this.#tokenOf(mechanism, tokenId),
       saltFor: (user) => this.#saltFor(user),
       nonce: () => this.#options.random.bytes(24).toString('base64url'),
-      needsExactNonce: !departs(this.#options.config, 'doubled SCRAM nonce'),
+      needsExactNonce: this.#rules.needsExactNonce,
     }
   }
 

@@ -1,7 +1,8 @@
 import { ErrorCode } from '#protocol'
-import { completionWaitMs, departsFor } from '../departs-for.ts'
+import { completionWaitMs } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
+import { isOwnRequest } from '../services-of-nodes.ts'
 
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2
 const FIRST_VERSION_WITH_BUMP = 5
@@ -21,7 +22,7 @@ export const endTxn: Handler<'EndTxn'> = async (context, request) => {
       producerEpoch,
       committed,
       bumpsEpoch,
-      isLateInvalid: !departsFor(context, 'late commit is fenced'),
+      isOwn: isOwnRequest(context),
     }
     const next = await context.broker.transactions.end(asked, completionWaitMs(context))
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, ...next }

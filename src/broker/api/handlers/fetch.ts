@@ -1,6 +1,5 @@
 import { ErrorCode, type FetchRequest, type FetchResponseDraft, ZERO_UUID } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
-import { departs } from '../../../config/like/departures.ts'
 import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import type { Access } from '../../../security/acls/authorizer.ts'
 import { Fetch } from '../../replica/fetch.ts'
@@ -177,11 +176,12 @@ function sizeOf(fetched: readonly PartitionFetched[]): number {
   return bytes
 }
 
-function messagesFor({ apiVersion, broker }: RequestContext): MessageFormat {
+function messagesFor(context: RequestContext): MessageFormat {
+  const { apiVersion, broker } = context
   return {
     magic: apiVersion < FIRST_VERSION_WITH_TIMESTAMPS ? 0 : 1,
     cuts: apiVersion < FIRST_VERSION_WITH_MAX_BYTES,
-    refusesZstd: !departs(broker.config, 'conversion for any old client'),
+    refusesZstd: !departsFor(context, 'conversion for any old client'),
     limits: decompressionLimits(broker.config),
   }
 }

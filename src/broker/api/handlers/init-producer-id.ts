@@ -1,8 +1,9 @@
 import { ErrorCode, type InitProducerIdRequest, KafkaError } from '#protocol'
 import type { ProducerIdentity } from '../../txn/epochs.ts'
-import { completionWaitMs, departsFor } from '../departs-for.ts'
+import { completionWaitMs } from '../departs-for.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { transactionErrorCode } from '../responses.ts'
+import { isOwnRequest } from '../services-of-nodes.ts'
 
 const NO_PRODUCER_ID = -1
 const NO_PRODUCER_EPOCH = -1
@@ -44,7 +45,7 @@ async function identity(
     timeoutMs: transactionTimeoutMs,
     producerId,
     producerEpoch,
-    staysFenced: !departsFor(context, 'new epoch after an abort'),
+    isOwn: isOwnRequest(context),
   }
   return broker.transactions.init(asked, completionWaitMs(context))
 }

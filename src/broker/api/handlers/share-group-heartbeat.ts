@@ -1,10 +1,10 @@
 import { ErrorCode, KafkaError, type ShareGroupHeartbeatResponseDraft } from '#protocol'
 import { topicPartitionsOf } from '../../group/assignment.ts'
 import { clientHostOf } from '../client-host.ts'
-import { departsFor } from '../departs-for.ts'
 import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
+import { isOwnRequest } from '../services-of-nodes.ts'
 
 // ShareGroupHeartbeat v1
 // Joins or leaves a share group, keeps the member's session alive, and reports its subscription.
@@ -24,8 +24,7 @@ export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = async (
       clientId: clientId ?? '',
       clientHost: clientHostOf(caller),
       subscribedTopicNames,
-      defersState: !departsFor(context, 'share state before joining'),
-      defersTargets: !departsFor(context, 'no assignment interval'),
+      isOwn: isOwnRequest(context),
     })
     return {
       throttleTimeMs: 0,

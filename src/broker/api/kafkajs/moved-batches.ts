@@ -4,7 +4,6 @@ import {
   type ProduceRequest,
   type ProduceResponsePartitionProduceResponseDraft,
 } from '#protocol'
-import { departs } from '../../../config/like/departures.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { HEADER_BYTES } from '../../../records/batch.ts'
@@ -13,6 +12,7 @@ import { keepBatch } from '../../replica/batch-checks.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
 import { type BatchToDeliver, isSentByNode } from '../../replica/partition-leaders.ts'
 import { accessOf } from '../authorization/authorization.ts'
+import { departsFor } from '../departs-for.ts'
 import type { Caller, Handler, HandlerResult, RequestContext } from '../request-context.ts'
 import { isKafkajsInCluster } from './is-kafkajs.ts'
 
@@ -56,9 +56,8 @@ export function followingMoves(append: Handler<'Produce'>): Handler<'Produce'> {
     if (context.usage !== undefined && isOfNode(context)) context.usage.exempt()
     const isOfKafkajs = context.apiVersion === PRODUCE_OF_KAFKAJS && isKafkajsInCluster(context)
     if (!isOfKafkajs || request.acks === ACKS_NONE) return append(context, request)
-    const { config } = context.broker
-    context.caller.endsBetweenRequests = departs(config, 'kafkajs is served to its pause')
-    if (!departs(config, 'kafkajs follows moves')) return append(context, request)
+    context.caller.endsBetweenRequests = departsFor(context, 'kafkajs is served to its pause')
+    if (!departsFor(context, 'kafkajs follows moves')) return append(context, request)
     const previous = allResponded.get(context.caller)
     const kept = request.topicData.map(({ partitionData }) =>
       partitionData.map(({ records }) => (records === null ? undefined : keep(records))),

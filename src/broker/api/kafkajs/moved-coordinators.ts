@@ -1,8 +1,8 @@
 import { type ApiName, ErrorCode, KafkaError, type Requests, type ResponseDrafts } from '#protocol'
-import { departs } from '../../../config/like/departures.ts'
 import { NetworkError } from '../../../env/env.ts'
 import { pause } from '../../../env/pause.ts'
 import { isSentByNode, type OtherBroker } from '../../replica/partition-leaders.ts'
+import { departsFor } from '../departs-for.ts'
 import { addOffsetsToTxn } from '../handlers/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../handlers/add-partitions-to-txn.ts'
 import { endTxn } from '../handlers/end-txn.ts'
@@ -79,8 +79,8 @@ function following<Name extends ApiName>(api: TransactionApi<Name>): Handler<Nam
   return async (context, request) => {
     if (!isOfKafkajs(context)) return api.handle(context, request)
     const { caller, broker } = context
-    caller.endsBetweenRequests = departs(broker.config, 'kafkajs is served to its pause')
-    if (!departs(broker.config, 'kafkajs follows moves')) return api.handle(context, request)
+    caller.endsBetweenRequests = departsFor(context, 'kafkajs is served to its pause')
+    if (!departsFor(context, 'kafkajs follows moves')) return api.handle(context, request)
     const endMs = broker.clock.monotonicMs() + RETRY_FOR_MS
     let response = await api.handle(context, request)
     while (RETRIABLE.has(errorOf(api, response))) {

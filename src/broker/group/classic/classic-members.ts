@@ -1,6 +1,5 @@
 import { type ConsumerProtocolSubscription, ErrorCode } from '#protocol'
-import type { BrokerConfig } from '../../../config/broker-config.ts'
-import { departs } from '../../../config/like/departures.ts'
+import type { GroupRules } from '../../../config/like/rules/groups.ts'
 import type { Random } from '../../../env/env.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { isStorableText } from '../../coordinator/storable-text.ts'
@@ -28,7 +27,7 @@ import {
 } from './classic-responses.ts'
 
 export interface ClassicMembersOptions {
-  readonly config: BrokerConfig
+  readonly rules: GroupRules
   readonly random: Random
   readonly metadata: MetadataView
   readonly migration: GroupMigration
@@ -44,14 +43,14 @@ const PROTOCOL_TYPE = 'consumer'
  * assignment. Heartbeat returns REBALANCE_IN_PROGRESS when another step is due.
  */
 export class ClassicMembers {
-  readonly #config: BrokerConfig
+  readonly #rules: GroupRules
   readonly #random: Random
   readonly #metadata: MetadataView
   readonly #migration: GroupMigration
   readonly #consumer: ConsumerProtocol
 
   constructor(options: ClassicMembersOptions) {
-    this.#config = options.config
+    this.#rules = options.rules
     this.#random = options.random
     this.#metadata = options.metadata
     this.#migration = options.migration
@@ -62,7 +61,7 @@ export class ClassicMembers {
 
   join(group: ConsumerGroup, request: JoinRequest): Decision<GroupRecord, JoinResponse> {
     const { memberId, groupInstanceId, requireKnownMemberId } = request
-    const refusedId = departs(this.#config, 'fields beside an error') ? memberId : ''
+    const refusedId = this.#rules.repeatsRefusedMemberId ? memberId : ''
     const inconsistent = respondWith(refusedJoin(refusedId, ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
     if (!this.#isWelcome(group, request)) return inconsistent
     if (memberId === '' && groupInstanceId === null && requireKnownMemberId) {

@@ -259,7 +259,7 @@ export class ConsumerProtocol {
     if (isBack) {
       return { memberId, member, predecessor: undefined, current: resumeAssignment(member.current) }
     }
-    if (!joins) requireEpoch(member, request, this.#options.config)
+    if (!joins) requireEpoch(member, request, this.#options.rules)
     return { memberId, member, predecessor: undefined, current: member.current }
   }
 

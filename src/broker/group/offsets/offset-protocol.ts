@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError, ZERO_UUID } from '#protocol'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
-import { departs } from '../../../config/like/departures.ts'
+import type { GroupRules } from '../../../config/like/rules/groups.ts'
 import { BATCH_OVERHEAD_BYTES } from '../../coordinator/coordinator-context.ts'
 import { isStorableText } from '../../coordinator/storable-text.ts'
 import type { TopicImage } from '../../metadata/image.ts'
@@ -62,16 +62,16 @@ export function requireCommitAllowed(
   request: CommitRequest,
   isTransactional: boolean,
   topicsByName: ReadonlyMap<string, TopicImage>,
-  config: BrokerConfig,
+  rules: GroupRules,
 ): void {
   const { memberId, groupInstanceId, generation } = request
   if (group?.type === 'consumer' || group?.type === 'streams') {
-    requireConsumerCommitAllowed(group, request, isTransactional, topicsByName, config)
+    requireConsumerCommitAllowed(group, request, isTransactional, topicsByName, rules)
     return
   }
   if (group === undefined) {
     if (generation < 0) return
-    throw new KafkaError(refusalWithoutGroup(request, isTransactional, config))
+    throw new KafkaError(refusalWithoutGroup(request, isTransactional, rules))
   }
   // Administrators, and consumers that assign their own partitions, may commit to an empty group.
   if (generation < 0 && group.state === 'Empty') return
@@ -96,10 +96,10 @@ export function requireCommitAllowed(
 function refusalWithoutGroup(
   { knowsGroupIdNotFound }: CommitRequest,
   isTransactional: boolean,
-  config: BrokerConfig,
+  rules: GroupRules,
 ): ErrorCode {
   if (!knowsGroupIdNotFound) return ErrorCode.ILLEGAL_GENERATION
-  const rejoins = !isTransactional && departs(config, 'unknown member of missing group')
+  const rejoins = !isTransactional && rules.asksToRejoinMissingGroup
   return rejoins ? ErrorCode.UNKNOWN_MEMBER_ID : ErrorCode.GROUP_ID_NOT_FOUND
 }
 
@@ -108,7 +108,7 @@ function requireConsumerCommitAllowed(
   request: CommitRequest,
   isTransactional: boolean,
   topicsByName: ReadonlyMap<string, TopicImage>,
-  config: BrokerConfig,
+  rules: GroupRules,
 ): void {
   const { memberId, groupInstanceId, generation: memberEpoch } = request
   if (memberEpoch < 0 && group.members.size === 0) return
@@ -125,7 +125,7 @@ function requireConsumerCommitAllowed(
     group.type === 'streams'
       ? group.hadTasksIn(request)
       : group.hadPartitionsIn(request, topicsByName)
-  if (isStillRight && departs(config, 'commit with previous epoch')) return
+  if (isStillRight && rules.takesCommitWithPreviousEpoch) return
   const knowsEpochs = !isClassic && request.knowsGroupIdNotFound
   throw new KafkaError(knowsEpochs ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION)
 }
@@ -153,12 +153,16 @@ export function requireReadAllowed(
 }
 
 /** Returns the error code for one offset, or `NONE`. */
-export function checkOffset(offset: OffsetToCommit, config: BrokerConfig): ErrorCode {
+export function checkOffset(
+  offset: OffsetToCommit,
+  config: BrokerConfig,
+  rules: GroupRules,
+): ErrorCode {
   const metadata = offset.metadata ?? ''
   if (metadata.length > config.get('offset.metadata.max.bytes') || !isStorableText(metadata)) {
     return ErrorCode.OFFSET_METADATA_TOO_LARGE
   }
-  const isTooLow = offset.offset < LOWEST_OFFSET && departs(config, 'lowest offset')
+  const isTooLow = offset.offset < LOWEST_OFFSET && rules.refusesLowOffsets
   return Number.isSafeInteger(offset.offset) && !isTooLow
     ? ErrorCode.NONE
     : ErrorCode.INVALID_REQUEST

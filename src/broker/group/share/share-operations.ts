@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { BrokerConfig } from '../../../config/broker-config.ts'
+import type { GroupRules } from '../../../config/like/rules/groups.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { CountedGroups } from '../counted-groups.ts'
 import type { GroupRecord } from '../group-records.ts'
@@ -17,12 +17,12 @@ import type {
 
 /** Finds or creates the share groups of one shard, and applies their protocol. */
 export class ShareOperations {
-  readonly #config: BrokerConfig
+  readonly #rules: GroupRules
   readonly #groups: CountedGroups<Group>
   readonly #protocol: ShareProtocol
 
-  constructor(groups: CountedGroups<Group>, protocol: ShareProtocol, config: BrokerConfig) {
-    this.#config = config
+  constructor(groups: CountedGroups<Group>, protocol: ShareProtocol, rules: GroupRules) {
+    this.#rules = rules
     this.#groups = groups
     this.#protocol = protocol
   }
@@ -39,7 +39,7 @@ export class ShareOperations {
     const { groupId, memberId, memberEpoch, clientHost } = request
     const existing = this.#find(groupId)
     if (existing !== undefined) return existing
-    if (memberEpoch !== 0) throw missingGroup(this.#config, groupId, memberId)
+    if (memberEpoch !== 0) throw missingGroup(this.#rules, groupId, memberId)
     return this.#create(groupId, clientHost)
   }
 
@@ -54,7 +54,8 @@ export class ShareOperations {
    */
   unprepared(request: ShareHeartbeatRequest): StartingTopic[] {
     const group = this.#groupFor(request)
-    if (request.defersState && !group.members.has(request.memberId)) return []
+    const defersState = this.#rules.defersShareState && !request.isOwn
+    if (defersState && !group.members.has(request.memberId)) return []
     return this.#protocol.unprepared(group, request)
   }
 

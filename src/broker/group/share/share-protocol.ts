@@ -167,7 +167,7 @@ export class ShareProtocol {
   #nextTargets(
     group: ShareGroup,
     draft: ShareDraft,
-    { memberId, defersTargets }: Pick<ShareHeartbeatRequest, 'memberId' | 'defersTargets'>,
+    { memberId, isOwn }: Pick<ShareHeartbeatRequest, 'memberId' | 'isOwn'>,
     records: ShareRecord[],
   ): { readonly epoch: number; readonly target: Assignment } {
     const { groupId } = group
@@ -185,7 +185,7 @@ export class ShareProtocol {
         records.push({ type: 'share epoch', groupId, value: { epoch, metadataHash } })
       }
     }
-    if (epoch <= group.assignmentEpoch || (defersTargets && !mayAssign(this.#options, group))) {
+    if (epoch <= group.assignmentEpoch || (!isOwn && !mayAssign(this.#options, group))) {
       return { epoch: group.assignmentEpoch, target: group.target(memberId) }
     }
     const targets = targetsOf(group, draft, topicsByName)

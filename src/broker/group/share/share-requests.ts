@@ -3,10 +3,8 @@ import type { ShareMemberFacts, StatefulTopic } from './share-records.ts'
 
 /** A ShareGroupHeartbeat request. Member epoch 0 joins, -1 leaves. */
 export interface ShareHeartbeatRequest {
-  /** True if a member that joins gets no partitions without a state, as in Kafka. */
-  readonly defersState?: boolean
-  /** True if new targets wait for the group's assignment interval, as in Kafka. */
-  readonly defersTargets?: boolean
+  /** True if one of Ottla's own clients sent it, which some rules exempt. */
+  readonly isOwn?: boolean
   readonly groupId: string
   readonly memberId: string
   readonly memberEpoch: number

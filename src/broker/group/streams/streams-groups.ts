@@ -1,5 +1,4 @@
-import type { BrokerConfig } from '../../../config/broker-config.ts'
-import { departs } from '../../../config/like/departures.ts'
+import type { GroupRules } from '../../../config/like/rules/groups.ts'
 import type { Clock } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { CoordinatorTopic } from '../../coordinator/coordinator-topic.ts'
@@ -22,7 +21,7 @@ const NO_FAILURES: Failures = new Map()
 export class StreamsGroups {
   readonly #groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>
   readonly #clock: Clock
-  readonly #config: BrokerConfig
+  readonly #rules: GroupRules
   /**
    * The running attempt to create internal topics, by group. Members that join together share it.
    */
@@ -31,9 +30,9 @@ export class StreamsGroups {
   constructor(
     groups: CoordinatorTopic<GroupCoordinatorShard, GroupRecord>,
     clock: Clock,
-    config: BrokerConfig,
+    rules: GroupRules,
   ) {
-    this.#config = config
+    this.#rules = rules
     this.#groups = groups
     this.#clock = clock
   }
@@ -53,7 +52,7 @@ export class StreamsGroups {
         ? []
         : await this.#groups.read(groupId, (shard) => shard.streams.missingTopics(request))
     const beat = () => this.#groups.run(groupId, (shard) => shard.streams.heartbeat(request))
-    const early = departs(this.#config, 'streams topics before joining') ? undefined : await beat()
+    const early = this.#rules.createsStreamsTopicsFirst ? undefined : await beat()
     const failures =
       missing.length === 0 ? NO_FAILURES : await this.#created(groupId, missing, create)
     const response = early ?? (await beat())

@@ -1,5 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { BrokerConfig } from '../../../config/broker-config.ts'
+import type { GroupRules } from '../../../config/like/rules/groups.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
 import type { ClassicProtocol } from '../classic/classic-protocol.ts'
@@ -17,7 +17,7 @@ import type {
 
 /** Finds or creates the streams groups of one shard, and applies their protocol. */
 export class StreamsOperations {
-  readonly #config: BrokerConfig
+  readonly #rules: GroupRules
   readonly #groups: CountedGroups<Group>
   readonly #protocol: StreamsProtocol
   readonly #classic: Pick<ClassicProtocol, 'discard'>
@@ -26,9 +26,9 @@ export class StreamsOperations {
     groups: CountedGroups<Group>,
     protocol: StreamsProtocol,
     classic: Pick<ClassicProtocol, 'discard'>,
-    config: BrokerConfig,
+    rules: GroupRules,
   ) {
-    this.#config = config
+    this.#rules = rules
     this.#groups = groups
     this.#protocol = protocol
     this.#classic = classic
@@ -42,7 +42,7 @@ export class StreamsOperations {
     const { groupId, memberId, memberEpoch, clientHost } = request
     const existing = this.#groups.get(groupId)
     if (existing?.type === 'streams') return existing
-    if (memberEpoch !== 0) throw missingGroup(this.#config, groupId, memberId)
+    if (memberEpoch !== 0) throw missingGroup(this.#rules, groupId, memberId)
     if (!isVacant(existing)) {
       throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a streams group.`)
     }

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode, KafkaError } from '#protocol'
-import type { BrokerConfig } from '../../../config/broker-config.ts'
-import { departs } from '../../../config/like/departures.ts'
+import type { GroupRules } from '../../../config/like/rules/groups.ts'
 import type { Decision } from '../../coordinator/coordinator-shard.ts'
 import { Deadline } from '../../coordinator/deadlines.ts'
 import type { OwnTopic } from '../../coordinator/internal-topics.ts'
@@ -121,7 +120,7 @@ export class StreamsProtocol {
    * the topology is refused.
    */
   missingTopics(group: StreamsGroup, request: StreamsHeartbeatRequest): readonly OwnTopic[] {
-    return this.#planOf(topologyAfter(group, request, this.#options.config)).missing
+    return this.#planOf(topologyAfter(group, request, this.#options.rules)).missing
   }
 
   #planOf(topology: Topology): TopicPlan {
@@ -146,7 +145,7 @@ export class StreamsProtocol {
     const { groupId, memberId } = request
     const before = this.#admit(group, request)
     const member = before?.memberId === memberId ? before : undefined
-    const topology = topologyAfter(group, request, this.#options.config)
+    const topology = topologyAfter(group, request, this.#options.rules)
     const facts = updatedFacts(before?.facts, request)
     const isNew = before === undefined || !isSameToTargets(before.facts, facts)
     const delayMs = this.#delayMs(group)
@@ -194,7 +193,7 @@ export class StreamsProtocol {
         memberEpoch: next.memberEpoch,
         // A member that waits for the first assignment sends its next heartbeat when that is due.
         heartbeatIntervalMs:
-          delayMs > 0 && departs(this.#options.config, 'shorter heartbeat interval')
+          delayMs > 0 && this.#options.rules.shortensHeartbeatInterval
             ? Math.min(delayMs, usualMs)
             : this.#pace.of(group, next, usualMs),
         status: statusOf(group, facts, topology, this.#planOf(topology)),
@@ -220,7 +219,7 @@ export class StreamsProtocol {
       }
     }
     if (member !== undefined) {
-      if (memberEpoch !== 0) requireEpoch(member, request, this.#options.config)
+      if (memberEpoch !== 0) requireEpoch(member, request, this.#options.rules)
       return member
     }
     if (memberEpoch !== 0) throw unknownMember(group.groupId, memberId)
@@ -445,7 +444,7 @@ function isSameToTargets(left: StreamsMemberFacts, right: StreamsMemberFacts): b
 function topologyAfter(
   group: StreamsGroup,
   request: StreamsHeartbeatRequest,
-  config: BrokerConfig,
+  rules: GroupRules,
 ): Topology {
   const { topology: known } = group
   const { topology: wanted } = request
@@ -455,7 +454,7 @@ function topologyAfter(
   }
   if (known === undefined) return wanted
   if (wanted.epoch < known.epoch || isDeepStrictEqual(wanted, known)) return known
-  if (!departs(config, 'new topology')) {
+  if (!rules.takesNewTopology) {
     throw new KafkaError(ErrorCode.INVALID_REQUEST, 'The topology of a group cannot change.')
   }
   const isRunning = [...group.members.values()].some(

@@ -6,6 +6,7 @@ import { emptyImage } from '../../../../src/broker/metadata/metadata-image.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { AlterOperation } from '../../../../src/config/alter.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { controllerRulesOf } from '../../../../src/config/like/rules/controller.ts'
 import { type Node, now, startNode, topic } from './fixtures.ts'
 
 const TOPIC = 2
@@ -147,9 +148,11 @@ describe('altering configs', () => {
     const resources = ['0', 'last', 'another', 'x'.repeat(5_000)].map((name) =>
       on(type, name, set(key, '50000')),
     )
+    const config = new BrokerConfig([])
     const { records, response } = decideAlterConfigs(
       { ...emptyImage('c'), [field]: all },
-      new BrokerConfig([]),
+      config,
+      controllerRulesOf(config),
       { resources, validateOnly: false },
     )
     expect(records).toHaveLength(2)

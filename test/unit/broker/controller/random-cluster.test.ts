@@ -18,6 +18,7 @@ import {
 import type { PartitionImage, TopicImage } from '../../../../src/broker/metadata/image.ts'
 import type { MetadataImage } from '../../../../src/broker/metadata/metadata-image.ts'
 import { applyRecords } from '../../../../src/broker/metadata/metadata-store.ts'
+import { controllerRulesOf } from '../../../../src/config/like/rules/controller.ts'
 import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { DecidedCluster } from './decided-cluster.ts'
 import { registration, topic } from './fixtures.ts'
@@ -139,7 +140,8 @@ class RandomCluster extends DecidedCluster {
     for (const brokerId of BROKERS) this.#register(brokerId, false)
     for (const brokerId of BROKERS) this.#heartbeat(brokerId, false)
     const formerEpochs = { firstEpoch: () => 0 }
-    const rules = { config: this.config, random: this.#random, formerEpochs }
+    const { config } = this
+    const rules = { config, random: this.#random, formerEpochs, ...controllerRulesOf(config) }
     const options = { validateOnly: false, internal: false }
     const topics = [1, 2, 3].map((replicationFactor) =>
       topic(`t${replicationFactor}`, { partitionCount: 4, replicationFactor }),
