@@ -1,32 +1,31 @@
 import { expect, it } from 'vitest'
-import {
-  DROPPED,
-  DROPPED_BY_FACTS,
-  type DroppedDeparture,
-} from '../../src/config/like/departures.ts'
-import { KEPT } from '../../src/config/like/departures-kept.ts'
+import { type Departure, DROPPED } from '../../src/config/like/departures.ts'
+import { RELEASES, type Release } from '../../src/config/like/releases.ts'
 import { sourcesBelow, withoutComments } from '../repository/sources.ts'
+import { DROPPED_BY_FACTS, DROPPED_ITEMS, KEPT } from './departures.ts'
 import { readPage } from './markdown.ts'
 
 const items = [
   ...readPage('docs/reference/differences-from-kafka.md').matchAll(/^- (.*(?:\n {2}.*)*)/gm),
 ].map(([, text]) => text!.replace(/\s+/g, ' '))
 
-function markOf({ releases }: DroppedDeparture): string {
-  return releases === undefined ? '† ' : `† (${releases.join(', ').replaceAll('kafka-', '')}) `
+function markOf(releases: readonly Release[]): string {
+  return releases === RELEASES ? '† ' : `† (${releases.join(', ').replaceAll('kafka-', '')}) `
 }
 
 const rows = [
-  ...[...Object.values(DROPPED), ...DROPPED_BY_FACTS].map((row) => ({
-    item: row.item,
-    mark: markOf(row),
+  ...Object.entries(DROPPED).map(([name, releases]) => ({
+    item: DROPPED_ITEMS[name as Departure],
+    mark: markOf(releases),
   })),
+  ...Object.entries(DROPPED_BY_FACTS).map(([item, releases]) => ({ item, mark: markOf(releases) })),
   ...Object.entries(KEPT).flatMap(([reason, kept]) =>
     kept.map((item) => ({ item, mark: reason.includes('has no code') ? '‡ ' : '' })),
   ),
 ]
 
 it('each departure from Kafka names one item of the page', () => {
+  expect(Object.keys(DROPPED_ITEMS).sort()).toEqual(Object.keys(DROPPED).sort())
   const counts = rows.map(({ item }) => [item, items.filter((text) => text.includes(item)).length])
   expect(counts.filter(([, count]) => count !== 1)).toEqual([])
 })
