@@ -92,7 +92,7 @@ test.each(worlds)('the checks detect %s', async (_name, cast, breakage, faults, 
   for (let seed = 1; seed <= FEW_SEEDS && found.length === 0; seed++) {
     const settings = { 'log.segment.bytes': '4000' }
     const options = { seed, cast, settings, faults, breakage, tiered: false, durationMs: 8_000 }
-    const { broken } = await simulate(options)
+    const { broken } = await simulate({ like: null, ...options })
     found.push(...broken.filter((line) => check.test(line)))
   }
   expect(found).not.toEqual([])

@@ -14,8 +14,10 @@ import {
   type Responses,
   type Writer,
 } from '#protocol'
+import type { ReleaseFacts } from '../../src/config/like/facts.ts'
 import { type Clock, type Network, NetworkError } from '../../src/env/env.ts'
 import { Connection, ResponseLost } from './connection.ts'
+import { takesSmallSegments, withoutCutBatches } from './like.ts'
 
 export { ResponseLost } from './connection.ts'
 
@@ -52,6 +54,8 @@ export interface ClientOptions {
   readonly seesUncommitted: boolean
   /** Configs of every new topic, unless it has its own values. */
   readonly topicConfigs?: Readonly<Record<string, string>> | undefined
+  /** The release of Kafka that the brokers behave like, to whose versions the client keeps. */
+  readonly release?: ReleaseFacts | undefined
 }
 
 export type Generation = 'old' | 'middle' | 'new'
@@ -62,7 +66,7 @@ export type Isolation = 'uncommitted' | 'committed'
 const PRODUCE_VERSIONS = { old: 3, middle: 8, new: 9 } as const
 const FETCH_VERSIONS = { old: 5, middle: 11, new: 12 } as const
 /** First versions of Produce and Fetch with topic ids. */
-const BY_ID = 13
+export const BY_ID = 13
 const FETCH_MAX_BYTES = 64 * 1024
 const PARTITION_MAX_BYTES = 16 * 1024
 
@@ -108,6 +112,11 @@ export class Client {
 
   constructor(options: ClientOptions) {
     this.options = options
+  }
+
+  /** Returns the highest version of an API that the brokers offer, as ApiVersions would tell. */
+  highestVersion(name: ApiName): number {
+    return this.options.release?.api.get(name)?.[1] ?? Number.POSITIVE_INFINITY
   }
 
   close(): void {
@@ -182,7 +191,7 @@ export class Client {
     return partitions
   }
 
-  #fetch(
+  async #fetch(
     asks: readonly FetchQuery[],
     maxWaitMs: number,
     session: { id: number; epoch: number },
@@ -204,12 +213,13 @@ export class Client {
         ],
       })),
     }
-    return this.send(
+    const response = await this.send(
       'Fetch',
       version,
       request,
       asks.length === 1 ? { partition: asks[0]! } : undefined,
     )
+    return this.options.release === undefined ? response : withoutCutBatches(response)
   }
 
   async listOffset(
@@ -242,7 +252,9 @@ export class Client {
     const common = Object.entries(this.options.topicConfigs ?? {})
       .filter(([key]) => !own.some((config) => config.name === key))
       .map(([key, value]) => ({ name: key, value }))
-    const configs = [...common, ...own]
+    const configs = [...common, ...own].filter(
+      (config) => config.name !== 'segment.bytes' || takesSmallSegments(this.options.release),
+    )
     const topic = { name, numPartitions, replicationFactor: -1, assignments: [], configs }
     const response = await this.send('CreateTopics', 7, { topics: [topic], timeoutMs: 10_000 })
     return only(response.topics)
@@ -398,9 +410,10 @@ export class Client {
   protected async sendAt<Name extends ApiName>(
     address: Address,
     name: Name,
-    version: number,
+    preferredVersion: number,
     request: RequestDrafts[Name],
   ): Promise<Responses[Name]> {
+    const version = Math.min(preferredVersion, this.highestVersion(name))
     const connection = await this.#connected(address)
     const { writeRequest, readResponse }: ClientCodec<Name> = clientCodecs[name]
     const writeBody = (writer: Writer) => writeRequest(writer, request, version)

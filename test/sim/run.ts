@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
+import { RELEASES } from '../../src/config/like/releases.ts'
 import { tryAllPoints } from './enumeration/all-points.ts'
 import { SERVICE_NAMES, type ServicesResult, simulateServices } from './services/simulate.ts'
 import { simulate } from './simulate.ts'
@@ -43,6 +44,8 @@ const { values, positionals } = parseArgs({
     together: { type: 'boolean', default: false },
     /** Tiers the topics in all seeds, not only in every fourth. */
     tiered: { type: 'boolean', default: false },
+    /** Sets `ottla.like` to this release, or to `none`, in all seeds, not only in every fifth. */
+    like: { type: 'string' },
     /** Duration of work and faults per seed, in virtual milliseconds. */
     duration: { type: 'string' },
     /** Stops at the first failing seed. */
@@ -78,21 +81,28 @@ if (names.length > 0 && (!values.services || services.length < names.length)) {
   console.error(`Only --services takes a list, of ${SERVICE_NAMES.join(',')}.`)
   process.exit(2)
 }
+const releases = values.services ? [] : (cast.releases ?? RELEASES)
+const like = values.like === 'none' ? null : releases.find((name) => name === values.like)
+if (values.like !== undefined && like === undefined) {
+  console.error(`With this workload, --like takes ${[...releases, 'none'].join(', ')}.`)
+  process.exit(2)
+}
 const startedMs = performance.now()
 let failures = 0
 let events = 0
 let virtualMs = 0
-const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucket: 0 }
+const reached = { crashes: 0, powerCuts: 0, replay: 0, afterTruncation: 0, bucket: 0, like: 0 }
 
 for (let seed = first; seed < first + count; seed++) {
   const durationMs = values.duration === undefined ? {} : { durationMs: Number(values.duration) }
   const tiered = values.tiered ? { tiered: true } : {}
+  const options = { seed, cast, ...tiered, ...durationMs, ...(like === undefined ? {} : { like }) }
   const ofSeed = values.together ? services : [services[seed % services.length]!]
   const result = values.services
     ? await simulateServices({ seed, services: ofSeed, ...durationMs })
     : values.cluster
-      ? await simulateCluster({ seed, cast, upkeep, crashes, damage, ...tiered, ...durationMs })
-      : await simulate({ seed, cast, ...tiered, ...durationMs })
+      ? await simulateCluster({ upkeep, crashes, damage, ...options })
+      : await simulate(options)
   events += result.events
   virtualMs += result.virtualMs
   for (const machine of result.replays) {
@@ -102,6 +112,7 @@ for (let seed = first; seed < first + count; seed++) {
   if (result.replays.some(({ bytes }) => bytes > 0)) reached.replay++
   if (result.replays.some((each) => each.bytesAfterTruncation > 0)) reached.afterTruncation++
   if (result.tiering?.rangesRead) reached.bucket++
+  if (result.settings['ottla.like'] !== undefined) reached.like++
   if (result.broken.length === 0 && count > 1) continue
   report(result)
   if (result.broken.length === 0) continue
@@ -115,7 +126,7 @@ console.log(
     `${Math.round(virtualMs / 1000)} virtual s in ${seconds.toFixed(1)} s; ` +
     `${reached.crashes} crashes, ${reached.powerCuts} of them power cuts; replay restored records ` +
     `in ${reached.replay} seeds, after a truncation in ${reached.afterTruncation}; ` +
-    `records were read from the bucket in ${reached.bucket}`,
+    `records were read from the bucket in ${reached.bucket}; ottla.like was set in ${reached.like}`,
 )
 process.exit(failures === 0 ? 0 : 1)
 

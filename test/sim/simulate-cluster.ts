@@ -1,3 +1,5 @@
+import { factsOf } from '../../src/config/like/facts.ts'
+import type { Release } from '../../src/config/like/releases.ts'
 import type { Settings, SimBroker } from './broker.ts'
 import { checks } from './checks/all.ts'
 import { brokenPromises, type Check } from './checks/check.ts'
@@ -9,6 +11,7 @@ import { LOG_DIRECTORIES, SimCluster } from './cluster.ts'
 import { CopyWatch } from './copy-watch.ts'
 import { FileDamage, strikeEachReplica } from './file-damage.ts'
 import { History } from './history.ts'
+import { likeOfSeed, likeSettings } from './like.ts'
 import { SimInternet } from './network.ts'
 import { NORMAL_PACE } from './paced-disk.ts'
 import { Recorder } from './recorder.ts'
@@ -137,10 +140,12 @@ export async function simulateCluster(options: {
   readonly damage?: boolean
   /** Whether all topics are tiered. Default: for every fourth seed. */
   readonly tiered?: boolean
+  /** The value of `ottla.like`, or null for none. Default: a release for every fifth seed. */
+  readonly like?: Release | null
 }): Promise<SimulationResult> {
   const { seed, cast = transactions, upkeep = false, crashes = false, damage = false } = options
-  const { tiered = isTieredSeed(seed) } = options
-  const simulation = new ClusterSimulation(seed, cast, { upkeep, crashes, damage, tiered })
+  const { tiered = isTieredSeed(seed), like = likeOfSeed(seed, cast) } = options
+  const simulation = new ClusterSimulation(seed, cast, like, { upkeep, crashes, damage, tiered })
   const { durationMs = DURATION_MS } = options
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
 }
@@ -166,6 +171,7 @@ class ClusterSimulation {
   constructor(
     seed: number,
     cast: Cast,
+    like: Release | null,
     {
       upkeep,
       crashes,
@@ -183,6 +189,7 @@ class ClusterSimulation {
     this.#tiering = tiering
     const walLimit = WAL_LIMITS[seed % WAL_LIMITS.length]
     this.#settings = {
+      ...likeSettings(like),
       ...SCRUB,
       ...tiering?.settings,
       ...cast.settings,
@@ -202,6 +209,7 @@ class ClusterSimulation {
       readersAreStale: false,
       committedIsIgnored: false,
       topicConfigs: tiering?.topicConfigs,
+      release: like === null ? undefined : factsOf(like),
     })
     const recorder = new Recorder(world, this.#history)
     const copies = new CopyWatch(world, [...cast.partitions, ...cast.coordinators])

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
 import { counters } from './workload/counters.ts'
+import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
 import { records } from './workload/records.ts'
 import { transactions } from './workload/transactions.ts'
@@ -52,6 +53,22 @@ test.each(CLUSTER_SEEDS)(
     const options = { seed, cast: records, durationMs: DURATION_MS }
     const { broken, faults } = await simulateCluster(options)
     expect({ seed, broken, faults }).toEqual({ seed, broken: [], faults })
+  },
+  120_000,
+)
+
+test.each([
+  ['kafka-4.4', 5, 'one broker', simulate, transactions],
+  ['kafka-4.0', 10, 'a cluster', simulateCluster, transactions],
+  ['kafka-3.9', 15, 'one broker', simulate, transactions],
+  ['kafka-3.6', 20, 'one broker', simulate, everyday],
+  ['kafka-4.4', 5, 'a cluster', simulateCluster, groups],
+] as const)(
+  'keeps all promises like %s under SEED=%i on %s',
+  async (like, seed, _where, run, cast) => {
+    const { broken, faults, settings } = await run({ seed, cast, durationMs: 4_000 })
+    expect(settings['ottla.like']).toBe(like)
+    expect({ seed, broken, faults, settings }).toEqual({ seed, broken: [], faults, settings })
   },
   120_000,
 )

@@ -1,3 +1,5 @@
+import { factsOf } from '../../src/config/like/facts.ts'
+import type { Release } from '../../src/config/like/releases.ts'
 import type { Disk } from '../../src/env/env.ts'
 import { type Settings, SimBroker } from './broker.ts'
 import { checks } from './checks/all.ts'
@@ -5,6 +7,7 @@ import { brokenPromises } from './checks/check.ts'
 import type { SimulatedDisk } from './disk.ts'
 import { type FaultName, Faults } from './faults.ts'
 import { History } from './history.ts'
+import { likeOfSeed, likeSettings } from './like.ts'
 import { SimInternet } from './network.ts'
 import { drawSettings } from './odd-settings.ts'
 import { Recorder } from './recorder.ts'
@@ -35,6 +38,8 @@ export interface SimulationOptions {
   readonly breakage?: Breakage
   /** Whether all topics are tiered. Default: for every fourth seed. */
   readonly tiered?: boolean
+  /** The value of `ottla.like`, or null for none. Default: a release for every fifth seed. */
+  readonly like?: Release | null
 }
 
 export interface SimulationResult {
@@ -93,6 +98,7 @@ class Simulation {
       faults,
       cast = everyday,
       tiered = isTieredSeed(seed),
+      like = likeOfSeed(seed, cast),
     } = options
     this.#cast = cast
     this.#options = options
@@ -102,6 +108,7 @@ class Simulation {
     const tiering = tiered ? new Tiering(world, breakage) : undefined
     this.#tiering = tiering
     this.#settings = {
+      ...likeSettings(like),
       ...(settings ?? drawSettings(world.random.fork())),
       ...tiering?.settings,
       ...cast.settings,
@@ -125,6 +132,7 @@ class Simulation {
       readersAreStale: breakage?.readersAreStale ?? false,
       committedIsIgnored: breakage?.committedIsIgnored ?? false,
       topicConfigs: tiering?.topicConfigs,
+      release: like === null ? undefined : factsOf(like),
     })
     const recorder = new Recorder(world, this.#history)
     this.#faults = new Faults(world, this.#broker, this.#internet, recorder, faults)

@@ -20,6 +20,10 @@ const OFFSET_COMMIT_VERSIONS = { 1: 3, 2: 5 } as const
 
 /** A client with the requests of a transactional producer. */
 export class TransactionClient extends Client {
+  get mayUseVersion2(): boolean {
+    return this.highestVersion('EndTxn') >= END_VERSIONS[2]
+  }
+
   async findTransactionCoordinator(transactionalId: string): Promise<number> {
     const request = { key: transactionalId, keyType: TRANSACTION }
     const response = await this.send('FindCoordinator', 3, request)

@@ -1,3 +1,4 @@
+import type { Release } from '../../../src/config/like/releases.ts'
 import type { Settings } from '../broker.ts'
 import type { Partition } from '../client.ts'
 import type { Scene } from './scene.ts'
@@ -16,6 +17,8 @@ export interface Cast {
   readonly coordinators: readonly Partition[]
   /** Settings that the workload requires; they override drawn ones. */
   readonly settings: Settings
+  /** The values of `ottla.like` under which the clients can work. Default: all. */
+  readonly releases?: readonly Release[]
   /** Creates the topics. */
   prepare(scene: Scene): Promise<void>
   /** Resolves when all clients have ended, some time after `scene.isEnding` is set. */

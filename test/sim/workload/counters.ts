@@ -21,6 +21,8 @@ const COMPACTED = {
 export const counters: Cast = {
   partitions: PARTITIONS,
   trimmed: [],
+  // No release lets a client set `ottla.key.index`.
+  releases: [],
   coordinators: [{ topic: TRANSACTIONS_TOPIC, index: 0 }],
   settings: {
     // A declared loss, or a forgotten producer, could turn the retry of a success into a conflict.

@@ -22,6 +22,8 @@ const LOCK_MS = 2_000
 export const groups: Cast = {
   partitions: PARTITIONS,
   trimmed: [],
+  // The others have no share groups.
+  releases: ['kafka-4.4'],
   coordinators: [0, 1].flatMap((index) => [
     { topic: OFFSETS_TOPIC, index },
     { topic: SHARE_STATE_TOPIC, index },

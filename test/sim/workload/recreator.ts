@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol'
 import { buildBatch } from '../../../src/records/build.ts'
-import type { Client, Partition } from '../client.ts'
+import { BY_ID, type Client, type Partition } from '../client.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import { readBatches } from './read-batches.ts'
 import type { Scene } from './scene.ts'
@@ -24,6 +24,8 @@ export class Recreator {
   }
 
   async run(): Promise<void> {
+    // A late request that names the topic would rightly reach its successor.
+    if (this.#client.highestVersion('Produce') < BY_ID) return
     while (!this.#scene.isEnding) {
       const topicId = await this.#untilKnown(async () => {
         await this.#client.createTopic(TOPIC, 1)

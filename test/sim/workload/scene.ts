@@ -30,6 +30,7 @@ export interface SceneOptions {
   /** Simulates a broken last stable offset: read_committed returns uncommitted records. */
   readonly committedIsIgnored: boolean
   readonly topicConfigs?: ClientOptions['topicConfigs']
+  readonly release?: ClientOptions['release']
 }
 
 /** The environment of all clients in a run. */
@@ -82,6 +83,7 @@ export class Scene {
       isStale: this.#options.readersAreStale,
       seesUncommitted: this.#options.committedIsIgnored,
       topicConfigs: this.#options.topicConfigs,
+      release: this.#options.release,
     }
   }
 

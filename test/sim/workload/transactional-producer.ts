@@ -81,7 +81,8 @@ export class TransactionalProducer {
     this.#random = random
     this.#options = options
     this.client = scene.transactionClient(options.name, random)
-    this.#version = random.pick([1, 2])
+    const preferred = random.pick([1, 2] as const)
+    this.#version = this.client.mayUseVersion2 ? preferred : 1
   }
 
   get isIntroduced(): boolean {
