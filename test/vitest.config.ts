@@ -5,11 +5,6 @@ import { SETS } from './sets.ts'
 
 const NAMES = ['quick', ...Object.keys(SETS)]
 
-const LONG = {
-  name: 'long',
-  description: 'Slow tests that repeat others or test the checks. `.ci/run` needs --all for them.',
-}
-
 /** `test:slow` runs them again, with the services in their own process, as in `ottla serve`. */
 const OF_GATEWAYS = ['test/unit/gateways/**/*.test.ts']
 /** These start no broker. */
@@ -34,7 +29,6 @@ export default defineConfig(({ mode }) => {
       hookTimeout: 60_000,
       // Shorter than the test timeout, so that a failure reports the condition.
       expect: { poll: { timeout: 30_000 } },
-      tags: [LONG],
       // No state outlives a broker, so test files can share a process. A new process for each file
       // would take a third of the total time.
       isolate: false,
@@ -68,7 +62,6 @@ export default defineConfig(({ mode }) => {
     test: {
       // More workers than processors, because some tests wait for other processes or timers.
       maxWorkers: Math.ceil(availableParallelism() * 1.5),
-      tags: [LONG],
       globalSetup: ['test/global-setup.ts'],
       projects: mode.includes('slow') ? [all, apart] : [all],
     },

@@ -19,7 +19,6 @@ describe.each(['broker', 'controller'] as const)('a %s that leads and coordinate
   for (const seed of SEEDS) {
     it.each(['suspended', 'cut off', 'deaf', 'mute', 'without power'] as const)(
       `is replaced within 3 s when it is %s, SEED=${seed}`,
-      { tags: seed === 1 ? [] : ['long'] },
       async (blow) => {
         const run = await new Run(seed).start()
         const { cluster, [role]: victim } = run

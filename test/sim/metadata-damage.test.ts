@@ -129,8 +129,7 @@ describe.each(['a stop', 'a crash'] as const)('a file of the metadata after %s',
   })
 
   for (const fault of faults) {
-    const tags = end === 'a crash' && ['missing', 'flipped'].includes(fault) ? [] : ['long']
-    it(`is ${fault}: one node of three gets it back, and its vote`, { tags }, async () => {
+    it(`is ${fault}: one node of three gets it back, and its vote`, async () => {
       for await (const { nodes, victim, file, what } of damaged(3, end, fault)) {
         const refusal = await nodes.start()
         // Without it, the disk could be that of another node or cluster.

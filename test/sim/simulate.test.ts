@@ -99,7 +99,7 @@ test('the same seed gives the same trace', async () => {
   expect(second.history.toJsonLines()).toBe(first.history.toJsonLines())
 })
 
-test('the same seed gives the same trace of transactions', { tags: ['long'] }, async () => {
+test('the same seed gives the same trace of transactions', async () => {
   const options = { seed: 2, cast: transactions, durationMs: 2_000 }
   const first = await simulate(options)
   const second = await simulate(options)

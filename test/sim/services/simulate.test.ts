@@ -30,7 +30,7 @@ it.each<[ServiceName, string]>([
   ['mqtt', 'sessions-get-all'],
   ['pubsub', 'never-after-ack'],
   ['kinesis', 'puts-read-once'],
-])('the bug in %s breaks %s', { tags: ['long'], timeout: 120_000 }, async (name, check) => {
+])('the bug in %s breaks %s', { timeout: 120_000 }, async (name, check) => {
   const found: string[] = []
   for (let seed = 1; seed <= MAX_SEEDS && !found.includes(check); seed++) {
     const options = { seed, services: [name], durationMs: DURATION_MS, bug: bugs[name] }

@@ -305,9 +305,9 @@ it('names and repairs epochs of the metadata that begin after its log', async ()
 
 describe.each([...new Set(cases.map(({ state }) => state))])('a node that was $name', (state) => {
   const own = sampleOf(cases).filter((damage) => damage.state === state)
-  for (const [index, damage] of own.entries()) {
+  for (const damage of own) {
     const { path, fault } = damage
-    it(`${path} ${fault}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+    it(`${path} ${fault}`, async () => {
       const disk = new MemoryDisk(damaged(state.image, damage))
       const before = disk.image()
       const report = await verify(disk)
@@ -361,8 +361,8 @@ describe('a node that is running', () => {
   // A running node does not read its other files. For the metadata log, see metadata-damage.test.ts.
   const isOfTopic = ({ path, kind }: Damage) =>
     kind !== FOLDER && TOPIC_NAMES.some((topic) => path.startsWith(`/data/${topic}-0`))
-  for (const [index, { path, fault, content }] of sampleOf(casesOf(stopped, isOfTopic)).entries()) {
-    it(`${path} ${fault}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+  for (const { path, fault, content } of sampleOf(casesOf(stopped, isOfTopic))) {
+    it(`${path} ${fault}`, async () => {
       const disk = new MemoryDisk(stopped.image)
       await withNode(stopped, disk, async (running) => {
         // The node has read each batch, and has each file open.

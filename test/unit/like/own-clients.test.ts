@@ -15,9 +15,7 @@ async function post(url: string, content: object): Promise<string> {
 }
 
 describe.each(RELEASES)('three nodes like %s', (like) => {
-  // The oldest release lacks the most.
-  const tags = like === RELEASES.at(-1) ? [] : ['long']
-  it('serve their services and the tools', { timeout: 60_000, tags }, async () => {
+  it('serve their services and the tools', { timeout: 60_000 }, async () => {
     const cluster = await startCluster({
       ...Object.fromEntries(SERVICES.map(({ option }) => [option, true])),
       like,
