@@ -1,38 +1,16 @@
 import { mkdirSync } from 'node:fs'
-import { parseArgs } from 'node:util'
 import { buildIfOutdated } from '../../test/build.ts'
 import { isSecured, nodeCount } from '../servers/nodes.ts'
 import { target } from '../servers/server.ts'
 import { changedSince, headCommit, root } from './checkout.ts'
+import { readChoice, refuse } from './choice.ts'
 import { RESULT_FILES, record, type SuiteResult } from './results.ts'
 import { failure, runSuite } from './run-suite.ts'
 import { inLanes } from './schedule.ts'
-import { type Program, type Suite, suites } from './suites.ts'
+import type { Program, Suite } from './suites.ts'
 import { ToolchainMissing, toolsFolder } from './toolchains.ts'
 
 const say = (line: string) => process.stdout.write(`${line}\n`)
-
-const USAGE = `usage: compat-tests/run [OPTION...] [SUITE...]
-  --all      runs all suites
-  --serial   runs one suite at a time
-  --prepare  only installs what the suites need, for runs without a network
-  --record   writes the results into results.json and the table of README.md
-  --list     shows the suites`
-
-function refuse(...lines: readonly string[]): never {
-  for (const line of lines) say(line)
-  process.exit(2)
-}
-
-function readArguments() {
-  const flag = { type: 'boolean', default: false } as const
-  try {
-    const options = { all: flag, serial: flag, prepare: flag, record: flag, list: flag }
-    return parseArgs({ options, allowPositionals: true })
-  } catch {
-    return refuse(USAGE)
-  }
-}
 
 const SHOWN_LINES = 20
 
@@ -56,12 +34,13 @@ function report({ suite, client, version, seconds, tests, brokerLog = '' }: Suit
   }
 }
 
-const { values: flags, positionals: names } = readArguments()
-const unknown = names.filter((name) => !suites.some((suite) => suite.name === name))
-if (unknown.length > 0) refuse(`no suite is called ${unknown.join(', ')}; --list shows them`)
-const chosen = suites.filter(({ name }) => flags.all || names.includes(name))
+const { flags, chosen } = readChoice(process.argv.slice(2))
 if (flags.list) {
-  for (const { name, what } of suites) say(`${name.padEnd(22)} ${what}`)
+  for (const { name, what } of chosen) say(`${name.padEnd(22)} ${what}`)
+  process.exit(0)
+}
+if (chosen.length === 0) {
+  say('no suite guards a file that has changed')
   process.exit(0)
 }
 
@@ -73,13 +52,16 @@ function commitToRecord(): string {
   if (!isUsualBroker || !isOwnBuild) {
     refuse('--record does not go with KAFKA, NODES, SECURED or OTTLA_MAIN')
   }
-  const changed = changedSince('HEAD').filter((path) => !RESULT_FILES.some((own) => own === path))
+  const changed = (changedSince('HEAD') ?? []).filter(
+    (path) => !RESULT_FILES.some((own) => own === path),
+  )
   if (changed.length > 0) refuse(`--record needs these files committed: ${changed.join(', ')}`)
   return headCommit()
 }
 
 const commit = flags.record ? commitToRecord() : undefined
 const results: SuiteResult[] = []
+let skipped = 0
 
 function finished(result: SuiteResult): void {
   report(result)
@@ -89,8 +71,9 @@ function finished(result: SuiteResult): void {
 
 /** A suite that cannot be started does not prevent the others from running. */
 function notStarted({ name, what }: Suite, error: unknown): void {
-  if (error instanceof ToolchainMissing) {
+  if (error instanceof ToolchainMissing && !flags.strict) {
     say(`${name.padEnd(14)} not run: ${error.message}`)
+    skipped++
     return
   }
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error)
@@ -116,5 +99,5 @@ await inLanes([...programs.keys()], isUsualBroker && !flags.serial, (suite) =>
 )
 const tests = results.flatMap((result) => result.tests)
 const failed = tests.filter((test) => !test.passed).length
-say(`${tests.length - failed} passed, ${failed} failed`)
+say(`${tests.length - failed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)
 process.exit(failed === 0 && tests.length > 0 ? 0 : 1)

@@ -1,7 +1,8 @@
 // Which suites run at the same time.
+import { readResults } from './results.ts'
 import type { Suite } from './suites.ts'
 
-type Scheduled = Pick<Suite, 'lane' | 'limitMs'>
+type Scheduled = Pick<Suite, 'name' | 'lane' | 'limitMs'>
 
 /** What runs side by side. Each takes suites of its first lane, and then those of its second. */
 const RUNNERS: readonly (readonly Suite['lane'][])[] = [
@@ -12,7 +13,7 @@ const RUNNERS: readonly (readonly Suite['lane'][])[] = [
 ]
 
 /**
- * Runs the suites with a lane side by side, those that may take longest first. Then it runs the
+ * Runs the suites with a lane side by side, the longest first. Then it runs the
  * others one after another.
  */
 export async function inLanes<S extends Scheduled>(
@@ -20,7 +21,9 @@ export async function inLanes<S extends Scheduled>(
   mayOverlap: boolean,
   run: (suite: S) => Promise<void>,
 ): Promise<void> {
-  const left = new Set(mayOverlap ? suites.toSorted((a, b) => b.limitMs - a.limitMs) : suites)
+  const recorded = readResults()
+  const seconds = ({ name, limitMs }: S) => recorded[name]?.seconds ?? limitMs / 1_000
+  const left = new Set(mayOverlap ? suites.toSorted((a, b) => seconds(b) - seconds(a)) : suites)
   const runLanes = async (lanes: readonly Suite['lane'][]) => {
     for (const lane of lanes) {
       for (const suite of left) {

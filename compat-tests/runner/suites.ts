@@ -6,6 +6,7 @@ import { flinkClassPath } from '../flink/toolchain.ts'
 import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
 import { boto3, javaSdkClassPath, kclClassPath, moto } from '../kinesis/toolchain.ts'
 import { pyarrow } from '../lake/toolchain.ts'
+import { lastRelease } from '../last-release/checkout.ts'
 import { VERSIONS } from '../like/versions.ts'
 import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
@@ -27,6 +28,7 @@ import {
   containerModules,
   goProgram,
   helm,
+  iptables,
   javaChecks,
   kafkaJars,
   kafkaTests,
@@ -210,6 +212,41 @@ function onPostgres(name: string, what: string, path: string, ...words: string[]
       requireOttla()
       postgresProgram('postgres')
       return typescript(path, ...words)
+    },
+  }
+}
+
+function ownTestsOfKafka(name: string, part: 'requests' | 'tools'): Suite {
+  return {
+    name,
+    what: `integration tests of Apache Kafka ${kafkaVersion} for its ${part}`,
+    limitMs: minutes(30),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireProgram('java')
+      const program = 'org.apache.kafka.common.test.junit.KafkaTests'
+      const properties = [`-Dottla.main=${ottlaMain}`, `-Dtools=${part === 'tools'}`]
+      return {
+        command: 'java',
+        parameters: ['-Xmx768m', ...SHORT_LIVED_JVM, ...properties, '-cp', kafkaTests(), program],
+      }
+    },
+  }
+}
+
+function ofLastRelease(part: string, what: string, install?: () => void): Suite {
+  return {
+    name: `release-${part}`,
+    what: `${what} of the last release, against today's package`,
+    limitMs: minutes(12),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      lastRelease()
+      install?.()
+      return typescript('last-release/last-release.ts', part)
     },
   }
 }
@@ -764,7 +801,7 @@ export const suites: readonly Suite[] = [
     prepare() {
       requireOttla()
       requireProgram('java')
-      requireProgram('kcat')
+      kcat()
       clientJars(kafkaVersion)
       weed()
       return typescript('restore/restore.ts')
@@ -811,7 +848,7 @@ export const suites: readonly Suite[] = [
     ownBroker: true,
     prepare() {
       requireProgram('java')
-      requireProgram('iptables')
+      iptables()
       kafkaJars()
       return typescript('cluster/separation.ts')
     },
@@ -828,21 +865,8 @@ export const suites: readonly Suite[] = [
       return typescript('cluster/disks.ts')
     },
   },
-  {
-    name: 'kafka-tests',
-    what: `integration tests of Apache Kafka ${kafkaVersion}`,
-    limitMs: minutes(60),
-    ownBroker: true,
-    prepare() {
-      requireProgram('java')
-      const program = 'org.apache.kafka.common.test.junit.KafkaTests'
-      const cheap = ['-Xmx768m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
-      return {
-        command: 'java',
-        parameters: [...cheap, `-Dottla.main=${ottlaMain}`, '-cp', kafkaTests(), program],
-      }
-    },
-  },
+  ownTestsOfKafka('kafka-tests', 'requests'),
+  ownTestsOfKafka('kafka-tests-tools', 'tools'),
   {
     name: 'share',
     what: 'share groups of the Java client 4.4.0',
@@ -1034,6 +1058,12 @@ export const suites: readonly Suite[] = [
       return typescript('runtimes/runtimes.ts')
     },
   },
+  ofLastRelease('kafkajs', 'the suite of kafkajs'),
+  ofLastRelease('examples', 'the examples', () => {
+    examplePython()
+    exampleRepository()
+    postgresProgram('postgres')
+  }),
   goClient('franz-go', 'franz-go'),
   goClient('sarama', 'sarama'),
   {

@@ -364,6 +364,7 @@ function updatePackageLists(): void {
 
 export const kcat = () => packaged('kcat')
 export const chromium = () => packaged('chromium')
+export const iptables = () => packaged('iptables')
 export const strace = () => packaged('strace')
 export const shell = (name: 'bash' | 'zsh' | 'fish') => packaged(name)
 

@@ -24,8 +24,8 @@ import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
 import org.junit.platform.launcher.core.LauncherFactory;
 
 /**
- * Runs integration tests of Apache Kafka, either all that are listed here or the given classes and methods (`Class#method`), and
- * prints a line for each.
+ * Runs integration tests of Apache Kafka, and prints a line for each. It runs the given classes and methods (`Class#method`).
+ * Without any, it runs those that are listed here: with `-Dtools=true` the tests of Kafka's tools, and otherwise the rest.
  */
 public final class KafkaTests implements TestExecutionListener {
   private static final String CORE = "kafka.server.";
@@ -183,7 +183,9 @@ public final class KafkaTests implements TestExecutionListener {
 
   public static void main(String[] names) {
     print(Map.of("client", "Kafka's own tests", "version", AppInfoParser.getVersion()));
-    Stream<String> wanted = names.length > 0 ? Stream.of(names) : CLASSES.values().stream().flatMap(List::stream);
+    Stream<String> listed = CLASSES.values().stream().flatMap(List::stream)
+        .filter(name -> name.startsWith(TOOLS) == Boolean.getBoolean("tools"));
+    Stream<String> wanted = names.length > 0 ? Stream.of(names) : listed;
     var request = LauncherDiscoveryRequestBuilder.request()
         .selectors(wanted.map(name -> name.contains("#") ? selectMethod(name) : selectClass(name)).toList())
         .filters((PostDiscoveryFilter) test -> {

@@ -1,0 +1,41 @@
+// A copy of the last release in which today's package has replaced that of the release.
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { RELEASES } from '../../test/releases/archives.ts'
+import { newestOf, root } from '../runner/checkout.ts'
+import { ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
+import { ottlaMain } from '../servers/ottla.ts'
+
+export function lastRelease(): string {
+  try {
+    return newestOf(RELEASES)
+  } catch {
+    throw new ToolchainMissing(
+      'this clone lacks the commits of the releases: git fetch --unshallow',
+    )
+  }
+}
+
+/** Returns the folder of the copy, which is removed when this process ends. */
+export function releaseWithTodaysPackage(commit: string): string {
+  const folder = mkdtempSync(join(tmpdir(), `ottla-${commit}-`))
+  process.on('exit', () => rmSync(folder, { recursive: true }))
+  const archive = join(folder, 'release.tar')
+  execFileSync('git', ['archive', `--output=${archive}`, commit], { cwd: root })
+  execFileSync('tar', ['-xf', archive], { cwd: folder })
+  symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+  symlinkSync(toolsFolder, join(folder, 'compat-tests/.tools'))
+  execFileSync('npm', ['run', 'generate'], { cwd: folder })
+
+  const today = join(ottlaMain, '../..')
+  const { files } = JSON.parse(readFileSync(join(today, 'package.json'), 'utf8'))
+  // Other suites are writing to the cache.
+  const filter = (path: string) => !path.endsWith('.compile-cache')
+  for (const name of ['package.json', ...files.filter((each: string) => !each.startsWith('!'))]) {
+    rmSync(join(folder, name), { recursive: true, force: true })
+    cpSync(join(today, name), join(folder, name), { recursive: true, filter })
+  }
+  return folder
+}

@@ -1,0 +1,71 @@
+// The command line of the runner, and the suites that it chooses.
+import { parseArgs } from 'node:util'
+import { changedSince } from './checkout.ts'
+import { guardsOf } from './guards.ts'
+import { suites } from './suites.ts'
+import { EVERY_RUN, TURNS } from './turns.ts'
+
+const USAGE = `usage: compat-tests/run [OPTION...] [SUITE...]
+Runs the suites that are named or chosen. Without any, it runs ${EVERY_RUN.join(', ')}.
+  --changed REV  chooses the suites that guard a file which differs from that revision of git
+  --turn N       chooses the suites that .ci/run has in this turn, from 1 to ${TURNS.length}
+  --all          chooses all suites
+  --list         only shows the chosen suites, or all of them
+  --prepare      only installs what the suites need, for runs without a network
+  --serial       runs one suite at a time
+  --strict       counts a suite that cannot run on this machine as failed
+  --record       writes the results into results.json and the table of README.md`
+
+export function refuse(message: string): never {
+  process.stderr.write(`${message}\n`)
+  process.exit(2)
+}
+
+function parse(args: string[]) {
+  const flag = { type: 'boolean', default: false } as const
+  const options = {
+    changed: { type: 'string' },
+    turn: { type: 'string' },
+    all: flag,
+    list: flag,
+    prepare: flag,
+    serial: flag,
+    strict: flag,
+    record: flag,
+  } as const
+  try {
+    return parseArgs({ args, options, allowPositionals: true })
+  } catch {
+    return refuse(USAGE)
+  }
+}
+
+function suitesOfTurn(turn: string): string[] {
+  const names = TURNS[Number(turn) - 1] ?? refuse(`--turn takes a number from 1 to ${TURNS.length}`)
+  return [...EVERY_RUN, ...names]
+}
+
+function suitesThatGuardChanges(revision: string): string[] {
+  const changed = changedSince(revision) ?? refuse(`git knows no commit ${revision}`)
+  const unguarded = changed.filter(
+    (path) => /^src\/.*\.tsx?$/.test(path) && guardsOf(path).length === 0,
+  )
+  for (const path of unguarded) process.stderr.write(`no suite guards ${path}: run its tests\n`)
+  return changed.flatMap(guardsOf)
+}
+
+export function readChoice(args: string[]) {
+  const { values: flags, positionals } = parse(args)
+  const all = suites.map(({ name }) => name)
+  const unknown = positionals.filter((name) => !all.includes(name))
+  if (unknown.length > 0) refuse(`no suite is called ${unknown.join(', ')}; --list shows them`)
+  const choices = [
+    ...positionals.map((name) => [name]),
+    ...(flags.all ? [all] : []),
+    ...(flags.turn === undefined ? [] : [suitesOfTurn(flags.turn)]),
+    ...(flags.changed === undefined ? [] : [suitesThatGuardChanges(flags.changed)]),
+  ]
+  if (choices.length === 0) choices.push(flags.list ? all : [...EVERY_RUN])
+  const names = new Set(choices.flat())
+  return { flags, chosen: suites.filter(({ name }) => names.has(name)) }
+}

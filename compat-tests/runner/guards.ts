@@ -1,0 +1,165 @@
+// The files that each suite guards. `compat-tests/run --changed REV` runs a suite if one of them
+// has changed. Each entry is the start of a path: a folder, a file, or the names of several files.
+
+const below = (folder: string, ...entries: string[]) => entries.map((entry) => `${folder}/${entry}`)
+const broker = (...entries: string[]) => below('src/broker', ...entries)
+const connect = (...entries: string[]) => below('src/services/connect', ...entries)
+const own = (...entries: string[]) => below('compat-tests', ...entries)
+
+const REQUESTS = ['protocol/', 'src/wire/', ...broker('api/', 'server/')]
+const GROUPS = broker('group/', 'coordinator/')
+const TRANSACTIONS = broker('txn/', 'coordinator/', 'log/producers/')
+const REPLICATION = broker('quorum/', 'controller/', 'replica/', 'peer/', 'metadata/')
+/** What the checks of every stock client use. */
+const CLIENT = [...REQUESTS, ...GROUPS, ...TRANSACTIONS, 'src/records/']
+const KAFKAJS = [...CLIENT, ...own('kafkajs/', 'vitest.config.ts')]
+const JAVA = [...CLIENT, ...own('java/Checks.java', 'java/clients-pom.xml')]
+const PYTHON = [...CLIENT, ...own('python/')]
+const GO = [...CLIENT, ...own('go/')]
+const KAFKA_TESTS = [
+  ...REQUESTS,
+  ...GROUPS,
+  ...broker('share/', 'txn/', 'controller/', 'quota/'),
+  ...own('java/kafka-tests'),
+]
+const PACKAGE = ['package.json', 'package-lock.json', 'scripts/bundle.js', 'scripts/entries/']
+const CODECS = ['src/records/', ...broker('log/cleaner/'), ...PACKAGE, ...own('codecs/')]
+const IMAGE = ['Dockerfile', 'deploy/docker/', 'src/cli/image/', ...own('containers/')]
+const KINESIS = ['src/gateways/kinesis/', ...own('kinesis/')]
+const PUBSUB = ['src/gateways/pubsub/', 'src/services/push/', ...own('pubsub/')]
+const EVENT_HUBS = ['src/gateways/event-hubs/', ...own('event-hubs/')]
+const KEY_INDEX = [...broker('log/keys/', 'log/producers/'), ...own('event-store/')]
+const CHAOS = ['src/embed/chaos', 'src/embed/check/', 'src/embed/faults/']
+const WORKERS = [...connect('runtime/'), 'src/services/jobs/', 'src/services/state/']
+const POSTGRES = [...connect('postgres/', 'data/'), ...own('servers/postgres.ts')]
+const PIPELINE = [...POSTGRES, ...connect('converters/'), ...own('postgres-sink/')]
+const QUERIES = [
+  ...below('src/services/sql', 'continuous/', 'engine/', 'flink/', 'script/', 'topics/'),
+  ...own('flink/'),
+]
+const BUCKET = [...broker('tiered/'), 'src/env/node/stores/', ...own('servers/seaweed.ts')]
+const MIRROR = ['src/mirror/', ...broker('mirror/'), 'src/cli/tools/mirror/', ...own('mirror/')]
+const RELEASE = [...PACKAGE, 'test/releases/', ...own('last-release/')]
+
+export const GUARDS: Readonly<Record<string, readonly string[]>> = {
+  kafkajs: [
+    ...KAFKAJS,
+    ...below('src', 'base/', 'broker/', 'config/', 'env/', 'cli/commands/'),
+    ...own('runner/', 'servers/'),
+  ],
+  'kafkajs-node24': ['src/env/node/', ...PACKAGE, ...own('kafkajs/')],
+  kcat: [...CLIENT, ...own('kcat/')],
+  confluent: PYTHON,
+  aiokafka: PYTHON,
+  'kafka-python': PYTHON,
+  'java-4.4.0': JAVA,
+  'java-3.9.1': JAVA,
+  'java-3.0.2': JAVA,
+  platformatic: [...CLIENT, ...own('platformatic/')],
+  'franz-go': GO,
+  sarama: GO,
+  'confluent-rust': [...CLIENT, ...own('rust/')],
+  share: [...broker('share/', 'group/share/', 'api/'), ...own('java/ShareChecks.java')],
+  'streams-groups': [...broker('group/streams/', 'api/'), ...own('java/StreamsChecks.java')],
+  'kafka-tests': KAFKA_TESTS,
+  'kafka-tests-tools': KAFKA_TESTS,
+  like: [
+    ...below('src/config', 'keys/', 'like/'),
+    ...GROUPS,
+    ...broker('api/', 'txn/', 'controller/'),
+    ...own('like/'),
+  ],
+  codecs: CODECS,
+  'codecs-node22': CODECS,
+  'codecs-node24': CODECS,
+  security: ['src/security/', ...broker('server/', 'api/authorization/'), ...own('security/')],
+  console: [...broker('api/'), ...own('java/console.ts', 'java/java-tool.ts', 'java/Tools.java')],
+  tools: ['src/cli/tools/kafka/', ...own('java/same-output.ts', 'java/java-tool.ts')],
+  shells: ['src/cli/tools/completion/', 'src/cli/command-table.ts', ...own('shells/')],
+
+  cluster: [...REPLICATION, 'src/cli/tools/moves/', ...own('cluster/')],
+  separation: [...REPLICATION, ...own('cluster/')],
+  disks: [...broker('log/', 'replica/', 'quorum/'), ...own('cluster/')],
+  transactions: [...TRANSACTIONS, ...REPLICATION, ...own('cluster/')],
+  streams: [...TRANSACTIONS, ...GROUPS, ...own('cluster/')],
+  busy: [...REPLICATION, ...GROUPS, ...TRANSACTIONS, ...own('busy/')],
+  'event-store': KEY_INDEX,
+  'event-store-long': KEY_INDEX,
+  'topic-checks': [
+    'src/services/schemas/validation/',
+    ...broker('replica/'),
+    ...own('topic-checks/'),
+  ],
+  import: ['src/cli/import/', ...broker('log/recovery/', 'log/segments/'), ...own('import/')],
+  mirror: MIRROR,
+  'mirror-cluster': [...MIRROR, 'src/client/'],
+  tiered: [...BUCKET, ...own('tiered/')],
+  restore: [...BUCKET, ...broker('backup/'), 'src/cli/restore/', ...own('restore/')],
+  operations: [
+    ...below('deploy', 'helm/', 'prometheus/', 'grafana/'),
+    ...broker('metrics/'),
+    'src/launch/',
+    ...own('operations/'),
+  ],
+
+  chaos: [...CHAOS, ...own('chaos/', 'go/chaos/')],
+  bugs: [...CHAOS, ...own('bugs/')],
+  runtimes: [...PACKAGE, 'src/env/node/', 'src/embed/runners/', ...own('runtimes/')],
+  manual: ['docs/clients.md', ...own('manual/')],
+  orders: ['examples/orders/', 'src/embed/', ...own('orders/')],
+  'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/run', ...own('replace-kafka/')],
+  ledger: ['examples/ledger/', ...broker('log/keys/'), 'src/gateways/http/', ...own('ledger/')],
+  fraud: ['examples/fraud/', 'src/services/sql/', 'src/services/webhooks/', ...own('fraud/')],
+  sensors: ['examples/sensors/', 'src/gateways/mqtt/', ...own('sensors/')],
+  cdc: ['examples/cdc/', 'src/services/connect/', ...own('cdc/')],
+  'release-kafkajs': [...CLIENT, ...RELEASE],
+  'release-examples': [...below('src', 'cli/', 'embed/', 'gateways/', 'services/'), ...RELEASE],
+  containers: IMAGE,
+  'containers-node': IMAGE,
+  'containers-java': IMAGE,
+  'containers-python': IMAGE,
+  'containers-go': IMAGE,
+  'containers-rust': IMAGE,
+
+  browser: ['src/services/console/', 'src/services/analysis/', ...own('browser/')],
+  'schema-registry': ['src/services/registry/', 'src/services/schemas/', ...own('python/schema')],
+  avro: ['src/services/schemas/formats/avro', ...own('avro/')],
+  protoc: ['src/services/schemas/formats/proto', ...own('protoc/')],
+  flink: QUERIES,
+  'flink-seeds': QUERIES,
+  'connect-client': [...connect('rest/'), ...own('connect-api/', 'python/connect')],
+  'connect-answers': [...connect('rest/', 'validation/', 'plugins/'), ...own('connect-api/')],
+  'connect-in-a-cluster': [...WORKERS, ...own('connect-runtime/')],
+  'connect-on-kafka': [...WORKERS, 'src/client/', ...own('connect-runtime/')],
+  'postgres-source': [...POSTGRES, ...own('postgres-source/')],
+  debezium: [...POSTGRES, ...own('postgres-source/', 'servers/debezium.ts')],
+  'postgres-sink': PIPELINE,
+  'postgres-random': PIPELINE,
+  pgbench: [...PIPELINE, ...WORKERS],
+  'pgbench-seeds': [...PIPELINE, ...WORKERS],
+  lake: [...connect('files/', 'converters/'), ...own('lake/')],
+  transforms: [...connect('transforms/', 'data/'), ...own('transforms/')],
+  'transform-pipelines': [...connect('transforms/', 'converters/'), ...own('transforms/')],
+
+  http: ['src/gateways/http/', 'src/http/', 'examples/driver-map/', ...own('http/')],
+  'kinesis-js': KINESIS,
+  'kinesis-boto3': KINESIS,
+  'kinesis-java': KINESIS,
+  kcl: KINESIS,
+  'pubsub-node': PUBSUB,
+  'pubsub-python': PUBSUB,
+  'pubsub-go': PUBSUB,
+  'event-hubs': [...EVENT_HUBS, 'docs/guides/event-hubs.md'],
+  'event-hubs-processors': EVENT_HUBS,
+  'event-hubs-python': EVENT_HUBS,
+  'event-hubs-java': EVENT_HUBS,
+  'event-hubs-go': EVENT_HUBS,
+  mqtt: ['src/gateways/mqtt/', ...own('mqtt/')],
+  'iot-hub': ['src/gateways/mqtt/', ...own('iot-hub/')],
+}
+
+/** Returns the names of the suites that guard a file. */
+export function guardsOf(path: string): string[] {
+  if (path.endsWith('/README.md') && !path.startsWith('examples/')) return []
+  return Object.keys(GUARDS).filter((name) => GUARDS[name]?.some((start) => path.startsWith(start)))
+}

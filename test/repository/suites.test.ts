@@ -1,0 +1,73 @@
+import { execFile } from 'node:child_process'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join, posix } from 'node:path'
+import { promisify } from 'node:util'
+import { describe, expect, it } from 'vitest'
+import { parse } from 'yaml'
+import { GUARDS, guardsOf } from '../../compat-tests/runner/guards.ts'
+import { readResults, withTable } from '../../compat-tests/runner/results.ts'
+import { EVERY_RUN, TURNS } from '../../compat-tests/runner/turns.ts'
+import { importsOf, root, sourcesBelow } from './sources.ts'
+
+const read = (path: string) => readFileSync(join(root, path), 'utf8')
+const runner = ['--import', 'tsx', 'compat-tests/runner/run.ts']
+const { stdout } = await promisify(execFile)(process.execPath, [...runner, '--list'], { cwd: root })
+const names = stdout.match(/^\S+/gm)!.sort()
+
+describe('guards', () => {
+  it('each suite has some', () => {
+    const withGuards = Object.keys(GUARDS).filter((name) => GUARDS[name]!.length > 0)
+    expect(withGuards.sort()).toEqual(names)
+  })
+
+  it('each one matches a file', () => {
+    const matches = (start: string) => {
+      const at = start.lastIndexOf('/') + 1
+      const folder = join(root, start.slice(0, at))
+      return existsSync(folder) && readdirSync(folder).some((n) => n.startsWith(start.slice(at)))
+    }
+    expect([...new Set(Object.values(GUARDS).flat())].filter((each) => !matches(each))).toEqual([])
+  })
+
+  it('a suite or a test guards each folder of src', () => {
+    const imported = sourcesBelow('test').flatMap((test) =>
+      importsOf(test).map((path) => posix.join(posix.dirname(test.path), path)),
+    )
+    const paths = sourcesBelow('src').map(({ path }) => path)
+    const guarded = new Set(
+      [...imported, ...paths.filter((path) => guardsOf(path).length > 0)].map(posix.dirname),
+    )
+    expect([...new Set(paths.map(posix.dirname))].filter((each) => !guarded.has(each))).toEqual([])
+  })
+
+  it('a file is guarded through its folder or the start of its name, but a README is not', () => {
+    expect(guardsOf('src/gateways/kinesis/api/new.ts')).toContain('kcl')
+    expect(guardsOf('src/services/schemas/formats/avro-parser.ts')).toContain('avro')
+    expect(guardsOf('src/services/schemas/formats/avro-parser.ts')).not.toContain('protoc')
+    expect(guardsOf('src/gateways/kinesis/README.md')).toEqual([])
+    expect(guardsOf('src/new-module/index.ts')).toEqual([])
+  })
+})
+
+describe('turns', () => {
+  it('each suite is in every run, or in exactly one turn', () => {
+    expect([...EVERY_RUN, ...TURNS.flat()].sort()).toEqual(names)
+  })
+
+  it('.ci/run and the scheduled workflow know all turns', () => {
+    expect(read('.ci/run')).toContain(`\nturn_count=${TURNS.length}\n`)
+    const { matrix } = parse(read('.github/workflows/all-checks.yml')).jobs.turn.strategy
+    expect(matrix.turn).toEqual(TURNS.map((_, index) => index + 1))
+  })
+})
+
+describe('results', () => {
+  it('each suite has a recorded one', () => {
+    expect(Object.keys(readResults()).sort()).toEqual(names)
+  })
+
+  it('the README shows them', () => {
+    const page = read('compat-tests/README.md')
+    expect(page).toBe(withTable(page))
+  })
+})
