@@ -48,7 +48,9 @@ it('each file that a set names exists', () => {
 it('CI runs all sets', () => {
   const script = readFileSync(join(root, '.ci/run'), 'utf8')
   expect(script).toContain("tests 'npm test' npm test")
-  expect(/--mode '([\w,]+)'/.exec(script)?.[1]?.split(',').sort()).toEqual(Object.keys(SETS).sort())
+  expect(script).toContain('npm run test:release')
+  const inTurns = /--mode '([\w,]+)' --shard/.exec(script)?.[1]?.split(',') ?? []
+  expect(['release', ...inTurns].sort()).toEqual(Object.keys(SETS).sort())
 })
 
 it('the quick set has tests of every module', () => {

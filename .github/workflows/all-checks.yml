@@ -1,0 +1,38 @@
+# Runs every turn of .ci/run each night, and so every test and suite.
+name: All checks
+on:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  turn:
+    strategy:
+      fail-fast: false
+      matrix:
+        turn: [1, 2, 3, 4, 5, 6, 7, 8]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # Some suites take their files from the commit of the last release.
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 17
+      - uses: actions/setup-python@v5
+        with:
+          python-version: '3.11'
+      - uses: actions/setup-go@v5
+        with:
+          go-version: '1.26'
+          cache: false
+      - uses: mamba-org/setup-micromamba@v2
+      # Root installs packages, mounts small volumes, and cuts the network between nodes.
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run --turn ${{ matrix.turn }}
