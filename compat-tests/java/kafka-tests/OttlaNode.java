@@ -3,18 +3,21 @@ package org.apache.kafka.common.test.junit;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.BindException;
+import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Properties;
-import java.util.Set;
+import java.util.Queue;
 import java.util.TreeMap;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -27,7 +30,9 @@ import org.apache.kafka.common.utils.Utils;
 final class OttlaNode {
   static final String CLUSTER_ID = "T3R0bGFDb21wYXRDbHVzdA";
   private static final long START_MS = 120_000;
-  private static final Set<Integer> GIVEN_PORTS = new HashSet<>();
+  /** More ports than the nodes of any test have. */
+  private static final int MAX_CLAIMS = 100;
+  private static final Queue<ServerSocket> CLAIMS = new ArrayDeque<>();
 
   /** The release that new nodes are to be like, or null. */
   static String like;
@@ -203,12 +208,24 @@ final class OttlaNode {
     }
   }
 
-  /** Never returns a port twice, which the system may do until a node listens on it. */
+  /**
+   * Reserves a port as servers/readiness.ts does, by listening on the next one. The system gives no port of that range to a
+   * connection before the node listens on it.
+   */
   private static int freePort() {
-    try (ServerSocket socket = new ServerSocket(0)) {
-      return GIVEN_PORTS.add(socket.getLocalPort()) ? socket.getLocalPort() : freePort();
-    } catch (IOException error) {
-      throw new UncheckedIOException(error);
+    InetAddress loopback = InetAddress.getLoopbackAddress();
+    while (true) {
+      int port = 2 * ThreadLocalRandom.current().nextInt(10_000, 14_500);
+      try {
+        CLAIMS.add(new ServerSocket(port + 1, 1, loopback));
+        if (CLAIMS.size() > MAX_CLAIMS) CLAIMS.remove().close();
+        new ServerSocket(port, 1, loopback).close();
+        return port;
+      } catch (BindException taken) {
+        continue;
+      } catch (IOException error) {
+        throw new UncheckedIOException(error);
+      }
     }
   }
 }
