@@ -5,9 +5,9 @@ import type { Broker } from '../broker/broker.ts'
 import type { ClusterImage, PartitionImage, TopicImage } from '../broker/metadata/image.ts'
 import type { Partition } from '../broker/replica/partition.ts'
 import type { Clock } from '../env/env.ts'
+import { NotYet, type Probe, poll, until } from '../env/until.ts'
 import type { EmbeddedNode } from './contract.ts'
 import { refusal } from './refusal.ts'
-import { NotYet, type Probe, poll, until } from './until.ts'
 
 const NO_LEADER = -1
 const ANY_EPOCH = -1

@@ -3,12 +3,12 @@ import { readSubscribedTopics } from '../broker/group/consumer/embedded-protocol
 import type { GroupCoordinator } from '../broker/group/group-coordinator.ts'
 import { unlessRefused } from '../broker/group/unless-refused.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
+import { NotYet } from '../env/until.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { GroupSnapshot, GroupSpec, GroupState } from './contract.ts'
 import { groupText } from './failure-text.ts'
 import { RecordReader } from './records/record-reader.ts'
 import { GROUP_STATES } from './signatures.ts'
-import { NotYet } from './until.ts'
 
 const CONSUMER_GROUP_STATES = {
   Empty: 'Empty',

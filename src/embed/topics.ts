@@ -3,10 +3,10 @@ import type { BrokerContext } from '../broker/api/request-context.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import { warn } from '../env/node/warning.ts'
+import { NotYet } from '../env/until.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { NewTopic } from './contract.ts'
 import { type CompleteTopic, completeTopic } from './topic-fields.ts'
-import { NotYet } from './until.ts'
 
 const TIMEOUT_MS = 30_000
 

@@ -3,8 +3,8 @@ import { configuredVoters } from '../../broker/quorum/quorum-config.ts'
 import type { TopicToCreate } from '../../config/create-topics.ts'
 import { hasRole, isAlone } from '../../config/node-roles.ts'
 import { createMissingTopics } from '../../embed/topics.ts'
-import { NotYet, poll } from '../../embed/until.ts'
 import { NodeClock } from '../../env/node/clock.ts'
+import { NotYet, poll } from '../../env/until.ts'
 import { UsageError } from '../usage-error.ts'
 
 /** How long a node waits for the other brokers that the replicas of its topics need. */

@@ -1,9 +1,9 @@
 import { ErrorCode } from '#protocol'
 import { ElectionType } from '../../broker/controller/elect-leaders.ts'
 import type { PartitionImage } from '../../broker/metadata/image.ts'
+import { NotYet } from '../../env/until.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import { refusal } from '../refusal.ts'
-import { NotYet } from '../until.ts'
 
 export interface TopicPartition {
   readonly topic: string

@@ -1,11 +1,11 @@
 import { ErrorCode, isRetriable, KafkaError } from '#protocol'
 import type { KeyQuery } from '../../broker/replica/partition.ts'
+import { NotYet } from '../../env/until.ts'
 import { noKeyIndexMessage } from '../../records/expected-offset.ts'
 import { partitionOfKey } from '../../records/key-partition.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { HistoryOptions } from '../contract.ts'
 import { refusal } from '../refusal.ts'
-import { NotYet } from '../until.ts'
 import type { RecordFields } from './record-reader.ts'
 
 const ALL = Number.MAX_SAFE_INTEGER

@@ -2,6 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { decompressionLimits } from '../../broker/api/decompression-limits.ts'
 import { readWhole, type WholeLog } from '../../broker/tiered/reading/whole-log.ts'
+import { NotYet } from '../../env/until.ts'
 import { AbortedRanges } from '../../records/aborted-ranges.ts'
 import {
   baseOffsetOf,
@@ -14,7 +15,6 @@ import { recordsOrDefect } from '../../records/decompress.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import type { ReadOptions, StoredRecord } from '../contract.ts'
 import { refusal } from '../refusal.ts'
-import { NotYet } from '../until.ts'
 
 const READ_BYTES = 4 * 1024 * 1024
 

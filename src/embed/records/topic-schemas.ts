@@ -1,9 +1,9 @@
 import { errorText } from '../../base/error-text.ts'
+import { NotYet } from '../../env/until.ts'
 import type { Schema, StoredSchema } from '../../services/schemas/schema.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RecordSchema } from '../contract.ts'
 import { nodesInProcess } from '../nodes-in-process.ts'
-import { NotYet } from '../until.ts'
 import type { RecordReader } from './record-reader.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 

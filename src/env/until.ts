@@ -1,6 +1,6 @@
 import { Backoff } from '../base/backoff.ts'
-import type { Clock } from '../env/env.ts'
-import { pause } from '../env/pause.ts'
+import type { Clock } from './env.ts'
+import { pause } from './pause.ts'
 
 const DEFAULT_TIMEOUT_MS = 10_000
 
