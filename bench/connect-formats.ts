@@ -8,7 +8,7 @@
 import { rmSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
-import { startBroker } from '../src/embed/start-broker.ts'
+import { startBroker } from '../src/embed/index.ts'
 import { unscaledBytes } from '../src/services/connect/data/decimals.ts'
 import { decimalSchema } from '../src/services/connect/data/logical-types.ts'
 import type { Data } from '../src/services/connect/data/schema.ts'

@@ -70,7 +70,8 @@ export class Broker {
     try {
       // Without this race, a node that can no longer follow the cluster would wait forever to enter
       // service.
-      const failure = failed.then((error) => Promise.reject(error))
+      const ends = [failed, ...(options.abandoned ? [options.abandoned] : [])]
+      const failure = Promise.race(ends).then((error) => Promise.reject(error))
       const listeners = await Promise.race([enterService(options, parts), failure])
       parts.backup?.start()
       parts.diskWatch.start()

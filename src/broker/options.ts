@@ -46,6 +46,8 @@ export interface BrokerOptions {
   readonly onStep?: (step: string) => void
   /** Called every few seconds while the start waits for other controllers. */
   readonly onWaiting?: OnWaiting | undefined
+  /** Resolves to an error with which a start that is still going on shall fail. */
+  readonly abandoned?: Promise<Error> | undefined
   /** Levels of the logger in `env`, if clients may change them. */
   readonly logLevels?: LogLevels
   /** Limit of open files for this process, if known. */

@@ -3,6 +3,7 @@ import { DEV_VALUES } from '../config/dev.ts'
 import { isBrokerKey } from '../config/keys.ts'
 import { whoMayUsePorts } from '../launch/access-rule.ts'
 import { shownVariables } from '../launch/client-facts.ts'
+import { REHEARSAL } from '../launch/start-node.ts'
 import { SERVICES, type ServiceUrls } from '../launch/table.ts'
 import type { Style } from './style.ts'
 
@@ -23,9 +24,6 @@ const FLUSH_POLICIES = {
   sync: 'sync: acknowledged records are on disk',
   os: 'os: acknowledged records may not be on disk yet',
 } as const
-
-export const REHEARSAL =
-  'the bucket is only read; no mirrors, connectors, webhooks or push subscriptions run'
 
 /** Returns KEY=VALUE for each key that --dev stands for, or nothing without that option. */
 export function devValues(config: BrokerConfig): string[] {

@@ -6,6 +6,9 @@ import { MetadataLogError } from '../broker/quorum/metadata-log-error.ts'
 import { ListenerError } from '../broker/server/server-options.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { DirectoryInUse, DiskError, NetworkError } from '../env/env.ts'
+import { StartRefused } from '../launch/cluster-spec.ts'
+import { TopicRefused } from '../launch/declared-topics.ts'
+import { ActionRefused } from '../launch/node-actions.ts'
 import { UsageError } from './usage-error.ts'
 
 const DISK_REASONS: ReadonlyMap<string, string> = new Map([
@@ -25,6 +28,9 @@ const DISK_REASONS: ReadonlyMap<string, string> = new Map([
 const MADE_FOR_PEOPLE = [
   UsageError,
   ConfigError,
+  StartRefused,
+  TopicRefused,
+  ActionRefused,
   ListenerError,
   MetadataLogError,
   RegistrationRefused,
@@ -39,6 +45,8 @@ const MADE_FOR_PEOPLE = [
  */
 export function explain(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined
+  // The class of an `InitError` is in another bundle.
+  if (error.name === 'InitError') return error.message
   if (MADE_FOR_PEOPLE.some((kind) => error instanceof kind)) return error.message
   if (error instanceof DirectoryInUse) return `the directory ${error.message}`
   if (error instanceof DiskError) {

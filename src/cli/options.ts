@@ -1,164 +1,46 @@
 import type { TopicToCreate } from '../config/environment.ts'
-import { RELEASES } from '../config/like/releases.ts'
 import type { UserPassword } from '../config/users.ts'
-import { SERVICES } from '../launch/table.ts'
-import type { OptionTable, ParsedOptions } from './parse-options.ts'
-import { UsageError } from './usage-error.ts'
+import { OPTION_ROWS, type StartCommand } from '../launch/options.ts'
+import type { OptionTable } from './parse-options.ts'
 
-export const serveOptions = {
-  host: {
-    argument: 'HOST',
-    doc: 'address to listen on; 0.0.0.0 for all interfaces (default: 127.0.0.1)',
-  },
-  port: {
-    short: 'p',
-    argument: 'PORT',
-    doc: 'port to listen on; 0 for any free port (default: 9092)',
-  },
-  'data-dir': {
-    argument: 'DIR',
-    doc: 'directory for the logs, created if it is missing (default: ./data)',
-  },
-  memory: {
-    doc: 'keep all data in memory, at most half of what is free; it is lost when the broker stops',
-  },
-  tls: {
-    doc: 'encrypt all listeners with a generated certificate, for tests',
-  },
-  'tls-certificate': {
-    argument: 'FILE',
-    doc: 'like --tls, and write the certificate to FILE, for clients to trust',
-  },
-  user: {
-    argument: 'NAME:PASSWORD',
-    doc: 'require authentication (SASL PLAIN or SCRAM), and add this user; repeatable',
-  },
-  join: {
-    argument: 'HOST:PORT',
-    doc: 'join the cluster of the node at this address; repeatable',
-  },
-  voter: {
-    doc: 'with --join: also become a voter of the metadata quorum, on PORT + 10000',
-  },
-  config: {
-    short: 'c',
-    argument: 'FILE',
-    doc: 'read settings from a server.properties file; repeatable, the last file wins',
-  },
-  set: {
-    argument: 'KEY=VALUE',
-    doc: 'set any broker key; overrides files and environment; repeatable',
-  },
-  topic: {
-    short: 't',
-    argument: 'NAME[:N]',
-    doc: 'create this topic, with N partitions, unless it exists; repeatable',
-  },
-  with: {
-    argument: 'NAME,…',
-    doc: `also run these services, on their usual ports: ${SERVICES.map(({ name }) => name).join(', ')}`,
-  },
-  write: {
-    doc: 'with --with console: let the console change the cluster',
-  },
-  dev: {
-    doc: 'for a laptop: consumers restart and disconnect without waiting; see the key ottla.dev',
-  },
-  like: {
-    argument: 'RELEASE',
-    doc: `offer and refuse what this release of Kafka does: ${RELEASES.join(', ')}`,
-  },
-  chaos: {
-    doc: 'for tests: rebalance groups, lose responses and move leaders, as production does',
-  },
-  seed: {
-    argument: 'N',
-    doc: 'with --chaos: repeat the decisions of this seed (default: a new one)',
-  },
-  'chaos-without': {
-    argument: 'KIND,…',
-    doc: 'with --chaos: leave out these kinds of events; repeatable',
-  },
-  check: {
-    doc: 'for tests: watch the clients, and exit with 1 if one may do harm in production',
-  },
-  'check-allow': {
-    argument: 'KIND[:NAME],…',
-    doc: 'with --check: allow these findings, or only for one topic, group or client; repeatable',
-  },
-  'check-json': {
-    argument: 'FILE',
-    doc: 'with --check: also write the report to FILE, as JSON',
-  },
-  'check-acls': {
-    doc: 'with --check: print the least ACLs that the clients needed, as commands',
-  },
-  init: {
-    argument: 'FILE',
-    doc: 'fill a new broker with the topics, schemas, users and records of this YAML file',
-  },
-  rehearse: {
-    doc: 'try a copy of the disks while the original runs: only read the bucket, and run no mirrors, connectors, webhooks or push subscriptions',
-  },
-  'log-level': {
-    argument: 'LEVEL',
-    doc: 'trace, debug, info, warn, error or silent (default: info)',
-  },
-  'log-format': {
-    argument: 'FORMAT',
-    doc: 'pretty or json (default: pretty on a terminal, else json)',
-  },
-  'admin-port': {
-    argument: 'PORT',
-    doc: 'serve an HTTP API for tests: reset, clock, faults, records, more brokers',
-  },
-  'ready-file': {
-    argument: 'FILE',
-    doc: 'write the listener addresses to FILE once clients can connect; other content is refused',
-  },
-  'ready-lines': {
-    argument: 'NAME',
-    doc: 'once ready, print the log lines of kafka or redpanda that other programs wait for',
-  },
-} as const satisfies OptionTable
-
-/** The most nodes of a cluster on one machine. */
-export const MAX_NODES = 99
-
-export const composeOption = {
-  argument: 'FILE',
-  doc: 'start the brokers and registries of this Compose file, without Docker; repeatable',
-} as const
-
-/** Throws `UsageError` if --compose comes with one of these options, whose job the file does. */
-export function refuseBesideCompose(parsed: ParsedOptions, names: readonly string[]): void {
-  const refused = names.find((name) => parsed.has(name) && parsed.has('compose'))
-  if (refused === undefined) return
-  throw new UsageError(
-    `--${refused} cannot be combined with --compose, which takes the nodes, their addresses and their logins from the file`,
+/** Returns the options that a command takes, with the texts of its help. */
+function optionsOf(command: StartCommand): OptionTable {
+  const rows = OPTION_ROWS.filter(([, { refused }]) => refused?.[command] === undefined)
+  return Object.fromEntries(
+    rows.map(([name, row]) => [name, { ...row, doc: row.docs?.[command] ?? row.doc }]),
   )
 }
 
-export const runOptions = {
-  ...serveOptions,
-  compose: composeOption,
-  nodes: {
-    short: 'n',
-    argument: 'N',
-    doc: 'number of nodes; with --port P they listen on P, P+1 and so on (default: 1)',
+export const serveOptions = optionsOf('serve')
+export const runOptions = optionsOf('run')
+export const clusterOptions: OptionTable = {
+  ...optionsOf('cluster'),
+  output: { short: 'o', argument: 'FORMAT', doc: 'with status: table or json (default: table)' },
+}
+export const stopOptions: OptionTable = {
+  'data-dir': {
+    argument: 'DIR',
+    doc: 'end only what has its data here (default: all that was started in this folder)',
   },
-  env: {
-    short: 'e',
-    argument: 'NAME',
-    doc: 'give PROGRAM the address in this variable too; repeatable',
-  },
-} as const satisfies OptionTable
+}
 
-export type ServeOptionName = keyof typeof serveOptions
+/** Returns the options that `ottla serve` lacks, or describes otherwise. */
+export function besidesServe(options: OptionTable): OptionTable {
+  const own = Object.entries(options).filter(([name, { doc }]) => serveOptions[name]?.doc !== doc)
+  return Object.fromEntries(own)
+}
 
-export interface ServeOptions {
+/** The flags of a command that starts nodes, with that command's defaults. */
+export interface StartFlags {
+  readonly command: StartCommand
+  /** Undefined if the command has one node, and --nodes is not given. */
+  readonly nodeCount: number | undefined
+  /** The Compose files that define the nodes, in place of their number, ports and racks. */
+  readonly composeFiles: readonly string[]
+  readonly inProcess: boolean
   readonly host: string | undefined
   readonly port: number | undefined
+  readonly racks: readonly string[]
   readonly dataDir: string | undefined
   readonly memory: boolean
   readonly tls: boolean
@@ -168,6 +50,7 @@ export interface ServeOptions {
   readonly join: readonly string[]
   readonly voter: boolean
   readonly configFiles: readonly string[]
+  /** The values of --set, and of the options that stand for a key. */
   readonly set: readonly string[]
   /** Like `set`, but unknown keys are allowed. */
   readonly overrides: readonly string[]
@@ -180,13 +63,9 @@ export interface ServeOptions {
   readonly adminPort: number | undefined
   readonly readyFile: string | undefined
   readonly readyLines: keyof typeof READY_LINES | undefined
-}
-
-/** Splits the values of --with at the commas. */
-export function serviceNames(values: readonly string[]): string[] {
-  const names = values.flatMap((value) => value.split(',')).map((name) => name.trim())
-  if (names.includes('')) throw new UsageError('--with must be NAME or NAME,NAME,…')
-  return [...new Set(names)]
+  /** The variables that get the address besides the usual ones. */
+  readonly addressNames: readonly string[]
+  readonly detach: boolean
 }
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const

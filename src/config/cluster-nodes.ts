@@ -10,14 +10,19 @@ export interface ClusterNode {
   readonly controllerPort: number
   readonly rack?: string | undefined
   /** False for a node of a Compose file that is only a controller. */
-  readonly isBroker?: boolean
+  readonly isBroker?: boolean | undefined
 }
 
-export interface ClusterPlan {
+/** What all nodes of a cluster know of it. */
+export interface Membership {
   readonly clusterId: string
   readonly nodes: readonly ClusterNode[]
-  /** Whether clients log in. The nodes then talk over listeners of their own, on loopback. */
-  readonly hasLogins?: boolean
+  /** The names of the listeners, if the nodes talk over one of their own, on loopback. */
+  readonly listeners?: { readonly ofClients: string; readonly ofNodes: string }
+  /** With `listeners`, the password with which the nodes log in to each other, if they do. */
+  readonly password?: string | undefined
+  /** The name by which messages cite the settings. */
+  readonly source?: string
 }
 
 /**
@@ -50,10 +55,11 @@ const LOOPBACK = '127.0.0.1'
  * which must be in sync, or fewer in a smaller cluster. A dead node is noticed after three seconds
  * instead of Kafka's nine, since all nodes run on one machine and answer quickly.
  */
-export function clusterSettings(plan: ClusterPlan, node: ClusterNode): Setting[] {
-  const { clusterId, nodes, hasLogins } = plan
+export function clusterSettings(cluster: Membership, node: ClusterNode): Setting[] {
+  const { clusterId, nodes, listeners, password, source = 'ottla cluster' } = cluster
+  const { ofClients = 'PLAINTEXT', ofNodes = ofClients } = listeners ?? {}
   const controllerOf = ({ host, controllerPort }: ClusterNode) =>
-    hostPort(hasLogins ? LOOPBACK : host, controllerPort)
+    hostPort(listeners ? LOOPBACK : host, controllerPort)
   const replicas = String(Math.min(REPLICAS, nodes.length))
   const inSync = String(nodes.length < REPLICAS ? 1 : 2)
   const settings: Record<string, string> = {
@@ -61,12 +67,12 @@ export function clusterSettings(plan: ClusterPlan, node: ClusterNode): Setting[]
     'node.id': String(node.id),
     'process.roles': 'broker,controller',
     listeners: [
-      `PLAINTEXT://${hostPort(node.host, node.port)}`,
-      ...(hasLogins ? [`NODES://${LOOPBACK}:0`] : []),
+      `${ofClients}://${hostPort(node.host, node.port)}`,
+      ...(listeners ? [`${ofNodes}://${LOOPBACK}:0`] : []),
       `CONTROLLER://${controllerOf(node)}`,
     ].join(','),
     'controller.listener.names': 'CONTROLLER',
-    'inter.broker.listener.name': hasLogins ? 'NODES' : 'PLAINTEXT',
+    'inter.broker.listener.name': ofNodes,
     'controller.quorum.voters': nodes.map((each) => `${each.id}@${controllerOf(each)}`).join(','),
     'default.replication.factor': replicas,
     'min.insync.replicas': inSync,
@@ -76,6 +82,27 @@ export function clusterSettings(plan: ClusterPlan, node: ClusterNode): Setting[]
     // The nodes share half of the memory, since all of them run on one machine.
     'ottla.storage.memory.max.percent': String(Math.max(1, 50 / nodes.length)),
     ...(node.rack === undefined ? {} : { 'broker.rack': node.rack }),
+    ...(password !== undefined && {
+      'listener.security.protocol.map': `${ofNodes}:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT`,
+      ...nodeLogins([ofNodes, 'CONTROLLER'], password),
+    }),
   }
-  return Object.entries(settings).map(([key, value]) => ({ key, value, source: 'ottla cluster' }))
+  return Object.entries(settings).map(([key, value]) => ({ key, value, source }))
+}
+
+export const NODE_USER = 'ottla-node'
+
+/** Returns the keys with which nodes log in to each other, on these listeners with SASL. */
+export function nodeLogins(listeners: readonly string[], password: string): Record<string, string> {
+  const values = Object.entries({
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'ottla.sasl.users': `${NODE_USER}:${password}`,
+    'plain.sasl.jaas.config': `PlainLoginModule required username="${NODE_USER}" password="${password}";`,
+    'connections.max.reauth.ms': '0',
+  })
+  return Object.fromEntries(
+    listeners.flatMap((name) =>
+      values.map(([key, value]) => [`listener.name.${name.toLowerCase()}.${key}`, value]),
+    ),
+  )
 }

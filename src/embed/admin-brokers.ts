@@ -3,44 +3,57 @@ import { namesPath } from '../config/broker-config.ts'
 import { commandLineSetting } from '../config/settings.ts'
 import { warn } from '../env/node/warning.ts'
 import { HttpError } from '../http/http-error.ts'
-import { FLAG, type OptionKinds, TEXT } from './checked-options.ts'
-import type { EmbeddedBroker, StartBroker, StartBrokerOptions } from './contract.ts'
+import { MAX_NODES } from '../launch/options.ts'
+import { COUNT, FLAG, type OptionKinds, TEXT } from './checked-options.ts'
+import type { EmbeddedBroker, EmbeddedCluster, StartBrokerOptions } from './contract.ts'
 import { KeptSnapshots } from './kept-snapshots.ts'
 import { RunningKafka } from './running-kafka.ts'
 import { PROPERTIES, TOPICS } from './topic-fields.ts'
 
 const MAX_BROKERS = 1_000
 
+export type AdministeredKafka = EmbeddedBroker | EmbeddedCluster
+
+/** Starts a cluster of so many nodes, or else a broker. */
+type Start = (options: StartBrokerOptions & { brokers?: number }) => Promise<AdministeredKafka>
+
 type NewBroker = Pick<StartBrokerOptions, 'topics' | 'properties' | 'anyReplicationFactor'> & {
   /** The name of a snapshot that the admin port has kept. */
   readonly snapshot?: string
+  readonly brokers?: number
 }
 
 export const NEW_BROKER: OptionKinds<NewBroker> = {
   topics: TOPICS,
   properties: PROPERTIES,
   snapshot: TEXT,
+  brokers: {
+    is: `a number from 1 to ${MAX_NODES}`,
+    accepts: (value) => COUNT.accepts(value) && Number(value) >= 1 && Number(value) <= MAX_NODES,
+  },
   anyReplicationFactor: FLAG,
 }
 
 /**
- * The broker of an admin port, and further ones in its process, each with its own topics, groups
- * and address: one for each test or worker.
+ * The broker or cluster of an admin port, and further ones in its process, each with its own topics,
+ * groups and address: one for each test or worker.
  */
 export class AdminBrokers {
-  readonly main: EmbeddedBroker
+  readonly main: AdministeredKafka
   /** Shared by all brokers, so that a snapshot of one can start or restore another. */
   readonly snapshots = new KeptSnapshots()
-  readonly #start: StartBroker
-  readonly #others = new Map<string, EmbeddedBroker>()
+  readonly #start: Start
+  readonly #others = new Map<string, AdministeredKafka>()
   #started = 0
+  /** The number of added nodes, with those that are still starting. */
+  #nodeCount = 0
 
-  constructor(main: EmbeddedBroker, start: StartBroker) {
+  constructor(main: AdministeredKafka, start: Start) {
     this.main = main
     this.#start = start
   }
 
-  find(id: string): EmbeddedBroker {
+  find(id: string): AdministeredKafka {
     const broker = this.#others.get(id)
     if (broker === undefined) throw new HttpError(404, `there is no broker ${id}`)
     return broker
@@ -52,24 +65,36 @@ export class AdminBrokers {
 
   async add({
     snapshot,
+    brokers = 1,
     ...options
   }: NewBroker): Promise<{ id: string; bootstrapServers: string }> {
-    if (this.#others.size >= MAX_BROKERS) {
+    if (this.#nodeCount + brokers > MAX_BROKERS) {
       throw new HttpError(400, `the limit of ${MAX_BROKERS} brokers is reached`)
+    }
+    if (snapshot !== undefined && brokers > 1) {
+      throw new HttpError(400, 'a snapshot fills a single broker, not a cluster')
     }
     refusePaths(options)
     const content = snapshot === undefined ? {} : { snapshot: this.snapshots.find(snapshot) }
     const id = String(++this.#started)
-    const broker = await this.#start({ host: this.main.host, ...options, ...content })
+    this.#nodeCount += brokers
+    const starting = this.#start({ ...options, ...content, ...(brokers > 1 && { brokers }) })
+    const broker = await starting.catch((error: unknown) => {
+      this.#nodeCount -= brokers
+      throw error
+    })
     this.#others.set(id, broker)
+    const [ours, theirs] = [this.main, broker].map(RunningKafka.chaosAndCheckOf)
+    if (theirs !== undefined) ours?.include(theirs)
     return { id, bootstrapServers: broker.bootstrapServers }
   }
 
   async remove(id: string): Promise<void> {
     const broker = this.find(id)
     this.#others.delete(id)
+    this.#nodeCount -= broker.brokers.length
     const [ours, theirs] = [this.main, broker].map(RunningKafka.chaosAndCheckOf)
-    if (ours?.check !== undefined && theirs !== undefined) await ours.adopt(theirs)
+    if (theirs !== undefined) await ours?.adopt(theirs)
     await broker.close()
   }
 

@@ -1,28 +1,31 @@
-import type { Broker } from '../broker/broker.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import type { TopicToCreate } from '../config/create-topics.ts'
 import { type ListenerConfig, usesTls } from '../config/listeners.ts'
-import type { Env, HttpRequest } from '../env/env.ts'
+import type { HttpRequest, Logger } from '../env/env.ts'
 import { readConfigFile } from '../env/node/config-file.ts'
+import { nodeHttp } from '../env/node/http.ts'
+import { NodeRandom } from '../env/node/random.ts'
 import { HttpError } from '../http/http-error.ts'
-import { type HttpPort, type HttpPortOptions, openHttpPort } from '../http/http-port.ts'
+import { type HttpPort, openHttpPort } from '../http/http-port.ts'
 import { type ListenerSecurity, logIn, withoutSecurity } from '../http/listener-security.ts'
+import { checkPort, listenerOf, warnOfOpenPorts } from '../launch/access-rule.ts'
 import { BrokerSecurity } from '../launch/broker-security.ts'
+import type { DeclaredTopic } from '../launch/cluster-spec.ts'
+import type { FirstClient } from '../launch/first-client.ts'
 import { brokerInProcess } from '../launch/local-broker.ts'
-import type { WhyNotReady } from '../launch/probes.ts'
+import { openProbePort } from '../launch/probes.ts'
 import { ServiceAudit } from '../launch/service-audit.ts'
-import type { RunningServices } from '../launch/service-host.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { adminApi, isWait } from './admin-api.ts'
 import { AdminBrokers, LENDING_KEYS } from './admin-brokers.ts'
-import type { EmbeddedBroker, StartBrokerOptions } from './contract.ts'
+import type { NodesHere } from './cluster/nodes-here.ts'
+import { RunningCluster } from './cluster/running-cluster.ts'
+import type { StartOptions } from './contract.ts'
 import type { Init } from './init/init-host.ts'
 import type { Instruments } from './instruments.ts'
-import { ForeignLaunch } from './launch.ts'
 import { RunningBroker } from './running-broker.ts'
-import { startBroker } from './start-broker.ts'
+import { startKafka } from './start-kafka.ts'
 
 const INHERITED = [
   'ottla.like',
@@ -36,22 +39,13 @@ const INHERITED = [
 ] as const
 const AUDIT = 'ottla.audit.log.enable'
 
-export interface AdministeredBroker {
-  readonly broker: Broker
-  readonly env: Env
-  readonly dataDirs: readonly string[]
-  readonly services: RunningServices
-  /** The topics that were given at the start. */
-  readonly topics: readonly TopicToCreate[]
-  readonly init: Init | undefined
-}
-
-/** An HTTP port with which tests in other processes control the broker. */
+/** An HTTP port with which tests in other processes control the nodes. */
 export class AdminPort {
-  /** The broker must be started with these instruments. */
+  /** The nodes must be started with these instruments. */
   readonly instruments: Instruments
   readonly #port: number
   readonly #config: BrokerConfig
+  /** If there is one, the port has its address, TLS and users, and callers need ALTER on the cluster. */
   readonly #listener: ListenerConfig | undefined
   #security: ListenerSecurity = withoutSecurity('')
   #audit: ServiceAudit | undefined
@@ -61,43 +55,40 @@ export class AdminPort {
   #brokers: AdminBrokers | undefined
   #http: HttpPort | undefined
 
-  /**
-   * With `listener`, the port has that listener's address, TLS and users, and its callers need
-   * ALTER on the cluster.
-   */
-  constructor(
-    port: number,
-    config: BrokerConfig,
-    listener: ListenerConfig | undefined,
-    instruments: Instruments,
-  ) {
+  constructor(port: number, config: BrokerConfig, instruments: Instruments) {
     this.instruments = instruments
     this.#port = port
     this.#config = config
-    this.#listener = listener
+    this.#listener = listenerOf(config, 'admin')
     this.#served = new Promise((resolve) => {
       this.#isServed = resolve
     })
   }
 
-  /** Resolves to the URL. Rejects with `NetworkError` if the port is not available. */
-  async open(
-    env: Pick<Env, 'http' | 'logger'>,
-    options: Omit<HttpPortOptions, 'port'>,
-    whyNotReady: WhyNotReady,
-  ): Promise<string> {
+  /** Resolves to the URL. Rejects with `ConfigError`, or `NetworkError` if the port is in use. */
+  async open(logger: Logger, { nodes }: NodesHere): Promise<string> {
+    warnOfOpenPorts(checkPort(this.#config, 'admin'), logger)
+    // A node that a test has stopped does not keep the others from being ready.
+    const whyNotReady = () => {
+      const wanted = nodes.filter(({ status, hasRun }) => status !== 'stopped' || !hasRun)
+      return (wanted.length > 0 ? wanted : nodes).flatMap(({ readiness }) =>
+        readiness.whyNotReady(),
+      )
+    }
     const api = adminApi((request) => this.#brokersFor(request), whyNotReady)
-    const { name = '', host = options.host, securityProtocol = 'PLAINTEXT' } = this.#listener ?? {}
+    const { name = '', host, securityProtocol = 'PLAINTEXT' } = this.#listener ?? {}
     const tls = usesTls(securityProtocol)
       ? await new ListenerTls(this.#config, readConfigFile, name).settings()
       : undefined
-    const { logger } = env
     const log = new AuditLog(logger, this.instruments.machineClock)
     this.#audit = new ServiceAudit(log, 'admin', this.#config)
     this.#audit.isEnabled = this.#config.get(AUDIT)
-    const audited = { logger, http: this.#audit.http(env.http, isWait) }
-    this.#http = await openHttpPort(audited, api, { ...options, host, tls, port: this.#port })
-    return this.#http.url
+    const audited = { logger, http: this.#audit.http(nodeHttp, isWait) }
+    return openProbePort(this.#config, async (place) => {
+      const options = { ...place, host: host ?? place.host, tls, port: this.#port }
+      this.#http = await openHttpPort(audited, api, options)
+      return this.#http.url
+    })
   }
 
   async #brokersFor(request: HttpRequest): Promise<AdminBrokers | undefined> {
@@ -110,46 +101,56 @@ export class AdminPort {
     return this.#brokers
   }
 
-  async serve(served: AdministeredBroker): Promise<void> {
-    const { broker, env, dataDirs, services, topics, init } = served
+  /** Begins to answer, once the nodes are ready. Clients of added brokers count for `firstClient`. */
+  async serve(
+    here: NodesHere,
+    topics: readonly DeclaredTopic[],
+    init: Init | undefined,
+    firstClient: FirstClient | undefined,
+  ) {
+    const { instruments } = this
+    let latest = here.brokers[0]!.broker!
+    // Any broker can check a login. While all are stopped, the one that ran last does so.
+    const broker = () => {
+      latest = here.brokers.find((node) => node.broker !== undefined)?.broker ?? latest
+      return latest
+    }
+    const { config } = broker().context
     // A node that has joined a cluster may have taken the key over since this port opened.
-    if (this.#audit !== undefined) this.#audit.isEnabled = broker.context.config.get(AUDIT)
+    if (this.#audit !== undefined) this.#audit.isEnabled = config.get(AUDIT)
     if (this.#listener !== undefined && this.#http !== undefined) {
-      const [http, clock] = [this.#http, this.instruments.machineClock]
-      const local = brokerInProcess(() => broker, clock, env.random)
-      this.#security = new BrokerSecurity(local, broker.context.config, clock).of(this.#listener)
+      const [http, clock] = [this.#http, instruments.machineClock]
+      const local = brokerInProcess(broker, clock, new NodeRandom())
+      this.#security = new BrokerSecurity(local, config, clock).of(this.#listener)
       // The port is open already, and gets renewed certificates from here on.
       await this.#security.open(async () => http)
     }
-    const { host = '127.0.0.1', port = 0 } = broker.listeners[0] ?? {}
-    const launch = new ForeignLaunch(port, env.disk, dataDirs)
-    const { instruments } = this
-    const declared = {
-      init,
-      topics: topics.map(({ name, partitionCount: partitions, configs: configEntries }) => {
-        return { name, partitions, configEntries }
-      }),
-    }
-    this.#brokers = new AdminBrokers(
-      new RunningBroker({ broker, launch, instruments, host, services, declared }),
-      (options) => this.#startFurther(options),
+    const { host = '127.0.0.1' } = broker().listeners[0] ?? {}
+    const named = topics.map(({ partitionCount: partitions, configs: configEntries, ...topic }) => {
+      return { ...topic, partitions, configEntries }
+    })
+    const declared = { topics: named, init }
+    const parts = { here, instruments, declared, host, access: {} }
+    const main = here.nodes.length > 1 ? new RunningCluster(parts) : new RunningBroker(parts)
+    this.#brokers = new AdminBrokers(main, (options) =>
+      startKafka(this.#inheriting({ host, ...options }), firstClient),
     )
     this.#isServed()
   }
 
-  /** Starts a further broker, which has the same `--like`, `--chaos` and `--check`. */
-  #startFurther(options: StartBrokerOptions = {}): Promise<EmbeddedBroker> {
+  /** Returns the options of a further broker, which has the same `--like`, `--chaos` and `--check`. */
+  #inheriting<Options extends StartOptions>(options: Options): Options {
     const config = this.#config
     const seed = this.instruments.chaosAndCheck?.chaos?.report().seed
     const inherited = INHERITED.filter((key) => config.isSet(key) && config.get(key) !== null)
     const properties = Object.fromEntries(inherited.map((key) => [key, String(config.get(key))]))
     this.instruments.noteOtherClient()
-    return startBroker({
+    return {
       ...options,
       ...(seed === undefined ? {} : { seed }),
       // On loopback, connectors could otherwise write in any folder of the machine.
       properties: { 'ottla.connect.allowed.folders': '', ...properties, ...options.properties },
-    })
+    }
   }
 
   /** Closes the additional brokers. Afterwards the port answers only health probes. */

@@ -1,6 +1,8 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { HttpError } from '../http/http-error.ts'
 import type { Method } from '../http/router.ts'
+import { actOn, NODE_ACTIONS } from '../launch/node-actions.ts'
+import type { AdministeredKafka } from './admin-brokers.ts'
 import { ANYTHING, type Kind, type OptionKinds, oneOf, required, TEXT } from './checked-options.ts'
 import type { EmbeddedBroker, FaultRule, GroupState, NewTopic, StoredRecord } from './contract.ts'
 import { RULE_FIELDS } from './faults/rule-fields.ts'
@@ -19,9 +21,9 @@ import {
 import { TOPICS } from './topic-fields.ts'
 
 export interface AdminRequest<Given> {
-  readonly broker: EmbeddedBroker
+  readonly broker: AdministeredKafka
   readonly snapshots: KeptSnapshots
-  /** The topic, group or snapshot in the path. */
+  /** The topic, group, node or snapshot in the path. */
   readonly name: string
   /** The checked input of the request: the query of a GET, or the body of any other request. */
   readonly given: Given
@@ -45,7 +47,7 @@ function route<Given extends object>(
   return { method, path, fields, handle }
 }
 
-/** The routes of the admin port that act on one broker. */
+/** The routes of the admin port that act on one broker or cluster. */
 export const brokerRoutes: readonly AdminRoute[] = [
   route('POST', '/reset', RESET, ({ broker, given }) => broker.reset(given)),
   route<{ topics: NewTopic[] }>(
@@ -97,12 +99,22 @@ export const brokerRoutes: readonly AdminRoute[] = [
     'POST',
     '/snapshots',
     { name: required(TEXT) },
-    ({ broker, snapshots, given }) => snapshots.keep(given.name, broker.snapshot()),
+    ({ broker, snapshots, given }) => snapshots.keep(given.name, single(broker).snapshot()),
   ),
   route('POST', '/snapshots/:name/restore', {}, ({ broker, snapshots, name }) =>
-    broker.restore(snapshots.find(name)),
+    single(broker).restore(snapshots.find(name)),
   ),
   route('DELETE', '/snapshots/:name', {}, ({ snapshots, name }) => snapshots.forget(name)),
+  route('GET', '/nodes', {}, ({ broker }) =>
+    RunningKafka.nodesOf(broker).map(({ id, bootstrapServers, status: state }) => {
+      return { id, bootstrapServers, state }
+    }),
+  ),
+  ...NODE_ACTIONS.map((action) =>
+    route('POST', `/nodes/:name/${action}`, {}, ({ broker, name }) =>
+      actOn(RunningKafka.nodesOf(broker), action, name),
+    ),
+  ),
   route('GET', '/faults', {}, ({ broker }) => broker.faults.log),
   route('DELETE', '/faults', {}, ({ broker }) => broker.faults.clear()),
   route<FaultRule>('POST', '/faults', RULE_FIELDS, ({ broker, given }) => {
@@ -119,6 +131,11 @@ export const brokerRoutes: readonly AdminRoute[] = [
   route('GET', '/recorder', {}, ({ broker }) => broker.recorder.toJsonLines()),
   route('DELETE', '/recorder', {}, ({ broker }) => broker.recorder.clear()),
 ]
+
+function single(kafka: AdministeredKafka): EmbeddedBroker {
+  if ('snapshot' in kafka) return kafka
+  throw new HttpError(400, 'snapshots need a single broker, not a cluster')
+}
 
 /** A `clientId` between slashes is a regular expression. */
 function withPattern(rule: FaultRule): FaultRule {

@@ -13,8 +13,9 @@ import { othersTurn } from '../env/pause.ts'
 import { Chaos, chaosLines } from './chaos/chaos.ts'
 import type { ChaosReport } from './chaos/chaos-report.ts'
 import { aclLines, Check, checkLines } from './check/check.ts'
-import type { CheckReport, Finding, NeededAcl } from './check/findings.ts'
+import type { CheckReport } from './check/findings.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
+import { failsRun, identityOf, sumOfChaos, sumOfReports, type WholeReport } from './whole-report.ts'
 
 /** A seed that is drawn stays below this number, so that it is easy to type. */
 const DRAWN_SEEDS = 1_000_000
@@ -25,13 +26,6 @@ const READING_TURNS = 4
 /** The latest warnings, so that the same advice is not printed for each test of a file. */
 const warned = new Set<string>()
 const REMEMBERED_WARNINGS = 100
-
-/** The content of `--check-json`, and of the admin port's /findings. */
-export interface WholeReport extends CheckReport {
-  readonly hasFailed: boolean
-  readonly acls: readonly NeededAcl[]
-  readonly chaos?: ChaosReport
-}
 
 export interface Verdict {
   readonly hasFailed: boolean
@@ -49,12 +43,10 @@ export class ChaosAndCheck {
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #isSeedDrawn: boolean
-  /** What further brokers have found before they closed. Equal entries are kept once. */
-  readonly #adopted = {
-    findings: new Map<string, Finding>(),
-    notes: new Set<string>(),
-    acls: new Map<string, NeededAcl>(),
-  }
+  /** Those of the brokers that the admin port has added, which count in every report. */
+  readonly #further = new Set<ChaosAndCheck>()
+  /** What added brokers have reported before they closed. */
+  #ofClosed: WholeReport = { hasFailed: false, findings: [], notes: [], acls: [] }
   /** The findings and notes that the test has fetched, and that are therefore its own business. */
   readonly #fetched = new Set<string>()
   #isSeedFetched = false
@@ -90,7 +82,8 @@ export class ChaosAndCheck {
 
   /** Returns what chaos has done, also as text, or undefined without chaos. */
   chaosReport(): (ChaosReport & { readonly text: string }) | undefined {
-    const report = this.chaos?.report()
+    const further = [...this.#further].map(({ chaos }) => chaos?.report())
+    const report = [this.chaos?.report(), this.#ofClosed.chaos, ...further].reduce(sumOfChaos)
     this.#isSeedFetched = true
     return report && { ...report, text: chaosLines(report).join('\n') }
   }
@@ -100,13 +93,12 @@ export class ChaosAndCheck {
     // A request with acks=0 may still be in its socket, and that may not even be accepted yet.
     for (let turn = 0; turn < READING_TURNS; turn++) await othersTurn(this.#clock)
     const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
-    const findings = [...(own?.findings ?? []), ...this.#adopted.findings.values()]
-    const notes = [...new Set([...(own?.notes ?? []), ...this.#adopted.notes])]
+    const { findings = [], notes = [] } = own ?? {}
     const chaos = this.chaos && { chaos: this.chaos.report() }
-    const acls = [
-      ...new Map([...byContent(this.check?.neededAcls()), ...this.#adopted.acls]).values(),
-    ]
-    return { hasFailed: findings.some(failsRun), findings, notes, acls, ...chaos }
+    const acls = this.check?.neededAcls() ?? []
+    const further = await Promise.all([...this.#further].map((other) => other.#unjudged()))
+    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, acls, ...chaos }
+    return [ofOwn, this.#ofClosed, ...further].reduce(sumOfReports)
   }
 
   /** Returns the report for a test that judges it itself. `conclude` then leaves its content out. */
@@ -117,19 +109,26 @@ export class ChaosAndCheck {
     return report
   }
 
-  /** Takes over what the test has not fetched from a further broker, which is about to close. */
+  /** Lets an added broker count in the reports. */
+  include(other: ChaosAndCheck): void {
+    this.#further.add(other)
+  }
+
+  /** Keeps the report of an added broker, which is about to close. */
   async adopt(other: ChaosAndCheck): Promise<void> {
-    const whole = await other.report()
-    const { findings, notes } = other.#notFetched(whole)
+    const last = await other.#unjudged()
+    this.#ofClosed = sumOfReports(this.#ofClosed, last)
+    this.#further.delete(other)
+    // Without a check here, the other's own check keeps its verdict.
+    if (this.check !== undefined) await other.fetch()
+  }
+
+  /** Returns the report of an added broker, without what the test has fetched from it. */
+  async #unjudged(): Promise<WholeReport> {
+    const whole = await this.report()
+    const { findings, notes } = this.#notFetched(whole)
     // A worker of a suite may get a broker, and then have no test that needs it.
-    for (const finding of findings.filter(({ kind }) => kind !== 'no-client')) {
-      const known = this.#adopted.findings.get(identityOf(finding))
-      const count = finding.count + (known?.count ?? 0)
-      this.#adopted.findings.set(identityOf(finding), { ...(known ?? finding), count })
-    }
-    for (const note of notes) this.#adopted.notes.add(note)
-    for (const [content, acl] of byContent(whole.acls)) this.#adopted.acls.set(content, acl)
-    await other.fetch()
+    return { ...whole, findings: findings.filter(({ kind }) => kind !== 'no-client'), notes }
   }
 
   /** Ends chaos, writes the JSON file, and returns the verdict. The nodes must still run. */
@@ -179,16 +178,4 @@ export class ChaosAndCheck {
       throw new ConfigError(key, path, reason, this.#config.sourceOf(key))
     }
   }
-}
-
-function failsRun({ severity, isAllowed }: Finding): boolean {
-  return severity === 'fault' && !isAllowed
-}
-
-function byContent(acls: readonly NeededAcl[] = []): [string, NeededAcl][] {
-  return acls.map((acl) => [JSON.stringify(acl), acl])
-}
-
-function identityOf({ kind, severity, clientId, topic, group }: Finding): string {
-  return JSON.stringify([kind, severity, clientId, topic, group])
 }

@@ -23,6 +23,8 @@ const QUIET_LOOKS = 4
 export interface ViewedNode extends Pick<EmbeddedNode, 'id' | 'state'> {
   /** Undefined while the node is stopped. */
   readonly broker: Broker | undefined
+  /** False for a node of a Compose file that is only a broker. */
+  readonly isVoter?: boolean
 }
 
 /** A replica, and the offset below which it has the records of its partition. */
@@ -74,7 +76,8 @@ export class ClusterView {
   }
 
   get hasQuorum(): boolean {
-    return this.running.length > this.nodes.length / 2
+    const voters = this.nodes.filter(({ isVoter = true }) => isVoter)
+    return voters.filter(({ state }) => state === 'running').length > voters.length / 2
   }
 
   get isStopped(): boolean {

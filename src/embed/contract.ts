@@ -210,8 +210,6 @@ export interface EmbeddedBroker extends EmbeddedKafka, Reports {
 }
 
 export interface StartBrokerOptions extends StartOptions {
-  /** Port to listen on. Default: 0, any free port. */
-  readonly port?: number
   /** Initial content: a snapshot of another broker. Requires memory storage. */
   readonly snapshot?: Buffer
 }
@@ -220,6 +218,8 @@ export interface StartBrokerOptions extends StartOptions {
 export interface StartOptions extends ServiceOptions {
   /** Address to listen on. Default: 127.0.0.1. */
   readonly host?: string
+  /** Port to listen on. Further nodes take the next ones, if free. Default: 0, any free port. */
+  readonly port?: number
   /**
    * Encrypts connections, with a certificate created at the start for `host` and localhost. Clients
    * find it in `ca`.
@@ -239,7 +239,7 @@ export interface StartOptions extends ServiceOptions {
   /** Topics to create at the start. */
   readonly topics?: readonly (string | TopicSpec)[]
   /**
-   * The path of a YAML file with topics, schemas, users and records, as for `ottla serve --init`.
+   * The path of a YAML file with topics, schemas, users, ACLs and records, as for `--init`.
    * The start resolves when all are there. Its users are added to `users`.
    */
   readonly init?: string

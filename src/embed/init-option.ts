@@ -1,30 +1,44 @@
 import { OWN_CLIENT_ID } from '../broker/api/services-of-nodes.ts'
+import type { Logger } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { warn } from '../env/node/warning.ts'
+import { createDeclaredTopics } from '../launch/declared-topics.ts'
+import type { NodeInit } from '../launch/start-node.ts'
 import { StartProgress } from '../launch/start-progress.ts'
 import type { ClusterView } from './cluster-view.ts'
-import type { StartOptions } from './contract.ts'
 import type { Init } from './init/init-host.ts'
 import type { Target } from './init/target.ts'
-import { loggerOf } from './logger.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
-import { allServed, createTopics } from './topics.ts'
+import { allServed, createTopics, declaredTopic } from './topics.ts'
 
-/** Reads the file of the option `init`, and returns the options with its users added. */
-export async function withInit<Options extends StartOptions>(
-  options: Options,
-): Promise<[Options, Init | undefined]> {
-  if (options.init === undefined) return [options, undefined]
+/** Reads the file of the option `init`. */
+export async function readInitOption(path: string, logger: Logger): Promise<Init> {
   const { readInit } = await import('./init/init-host.ts')
-  const logger = loggerOf(options)
   const progress = new StartProgress(new NodeClock(), logger)
-  const init = await readInit(options.init, {
+  return readInit(path, {
     warn,
     note: (text) => logger.info({}, text),
     progress: (step, percent) => progress.report(step, percent, 100, 0),
   })
-  await init.check()
-  return [{ ...options, users: init.withUsers(options.users ?? []) }, init]
+}
+
+/** Returns the file for the start of nodes. Of those that start together, only one loads it. */
+export function nodeInitOf(init: Init): NodeInit {
+  let filled: Promise<void> | undefined
+  const fill: NodeInit['fill'] = (node, access) => {
+    filled ??= init.fill({
+      broker: node.broker,
+      clock: access.env.clock,
+      access,
+      clientId: OWN_CLIENT_ID,
+      createTopics: (topics, warn) =>
+        createDeclaredTopics({ ...node, warn }, topics.map(declaredTopic)),
+    })
+    return filled.finally(() => {
+      filled = undefined
+    })
+  }
+  return { check: init.check, fill }
 }
 
 /** Adds what the nodes lack of an init file. Resolves when all of them serve it. */

@@ -1,123 +1,95 @@
 import { hostPort } from '../base/host-port.ts'
-import type { Broker } from '../broker/broker.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
-import type { RunningServices } from '../launch/service-host.ts'
-import { ClusterView, type ViewedNode } from './cluster-view.ts'
+import { packImage, unpackImage } from '../env/memory/disk-image.ts'
+import { MemoryDisk } from '../env/memory/memory-disk.ts'
+import { MEMORY_DIRECTORY } from '../launch/plan-cluster.ts'
+import type { RunningNode } from './cluster/running-node.ts'
+import type { ClusterView } from './cluster-view.ts'
 import type { EmbeddedBroker } from './contract.ts'
-import type { GatewayAccess } from './gateway-call.ts'
-import type { Instruments } from './instruments.ts'
-import type { Launch } from './launch.ts'
-import { type Declared, RunningKafka } from './running-kafka.ts'
-import { addressesOf, envOf } from './service-options.ts'
+import { type KafkaParts, RunningKafka } from './running-kafka.ts'
 import { BROKER, checkingCalls } from './signatures.ts'
-
-export interface RunningBrokerParts {
-  readonly broker: Broker
-  /** The launcher that started `broker`, and may be able to restart it with other data. */
-  readonly launch: Launch
-  readonly instruments: Instruments
-  readonly host: string
-  readonly access?: GatewayAccess
-  readonly services: RunningServices
-  readonly declared: Declared
-}
 
 export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly bootstrapServers: string
   readonly brokers: string[]
   readonly host: string
   readonly port: number
-  readonly #launch: Launch
-  readonly #services: RunningServices
-  /** The only node. `restore` replaces its `broker`. */
-  readonly #node: ViewedNode & { broker: Broker }
-  #restored: Promise<void> = Promise.resolve()
+  readonly #node: RunningNode
+  #restored: Promise<unknown> = Promise.resolve()
 
-  constructor(parts: RunningBrokerParts) {
-    const { broker, launch, instruments, host, access, services, declared } = parts
-    const node = { id: broker.context.brokerId, state: 'running' as const, broker }
-    super(
-      new ClusterView('broker', [node], instruments.machineClock),
-      instruments,
-      declared,
-      access,
-    )
-    this.host = host
-    this.port = launch.port
-    this.bootstrapServers = hostPort(host, this.port)
+  constructor(parts: KafkaParts) {
+    super(parts)
+    this.#node = parts.here.nodes[0]!
+    this.host = parts.host
+    this.port = this.#node.broker?.listeners[0]?.port ?? 0
+    this.bootstrapServers = hostPort(this.host, this.port)
     this.brokers = [this.bootstrapServers]
-    this.#launch = launch
-    this.#services = services
-    this.#node = node
-    Object.assign(this, addressesOf(services.urls, broker.context.config))
-    this.#listenTo(broker)
+    this.#node.onBroker(({ context }) =>
+      context.metadata.subscribe((_image, delta) => {
+        for (const { name, partitions } of delta.created) {
+          this.events.emit('topicCreated', { topic: name, partitions: partitions.length })
+        }
+        for (const { name } of delta.deleted) this.events.emit('topicDeleted', { topic: name })
+      }),
+    )
     checkingCalls(this, BROKER)
-  }
-
-  #listenTo(broker: Broker): void {
-    broker.context.metadata.subscribe((_image, delta) => {
-      for (const { name, partitions } of delta.created) {
-        this.events.emit('topicCreated', { topic: name, partitions: partitions.length })
-      }
-      for (const { name } of delta.deleted) this.events.emit('topicDeleted', { topic: name })
-    })
-    broker.failed.then((error) => this.events.emit('failed', { error }))
-  }
-
-  get env(): Record<string, string> {
-    const { config } = this.#node.broker.context
-    return envOf(this.bootstrapServers, this.#services.urls, config)
   }
 
   get clusterId(): string {
     return this.view.image.clusterId
   }
 
+  /**
+   * Copies the files of the disk. Every acknowledged byte has been written, so a copy at any moment
+   * is what a broker killed at that moment would find.
+   */
   snapshot(): Buffer {
-    return this.#launch.snapshot()
+    const { disk, plan } = this.#node
+    const [directory = '', ...more] = plan.dataDirs
+    if (more.length > 0) throw new Error('a snapshot requires a single data directory')
+    if (!(disk instanceof MemoryDisk)) throw onlyMemory()
+    const files = [...disk.image(directory)]
+    return packImage(new Map(files.map(([path, content]) => [MEMORY_DIRECTORY + path, content])))
   }
 
   restore(snapshot: Buffer): Promise<void> {
     // Restores run one after another, and fail once the broker is closed.
     const restored = this.#restored.then(() => this.#restore(snapshot))
-    this.#restored = restored.then(goOn, goOn)
+    this.#restored = Promise.allSettled([restored])
     return restored
   }
 
   async #restore(snapshot: Buffer): Promise<void> {
+    const node = this.#node
     this.view.requireOpen()
     await this.servicesDeclared()
-    this.#node.broker = await this.#launch.restart(this.#node.broker, snapshot)
-    this.#listenTo(this.#node.broker)
+    if (!(node.disk instanceof MemoryDisk)) throw onlyMemory()
+    // The broker of a command has other paths, and a process of services that is tied to it.
+    if (node.plan.dataDirs[0] !== MEMORY_DIRECTORY) {
+      throw new Error('this broker cannot be restored; start another one from the snapshot')
+    }
+    await node.replaceDisk(new MemoryDisk(unpackImage(snapshot)))
     RunningKafka.chaosAndCheckOf(this)?.reset()
     await this.restoreServices({ withWebhooks: false })
   }
 
-  /** Creates the topic of committed offsets, so that the first consumer need not wait for it. */
-  async prepareGroups(): Promise<void> {
-    await this.view.newest.controller.topics.ensureInternalTopic(OFFSETS_TOPIC)
-  }
-
-  protected override gatewayUrl(): string | undefined {
-    return this.#services.urls.http
-  }
-
   protected override emptied(): Promise<void> {
-    return this.prepareGroups()
-  }
-
-  protected override hosts() {
-    return [{ services: this.#services, state: this.#node.state }]
+    return prepareGroups(this.view)
   }
 
   protected override async stopNodes(): Promise<void> {
     await this.#restored
-    await this.#services.close()
-    const { broker } = this.#node
-    this.faults.release(broker.context)
-    await broker.stop()
+    await super.stopNodes()
   }
 }
 
-/** Ignores the outcome, which the caller of `restore` receives. */
-function goOn(): void {}
+/** Creates the topic of committed offsets, so that the first consumer need not wait for it. */
+export async function prepareGroups(view: ClusterView): Promise<void> {
+  await view.newest.controller.topics.ensureInternalTopic(OFFSETS_TOPIC)
+}
+
+export function onlyMemory(): Error {
+  return new Error(
+    'snapshots require memory storage; a directory can be copied after its broker is closed',
+  )
+}

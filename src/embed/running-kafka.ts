@@ -1,18 +1,17 @@
 import { warn } from '../env/node/warning.ts'
 import { endOfTurn, within } from '../env/pause.ts'
-import type { RunningServices } from '../launch/service-host.ts'
 import type { Restoring } from '../services/service.ts'
 import type { ChaosAndCheck } from './chaos-and-check.ts'
+import type { NodesHere } from './cluster/nodes-here.ts'
+import type { RunningNode } from './cluster/running-node.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type {
   BrokerEvents,
   EmbeddedKafka,
-  EmbeddedNode,
   Finding,
   FlightRecorder,
   GetOptions,
   GroupSnapshot,
-  GroupSpec,
   GroupState,
   HistoryOptions,
   NeededAcl,
@@ -39,6 +38,7 @@ import { fill } from './init-option.ts'
 import type { Instruments } from './instruments.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
 import { TopicRecords } from './records/topic-records.ts'
+import { addressesOf, envOf } from './service-options.ts'
 import { CLOCK, checkingCalls, SUBSCRIPTIONS } from './signatures.ts'
 import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
 import { allServed, createTopics } from './topics.ts'
@@ -51,34 +51,45 @@ export interface Declared extends Pick<StartOptions, 'topics' | 'groups'> {
   readonly init: Init | undefined
 }
 
-interface ServiceHost extends Pick<EmbeddedNode, 'state'> {
-  readonly services: RunningServices | undefined
+export interface KafkaParts {
+  /** The nodes, which are ready. */
+  readonly here: NodesHere
+  readonly instruments: Instruments
+  readonly declared: Declared
+  readonly host: string
+  readonly access: GatewayAccess
 }
 
 export abstract class RunningKafka implements EmbeddedKafka, Reports {
   abstract readonly bootstrapServers: string
   abstract readonly brokers: string[]
   abstract readonly clusterId: string
-  abstract readonly env: Readonly<Record<string, string>>
   readonly ca?: string
   readonly clock: ResettableClock
   readonly faults: FaultRules
   readonly recorder: FlightRecorder
   readonly subscriptions: Subscriptions
   // These fields are private, so that a test runner that prints this object omits the nodes.
+  readonly #here: NodesHere
   readonly #view: ClusterView
+  readonly #envOf: () => Record<string, string>
   readonly #records: TopicRecords
   readonly #events = new Events()
   readonly #declared: Declared
   readonly #chaosAndCheck: ChaosAndCheck | undefined
   #closed: Promise<void> | undefined
 
-  constructor(
-    view: ClusterView,
-    { clock, faults, recorder, chaosAndCheck }: Instruments,
-    declared: Declared,
-    access: GatewayAccess = {},
-  ) {
+  constructor({ here, instruments, declared, access }: KafkaParts) {
+    const { clock, faults, recorder, chaosAndCheck } = instruments
+    const { view } = here
+    const { config } = view.running[0] ?? view.newest
+    const urls = here.brokers[0]?.services?.urls ?? {}
+    Object.assign(this, addressesOf(urls, config))
+    this.#envOf = () => envOf(this.bootstrapServers, urls, config)
+    for (const node of here.nodes) {
+      node.onBroker(({ failed }) => failed.then((error) => this.#events.emit('failed', { error })))
+    }
+    this.#here = here
     this.#view = view
     this.#declared = declared
     this.#chaosAndCheck = chaosAndCheck
@@ -88,7 +99,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     if (access.ca !== undefined) this.ca = access.ca
     const { adopt: _, ...subscriptions } = subscriptionsAt(() => {
       view.requireOpen()
-      return this.gatewayUrl()
+      return here.nodes.find((it) => it.status === 'running' && it.isBroker)?.services?.urls.http
     }, access)
     this.subscriptions = subscriptions
     this.clock = {
@@ -110,6 +121,15 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     return #chaosAndCheck in kafka ? kafka.#chaosAndCheck : undefined
   }
 
+  /** Returns the nodes of a broker or a cluster, for the admin port. */
+  static nodesOf(kafka: EmbeddedKafka): readonly RunningNode[] {
+    return #here in kafka ? kafka.#here.nodes : []
+  }
+
+  get env(): Record<string, string> {
+    return this.#envOf()
+  }
+
   protected get view(): ClusterView {
     return this.#view
   }
@@ -118,22 +138,15 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     return this.#events
   }
 
-  /** Returns the URL of the HTTP gateway on a node that clients reach, if there is one. */
-  protected abstract gatewayUrl(): string | undefined
-
   /** Called when `reset` has deleted all data. */
   protected async emptied(): Promise<void> {}
 
-  protected abstract hosts(): readonly ServiceHost[]
-
-  protected abstract stopNodes(): Promise<void>
+  protected stopNodes(): Promise<void> {
+    return this.#here.stop('in order')
+  }
 
   createTopics(topics: readonly NewTopic[]): Promise<void> {
     return createTopics(this.#view, topics)
-  }
-
-  async createGroups(groups: readonly GroupSpec[]): Promise<void> {
-    for (const group of groups) await createGroup(this.#view, group)
   }
 
   async reset(options: ResetOptions = {}): Promise<void> {
@@ -148,28 +161,31 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     if (options.clock) await this.clock.reset()
     // Wait for resources that the services are still creating, which would outlive the reset.
     await this.servicesDeclared()
-    await view.change(({ controller }) => controller.removeEverything())
-    for (const { controller } of view.running) controller.topics.deletedNames.clear()
-    this.#chaosAndCheck?.reset()
-    await this.emptied()
-    // Topics come before the services, which would create their declared topics with defaults.
-    await createTopics(view, topics)
-    await fill(view, this.clock, init)
+    const refill = async () => {
+      await view.change(({ controller }) => controller.removeEverything())
+      for (const { controller } of view.running) controller.topics.deletedNames.clear()
+      this.#chaosAndCheck?.reset()
+      await this.emptied()
+      await createTopics(view, topics)
+      await fill(view, this.clock, init)
+      for (const group of groups) await createGroup(view, group)
+    }
+    // Neither clients nor services may come first, and create a declared topic with the defaults.
+    await (options.declared ? this.#here.hold.during(refill) : refill())
     await this.restoreServices({ withWebhooks: options.declared === true })
-    await this.createGroups(groups)
     if (options.recorder) this.recorder.clear()
   }
 
   /** Tells the services that the data is replaced. Resolves when what they declare exists. */
   protected async restoreServices(how: Restoring): Promise<void> {
-    await Promise.all(this.hosts().map(({ services }) => services?.restored(how)))
+    await Promise.all(this.#here.nodes.map(({ services }) => services?.restored(how)))
     await this.servicesDeclared()
     await allServed(this.#view)
   }
 
   /** Resolves when no running node is still creating the resources in its configuration. */
   protected async servicesDeclared(): Promise<void> {
-    const running = this.hosts().filter(({ state }) => state === 'running')
+    const running = this.#here.nodes.filter(({ state }) => state === 'running')
     const declared = Promise.all(running.map(({ services }) => services?.declared()))
     const late = `after ${SERVICES_MS} ms: the declared streams, topics or subscriptions do not exist`
     await this.faults.sparingServices(() =>

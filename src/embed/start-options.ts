@@ -14,9 +14,8 @@ import {
   TEXT,
 } from './checked-options.ts'
 import type { GroupSpec, StartOptions } from './contract.ts'
-import { declaredSettings } from './gateway-options.ts'
 import { SERVICE_OPTIONS } from './service-options.ts'
-import { TEST_OPTIONS, testSettings } from './test-defaults.ts'
+import { TEST_OPTIONS } from './test-defaults.ts'
 import { PROPERTIES, TOPICS } from './topic-fields.ts'
 import { USERS } from './user-fields.ts'
 
@@ -37,6 +36,7 @@ const LOG_LEVEL = oneOf('trace', 'debug', 'info', 'warn', 'error', 'silent')
 
 export const START_OPTIONS: OptionKinds<StartOptions> = {
   host: TEXT,
+  port: COUNT,
   tls: FLAG,
   users: USERS,
   storage: either(oneOf('memory'), objectOf({ dir: required(TEXT) }), "'memory' or { dir }"),
@@ -51,15 +51,4 @@ export const START_OPTIONS: OptionKinds<StartOptions> = {
   logger: either(LOGGER, LOG_LEVEL, 'a log level or a logger'),
   seed: NUMBER,
   recordedRequests: COUNT,
-}
-
-export function testDefaults(options: StartOptions): Record<string, string> {
-  const { storage = 'memory', anyReplicationFactor, dev } = options
-  return {
-    ...testSettings(options),
-    ...declaredSettings(options),
-    'ottla.storage': storage === 'memory' ? 'memory' : 'disk',
-    ...(anyReplicationFactor ? { 'ottla.replication.factor.cap.enable': 'true' } : {}),
-    ...(dev ? { 'ottla.dev': 'true' } : {}),
-  }
 }

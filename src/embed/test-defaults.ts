@@ -1,5 +1,6 @@
 import { RELEASES } from '../config/like/releases.ts'
-import { either, FLAG, listOf, objectOf, oneOf, TEXT } from './checked-options.ts'
+import { OPTION_ROWS } from '../launch/options.ts'
+import { either, FLAG, listOf, OBJECT, objectOf, oneOf, TEXT } from './checked-options.ts'
 import type { StartOptions } from './contract.ts'
 
 export const TEST_OPTIONS = {
@@ -25,19 +26,17 @@ const QUICK_GROUPS: Readonly<Record<string, string>> = {
   'ottla.group.leave.on.disconnect': 'true',
 }
 
-/** Returns the defaults for tests, and the keys that `like`, `chaos` and `check` stand for. */
-export function testSettings({
-  like,
-  chaos,
-  check,
-  properties,
-}: Pick<StartOptions, 'like' | 'chaos' | 'check' | 'properties'>): Record<string, string> {
-  const settings: Record<string, string> = { ...TEST_DEFAULTS }
-  if (like !== undefined) settings['ottla.like'] = like
-  else if (!properties?.['ottla.like']) Object.assign(settings, QUICK_GROUPS)
-  if (chaos !== undefined) settings['ottla.chaos'] = String(chaos !== false)
-  if (check !== undefined) settings['ottla.check'] = String(check !== false)
-  if (typeof chaos === 'object') settings['ottla.chaos.without'] = (chaos.without ?? []).join()
-  if (typeof check === 'object') settings['ottla.check.allow'] = (check.allow ?? []).join()
+/** Returns the defaults for tests, and the keys that the options stand for. */
+export function testSettings(
+  options: Pick<StartOptions, 'like' | 'chaos' | 'check' | 'properties'>,
+): Record<string, string> {
+  const isLikeKafka = options.like !== undefined || options.properties?.['ottla.like']
+  const settings = { ...TEST_DEFAULTS, ...(isLikeKafka ? {} : QUICK_GROUPS) }
+  for (const [, { key, path }] of OPTION_ROWS) {
+    const value = path?.reduce((parent: unknown, name) => Object(parent)[name], options)
+    if (key === undefined || value === undefined) continue
+    // An object with details, as in `chaos: { without }`, also switches its option on.
+    settings[key] = OBJECT.accepts(value) ? 'true' : String(value)
+  }
   return settings
 }

@@ -1,40 +1,19 @@
-import { ErrorCode, type KafkaError } from '#protocol'
-import type { BrokerContext } from '../broker/api/request-context.ts'
-import type { BrokerConfig } from '../config/broker-config.ts'
-import type { TopicToCreate } from '../config/environment.ts'
 import { warn } from '../env/node/warning.ts'
 import { NotYet } from '../env/until.ts'
+import type { DeclaredTopic } from '../launch/cluster-spec.ts'
+import { createMissingTopics } from '../launch/declared-topics.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { NewTopic } from './contract.ts'
-import { type CompleteTopic, completeTopic } from './topic-fields.ts'
-
-const TIMEOUT_MS = 30_000
-
-/**
- * Creates the topics that do not exist yet. Resolves when clients can use them, and rejects with
- * the result of `refused` if one cannot be created.
- */
-export async function createMissingTopics(
-  { controller }: Pick<BrokerContext, 'controller'>,
-  topics: readonly (TopicToCreate & { readonly replicationFactor?: number })[],
-  refused: (name: string, error: KafkaError) => Error,
-): Promise<void> {
-  if (topics.length === 0) return
-  const wanted = topics.map((topic) => ({ replicationFactor: -1, ...topic, assignments: [] }))
-  const options = { validateOnly: false, timeoutMs: TIMEOUT_MS }
-  for (const [name, { error }] of await controller.topics.createTopics(wanted, options)) {
-    if (error !== undefined && error.code !== ErrorCode.TOPIC_ALREADY_EXISTS) {
-      throw refused(name, error)
-    }
-  }
-}
+import { completeTopic } from './topic-fields.ts'
 
 /** Creates the topics that do not exist yet. Resolves when all running nodes serve them. */
 export async function createTopics(view: ClusterView, topics: readonly NewTopic[]): Promise<void> {
   view.requireOpen()
-  const specs = topics.map(completeTopic)
+  const specs = topics.map(declaredTopic)
   if (specs.length === 0) return
-  await view.change((active) => create(active, specs))
+  await view.change((active) =>
+    createMissingTopics(active, specs, active.metadata.current.brokers.size, warn),
+  )
   await view.settle(() => specs.every(({ name }) => isServed(view, name)))
 }
 
@@ -52,33 +31,8 @@ function isServed(view: ClusterView, name: string): boolean {
   )
 }
 
-function create(broker: BrokerContext, topics: readonly CompleteTopic[]): Promise<void> {
-  const wanted = topicsFor(broker.config, topics, broker.metadata.current.brokers.size, warn)
-  return createMissingTopics(broker, wanted, (name, error) => {
-    return new Error(`topic ${name} cannot be created: ${error.message}`, { cause: error })
-  })
-}
-
-/** Returns topics as the controller takes them, with no more replicas than there are `brokers`. */
-export function topicsFor(
-  config: BrokerConfig,
-  topics: readonly CompleteTopic[],
-  brokers: number,
-  warn: (text: string) => void,
-): (TopicToCreate & { readonly replicationFactor: number })[] {
-  const isCapped = config.get('ottla.replication.factor.cap.enable')
-  const brokerCount = isCapped ? Number.POSITIVE_INFINITY : brokers
-  return topics.map(({ name, partitions, replicationFactor: replicas, configs }) => {
-    if (replicas > brokerCount) {
-      warn(
-        `topic ${name}: replicationFactor is ${brokerCount}, the number of brokers, not ${replicas}`,
-      )
-    }
-    return {
-      name,
-      partitionCount: partitions,
-      replicationFactor: Math.min(replicas, brokerCount),
-      configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
-    }
-  })
+export function declaredTopic(topic: NewTopic): DeclaredTopic {
+  const { name, partitions: partitionCount, replicationFactor, configs } = completeTopic(topic)
+  const pairs = Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) }))
+  return { name, partitionCount, replicationFactor, configs: pairs }
 }

@@ -3,9 +3,13 @@ import { canonicalAddress } from '../base/ip-address.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { acceptsUnknownHosts } from '../config/listeners.ts'
-import { servedListeners } from '../config/node-roles.ts'
+import { hasRole, servedListeners } from '../config/node-roles.ts'
+import { type Network, NetworkError } from '../env/env.ts'
+import { requireFreePorts } from '../env/free-ports.ts'
 import type { EarlyPorts } from '../env/node/early-ports.ts'
 import { TcpPort } from '../env/node/tcp-port.ts'
+import { firstHost, listenerOf } from './access-rule.ts'
+import { enabledServices } from './table.ts'
 
 /**
  * Rejects with `NetworkError` if a listener cannot be opened. Otherwise that would only be noticed
@@ -29,6 +33,19 @@ export async function checkPorts(config: BrokerConfig, earlyPorts?: EarlyPorts):
       throw lender === undefined ? error : eventHubsPortError(config, port, errorText(error))
     })
     opened.close()
+  }
+}
+
+/** Rejects with `ConfigError` if a service's port is in use, before any node of a cluster starts. */
+export async function checkServicePorts(config: BrokerConfig, network: Network): Promise<void> {
+  for (const { name, portKey } of hasRole(config, 'broker') ? enabledServices(config) : []) {
+    const host = listenerOf(config, name)?.host ?? firstHost(config)
+    const port = config.get(portKey) ?? 0
+    await requireFreePorts(network, host, [port]).catch((error: unknown) => {
+      if (!(error instanceof NetworkError)) throw error
+      const reason = `cannot be used: ${error.message}`
+      throw new ConfigError(portKey, String(port), reason, config.sourceOf(portKey))
+    })
   }
 }
 

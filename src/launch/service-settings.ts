@@ -37,16 +37,16 @@ export function usualPortOfNode({ usualPort, clusterPort }: ServiceRow, nodeId: 
 const OTHER_PORTS = ['ottla.metrics.port', 'ottla.mqtt.tls.port', 'ottla.eventhubs.amqp.port']
 
 /**
- * Returns KEY=VALUE for the ports of one of several nodes with the same settings. The first keeps
- * its ports. The services of the others get free ports, and their other ports count up.
+ * Returns the settings of a further node whose services nobody is told of. They get free ports, and
+ * the registry does not warm up. The node's other ports count up.
  */
-export function portsOfNode(config: BrokerConfig, nodeId: number): string[] {
-  const portOf = ({ portKey }: Service) => (nodeId === 0 ? (config.get(portKey) ?? 0) : 0)
+export function portsOfNode(config: BrokerConfig, nodeId: number): Setting[] {
   const others = config.settings.filter(({ key }) => OTHER_PORTS.includes(key))
   return [
-    ...serviceSettings(enabledServices(config), portOf, ''),
+    ...serviceSettings(enabledServices(config), () => 0, '--nodes'),
     ...others.map((setting) => settingOfNode(setting, nodeId)),
-  ].map(({ key, value }) => `${key}=${value}`)
+    { key: 'ottla.schema.registry.warm.up', value: 'false', source: '--nodes' },
+  ]
 }
 
 /**

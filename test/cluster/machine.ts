@@ -1,7 +1,7 @@
 import { pino } from 'pino'
 import { Broker } from '../../src/broker/broker.ts'
 import { BrokerConfig, type BrokerKey } from '../../src/config/broker-config.ts'
-import { type ClusterPlan, clusterSettings } from '../../src/config/cluster-nodes.ts'
+import { clusterSettings, type Membership } from '../../src/config/cluster-nodes.ts'
 import { ControllableNetwork } from '../../src/env/controllable/network.ts'
 import type { Clock, Listener, Network, Timer } from '../../src/env/env.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
@@ -88,7 +88,7 @@ export class Machine {
   /** Errors with which processes exited. */
   readonly failures: Error[] = []
 
-  constructor(plan: ClusterPlan, id: number, settings: Partial<Record<BrokerKey, string>> = {}) {
+  constructor(plan: Membership, id: number, settings: Partial<Record<BrokerKey, string>> = {}) {
     const node = plan.nodes.find((one) => one.id === id)
     if (node === undefined) throw new Error(`there is no node ${id} in the plan`)
     this.id = id

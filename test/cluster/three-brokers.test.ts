@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import type { PartitionImage } from '../../src/broker/metadata/image.ts'
 import { electLeaders } from '../../src/client/elections.ts'
 import { reassignPartitions } from '../../src/client/reassignments.ts'
-import type { ClusterPlan } from '../../src/config/cluster-nodes.ts'
+import type { Membership } from '../../src/config/cluster-nodes.ts'
 import { freePorts } from '../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
@@ -20,7 +20,7 @@ const TIMEOUT_MS = 60_000
 
 async function threeMachines(): Promise<Machine[]> {
   const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 6)
-  const plan: ClusterPlan = {
+  const plan: Membership = {
     clusterId: 'three-brokers-test-aaa',
     nodes: [0, 1, 2].map((id) => ({
       id,

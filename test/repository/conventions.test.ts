@@ -169,7 +169,6 @@ describe('conventions', () => {
       'reading.ts useRecords': 87,
       'serve-parent.ts serveParent': 71,
       'sink.ts sinkOf': 79,
-      'start.ts start': 101,
       'streaming-pull.ts streamingPullOf': 92,
       'subject.tsx Versions': 83,
       'topic-clients.ts topicClients': 122,

@@ -16,6 +16,15 @@ it('only the client and the mirror build Fetch requests outside the broker', () 
   ])
 })
 
+it('one function starts a broker, and one gives local nodes their settings', () => {
+  const callersOf = (call: RegExp) =>
+    sourcesBelow('src')
+      .filter(({ text }) => call.test(withoutComments(text)))
+      .map(({ path }) => path)
+  expect(callersOf(/Broker\.start\(/)).toEqual(['src/launch/start-node.ts'])
+  expect(callersOf(/(?<!function )clusterSettings\(/)).toEqual(['src/launch/node-settings.ts'])
+})
+
 it('nothing syncs a file on the calling thread, which may be the event loop', () => {
   const syncing = sourcesBelow('src').filter(({ text }) => /f(data)?syncSync/.test(text))
   expect(syncing.map(({ path }) => path)).toEqual([])

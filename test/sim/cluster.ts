@@ -1,6 +1,6 @@
 import { coordinatorPartition } from '../../src/broker/coordinator/java-hash.ts'
 import type { ClusterImage, PartitionImage } from '../../src/broker/metadata/image.ts'
-import type { ClusterPlan } from '../../src/config/cluster-nodes.ts'
+import type { Membership } from '../../src/config/cluster-nodes.ts'
 import { clusterSettings } from '../../src/config/cluster-nodes.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../src/config/internal-topics.ts'
 import { type CrashKind, type Settings, SimBroker, type SimBrokerOptions } from './broker.ts'
@@ -13,7 +13,7 @@ const HOST = '127.0.0.1'
 const IDS = [0, 1, 2]
 export const LOG_DIRECTORIES = ['/data', '/more'] as const
 
-const plan: ClusterPlan = {
+const plan: Membership = {
   clusterId: 'a-cluster-that-is-not',
   nodes: IDS.map((id) => ({ id, host: HOST, port: 9092 + id, controllerPort: 9192 + id })),
 }

@@ -97,9 +97,12 @@ export interface ApiRow<Name extends ApiName> {
   /**
    * Back-pressure. While this returns a promise, the request and all later ones of the connection
    * wait; when the promise resolves, it is called again. The handler has not started by then, so
-   * the order is kept.
+   * the order is kept. `contextOf` reads the header of the request, which takes time.
    */
-  readonly admit?: (broker: BrokerContext) => Promise<void> | undefined
+  readonly admit?: (
+    broker: BrokerContext,
+    contextOf: () => RequestContext,
+  ) => Promise<void> | undefined
 }
 
 /** Returns the lowest version of the API that is served. */

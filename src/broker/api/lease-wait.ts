@@ -1,6 +1,5 @@
 import type { ApiName } from '#protocol'
 import { type ApiTable, withRows } from './api-row.ts'
-import type { BrokerContext } from './request-context.ts'
 
 /**
  * APIs whose answers do not depend on what this broker leads. Fetch waits for each partition by
@@ -38,9 +37,9 @@ export function waitingForLease(apis: ApiTable): ApiTable {
   return withRows(apis, (name, row) => {
     if (WITHOUT_WAIT.has(name) || row.forwarding !== undefined) return row
     const longMs = LONG_WAITS_MS[name] ?? 0
-    const admit = (broker: BrokerContext) => {
+    const admit: typeof row.admit = (broker, contextOf) => {
       const isLong = longMs > 0 && !broker.config.isSet('broker.session.timeout.ms')
-      return broker.replicas.whenSureToLead(isLong ? longMs : 0) ?? row.admit?.(broker)
+      return broker.replicas.whenSureToLead(isLong ? longMs : 0) ?? row.admit?.(broker, contextOf)
     }
     return { ...row, admit }
   })

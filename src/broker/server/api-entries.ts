@@ -9,9 +9,9 @@ import {
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { ReleaseFacts } from '../../config/like/facts.ts'
-import { type ApiTable, type Forwarding, servedFrom } from '../api/api-row.ts'
+import { type ApiRow, type ApiTable, type Forwarding, servedFrom } from '../api/api-row.ts'
 import { offeredVersions, type Versions } from '../api/release.ts'
-import type { BrokerContext, HandlerResult, RequestContext } from '../api/request-context.ts'
+import type { HandlerResult, RequestContext } from '../api/request-context.ts'
 
 /** One API as connections use it: its table row and codec, with defaults filled in. */
 export interface ApiEntry {
@@ -30,7 +30,7 @@ export interface ApiEntry {
   readonly heldPerByte: number
   readonly bursty: boolean
   readonly repeatsResponses: boolean
-  readonly admit: ((broker: BrokerContext) => Promise<void> | undefined) | undefined
+  readonly admit: ApiRow<ApiName>['admit']
   readonly onUnserved: ((context: RequestContext) => void) | undefined
   // Methods rather than properties, so that an entry of one API is assignable to this type. An
   // entry only ever handles requests that its own codec has read.

@@ -4,7 +4,7 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import { loggable } from '../../base/loggable.ts'
 import { DiskError, type Socket, type SocketReceiver, TlsError } from '../../env/env.ts'
 import { FrameDecoder } from '../../wire/frame-decoder.ts'
-import { CLOSE_CONNECTION, NO_RESPONSE } from '../api/request-context.ts'
+import { CLOSE_CONNECTION, NO_RESPONSE, type RequestContext } from '../api/request-context.ts'
 import type { ApiEntry } from './api-entries.ts'
 import { ArrivalTime } from './arrival-time.ts'
 import type { CloseReason } from './closing-log.ts'
@@ -286,19 +286,26 @@ export class Connection implements SocketReceiver {
       this.#endExchange(entry)
       return true
     }
-    const admission = entry.admit?.(host.context)
-    if (admission !== undefined) {
-      this.#waitFor(admission, entry, header.apiVersion)
-      return false
-    }
-    this.#sawRequest = true
-    this.#startedInTurn++
     try {
+      const admission = entry.admit?.(host.context, this.#contextOfNext)
+      if (admission !== undefined) {
+        this.#waitFor(admission, entry, header.apiVersion)
+        return false
+      }
+      this.#sawRequest = true
+      this.#startedInTurn++
       this.#start(entry)
     } catch (error) {
       this.#requestFailed(entry, header.apiVersion, error)
     }
     return true
+  }
+
+  /** Reads the header of the request that is about to start. */
+  readonly #contextOfNext = (): RequestContext => {
+    const { bytes, start, end } = this.#decoder
+    const entry = this.#dispatcher.entryOf(this.#host.header.apiKey)!
+    return this.#dispatcher.readHeader(entry, bytes, start, end)
   }
 
   /** Starts to close the connection, and returns true, if the client may not send this request. */

@@ -1,47 +1,81 @@
+import { reachableHostPort } from '../../base/host-port.ts'
+import { version } from '../../base/version.ts'
+import type { Broker } from '../../broker/broker.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { ProcessLog } from '../../env/node/logger.ts'
-import { whoMayUsePorts } from '../../launch/access-rule.ts'
+import { lenderOf, listenersOf } from '../../config/listeners.ts'
+import { whoMayUse, whoMayUsePorts } from '../../launch/access-rule.ts'
 import { shownVariables } from '../../launch/client-facts.ts'
-import { type ServiceUrls, urlsBy } from '../../launch/table.ts'
+import { urlsBy } from '../../launch/table.ts'
 import { type BannerFacts, banner, devValues } from '../banner.ts'
-import { ADVERTISED_LINE, type LogFormat, READY_LINES, type ServeOptions } from '../options.ts'
+import { ADVERTISED_LINE, READY_LINES, type StartFlags } from '../options.ts'
 import { styleFor } from '../style.ts'
+import type { CommandLog } from './output.ts'
+import type { CommandNodes } from './start.ts'
 
-interface ReadyNode {
-  readonly log: ProcessLog
-  readonly format: LogFormat
-  readonly hasColour: boolean
-  readonly options: ServeOptions
-  readonly config: BrokerConfig
-  readonly facts: Omit<BannerFacts, 'clients' | 'services'>
-  readonly clients: BannerFacts['clients']
-  readonly serviceUrls: ServiceUrls
+/** Returns the text of --ready-lines for the nodes with these ids. */
+export function readyLinesOf(
+  { readyLines }: Pick<StartFlags, 'readyLines'>,
+  ids: readonly number[],
+) {
+  const lines = readyLines === undefined ? [] : READY_LINES[readyLines]
+  return ids.flatMap((id) => lines.map((line) => `${line.replace('%', String(id))}\n`)).join('')
 }
 
-/** Prints the lines of --ready-lines, and then the banner or the log line `ready`. */
-export function announceReady(node: ReadyNode): void {
-  const { log, options, config, facts, clients, serviceUrls } = node
-  for (const line of options.readyLines === undefined ? [] : READY_LINES[options.readyLines]) {
-    log.print(`${line.replace('%', String(config.get('node.id')))}\n`)
-  }
-  if (options.readyLines === 'kafka') {
+/**
+ * Prints the lines of --ready-lines, and then the banner or the log line `ready`. Returns the banner
+ * if the log has no room for it.
+ */
+export function announceReady(
+  running: CommandNodes,
+  log: CommandLog,
+  flags: Pick<StartFlags, 'readyLines'>,
+  node = running.nodes[0]!,
+): string {
+  const { broker, started, plan, id } = node
+  const { config } = broker!.context
+  if (flags.readyLines !== undefined) log.print(readyLinesOf(flags, [id]))
+  if (flags.readyLines === 'kafka') {
     config.onChange((changed) => {
       if (changed.has('advertised.listeners')) log.print(`${ADVERTISED_LINE}\n`)
     })
   }
-  if (node.format === 'json') {
-    const urls = urlsBy(({ option }) => option, serviceUrls)
-    const env = shownVariables(serviceUrls, config)
-    const services = Object.keys(env).length === 0 ? {} : { ...urls, env }
+  const clients = clientPorts(broker!)
+  const { adminUrl: admin, instruments } = running
+  const {
+    metricsUrl: metrics,
+    services: { urls },
+  } = started!
+  const facts = {
+    addresses: clients.map(({ address }) => address),
+    version,
+    dataDirs: config.get('ottla.storage') === 'memory' ? [] : plan.dataDirs,
+    ...(admin === undefined ? {} : { admin }),
+    ...(metrics === undefined ? {} : { metrics }),
+    startMs: performance.now(),
+    seed: instruments?.chaosAndCheck?.chaos?.report().seed,
+  }
+  const bannerOf = () =>
+    banner(styleFor(log.hasColour), config, { ...facts, clients, services: urls })
+  if (log.format === 'json') {
+    const env = shownVariables(urls, config)
+    const named = urlsBy(({ option }) => option, urls)
+    const services = Object.keys(env).length === 0 ? {} : { ...named, env }
     const access = {
       ...Object.fromEntries(clients.map(({ address, who }) => [address, who])),
-      ...whoMayUsePorts(config, { admin: facts.admin, metrics: facts.metrics, ...serviceUrls }),
+      ...whoMayUsePorts(config, { admin, metrics, ...urls }),
     }
     log.logger.info({ ...facts, ...services, access, ...modesOf(config) }, 'ready')
-  } else if (log.logger.isLevelEnabled('info')) {
-    const style = styleFor(node.hasColour)
-    log.print(banner(style, config, { ...facts, clients, services: serviceUrls }))
-  }
+  } else if (log.logger.isLevelEnabled('info')) log.print(bannerOf())
+  return log.format === 'json' ? bannerOf() : ''
+}
+
+export function clientPorts({ listeners, context: { config } }: Broker): BannerFacts['clients'] {
+  const configured = listenersOf(config)
+  const own = listeners.filter(({ name }) => lenderOf(config, name) === undefined)
+  return own.map(({ name, host, port }) => {
+    const listener = configured.find((each) => each.name === name)
+    return { address: reachableHostPort(host, port), who: whoMayUse(config, listener) }
+  })
 }
 
 function modesOf(config: BrokerConfig) {

@@ -1,109 +1,243 @@
-import { closeSync, openSync } from 'node:fs'
+// Runs `ottla cluster`: its nodes, its control port and its screen.
+import { openSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { isatty } from 'node:tty'
-import { escapeControlsInLines } from '../../base/escape-controls.ts'
-import { ControllableNetwork } from '../../env/controllable/network.ts'
-import { type ChildOptions, startChild } from '../../env/node/child-process.ts'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { BrokerConfig } from '../../config/broker-config.ts'
+import { startChild } from '../../env/node/child-process.ts'
 import { NodeClock } from '../../env/node/clock.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
-import { nodeHttp } from '../../env/node/http.ts'
-import { ProcessLog } from '../../env/node/logger.ts'
-import { NodeNetwork } from '../../env/node/network.ts'
-import { NodeRandom } from '../../env/node/random.ts'
 import { onStopRequest } from '../../env/node/stop-requests.ts'
-import type { ClusterCommand, ClusterOptions } from '../cluster-options.ts'
-import { clusterCommand } from '../local-cluster/command.ts'
-import { NodeInProcess, type StartedNode } from '../local-cluster/node-in-process.ts'
-import { parseServe } from '../parse-serve.ts'
+import { quietLogger } from '../../env/quiet-logger.ts'
+import { devValues } from '../banner.ts'
+import {
+  CONTROL_VARIABLE,
+  logFileOf,
+  readClusterFile,
+  requireSameNodes,
+  requireUnused,
+  writeClusterFile,
+} from '../local-cluster/cluster-file.ts'
+import { healthOf } from '../local-cluster/cluster-health.ts'
+import { clusterRoutes, openControl } from '../local-cluster/control.ts'
+import type { FromNode, StartOrder } from '../local-cluster/node-process.ts'
+import { accessLines, serviceLines } from '../local-cluster/status-page.ts'
+import { StatusScreen } from '../local-cluster/status-screen.ts'
+import { ClusterSupervisor } from '../local-cluster/supervisor.ts'
+import type { StartFlags } from '../options.ts'
+import { CLUSTER_DIRECTORY } from '../parse-serve.ts'
+import { firstStopSignal } from '../stop-signals.ts'
 import { styleFor, wantsColour } from '../style.ts'
-import { configure } from './configuration.ts'
-import { openLogs, reportFailure } from './failure.ts'
-import { start } from './start.ts'
-import { usersIn } from './start-init.ts'
-import { printVerdict } from './start-instruments.ts'
+import { UsageError } from '../usage-error.ts'
+import { announceReady, readyLinesOf } from './announce.ts'
+import { reportFailure } from './failure.ts'
+import { type CommandLog, exitWith, openLog, printVerdict } from './output.ts'
+import { type Planned, planOf } from './plan.ts'
+import { ReadyFile } from './ready-file.ts'
+import { withBrokerVariables } from './run-variables.ts'
+import { CommandNodes, needsInstruments } from './start.ts'
 
-const STDOUT = 1
+const REFRESH_MS = 500
 
-/** The networks of the nodes that run in this process, by their ids. */
-type NodesHere = Map<number, ControllableNetwork>
+type Nodes = CommandNodes | ClusterSupervisor
 
-export async function cluster(command: ClusterCommand): Promise<void> {
-  const isTerminal = isatty(STDOUT)
-  const log = new ProcessLog({
-    level: 'warn',
-    format: 'pretty',
-    hasColour: wantsColour(isTerminal, process.env),
-    fileDescriptor: STDOUT,
-  })
-  const nodesHere: NodesHere = new Map()
-  const world = {
-    disk: new NodeDisk(),
-    network: new NodeNetwork({ logger: log.logger }),
-    random: new NodeRandom(),
-    script: process.argv[1] ?? '',
-    variables: process.env,
-    startChild,
-    startHere: (options: ChildOptions) => {
-      const network = new ControllableNetwork(new NodeNetwork({ logger: log.logger }))
-      return new NodeInProcess({
-        pid: process.pid,
-        clock: new NodeClock(),
-        network,
-        start: () => startNode(options, network, nodesHere),
-        heard: options.heard,
-        failed: (error) => reportFailure(log.logger, error),
-      })
-    },
-    compose: async (options: ClusterOptions) => {
-      const { composeCluster } = await import('./run-compose.ts')
-      const note = (text: string) => process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
-      return composeCluster(options, note)
-    },
-    usersIn,
-    http: nodeHttp,
-    logger: log.logger,
+export async function cluster(flags: StartFlags): Promise<void> {
+  const { dataDir: directory = CLUSTER_DIRECTORY } = flags
+  const screen = openScreen()
+  const disk = new NodeDisk()
+  disk.makeDirectory(directory)
+  const lock = await disk.lockDirectory(directory)
+  process.once('exit', () => lock.release())
+  const known = readClusterFile(disk, directory)
+  const planned = await plan(flags, known?.clusterId, screen)
+  if (known === undefined) requireUnused(disk, directory, planned.plan)
+  if (flags.composeFiles.length > 0 && !flags.memory)
+    requireSameNodes(disk, directory, planned.plan)
+  const readyFile = new ReadyFile(flags.readyFile)
+  readyFile.clear()
+  for (const { id } of planned.plan.nodes) disk.makeDirectory(dirname(logFileOf(directory, id)))
+  const configs = planned.plan.nodes.map(({ settings }) => new BrokerConfig(settings))
+  const isHere = flags.inProcess || configs.some((it) => needsInstruments(it, flags.adminPort))
+  const logs = new Map<number, CommandLog>()
+  const nodes = isHere
+    ? await nodesHere(planned, directory, logs, screen)
+    : childNodes(planned, directory, screen)
+  const status = () => ({ ...nodes.status, warnings: screen.warnings })
+  const { control } = await openControl(clusterRoutes(nodes.nodes, status))
+  // A cluster in memory leaves the id of the data in the folder as it is.
+  const clusterId = (flags.memory && known?.clusterId) || planned.plan.whole?.clusterId || ''
+  const within = process.env[CONTROL_VARIABLE]
+  await writeClusterFile(disk, directory, { clusterId, control: { ...control, within } })
+  for (const value of devValues(configs[0]!)) screen.event(`--dev: ${value}`)
+  // A second request kills the nodes that have processes, and waits until they are gone.
+  const signal = firstStopSignal(onStopRequest, isHere ? process.exit : () => nodes.stop())
+  let hasFailedCheck = false
+  try {
+    const starting = start(nodes, planned, directory, screen)
+    const started = await Promise.race([starting, signal])
+    if (typeof started !== 'string') {
+      for (const [id, log] of logs) announceInLog(nodes, id, log)
+      await show(
+        nodes,
+        planned,
+        [...accessLines(configs), ...started.lines],
+        screen,
+        readyFile,
+        signal,
+      )
+      await started.close()
+      if (nodes instanceof CommandNodes)
+        hasFailedCheck = await printVerdict(await nodes.conclude(false))
+    }
+  } finally {
+    screen.leave()
+    screen.event('stopping')
+    await nodes.stop()
+    readyFile.remove()
+    await writeClusterFile(disk, directory, { clusterId })
   }
-  // Write errors are ignored: the terminal may be closed, and the nodes still have to stop.
-  process.stdout.on('error', () => undefined)
-  const code = await clusterCommand(command, world, new NodeClock(), {
-    isTerminal,
-    paint: styleFor(wantsColour(isTerminal, process.env)),
-    write: (text) => process.stdout.write(text),
-    onStopRequest,
-  })
-  process.exit(code)
+  await exitWith(hasFailedCheck ? 1 : 0)
 }
 
-/**
- * Starts a node in this process, with the arguments and variables that a separate process would
- * get.
- */
-async function startNode(
-  { args, env, logFile, heard }: ChildOptions,
-  network: ControllableNetwork,
-  nodesHere: NodesHere,
-): Promise<StartedNode> {
-  const options = parseServe(args.slice(1))
-  // The log file stays open if the start fails, for the lines that explain why.
-  const logTo = openSync(logFile, 'a')
-  const configuration = await configure(options, env)
-  const { broker, log, announce, stop, serviceUrls, toConclude } = await start(configuration, {
-    logTo,
-    brokerCount: configuration.brokerCount ?? 1,
-    wrapNetwork: () => network,
-    onWaiting: (obstacles) => heard({ type: 'waiting', obstacles }),
-    onNotice: (text) => heard({ type: 'notice', text }),
-    mayFail: (id) => nodesHere.get(id)?.isCut ?? true,
+function openScreen(): StatusScreen {
+  const isTerminal = isatty(1)
+  // Write errors are ignored: the terminal may be closed, and the nodes still have to stop.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined)
+  const screen = new StatusScreen({
+    isTerminal,
+    paint: styleFor(wantsColour(isTerminal, process.env)),
+    size: () => ({ rows: process.stdout.rows || Infinity, columns: process.stdout.columns || 80 }),
+    write: (text) => process.stdout.write(text),
+    writeError: (text) => process.stderr.write(text),
   })
-  const { brokerId } = broker.context
-  nodesHere.set(brokerId, network)
-  announce()
-  const close: StartedNode['close'] = async (how) => {
-    nodesHere.delete(brokerId)
-    await printVerdict(await toConclude(), false)
-    await stop(how)
-    await log.drain()
-    openLogs.delete(log)
-    closeSync(logTo)
+  process.prependListener('uncaughtException', () => screen.leave())
+  return screen
+}
+
+async function plan(flags: StartFlags, clusterId: string | undefined, screen: StatusScreen) {
+  const note = (text: string) => screen.warn(text)
+  const audience = { logger: quietLogger, warn: note, inform: (text: string) => screen.event(text) }
+  const [planned] =
+    flags.composeFiles.length > 0
+      ? await (await import('./composed.ts')).planComposed(flags, audience, note)
+      : await withBrokerVariables({ flags, variables: process.env, note }, async (given) => [
+          await planOf({ ...given, spec: { ...given.spec, clusterId } }, audience),
+        ])
+  planned!.plan.notes.forEach(note)
+  return planned!
+}
+
+function nodesHere(
+  planned: Planned,
+  directory: string,
+  logs: Map<number, CommandLog>,
+  screen: StatusScreen,
+): Promise<CommandNodes> {
+  const { logLevel, flags } = planned
+  const open = (id: number) =>
+    openLog(logLevel, flags.logFormat, openSync(logFileOf(directory, id), 'a'))
+  const logOf = (id: number) => getOrMake(logs, id, () => open(id))
+  return CommandNodes.of(planned, {
+    logOf,
+    warn: (text) => screen.warn(text),
+    adminPort: flags.adminPort,
+    isControlled: true,
+    losesMemory: true,
+    changed: (id, what) => screen.event(`node ${id} ${what}`),
+    failed: (node, error) => {
+      reportFailure(logOf(node.id).logger, error)
+      void node.end('in order', 'has failed; its log says why')
+    },
+  })
+}
+
+function announceInLog(nodes: Nodes, nodeId: number, log: CommandLog): void {
+  if (!(nodes instanceof CommandNodes)) return
+  const node = nodes.nodes.find(({ id, status }) => id === nodeId && status === 'running')
+  if (node !== undefined) announceReady(nodes, log, { readyLines: undefined }, node)
+}
+
+function childNodes(planned: Planned, directory: string, screen: StatusScreen): ClusterSupervisor {
+  const { plan, initFile, logLevel, flags } = planned
+  // The plans have all that the variables say.
+  const variables = Object.entries(process.env).filter(([name]) => !/^(KAFKA|OTTLA)_/.test(name))
+  return new ClusterSupervisor({
+    clock: new NodeClock(),
+    places: plan.nodes.flatMap(({ place }) => place ?? []),
+    changed: (id, what) => screen.event(`node ${id} ${what}`),
+    told: (text) => (text.startsWith('warning') ? screen.warn(text) : screen.event(text)),
+    start: (nodeId, heard) => {
+      const own = plan.nodes.find(({ id }) => id === nodeId)!
+      const order: StartOrder = {
+        type: 'start',
+        plan: own,
+        initFile: own.place?.isBroker === false ? undefined : initFile,
+        logLevel,
+        logFormat: flags.logFormat ?? 'json',
+      }
+      const child = startChild({
+        script: process.argv[1] ?? '',
+        args: ['serve'],
+        env: { ...Object.fromEntries(variables), OTTLA_SUPERVISED: String(nodeId) },
+        logFile: logFileOf(directory, nodeId),
+        heard: (message) => {
+          // The cast is safe, since the message comes from the same program.
+          const known = message as FromNode
+          if (known.type === 'listening') child.tell(order)
+          else heard(known)
+        },
+      })
+      return child
+    },
+  })
+}
+
+/** Starts the nodes and the registries. Resolves to lines with the addresses of other ports. */
+async function start(nodes: Nodes, planned: Planned, directory: string, screen: StatusScreen) {
+  await nodes.start().catch((error: unknown) => {
+    if (nodes instanceof CommandNodes || !(error instanceof Error)) throw error
+    throw new UsageError(`${error.message}; its log is in ${directory}`)
+  })
+  const lines = nodes instanceof CommandNodes && nodes.adminUrl ? [`admin: ${nodes.adminUrl}`] : []
+  const seed =
+    nodes instanceof CommandNodes && nodes.instruments?.chaosAndCheck?.chaos?.report().seed
+  if (typeof seed === 'number')
+    lines.push(`chaos: clients are disturbed on purpose; --seed ${seed}`)
+  if (planned.registries.length === 0) return { lines, close: async () => {} }
+  const { startRegistries } = await import('./composed.ts')
+  const onRequest = () => nodes instanceof CommandNodes && nodes.instruments?.noteOtherClient()
+  const { urls, close } = await startRegistries([planned], (it) => screen.event(it), onRequest)
+  return { lines: [...lines, ...urls.map((url) => `registry: ${url}`)], close }
+}
+
+/** Says that the cluster is ready, and shows its state until `signal`. */
+async function show(
+  nodes: Nodes,
+  planned: Planned,
+  lines: readonly string[],
+  screen: StatusScreen,
+  readyFile: ReadyFile,
+  signal: Promise<unknown>,
+): Promise<void> {
+  const { flags, plan } = planned
+  const servers = plan.whole?.brokers.join() ?? ''
+  readyFile.write([servers])
+  // On a terminal, the page shows these lines.
+  for (const line of isatty(1) ? [] : [...lines, ...serviceLines(healthOf(nodes.status))]) {
+    screen.event(line)
   }
-  return { broker, serviceUrls, close }
+  process.stdout.write(
+    readyLinesOf(
+      flags,
+      plan.nodes.map(({ id }) => id),
+    ),
+  )
+  screen.event(`ready after ${Math.round(performance.now())} ms: ${servers}`)
+  if (flags.detach) (await import('./detach.ts')).reportReady(planned, '')
+  const draw = () => isatty(1) && screen.draw(healthOf(nodes.status), lines)
+  const timer = setInterval(draw, REFRESH_MS)
+  draw()
+  await signal
+  clearInterval(timer)
+  screen.leave()
 }

@@ -16,6 +16,10 @@ export function fail(error: unknown): never {
   for (const log of openLogs) log.flush()
   const stack = error instanceof Error ? error.stack : String(error)
   const reason = explain(error) ?? `unexpected failure: ${stack}`
-  process.stderr.write(`ottla: ${escapeControlsInLines(reason)}\n`)
+  complain(reason)
   process.exit(1)
+}
+
+export function complain(text: string): void {
+  process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
 }

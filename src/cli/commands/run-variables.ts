@@ -1,5 +1,5 @@
-// Chooses the KAFKA_… variables for the broker of `ottla run`. It shares its environment with the
-// program, whose own variables may be spelled like keys of the broker.
+// Chooses the KAFKA_… variables for the nodes of `ottla run` and `ottla cluster`. They share their
+// environment with applications, whose own variables may be spelled like keys of the broker.
 import { getOrMake } from '../../base/get-or-make.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import { ConfigError } from '../../config/config-error.ts'
@@ -8,13 +8,13 @@ import { unquote } from '../../config/settings.ts'
 import { splitList } from '../../config/value.ts'
 import { type BrokerVariable, brokerVariablesIn } from '../../config/variable-kinds.ts'
 import { sourceOf, type Variables } from '../../config/variable-reader.ts'
+import { singleConfig } from '../../launch/node-settings.ts'
 import { explain } from '../failure.ts'
-import type { ServeOptions } from '../options.ts'
+import type { StartFlags } from '../options.ts'
 import { type Configuration, configure } from './configuration.ts'
 
 export interface SharedEnvironment {
-  readonly options: ServeOptions
-  readonly nodeCount: number
+  readonly flags: StartFlags
   readonly variables: Variables
   readonly note: (text: string) => void
 }
@@ -31,10 +31,10 @@ export async function withBrokerVariables<T>(
   shared: SharedEnvironment,
   start: (configuration: Configuration) => Promise<T>,
 ): Promise<T> {
-  const { options, variables, note } = shared
+  const { flags, variables, note } = shared
   const all = brokerVariablesIn(variables)
   const own = Object.entries(variables).filter(([name]) => name.startsWith('OTTLA_'))
-  const configured = (given: ServeOptions, some: readonly BrokerVariable[]) => {
+  const configured = (given: StartFlags, some: readonly BrokerVariable[]) => {
     const entries = [...own, ...some.map(({ name, value }) => [name, value])]
     return configure(given, variables, Object.fromEntries(entries))
   }
@@ -47,8 +47,10 @@ export async function withBrokerVariables<T>(
   const takesLogins = async () => {
     if (taken.some(({ kind }) => kind === 'access')) return true
     const others = taken.filter(({ kind }) => kind !== 'login')
-    const { config } = await configured({ ...options, tls: false, users: [] }, others)
-    return listenersOf(config).some(({ securityProtocol }) => securityProtocol !== 'PLAINTEXT')
+    const { spec } = await configured({ ...flags, tls: false, users: [] }, others)
+    return listenersOf(singleConfig(spec)).some(
+      ({ securityProtocol }) => securityProtocol !== 'PLAINTEXT',
+    )
   }
 
   for (const [reason, some] of unsuitable(all, shared)) leaveAside(some, reason)
@@ -58,7 +60,7 @@ export async function withBrokerVariables<T>(
     try {
       const logins = taken.filter(({ kind }) => kind === 'login')
       if (logins.length > 0 && !(await takesLogins())) leaveAside(logins, FOR_CLIENTS)
-      const started = await start(await configured(options, taken))
+      const started = await start(await configured(flags, taken))
       suspicions.forEach(note)
       if (taken.some(isSet)) note(`the broker takes ${namesOf(taken)}`)
       return started
@@ -80,16 +82,16 @@ export async function withBrokerVariables<T>(
 /** Returns the variables that the broker ignores from the outset, grouped by the reason. */
 function unsuitable(
   all: readonly BrokerVariable[],
-  { options, nodeCount }: SharedEnvironment,
+  { flags: { command, nodeCount = 1, join } }: SharedEnvironment,
 ): Map<string, BrokerVariable[]> {
-  const isCluster = nodeCount > 1
+  const isCluster = nodeCount > 1 || command === 'cluster'
   const keepsListeners =
     !isCluster && all.every(({ key, value }) => key !== 'listeners' || isOnLoopback(value))
   const reasonFor = ({ kind, key, value }: BrokerVariable) => {
     if (kind === 'client' || (kind === 'login' && isCluster)) return FOR_CLIENTS
     if (kind === 'place' || (kind === 'identity' && isCluster)) return FOR_ANOTHER
     if (kind === 'access' && !keepsListeners) return FOR_ANOTHER
-    if (!key.endsWith('.replication.factor') || options.join.length > 0) return undefined
+    if (!key.endsWith('.replication.factor') || join.length > 0) return undefined
     const replicas = Number(unquote(value))
     return replicas < 1 || replicas > nodeCount ? 'not a possible number of replicas' : undefined
   }

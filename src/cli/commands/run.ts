@@ -1,16 +1,18 @@
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
 import { getSystemErrorMap } from 'node:util'
-import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Variables } from '../../config/environment.ts'
 import { signalChild, startProgram } from '../../env/node/child-process.ts'
 import { clientFacts } from '../../launch/client-facts.ts'
 import { brokerVariables } from '../../launch/variables.ts'
-import type { Program, RunCommand } from '../parse-serve.ts'
-import { reportFailure } from './failure.ts'
-import { type Nodes, startNodes } from './run-nodes.ts'
-import { withBrokerVariables } from './run-variables.ts'
-import { printVerdict } from './start-instruments.ts'
+import { CONTROL_VARIABLE } from '../local-cluster/cluster-file.ts'
+import type { StartFlags } from '../options.ts'
+import type { Program } from '../parse-serve.ts'
+import { readyLinesOf } from './announce.ts'
+import { complain } from './failure.ts'
+import { exitWith, printVerdict } from './output.ts'
+import { type Clusters, isControlled, startClusters } from './run-nodes.ts'
+import type { CommandNodes } from './start.ts'
 
 /** Shells add this to the number of the signal that ended a program. */
 const EXIT_BY_SIGNAL = 128
@@ -29,48 +31,51 @@ const ADDRESS =
  * Runs a program with a broker. Signals are passed on to the program, and the broker stops when the
  * program ends.
  */
-export async function run(command: RunCommand): Promise<void> {
-  const { options, nodeCount, addressNames, program } = command
-  const note = (text: string) => {
-    if (options.logLevel !== 'silent')
-      process.stderr.write(`ottla: ${escapeControlsInLines(text)}\n`)
-  }
+export async function run(flags: StartFlags, program: Program): Promise<void> {
+  const note = flags.logLevel === 'silent' ? () => {} : complain
   const variables = process.env
-  const nodes =
-    command.composeFiles.length > 0
-      ? await (await import('./run-compose.ts')).startCompose(command, note)
-      : await withBrokerVariables({ options, nodeCount, variables, note }, (configuration) =>
-          startNodes(configuration, nodeCount, note),
-        )
-  const { broker, log, adminUrl, serviceUrls } = nodes.first
-  const servers = nodes.bootstrapServers
+  const clusters = await startClusters(flags, note)
+  const { bootstrapServers: servers, serviceUrls, planned } = clusters
+  const first = clusters.all[0]!
+  const facts = clientFacts(first.here.view.running[0]!.config)
   const given: Variables = {
-    ...(adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: adminUrl }),
-    ...brokerVariables(servers, serviceUrls, clientFacts(broker.context.config), variables),
-    ...Object.fromEntries(addressNames.map((name) => [name, servers])),
+    ...(first.adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: first.adminUrl }),
+    ...(isControlled(flags) && { [CONTROL_VARIABLE]: await controlOf(first) }),
+    ...brokerVariables(servers, serviceUrls, facts, variables),
+    ...Object.fromEntries(flags.addressNames.map((name) => [name, servers])),
   }
   addressNotes(variables, given, servers).forEach(note)
-  const failure = Promise.race(nodes.all.map((node) => node.broker.failed)).then((error) => {
-    reportFailure(log.logger, error)
-    return { code: 1, hasRun: false }
-  })
-  const env = { ...variables, ...given }
-  const end = await Promise.race([runProgram(program, env, failure), failure])
-  const hasHadClient = await nodes.hasHadClient()
-  if (end.hasRun && !hasHadClient) unusedNotes(command, servers).forEach(note)
-  const hasFailedCheck = end.hasRun && (await conclude(nodes, hasHadClient, end.code === 0))
-  await nodes.stop()
-  await Promise.all(nodes.all.map((node) => node.log.drain()))
-  process.exit(end.code === 0 && hasFailedCheck ? 1 : end.code)
+  const ids = first.nodes.map(({ id }) => id)
+  if (flags.readyLines !== undefined) process.stdout.write(readyLinesOf(flags, ids))
+  const failure = clusters.failed.then(() => ({ code: 1, hasRun: false }))
+  const detached = flags.detach ? await import('./detach.ts') : undefined
+  const onStart = () => detached?.reportReady(planned, `ready: ${servers}\n`)
+  const running = runProgram(program, { ...variables, ...given }, failure, onStart)
+  const end = await Promise.race([running, failure])
+  // The program has not failed if `ottla stop` has ended it.
+  const isEndedByUs = end.code === EXIT_BY_SIGNAL + signalNumber('SIGTERM')
+  const code = isEndedByUs && detached?.wasAskedToStop() ? 0 : end.code
+  const hasHadClient = await clusters.hasHadClient()
+  if (end.hasRun && !hasHadClient) unusedNotes(flags, servers).forEach(note)
+  const hasFailedCheck = end.hasRun && (await conclude(clusters, hasHadClient, end.code === 0))
+  await clusters.stop()
+  await exitWith(code === 0 && hasFailedCheck ? 1 : code)
+}
+
+/** Opens the port for `ottla cluster kill` and its siblings. Resolves to how they reach it. */
+async function controlOf(cluster: CommandNodes): Promise<string> {
+  const { clusterRoutes, openControl } = await import('../local-cluster/control.ts')
+  const { control } = await openControl(clusterRoutes(cluster.nodes, () => cluster.status))
+  return `${control.port}:${control.token}`
 }
 
 /** Prints the reports of chaos and the check for each cluster. Resolves to whether a check fails. */
-async function conclude({ all }: Nodes, hasHadClient: boolean, hasPassed: boolean) {
+async function conclude({ all }: Clusters, hasHadClient: boolean, hasPassed: boolean) {
   let hasFailed = false
-  for (const ofCluster of new Set(await Promise.all(all.map((node) => node.toConclude())))) {
+  for (const cluster of all) {
     // A Compose file may have several clusters, and a suite need not use each of them.
-    if (ofCluster !== undefined && hasHadClient) ofCluster.hasHadOtherClient = true
-    if (await printVerdict(ofCluster, hasPassed)) hasFailed = true
+    if (hasHadClient) cluster.instruments?.noteOtherClient()
+    if (await printVerdict(await cluster.conclude(hasPassed))) hasFailed = true
   }
   return hasFailed
 }
@@ -96,10 +101,10 @@ function addressNotes(inherited: Variables, given: Variables, servers: string): 
 }
 
 /** Returns notes for a suite that has skipped its tests, or has looked for Kafka elsewhere. */
-function unusedNotes(command: RunCommand, servers: string): string[] {
-  const { options, addressNames, composeFiles } = command
+function unusedNotes(flags: StartFlags, servers: string): string[] {
+  const { addressNames, composeFiles } = flags
   const names = ['KAFKA_BROKERS', 'BOOTSTRAP_SERVERS', 'KAFKA_BOOTSTRAP_SERVERS', ...addressNames]
-  const port = options.port === USUAL_PORT ? 'PORT' : USUAL_PORT
+  const port = flags.port === USUAL_PORT ? 'PORT' : USUAL_PORT
   return [
     `warning: no client connected to ${servers}, so no test has used this Kafka`,
     composeFiles.length > 0
@@ -107,7 +112,7 @@ function unusedNotes(command: RunCommand, servers: string): string[] {
       : `  If the program has a fixed address, give its port, as in --port ${port}.`,
     `  If it reads another variable than ${names.join(', ')}, add --env NAME.`,
     '  If it skips its Kafka tests unless a variable or a flag is set, set that.',
-    ...(options.tls ? ['  If it has no TLS, or does not trust the certificate, set that up.'] : []),
+    ...(flags.tls ? ['  If it has no TLS, or does not trust the certificate, set that up.'] : []),
   ]
 }
 
@@ -125,6 +130,7 @@ async function runProgram(
   { file, args }: Program,
   env: Variables,
   failure: Promise<unknown>,
+  onStart: () => void,
 ): Promise<End> {
   try {
     const child = startProgram(file, args, env)
@@ -135,6 +141,7 @@ async function runProgram(
     }
     failure.then(() => signalChild(child, 'SIGTERM'))
     return await new Promise((exit, refuse) => {
+      child.on('spawn', onStart)
       child.on('error', refuse)
       child.on('exit', (code, signal) => {
         exit({ code: code ?? EXIT_BY_SIGNAL + signalNumber(signal), hasRun: true })

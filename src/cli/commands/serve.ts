@@ -1,11 +1,12 @@
-import { NodeClock } from '../../env/node/clock.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
-import type { FromNode } from '../local-cluster/node-process.ts'
 import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
+import { announceReady, clientPorts } from './announce.ts'
 import type { Configuration } from './configuration.ts'
-import { reportFailure } from './failure.ts'
-import { type Started, type StartOptions, start } from './start.ts'
-import { printVerdict } from './start-instruments.ts'
+import { complain, reportFailure } from './failure.ts'
+import { type CommandLog, exitWith, openLog, printVerdict } from './output.ts'
+import { planOf } from './plan.ts'
+import { ReadyFile } from './ready-file.ts'
+import { type CommandHost, CommandNodes } from './start.ts'
 
 /** Runs a broker until `signal` or until it fails. */
 export async function serve(
@@ -13,24 +14,60 @@ export async function serve(
   signal: Promise<string>,
   earlyPorts: EarlyPorts | undefined,
 ): Promise<void> {
-  const supervision = await supervisionOf()
-  const { brokerCount = 1 } = configuration
-  const started = start(configuration, { earlyPorts, brokerCount, ...supervision?.options })
-  const running = await Promise.race([started, signal.then(givenUp)])
+  const { flags, logLevel } = configuration
+  const log = openLog(logLevel, flags.logFormat)
+  const tell = logLevel === 'error' ? complain : () => {}
+  const readyFile = new ReadyFile(flags.readyFile)
+  await serveUntil(signal, log, readyFile, async (failed) => {
+    const audience = { logger: log.logger, warn: tell, inform: tell }
+    const planned = await planOf(configuration, audience, earlyPorts)
+    // The old ready file goes first: a crash leaves it behind, and joining a cluster may take long.
+    readyFile.clear()
+    const { adminPort } = flags
+    const host = {
+      logOf: () => log,
+      warn: tell,
+      configuration: planned,
+      adminPort,
+      earlyPorts,
+      failed,
+    }
+    const running = await CommandNodes.of(planned, host)
+    await running.start()
+    try {
+      readyFile.write(clientPorts(running.nodes[0]!.broker!).map(({ address }) => address))
+    } catch (error) {
+      await running.stop()
+      throw error
+    }
+    const banner = announceReady(running, log, flags)
+    if (flags.detach) (await import('./detach.ts')).reportReady(planned, banner)
+    return running
+  })
+}
+
+/** Starts a node, stops it after `signal` or its failure, and exits. */
+export async function serveUntil(
+  signal: Promise<string>,
+  { logger }: CommandLog,
+  readyFile: ReadyFile | undefined,
+  start: (failed: CommandHost['failed']) => Promise<CommandNodes>,
+): Promise<void> {
+  let fail: (error: Error) => void = () => {}
+  const failure = new Promise<Error>((resolve) => {
+    fail = resolve
+  })
+  const running = await Promise.race([start((_, error) => fail(error)), signal.then(givenUp)])
   // The start is abandoned after a stop signal, since it may wait for its quorum indefinitely.
   if (running === undefined) process.exit(0)
-  const { broker, log, stop, readyFile, announce } = running
-  announce()
-  supervision?.begin(running)
-  const end = await Promise.race([signal, broker.failed])
-  if (end instanceof Error) reportFailure(log.logger, end)
-  else log.logger.info({ signal: end }, 'stopping')
-  const hasFailedCheck = await printVerdict(await running.toConclude(), false)
-  await stop()
-  readyFile.remove()
-  log.logger.info({}, 'stopped')
-  await log.drain()
-  process.exit(end instanceof Error || hasFailedCheck ? 1 : 0)
+  const end = await Promise.race([signal, failure])
+  if (end instanceof Error) reportFailure(logger, end)
+  else logger.info({ signal: end }, 'stopping')
+  const hasFailedCheck = await printVerdict(await running.conclude(false))
+  await running.stop()
+  readyFile?.remove()
+  logger.info({}, 'stopped')
+  await exitWith(end instanceof Error || hasFailedCheck ? 1 : 0)
 }
 
 /**
@@ -39,45 +76,4 @@ export async function serve(
  */
 function givenUp(): Promise<undefined> {
   return new Promise((resolve) => setTimeout(resolve, START_AFTER_SIGNAL_MS, undefined))
-}
-
-interface Supervision {
-  readonly options: StartOptions
-  readonly begin: (started: Started) => void
-}
-
-/**
- * Returns undefined unless `ottla cluster` started this process, which must then stop when its
- * parent ends.
- */
-async function supervisionOf(): Promise<Supervision | undefined> {
-  if (process.send === undefined || process.env['OTTLA_SUPERVISED'] === undefined) return undefined
-  const { Supervised } = await import('../local-cluster/supervised.ts')
-  const { ControllableNetwork } = await import('../../env/controllable/network.ts')
-  let controllable: InstanceType<typeof ControllableNetwork> | undefined
-  const tell = (message: FromNode) => process.send?.(message, () => undefined)
-  const stop = () => process.emit('SIGTERM', 'SIGTERM')
-  process.once('disconnect', stop)
-  if (!process.connected) stop()
-  return {
-    options: {
-      wrapNetwork: (network) => {
-        controllable = new ControllableNetwork(network)
-        return controllable
-      },
-      onWaiting: (obstacles) => tell({ type: 'waiting', obstacles }),
-      onNotice: (text) => tell({ type: 'notice', text }),
-    },
-    begin: ({ broker, serviceUrls }) => {
-      if (controllable === undefined) return
-      const supervised = new Supervised({
-        clock: new NodeClock(),
-        network: controllable,
-        broker,
-        serviceUrls,
-        tell,
-      })
-      process.on('message', (message) => supervised.hear(message))
-    },
-  }
 }

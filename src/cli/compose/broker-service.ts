@@ -1,16 +1,12 @@
-import type { ScramPassword } from '../../client/users.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { TopicToCreate } from '../../config/create-topics.ts'
 import { splitList } from '../../config/value.ts'
+import type { ScramUser } from '../../launch/cluster-spec.ts'
 import type { Container } from './container.ts'
 
 /** A topic that the file creates. -1 replicas stand for the default of the cluster. */
 export interface Topic extends TopicToCreate {
   readonly replicationFactor: number
-}
-
-export interface ScramUser extends ScramPassword {
-  readonly name: string
 }
 
 /** A service of Kafka or Redpanda, as it would be in its container. */

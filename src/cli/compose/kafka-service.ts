@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { errorText } from '../../base/error-text.ts'
 import { topicsWithReplicas } from '../../config/create-topics.ts'
 import { type LoadedConfig, loadConfig } from '../load-config.ts'
-import type { ServeOptions } from '../options.ts'
+import type { StartFlags } from '../options.ts'
 import { parseServe } from '../parse-serve.ts'
 import { UsageError } from '../usage-error.ts'
 import type { BrokerService } from './broker-service.ts'
@@ -73,7 +73,7 @@ export function kafkaService(container: Container, notes: Notes): BrokerService 
     }
   }
   const options = optionsOf(container)
-  const loaded = loadConfig(options, variables, read, undefined, SAMPLE)
+  const loaded = loadConfig(options, variables, read, SAMPLE)
   const { config } = loaded
   notes.leaveOut('settings', ...unusedNames(container, loaded))
   const zooKeeper = config.isSet('process.roles')
@@ -91,7 +91,7 @@ export function kafkaService(container: Container, notes: Notes): BrokerService 
     proxyPorts: defaults?.proxyPorts ?? [],
     topics: [
       ...topicsWithReplicas(list, separator),
-      ...loaded.topics.map((topic) => ({ replicationFactor: -1, ...topic })),
+      ...loaded.spec.topics.map((topic) => ({ replicationFactor: -1, ...topic })),
     ],
     users: [],
     initFile: initFileOf(container, options.initFile ?? variables['OTTLA_INIT']),
@@ -131,7 +131,7 @@ function withLocalHosts(text: string): string {
 }
 
 /** Returns the files and the options that the command of the service gives the broker. */
-function optionsOf(container: Container): ServeOptions {
+function optionsOf(container: Container): StartFlags {
   const start = serverStart(container)
   if (start === undefined) {
     const configFiles = CONFIG_FILES.filter((path) => container.has(path))
@@ -150,7 +150,7 @@ function optionsOf(container: Container): ServeOptions {
 }
 
 /** Returns the options of `ottla serve`, which Ottla's image takes as its command. */
-function ownOptions({ commands, images, name }: Container): ServeOptions {
+function ownOptions({ commands, images, name }: Container): StartFlags {
   const isOurs = images.some((image) => posix.basename(image) === 'ottla')
   const [command] = isOurs ? commands : []
   const first = command?.words.findIndex((word) => word.startsWith('-')) ?? -1

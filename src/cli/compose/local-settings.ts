@@ -114,7 +114,7 @@ export function securityOf(
   return modules.length === 0 ? values : values.set('plain.sasl.jaas.config', modules.join(' '))
 }
 
-export function jaasModule(name: string, options: Iterable<readonly [string, string]>): string {
+function jaasModule(name: string, options: Iterable<readonly [string, string]>): string {
   const quoted = (text: string) => `"${text.replace(/["\\]/g, '\\$&')}"`
   const pairs = [...options].map(([key, value]) => `${quoted(key)}=${quoted(value)}`)
   return `${name} required ${pairs.join(' ')};`

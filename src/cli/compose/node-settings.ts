@@ -1,13 +1,12 @@
 // Puts together the settings of a node. The nodes of a cluster talk over listeners of their own,
 // with a login that is drawn at each start, so that the file's listeners keep their security.
 import { hostPort } from '../../base/host-port.ts'
+import { NODE_USER, nodeLogins } from '../../config/cluster-nodes.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { type Endpoint, printEndpoint } from '../../config/listeners.ts'
 import type { Member } from './clusters.ts'
 import type { HostListener } from './host-listeners.ts'
-import { jaasModule } from './local-settings.ts'
 
-const USER = 'ottla-node'
 const OF_BROKERS = 'OTTLA_NODES'
 const OF_CONTROLLERS = 'OTTLA_QUORUM'
 const PREFIX = 'listener.name.'
@@ -34,7 +33,7 @@ export function clientPropertiesOf({ nodes, password }: PlacedCluster): Map<stri
     ['bootstrap.servers', servers.join(',')],
     ['security.protocol', 'SASL_PLAINTEXT'],
     ['sasl.mechanism', 'PLAIN'],
-    ['sasl.username', USER],
+    ['sasl.username', NODE_USER],
     ['sasl.password', password],
   ])
 }
@@ -46,12 +45,10 @@ export function nodeSettings(
   kept: readonly Setting[],
 ): Setting[] {
   const { member, listeners } = node
-  const superUsers = kept.findLast(({ key }) => key === 'super.users')?.value.trim() ?? ''
   const values = [
     ...listeners.flatMap(({ name, security }) => [...security].map(forListener(name))),
     ...Object.entries(placeValues(cluster, node)),
-    ...loginValues(cluster),
-    ['super.users', [`User:${USER}`, superUsers].filter(Boolean).join(';')] as const,
+    ...Object.entries(nodeLogins([OF_BROKERS, OF_CONTROLLERS], cluster.password)),
   ]
   // The keys of a listener go to each of its ports, and are dropped if it has none.
   const ofListeners = listeners.flatMap(({ name, inFile }) => {
@@ -103,15 +100,4 @@ function placeValues({ id, nodes }: PlacedCluster, node: PlacedNode): Record<str
       'controller.quorum.voters': voters.join(','),
     }),
   }
-}
-
-function loginValues({ password }: PlacedCluster): (readonly [string, string])[] {
-  const login = jaasModule('PlainLoginModule', Object.entries({ username: USER, password }))
-  const values = Object.entries({
-    'sasl.enabled.mechanisms': 'PLAIN',
-    'ottla.sasl.users': `${USER}:${password}`,
-    'plain.sasl.jaas.config': login,
-    'connections.max.reauth.ms': '0',
-  })
-  return [OF_BROKERS, OF_CONTROLLERS].flatMap((name) => values.map(forListener(name)))
 }

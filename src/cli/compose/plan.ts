@@ -2,7 +2,6 @@
 import { randomUuid } from '#protocol'
 import { hostPort } from '../../base/host-port.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
-import type { ClusterNode } from '../../config/cluster-nodes.ts'
 import { ConfigError, type Setting } from '../../config/config-error.ts'
 import type { TopicToCreate } from '../../config/create-topics.ts'
 import { listenersOf, usesSasl, usesTls } from '../../config/listeners.ts'
@@ -10,11 +9,12 @@ import { commandLineSetting } from '../../config/settings.ts'
 import type { Variables } from '../../config/variable-reader.ts'
 import type { Clock, Network, Random } from '../../env/env.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
+import type { PlacedNode, ScramUser } from '../../launch/cluster-spec.ts'
 import { serviceSettings, servicesNamed } from '../../launch/service-settings.ts'
 import type { Service } from '../../launch/table.ts'
 import { ListenerTls } from '../../security/listener-tls.ts'
 import { ListenerSasl } from '../../security/sasl/listener-sasl.ts'
-import type { ScramUser, Topic } from './broker-service.ts'
+import type { Topic } from './broker-service.ts'
 import { clusterIdOf, clustersOf, isAt, type Member } from './clusters.ts'
 import { hostListeners, type Unusable } from './host-listeners.ts'
 import { HostPorts } from './host-ports.ts'
@@ -53,22 +53,18 @@ export interface ComposeRequest {
 }
 
 /** A node. Its address is the one for clients, or that of the quorum if it is no broker. */
-export interface PlannedNode extends ClusterNode {
+export interface PlannedNode extends PlacedNode {
   readonly service: string
   readonly isBroker: boolean
-  readonly settings: readonly Setting[]
 }
 
 export interface PlannedCluster {
   readonly clusterId: string
   readonly nodes: readonly PlannedNode[]
-  readonly bootstrapServers: string
   readonly topics: readonly Topic[]
   readonly users: readonly ScramUser[]
   readonly initFile: string | undefined
   readonly registries: readonly Registry[]
-  /** The properties of a client that may do everything. */
-  readonly client: ReadonlyMap<string, string>
 }
 
 export interface ComposePlan {
@@ -177,7 +173,7 @@ async function planCluster(
   const nodes: PlannedNode[] = []
   for (const node of placed.nodes) {
     const { member, listeners, forBrokers, forQuorum } = node
-    const { container, id, isBroker, config } = member
+    const { container, id, isBroker } = member
     const hasServices = request !== undefined && node === brokers[0]
     const given = planning.given.filter(({ key, source }) => {
       const isSecondRegistry = key === REGISTRY_PORT && source === '--with' && registries.length > 0
@@ -191,7 +187,7 @@ async function planCluster(
     const { host, port } = listeners[0] ?? forBrokers ?? forQuorum!
     const facts = {
       controllerPort: forQuorum?.port ?? 0,
-      rack: config.get('broker.rack') ?? undefined,
+      bootstrapServer: listeners[0] && hostPort(listeners[0].advertisedHost, port),
     }
     nodes.push({ id, service: container.name, isBroker, settings, host, port, ...facts })
   }
@@ -209,16 +205,13 @@ async function planCluster(
     ...(request?.topics ?? []).map((topic) => ({ replicationFactor: -1, ...topic })),
     ...[...members, ...setups].flatMap(({ topics = [] }) => topics),
   ]
-  const addresses = brokers.map(({ listeners: [it] }) => hostPort(it!.advertisedHost, it!.port))
   return {
     clusterId: placed.id,
     nodes,
-    bootstrapServers: addresses.join(','),
     topics: fitting(wanted, nodes.filter(({ isBroker }) => isBroker).length, notes),
     users: [...members, ...setups].flatMap(({ users = [] }) => users),
     initFile: request?.initFile ?? members.find(({ initFile }) => initFile)?.initFile,
     registries,
-    client,
   }
 }
 

@@ -1,7 +1,7 @@
 // Chooses the services of a project that stand for brokers and registries.
 import { listenersOf } from '../../config/listeners.ts'
 import { splitList } from '../../config/value.ts'
-import { MAX_NODES } from '../options.ts'
+import { MAX_NODES } from '../../launch/options.ts'
 import type { BrokerService } from './broker-service.ts'
 import { Container } from './container.ts'
 import { kafkaService } from './kafka-service.ts'

@@ -1,7 +1,8 @@
 import { countWithNoun } from '../../base/plural.ts'
+import type { NodeState } from '../../launch/node-actions.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
+import type { ClusterStatus, NodeStatus } from './cluster-status.ts'
 import type { NodeView } from './node-process.ts'
-import type { ClusterStatus, NodeState, NodeStatus } from './supervisor.ts'
 
 /**
  * What `ottla cluster status` reports. With `-o json` it is printed as it is, so fields may be

@@ -1,14 +1,27 @@
 import type { Obstacle } from '../../broker/quorum/start-watch.ts'
+import type { NodePlan } from '../../launch/plan-cluster.ts'
 import type { ServiceUrls } from '../../launch/table.ts'
+import type { LogFormat, LogLevel } from '../options.ts'
 
-export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' }
+export type ToNode = { readonly type: 'isolate' } | { readonly type: 'heal' } | StartOrder
+
+/** What a node is to start. It is a message, since other users could read passwords in arguments. */
+export interface StartOrder {
+  readonly type: 'start'
+  readonly plan: NodePlan
+  readonly initFile: string | undefined
+  readonly logLevel: LogLevel
+  readonly logFormat: LogFormat
+}
 
 /**
- * Messages from a node to its supervisor: during the start which controllers it waits for and
- * how its init file loads, once when clients can connect, and then every half second its view of
- * the cluster.
+ * Messages from a node to its supervisor: once that it listens, during the start which controllers
+ * it waits for and how its init file loads, once when clients can connect or why they cannot, and
+ * then every half second its view of the cluster.
  */
 export type FromNode =
+  | { readonly type: 'listening' }
+  | { readonly type: 'failed'; readonly text: string }
   | { readonly type: 'waiting'; readonly obstacles: readonly Obstacle[] }
   | { readonly type: 'notice'; readonly text: string }
   | { readonly type: 'ready'; readonly isRehearsal?: boolean }
@@ -45,7 +58,7 @@ export interface NodeExit {
   readonly signal: string | null
 }
 
-/** A node as its supervisor sees it, usually a separate process. */
+/** The process of a node, as its supervisor sees it. */
 export interface NodeProcess {
   readonly pid: number
   readonly exited: Promise<NodeExit>

@@ -1,46 +1,60 @@
+import type { Variables } from '../../config/environment.ts'
 import type { Disk } from '../../env/env.ts'
-import type { ClusterAction } from '../cluster-options.ts'
+import type { NodeAction } from '../../launch/node-actions.ts'
+import { CLUSTER_DIRECTORY } from '../parse-serve.ts'
 import { UsageError } from '../usage-error.ts'
-import { readClusterFile } from './run-cluster.ts'
-import type { ClusterStatus } from './supervisor.ts'
+import { CONTROL_VARIABLE, type Control, readClusterFile } from './cluster-file.ts'
+import type { ClusterStatus } from './cluster-status.ts'
 
-/** Sends commands to the supervisor of a running cluster. */
+/** Sends commands to the process that runs a cluster. */
 export class RemoteControl {
-  readonly #url: string
-  readonly #token: string
+  readonly #control: Control
 
-  /** Throws `UsageError` if no cluster is running in this directory. */
-  constructor(disk: Disk, directory: string) {
-    const control = readClusterFile(disk, directory)?.control
-    if (control === undefined) throw noCluster(directory)
-    this.#url = `http://127.0.0.1:${control.port}`
-    this.#token = control.token
+  /**
+   * Finds the cluster in `directory`. Without one, it is that of the `ottla run` around this
+   * process, unless the program has started its own in the usual folder. Throws `UsageError`.
+   */
+  constructor(disk: Disk, directory: string | undefined, variables: Variables = {}) {
+    const ofRun = directory === undefined ? variables[CONTROL_VARIABLE] : undefined
+    const folder = directory ?? CLUSTER_DIRECTORY
+    const { control } = readClusterFile(disk, folder) ?? {}
+    const [, port, token] = /^(\d+):([\w-]+)$/.exec(ofRun ?? '') ?? []
+    if (token !== undefined && control?.within !== ofRun)
+      this.#control = { port: Number(port), token }
+    else if (control !== undefined) this.#control = control
+    else {
+      throw new UsageError(
+        `no cluster is running in ${folder}; pass its --data-dir, or start one with ottla cluster`,
+      )
+    }
   }
 
-  async act(action: ClusterAction, nodeId: number): Promise<void> {
-    await this.#send('POST', `/nodes/${nodeId}/${action}`)
+  async act(action: NodeAction, nodeId: number): Promise<void> {
+    await sendTo(this.#control, 'POST', `/nodes/${nodeId}/${action}`)
   }
 
   async status(): Promise<ClusterStatus> {
     // The cast is safe, since the response comes from the same program.
-    return (await this.#send('GET', '/status')) as ClusterStatus
-  }
-
-  async #send(method: string, path: string): Promise<unknown> {
-    let response: Response
-    try {
-      response = await fetch(`${this.#url}${path}?token=${this.#token}`, { method })
-    } catch (error) {
-      throw new UsageError('the cluster does not answer; was it killed?', { cause: error })
-    }
-    const body: unknown = await response.json()
-    if (response.ok) return body
-    throw new UsageError(String(body))
+    return (await sendTo(this.#control, 'GET', '/status')) as ClusterStatus
   }
 }
 
-function noCluster(directory: string): UsageError {
-  return new UsageError(
-    `no cluster is running in ${directory}; pass its --data-dir, or start one with ottla cluster`,
-  )
+/** Resolves to the answer of a control port. Rejects with `UsageError`. */
+export async function sendTo(
+  { port, token }: Control,
+  method: string,
+  path: string,
+  signal: AbortSignal | null = null,
+): Promise<unknown> {
+  let response: Response
+  let body: unknown
+  try {
+    const url = `http://127.0.0.1:${Number(port)}${path}?token=${token}`
+    response = await fetch(url, { method, signal, redirect: 'error' })
+    body = await response.json()
+  } catch (error) {
+    throw new UsageError('the cluster does not answer; was it killed?', { cause: error })
+  }
+  if (response.ok) return body
+  throw new UsageError(String(body))
 }

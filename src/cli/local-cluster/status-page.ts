@@ -17,12 +17,13 @@ import type { ClusterHealth, NodeHealth } from './cluster-health.ts'
 
 export type Paint = Pick<Style, 'bold' | 'dim' | 'accent'>
 
-/** Formats the state of the cluster: a line per node, a summary, and the latest events. */
+/** Formats the state of the cluster: a line per node, a summary, warnings and the latest events. */
 export function statusPage(
   paint: Paint,
   health: ClusterHealth,
   events: readonly string[],
   access: readonly string[] = [],
+  warnings: readonly string[] = [],
 ): string {
   const { nodes, controllerId } = health
   const hasRacks = nodes.some(({ rack }) => rack !== null)
@@ -48,6 +49,8 @@ export function statusPage(
     ...[...summary(health), ...serviceLines(health), ...access].map(
       (text) => `  ${escapeControls(text)}`,
     ),
+    ...(warnings.length === 0 ? [] : ['']),
+    ...warnings.flatMap((text) => text.split('\n')).map((text) => `  ${escapeControls(text)}`),
     ...(events.length === 0
       ? []
       : ['', ...events.map((event) => `  ${paint.dim(escapeControls(event))}`)]),

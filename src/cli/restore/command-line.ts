@@ -10,8 +10,8 @@ import { fileText } from '../../config/file-text.ts'
 import { brokerKeyRows } from '../../config/keys.ts'
 import { splitList } from '../../config/value.ts'
 import type { Terminal } from '../../env/terminal.ts'
+import { MAX_NODES, OPTIONS } from '../../launch/options.ts'
 import { loadConfig } from '../load-config.ts'
-import { serveOptions } from '../options.ts'
 import type { OptionTable, ParsedOptions } from '../parse-options.ts'
 import { parseServe } from '../parse-serve.ts'
 import { UsageError } from '../usage-error.ts'
@@ -39,11 +39,10 @@ export const restoreOptions = {
     isOptional: true,
     doc: 'name the bucket in the path of requests (default: true with an endpoint)',
   },
-  config: serveOptions.config,
-  set: serveOptions.set,
+  config: OPTIONS.config,
+  set: OPTIONS.set,
 } as const satisfies OptionTable
 
-const MAX_NODES = 99
 /** The node.id of `ottla serve`, unless it is set. */
 const SERVED_NODE_ID = 1
 const STORE = 'ottla.remote.storage.'

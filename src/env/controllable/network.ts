@@ -11,13 +11,16 @@ import {
 
 /**
  * A network from which this node can be cut off and reconnected. While it is cut off, its listeners
- * stay open, but all existing and new connections are dropped.
+ * stay open, but all existing and new connections are dropped. While it is paused, connections stay
+ * open, but nothing passes, as if the node's process were suspended.
  */
 export class ControllableNetwork implements Network {
   readonly #inner: Network
-  readonly #sockets = new Set<Socket>()
+  readonly #sockets = new Set<WatchedSocket>()
   readonly #listeners = new Set<() => void>()
   #isCut = false
+  /** While the network is paused, the connections that are made once it is resumed. */
+  #postponed: (() => void)[] | undefined
 
   constructor(inner: Network) {
     this.#inner = inner
@@ -25,6 +28,22 @@ export class ControllableNetwork implements Network {
 
   get isCut(): boolean {
     return this.#isCut
+  }
+
+  get isPaused(): boolean {
+    return this.#postponed !== undefined
+  }
+
+  pause(): void {
+    this.#postponed ??= []
+    for (const socket of this.#sockets) socket.suspend()
+  }
+
+  resume(): void {
+    const postponed = this.#postponed ?? []
+    this.#postponed = undefined
+    for (const socket of this.#sockets) socket.continue()
+    for (const run of postponed) run()
   }
 
   cut(): void {
@@ -52,6 +71,7 @@ export class ControllableNetwork implements Network {
   ): Promise<Listener> {
     const accepted = (socket: Socket) => {
       if (this.#isCut) socket.destroy()
+      else if (this.#postponed !== undefined) this.#postponed.push(() => accepted(socket))
       else accept(this.#watched(socket))
     }
     return this.#inner.listen(host, port, accepted, tls)
@@ -59,6 +79,7 @@ export class ControllableNetwork implements Network {
 
   async connect(...target: Parameters<Network['connect']>): Promise<Socket> {
     const [host, port] = target
+    if (this.isPaused) await new Promise<void>((resumed) => this.#postponed?.push(resumed))
     if (!this.#isCut) {
       const socket = await this.#inner.connect(...target)
       if (!this.#isCut) return this.#watched(socket)
@@ -68,14 +89,21 @@ export class ControllableNetwork implements Network {
   }
 
   #watched(socket: Socket): Socket {
-    this.#sockets.add(socket)
-    return new WatchedSocket(socket, () => this.#sockets.delete(socket))
+    const watched = new WatchedSocket(socket, () => this.#sockets.delete(watched))
+    this.#sockets.add(watched)
+    if (this.isPaused) watched.suspend()
+    return watched
   }
 }
 
 class WatchedSocket implements Socket {
   readonly #inner: Socket
   readonly #closed: () => void
+  #isStarted = false
+  #isPausedByOwner = false
+  #isSuspended = false
+  /** Set once a write was dropped. The peer must not get the ones that follow it. */
+  #hasGap = false
 
   constructor(inner: Socket, closed: () => void) {
     this.#inner = inner
@@ -102,8 +130,21 @@ class WatchedSocket implements Socket {
     return this.#inner.writeProgress
   }
 
+  suspend(): void {
+    this.#isSuspended = true
+    if (this.#isStarted) this.#inner.pause()
+  }
+
+  continue(): void {
+    this.#isSuspended = false
+    if (this.#hasGap) this.destroy()
+    else if (this.#isStarted && !this.#isPausedByOwner) this.#inner.resume()
+  }
+
   start(receiver: SocketReceiver): void {
+    this.#isStarted = true
     this.#inner.start({
+      ...(receiver.peerEnded && { peerEnded: () => receiver.peerEnded?.() }),
       readTarget: () => receiver.readTarget(),
       received: (length) => receiver.received(length),
       drained: () => receiver.drained(),
@@ -112,14 +153,21 @@ class WatchedSocket implements Socket {
         receiver.closed(error)
       },
     })
+    if (this.#isSuspended) this.#inner.pause()
   }
 
   pause(): void {
+    this.#isPausedByOwner = true
     this.#inner.pause()
   }
 
   resume(): void {
-    this.#inner.resume()
+    this.#isPausedByOwner = false
+    if (!this.#isSuspended) this.#inner.resume()
+  }
+
+  acknowledge(): void {
+    this.#inner.acknowledge?.()
   }
 
   get sendsFiles(): boolean {
@@ -127,7 +175,9 @@ class WatchedSocket implements Socket {
   }
 
   write(chunks: readonly Chunk[], taken?: () => void): void {
-    this.#inner.write(chunks, taken)
+    // The chunks cannot wait, since their files may be closed after this call.
+    if (this.#isSuspended) this.#hasGap = true
+    else this.#inner.write(chunks, taken)
   }
 
   end(): void {

@@ -66,6 +66,8 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
     closeSync(log)
   }
   child.on('message', heard)
+  let waker: ChildProcess | undefined
+  child.once('exit', () => waker?.kill('SIGKILL'))
   const exited = new Promise<{ code: number | null; signal: string | null }>((resolve) => {
     child.once('exit', (code, signal) => resolve({ code, signal }))
     child.once('error', () => resolve({ code: null, signal: null }))
@@ -75,6 +77,8 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
     exited,
     tell: (message) => void (child.connected && child.send(message, () => undefined)),
     signal: (name) => {
+      if (name === 'SIGSTOP' || name === 'SIGCONT') waker?.kill('SIGKILL')
+      if (name === 'SIGSTOP' && process.platform !== 'win32') waker = wakeWhenOrphaned(child)
       // All signals but SIGTERM reach the child's own children too, so that they are paused or
       // killed as a machine is.
       if (process.platform !== 'win32') return signalChild(child, name, name !== 'SIGTERM')
@@ -84,6 +88,17 @@ export function startChild({ script, args, env, logFile, heard }: ChildOptions):
       return true
     },
   }
+}
+
+/**
+ * Starts a shell that continues a suspended child once this process is gone. The child could not
+ * notice that by itself, and would keep its ports and its directory forever.
+ */
+function wakeWhenOrphaned({ pid }: ChildProcess): ChildProcess {
+  const args = ['-c', `read line; kill -CONT -${pid}`]
+  const shell = spawn('/bin/sh', args, { stdio: ['pipe', 'ignore', 'ignore'], detached: true })
+  // Where there is no shell, a node can still be paused.
+  return shell.on('error', () => undefined)
 }
 
 /**

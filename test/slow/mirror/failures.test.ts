@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
-import type { ClusterPlan } from '../../../src/config/cluster-nodes.ts'
+import type { Membership } from '../../../src/config/cluster-nodes.ts'
 import { freePorts } from '../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
@@ -15,7 +15,7 @@ async function clusterOf(clusterId: string, count: number, settings = {}) {
   const nodes = Array.from({ length: count }, (_, id) => {
     return { id, host: HOST, port: ports[id] ?? 0, controllerPort: ports[count + id] ?? 0 }
   })
-  const plan: ClusterPlan = { clusterId, nodes }
+  const plan: Membership = { clusterId, nodes }
   const all = { 'ottla.mirror.sync.interval.ms': '100', ...settings }
   const machines = nodes.map(({ id }) => new Machine(plan, id, all))
   onTestFinished(async () => {

@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import { type ClusterOptions, parseCluster } from '../../../src/cli/cluster-options.ts'
 import { resolveCommand } from '../../../src/cli/commands/dispatch.ts'
 import { parseKafkaDumpLog, parseLogs } from '../../../src/cli/logs/options.ts'
-import type { ServeOptions } from '../../../src/cli/options.ts'
-import { parseRun, parseServe, parseServerStart } from '../../../src/cli/parse-serve.ts'
+import type { StartFlags } from '../../../src/cli/options.ts'
+import {
+  parseCluster,
+  parseRun,
+  parseServe,
+  parseServerStart,
+} from '../../../src/cli/parse-serve.ts'
 import { UsageError } from '../../../src/cli/usage-error.ts'
 
 const parsers: Readonly<Record<string, (args: readonly string[]) => object>> = {
@@ -23,7 +27,14 @@ async function parse(line: string): Promise<object> {
   return parsers[row.name]?.(args) ?? { name: row.name, args }
 }
 
-const nothing: ServeOptions = {
+const nothing: StartFlags = {
+  command: 'serve',
+  nodeCount: undefined,
+  composeFiles: [],
+  inProcess: false,
+  racks: [],
+  addressNames: [],
+  detach: false,
   host: undefined,
   port: undefined,
   dataDir: undefined,
@@ -46,37 +57,23 @@ const nothing: ServeOptions = {
   readyLines: undefined,
 }
 
-function run(program: string, options: Partial<ServeOptions> = {}): object {
+function run(program: string, flags: Partial<StartFlags> = {}): object {
   const [file = '', ...args] = program.split(' ')
-  const inBackground: Partial<ServeOptions> = { port: 0, memory: true, logLevel: 'error' }
-  const set = ['ottla.schema.registry.warm.up=true', ...(options.set ?? [])]
+  const inBackground: Partial<StartFlags> = { port: 0, memory: true, logLevel: 'error' }
+  const set = ['ottla.schema.registry.warm.up=true', ...(flags.set ?? [])]
   return {
     name: 'run',
-    options: { ...nothing, ...inBackground, ...options, set },
-    nodeCount: 1,
-    composeFiles: [],
-    addressNames: [],
+    flags: { ...nothing, command: 'run', ...inBackground, ...flags, set },
     program: { file, args },
   }
 }
 
-function cluster(options: Partial<ClusterOptions>): object {
-  const defaults: ClusterOptions = {
-    nodeCount: 3,
-    composeFiles: [],
-    dataDir: './cluster-data',
-    basePort: 9092,
-    host: '127.0.0.1',
-    racks: [],
-    memory: false,
-    inProcess: false,
-    set: [],
-    services: [],
-  }
-  return { name: 'cluster', options: { ...defaults, ...options } }
+function cluster(flags: Partial<StartFlags>): object {
+  const defaults = { command: 'cluster', nodeCount: 3, dataDir: './cluster-data', port: 9092 }
+  return { name: 'cluster', flags: { ...nothing, ...defaults, ...flags } }
 }
 
-function serve(options: Partial<ServeOptions>): object {
+function serve(options: Partial<StartFlags>): object {
   return { name: 'serve', options: { ...nothing, ...options } }
 }
 
@@ -96,10 +93,7 @@ describe('the command line of the broker program', () => {
       serve({ configFiles: ['f'], overrides: ['a=b', 'c=d'], readyLines: 'kafka' }),
     ],
     ['cluster -n1 -n2 --rack=', cluster({ nodeCount: 2 })],
-    [
-      'cluster -ojson status',
-      { name: 'cluster status', dataDir: './cluster-data', output: 'json' },
-    ],
+    ['cluster -ojson status', { name: 'cluster status', unused: [], output: 'json' }],
     ['logs verify -- --deep', { name: 'logs verify', paths: ['--deep'], deep: false }],
     ['-c a.properties', serve({ configFiles: ['a.properties'] })],
     ['serve --config=a --data-dir=b', serve({ configFiles: ['a'], dataDir: 'b' })],
@@ -128,19 +122,16 @@ describe('the command line of the broker program', () => {
     ['run --help', { name: 'help', topic: 'run' }],
     ['help run', { name: 'help', topic: 'run' }],
     ['cluster', cluster({})],
-    ['cluster -n 5 --base-port 0 --memory', cluster({ nodeCount: 5, basePort: 0, memory: true })],
+    ['cluster -n 5 --base-port 0 --memory', cluster({ nodeCount: 5, port: 0, memory: true })],
     ['cluster --in-process', cluster({ inProcess: true })],
     ['cluster --rack a,b --host ::1', cluster({ racks: ['a', 'b'], host: '::1' })],
     ['cluster --data-dir d --set a=b', cluster({ dataDir: 'd', set: ['a=b'] })],
-    ['cluster status --data-dir d', { name: 'cluster status', dataDir: 'd', output: 'table' }],
     [
-      'cluster status -o json',
-      { name: 'cluster status', dataDir: './cluster-data', output: 'json' },
+      'cluster status --data-dir d',
+      { name: 'cluster status', dataDir: 'd', unused: [], output: 'table' },
     ],
-    [
-      'cluster kill 2',
-      { name: 'cluster action', action: 'kill', nodeId: 2, dataDir: './cluster-data' },
-    ],
+    ['cluster status -o json', { name: 'cluster status', unused: [], output: 'json' }],
+    ['cluster kill 2', { name: 'cluster action', action: 'kill', nodeId: 2, unused: [] }],
     ['cluster kill 2 --help', { name: 'help', topic: 'cluster' }],
     ['logs verify', { name: 'logs verify', paths: ['./data'], deep: false }],
     [
@@ -214,7 +205,11 @@ describe('the command line of the broker program', () => {
     ['cluster --base-port 60000', '--base-port must be a number between 0 and 55436, not "60000"'],
     ['cluster --nods 3', 'unknown option --nods; did you mean --nodes?'],
     ['run', 'expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help'],
-    ['run -n 3 --tls -- y', '--tls needs --nodes 1'],
+    [
+      'run -n 3 --join a:1 -- y',
+      '--join needs --nodes 1: these nodes are a cluster of their own; use ottla serve',
+    ],
+    ['serve -n 3', '--nodes is not for ottla serve: it starts one node; use ottla cluster'],
     ['run npm test', 'expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help'],
     ['run --', 'expected ottla run [OPTIONS] -- PROGRAM; see ottla run --help'],
     ['serve --memory --data-dir x', '--memory and --data-dir cannot be combined'],

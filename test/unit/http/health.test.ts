@@ -1,6 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { startBroker } from '../../../src/embed/start-broker.ts'
-import { startCluster } from '../../../src/embed/start-cluster.ts'
+import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { startStandalone } from '../../../src/launch/service-host.ts'
 import { clusterClient } from '../../cluster-client.ts'
 import { httpRequest } from '../../raw-http.ts'

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { describeConfigs, ResourceType } from '../../../src/client/configs.ts'
 import { createTopic, deleteTopics } from '../../../src/client/topics.ts'
-import { startBroker } from '../../../src/embed/start-broker.ts'
+import { startBroker } from '../../../src/embed/index.ts'
 import { SchemaCache } from '../../../src/services/schemas/schema-cache.ts'
 import { modeRecord } from '../../../src/services/schemas/schema-records.ts'
 import { StateTopic } from '../../../src/services/state/state-topic.ts'

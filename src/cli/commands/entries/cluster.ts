@@ -1,5 +1,7 @@
-import { CLUSTER_ACTIONS, clusterOptions, parseCluster } from '../../cluster-options.ts'
-import { helpOption, optionRows } from '../../help.ts'
+import { NODE_ACTIONS } from '../../../launch/node-actions.ts'
+import { optionRows } from '../../help.ts'
+import { besidesServe, clusterOptions } from '../../options.ts'
+import { parseCluster } from '../../parse-serve.ts'
 import type { BrokerCommand } from '../broker-command.ts'
 
 export const command: BrokerCommand = {
@@ -10,7 +12,7 @@ export const command: BrokerCommand = {
       usage: [
         'ottla cluster [OPTIONS]',
         'ottla cluster status [--data-dir DIR] [-o json]',
-        `ottla cluster ${CLUSTER_ACTIONS.join('|')} NODE [--data-dir DIR]`,
+        `ottla cluster ${NODE_ACTIONS.join('|')} NODE [--data-dir DIR]`,
       ],
     },
     {
@@ -22,9 +24,13 @@ export const command: BrokerCommand = {
     {
       text: 'ottla cluster info, rebalance and drain work with any cluster, and each has its own --help.',
     },
-    { heading: 'Options', rows: optionRows({ ...clusterOptions, ...helpOption }) },
     {
-      heading: 'Actions, from another terminal',
+      heading: 'Options',
+      text: 'The options of ottla serve, except --join and --voter, and these.',
+    },
+    { rows: optionRows(besidesServe(clusterOptions)) },
+    {
+      heading: 'Actions, from another terminal or within ottla run',
       rows: [
         ['kill NODE', 'end the process at once, like a crash (SIGKILL)'],
         ['pause NODE, resume NODE', 'suspend and continue the process (SIGSTOP, SIGCONT)'],
@@ -38,7 +44,8 @@ export const command: BrokerCommand = {
   ],
   async run(args) {
     const parsed = parseCluster(args)
-    const { cluster } = await import('../cluster.ts')
-    return cluster(parsed)
+    if (parsed.name !== 'cluster') return (await import('../control-cluster.ts')).control(parsed)
+    if (parsed.flags.detach) await (await import('../detach.ts')).detach()
+    return (await import('../cluster.ts')).cluster(parsed.flags)
   },
 }

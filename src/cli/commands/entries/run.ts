@@ -1,6 +1,6 @@
 import { SERVICES, type Service } from '../../../launch/table.ts'
 import { optionRows, type Row } from '../../help.ts'
-import { runOptions } from '../../options.ts'
+import { besidesServe, runOptions } from '../../options.ts'
 import { parseRun } from '../../parse-serve.ts'
 import type { BrokerCommand } from '../broker-command.ts'
 
@@ -39,15 +39,9 @@ export const command: BrokerCommand = {
     },
     {
       heading: 'Options',
-      text: 'The options of ottla serve, before the two dashes, and these. Several nodes run in one process, and cannot have --data-dir, --tls, --user, --join or --admin-port. --compose cannot have --nodes, --host, --port, --tls, --user, --join, --config or --admin-port.',
+      text: 'The options of ottla serve, before the two dashes, and these. With --nodes or --compose, PROGRAM can call ottla cluster kill and the other actions on these nodes.',
     },
-    {
-      rows: optionRows({
-        nodes: runOptions.nodes,
-        env: runOptions.env,
-        compose: runOptions.compose,
-      }),
-    },
+    { rows: optionRows(besidesServe(runOptions)) },
     {
       heading: 'Examples',
       rows: [
@@ -62,8 +56,9 @@ export const command: BrokerCommand = {
     },
   ],
   async run(args) {
-    const parsed = parseRun(args)
+    const { flags, program } = parseRun(args)
+    if (flags.detach) await (await import('../detach.ts')).detach()
     const { run } = await import('../run.ts')
-    return run(parsed)
+    return run(flags, program)
   },
 }

@@ -1,6 +1,6 @@
 import { onStopRequest } from '../../../env/node/stop-requests.ts'
 import { helpOption, optionRows } from '../../help.ts'
-import { type ServeOptions, serveOptions } from '../../options.ts'
+import { type StartFlags, serveOptions } from '../../options.ts'
 import { parseServe } from '../../parse-serve.ts'
 import { firstStopSignal } from '../../stop-signals.ts'
 import type { BrokerCommand } from '../broker-command.ts'
@@ -39,11 +39,15 @@ export const command: BrokerCommand = {
 }
 
 /** Runs `ottla serve`. It opens the ports before it loads the broker's code. */
-export async function serveWith(options: ServeOptions): Promise<void> {
+export async function serveWith(flags: StartFlags): Promise<void> {
   // Node reads this variable when it first needs the thread pool.
   process.env['UV_THREADPOOL_SIZE'] ??= FILE_THREADS
+  if (flags.detach) await (await import('../detach.ts')).detach()
   const signal = firstStopSignal(onStopRequest, process.exit)
-  const configuration = await configure(options, process.env)
+  if (process.send !== undefined && process.env['OTTLA_SUPERVISED'] !== undefined) {
+    return (await import('../supervised-node.ts')).serveSupervised(signal)
+  }
+  const configuration = await configure(flags, process.env)
   const earlyPorts = await openEarly(configuration)
   const { serve } = await import('../serve.ts')
   return serve(configuration, signal, earlyPorts)

@@ -1,8 +1,8 @@
-import { CLUSTER_ACTIONS, clusterOptions } from '../../cluster-options.ts'
+import { NODE_ACTIONS } from '../../../launch/node-actions.ts'
 import { type CommandRow, isKafkaCommand } from '../../command-table.ts'
 import { helpOption } from '../../help.ts'
 import { kafkaDumpOptions, logsOptions } from '../../logs/options.ts'
-import { runOptions, serveOptions } from '../../options.ts'
+import { clusterOptions, runOptions, serveOptions, stopOptions } from '../../options.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { serverStartOptions } from '../../parse-serve.ts'
 import { listedCommands, optionsOf } from '../ottla/command.ts'
@@ -26,7 +26,8 @@ const each = (verbs: readonly string[], syntax: Syntax): Verbs =>
 const OF_BROKER: Readonly<Record<string, Verbs>> = {
   serve: { '': { options: serveOptions, words: '' } },
   run: { '': { options: runOptions, words: 'FILE…' } },
-  cluster: each(['', 'status', ...CLUSTER_ACTIONS], { options: clusterOptions, words: '' }),
+  cluster: each(['', 'status', ...NODE_ACTIONS], { options: clusterOptions, words: '' }),
+  stop: { '': { options: stopOptions, words: '' } },
   logs: Object.fromEntries(
     Object.entries(logsOptions).map(([verb, options]) => [verb, { options, words: 'FILE…' }]),
   ),

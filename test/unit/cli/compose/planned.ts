@@ -55,7 +55,17 @@ export async function planned(text: string | Buffer, surroundings: Surroundings 
     .filter(({ internal }) => !internal)
     .map(({ name, securityProtocol, host, port }) => `${name} ${securityProtocol} ${host}:${port}`)
   const ids = clusters.map(({ nodes }) => nodes.map(({ id }) => id))
-  return { ...cluster, clusters, ids, configs, config, listeners, notes: notes.join('\n') }
+  const bootstrapServers = cluster.nodes.flatMap((it) => it.bootstrapServer ?? []).join()
+  return {
+    ...cluster,
+    bootstrapServers,
+    clusters,
+    ids,
+    configs,
+    config,
+    listeners,
+    notes: notes.join('\n'),
+  }
 }
 
 /** Returns a file with the service `kafka`, which has these further lines. */

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { parseCluster } from '../../../../src/cli/cluster-options.ts'
-import { parseRun } from '../../../../src/cli/parse-serve.ts'
+import { parseCluster, parseRun } from '../../../../src/cli/parse-serve.ts'
 import { listenersOf } from '../../../../src/config/listeners.ts'
 import { FREE, kafka, planned } from './planned.ts'
 

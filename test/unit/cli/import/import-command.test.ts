@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { startBroker } from '../../../../src/embed/start-broker.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
 import { tool } from '../tools/tool-run.ts'
 
 // The log directory of a real Kafka, taken by compat-tests/capture/kafka-directory.ts.

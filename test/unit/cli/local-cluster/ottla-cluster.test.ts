@@ -5,7 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
+import { configure } from '../../../../src/cli/commands/configuration.ts'
+import { parseServe } from '../../../../src/cli/parse-serve.ts'
 import { startChild } from '../../../../src/env/node/child-process.ts'
+import { planSingle } from '../../../../src/launch/plan-cluster.ts'
 import { settingOfNode } from '../../../../src/launch/service-settings.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
@@ -103,15 +106,19 @@ it.each(['starting', 'ready'])(
     onTestFinished(() => void Object.defineProperty(process, 'platform', { value: platform }))
     Object.defineProperty(process, 'platform', { value: 'win32' })
     const messages: unknown[] = []
+    const { spec } = await configure(parseServe(['--host', HOST, '--port', '0', '--memory']), {})
+    const [plan] = planSingle(spec).nodes
     const node = startChild({
       script: built,
-      args: ['serve', '--host', HOST, '--port', '0', '--memory'],
+      args: ['serve'],
       env: { OTTLA_SUPERVISED: '1' },
       logFile: join(temporaryDirectory(), 'ottla.log'),
       heard: (message) => messages.push(message),
     })
     onTestFinished(() => void node.signal('SIGKILL'))
     if (state === 'ready') {
+      await expect.poll(() => messages, { timeout: TIMEOUT_MS }).toEqual([{ type: 'listening' }])
+      node.tell({ type: 'start', plan, logLevel: 'info', logFormat: 'json' })
       await expect.poll(() => messages, { timeout: TIMEOUT_MS }).toContainEqual({ type: 'ready' })
     }
     node.signal('SIGTERM')

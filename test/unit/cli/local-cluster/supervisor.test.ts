@@ -7,7 +7,8 @@ import type {
   ToNode,
 } from '../../../../src/cli/local-cluster/node-process.ts'
 import { statusPage } from '../../../../src/cli/local-cluster/status-page.ts'
-import { ActionRefused, ClusterSupervisor } from '../../../../src/cli/local-cluster/supervisor.ts'
+import { ClusterSupervisor } from '../../../../src/cli/local-cluster/supervisor.ts'
+import { ActionRefused, actOn, type NodeAction } from '../../../../src/launch/node-actions.ts'
 
 /** Simulates a process. */
 class FakeProcess implements NodeProcess {
@@ -65,44 +66,48 @@ function cluster(count = 3) {
   const clock = { nowMs: 0, monotonicMs: () => clock.nowMs }
   const supervisor = new ClusterSupervisor({
     clock,
-    plan: { clusterId: 'c', nodes },
+    places: nodes,
     start: (nodeId, heard) => {
       const process = new FakeProcess(100 + processes.length, heard)
       processes[nodeId] = process
       return process
     },
     changed: (nodeId, what) => events.push(`${nodeId} ${what}`),
+    told: (text) => events.push(text),
   })
+  const ready = supervisor.start().catch((error: Error) => error.message)
+  const act = (action: NodeAction, id: number) => actOn(supervisor.nodes, action, id)
   const states = () => supervisor.status.nodes.map(({ state }) => state)
   const allReady = () => {
     for (const process of processes) process.heard({ type: 'ready' })
   }
-  return { supervisor, processes, events, states, allReady, clock }
+  return { supervisor, ready, act, processes, events, states, allReady, clock }
 }
 
 describe('ClusterSupervisor', () => {
   it('is ready when all nodes are ready', async () => {
-    const { supervisor, processes, states } = cluster()
+    const { ready, processes, states } = cluster()
     expect(states()).toEqual(['starting', 'starting', 'starting'])
     processes[0]?.heard({ type: 'ready' })
     processes[2]?.heard({ type: 'ready' })
     expect(states()).toEqual(['running', 'starting', 'running'])
     processes[1]?.heard({ type: 'ready' })
-    expect(await supervisor.ready).toBeUndefined()
+    expect(await ready).toBeUndefined()
   })
 
   it('reports which node ended before it was ready', async () => {
-    const { supervisor, processes } = cluster()
+    const { ready, processes } = cluster()
+    processes[1]?.heard({ type: 'failed', text: 'no disk' })
     processes[1]?.exit(1)
-    expect(await supervisor.ready).toBe('node 1 ended with exit code 1 before it was ready')
+    expect(await ready).toBe('node 1 ended with exit code 1 before it was ready: no disk')
   })
 
   it('says once for whom a node waits', async () => {
-    const { supervisor, processes, events, allReady } = cluster()
+    const { supervisor, act, processes, events, allReady } = cluster()
     allReady()
-    await supervisor.act('kill', 1)
-    await supervisor.act('kill', 0)
-    const restarted = supervisor.act('restart', 0)
+    await act('kill', 1)
+    await act('kill', 0)
+    await act('restart', 0)
     const controller = (id: number) => `127.0.0.1:${19092 + id}`
     const former = 'its vote belongs to its former disk'
     for (let round = 0; round < 2; round++) {
@@ -119,23 +124,23 @@ describe('ClusterSupervisor', () => {
       '0 starting',
       `0 waits for node 1 (stopped), node 2 (${former})`,
     ])
-    await restarted
     expect(supervisor.status.nodes[0]?.waitsFor).toContain('node 1 (stopped)')
   })
 
   it('executes actions on each node', async () => {
-    const { supervisor, processes, events, states, allReady } = cluster()
+    const { act, processes, events, states, allReady } = cluster()
     allReady()
-    await supervisor.act('pause', 0)
-    await supervisor.act('isolate', 1)
-    await supervisor.act('kill', 2)
+    await act('pause', 0)
+    await act('isolate', 1)
+    await act('kill', 2)
     expect(states()).toEqual(['paused', 'isolated', 'stopped'])
     expect(processes[0]?.signals).toEqual(['SIGSTOP'])
     expect(processes[1]?.told).toEqual([{ type: 'isolate' }])
     expect(processes[2]?.signals).toEqual(['SIGKILL'])
-    await supervisor.act('resume', 0)
-    await supervisor.act('heal', 1)
-    const restarted = supervisor.act('restart', 2)
+    await act('resume', 0)
+    await act('heal', 1)
+    const restarted = act('restart', 2)
+    await expect.poll(() => states()[2]).toBe('starting')
     processes[2]?.heard({ type: 'ready' })
     await restarted
     expect(states()).toEqual(['running', 'running', 'running'])
@@ -152,11 +157,11 @@ describe('ClusterSupervisor', () => {
   })
 
   it('restarts a running or paused node', async () => {
-    const { supervisor, processes, events, allReady } = cluster()
+    const { act, processes, events, allReady } = cluster()
     allReady()
     const before = processes[0]
-    await supervisor.act('pause', 0)
-    const restarted = supervisor.act('restart', 0).then(() => events.at(-1))
+    await act('pause', 0)
+    const restarted = act('restart', 0).then(() => events.at(-1))
     await expect.poll(() => processes[0]).not.toBe(before)
     expect(before?.signals).toEqual(['SIGSTOP', 'SIGTERM', 'SIGCONT'])
     processes[0]?.heard({ type: 'ready' })
@@ -164,13 +169,13 @@ describe('ClusterSupervisor', () => {
   })
 
   it('starts only one process for two simultaneous restarts', async () => {
-    const { supervisor, processes, events, allReady } = cluster()
+    const { act, processes, events, allReady } = cluster()
     allReady()
     const before = processes[0]
-    const restarted = Promise.all([supervisor.act('restart', 0), supervisor.act('restart', 0)])
+    const restarted = Promise.all([act('restart', 0), act('restart', 0)])
     await expect.poll(() => processes[0]).not.toBe(before)
     processes[0]?.exit(1)
-    await restarted
+    await expect(restarted).rejects.toThrow('node 0 does not start')
     expect(events.slice(6)).toEqual([
       '0 ended with exit code 0',
       '0 starting',
@@ -179,28 +184,28 @@ describe('ClusterSupervisor', () => {
   })
 
   it('does not wait for a node that may need others to start', async () => {
-    const { supervisor, states, allReady } = cluster()
+    const { act, states, allReady } = cluster()
     allReady()
-    for (const id of [0, 1, 2]) await supervisor.act('kill', id)
-    for (const id of [0, 1]) await supervisor.act('restart', id)
+    for (const id of [0, 1, 2]) await act('kill', id)
+    for (const id of [0, 1]) await act('restart', id)
     expect(states()).toEqual(['starting', 'starting', 'stopped'])
   })
 
   it('keeps a node isolated while it is paused', async () => {
-    const { supervisor, processes, states, allReady } = cluster()
+    const { act, processes, states, allReady } = cluster()
     allReady()
-    for (const action of ['isolate', 'pause', 'resume'] as const) await supervisor.act(action, 1)
+    for (const action of ['isolate', 'pause', 'resume'] as const) await act(action, 1)
     expect(states()).toEqual(['running', 'isolated', 'running'])
-    await supervisor.act('heal', 1)
+    await act('heal', 1)
     expect(states()).toEqual(['running', 'running', 'running'])
     expect(processes[1]?.told).toEqual([{ type: 'isolate' }, { type: 'heal' }])
   })
 
-  it('does not pause a node without a process of its own', async () => {
-    const { supervisor, processes, states, allReady } = cluster()
+  it('does not pause a node on a system that cannot', async () => {
+    const { act, processes, states, allReady } = cluster()
     allReady()
     for (const process of processes) process.canPause = false
-    await expect(supervisor.act('pause', 1)).rejects.toThrow(
+    await expect(act('pause', 1)).rejects.toThrow(
       new ActionRefused('node 1 cannot be paused; use isolate instead'),
     )
     expect(states()).toEqual(['running', 'running', 'running'])
@@ -213,16 +218,16 @@ describe('ClusterSupervisor', () => {
     ['pause', 1, 'node 1 is starting'],
     ['kill', 2, 'node 2 is not running'],
   ] as const)('refuses to %s node %i in an unsuitable state', async (action, id, message) => {
-    const { supervisor, processes } = cluster()
+    const { act, processes } = cluster()
     processes[0]?.heard({ type: 'ready' })
-    await supervisor.act('kill', 2)
-    await expect(supervisor.act(action, id)).rejects.toThrow(new ActionRefused(message))
+    await act('kill', 2)
+    await expect(act(action, id)).rejects.toThrow(new ActionRefused(message))
   })
 
   it('stops all nodes, and kills them when called again', async () => {
-    const { supervisor, processes, states, allReady } = cluster()
+    const { supervisor, act, processes, states, allReady } = cluster()
     allReady()
-    await supervisor.act('pause', 1)
+    await act('pause', 1)
     await supervisor.stop()
     expect(states()).toEqual(['stopped', 'stopped', 'stopped'])
     expect(processes.map(({ signals }) => signals)).toEqual([
@@ -251,7 +256,7 @@ describe('ClusterSupervisor', () => {
   })
 
   it('shows the latest view of all running nodes', async () => {
-    const { supervisor, processes, allReady } = cluster()
+    const { supervisor, act, processes, allReady } = cluster()
     const plain = { bold: String, dim: String, accent: String }
     expect(statusPage(plain, healthOf(supervisor.status), [])).toContain('node 0 is starting')
     allReady()
@@ -271,9 +276,9 @@ describe('ClusterSupervisor', () => {
 
   node 2 ended
 `)
-    await supervisor.act('isolate', 1)
+    await act('isolate', 1)
     expect(supervisor.status.view?.offset).toBe(10)
-    for (const node of [0, 1, 2]) await supervisor.act('kill', node)
+    for (const node of [0, 1, 2]) await act('kill', node)
     expect(statusPage(plain, healthOf(supervisor.status), [])).toContain('no node is running')
   })
 })

@@ -3,9 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { configure } from '../../../../src/cli/commands/configuration.ts'
-import { parseServe } from '../../../../src/cli/parse-serve.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
+import { configOfServe } from '../config-of-serve.ts'
 import { tool } from '../tools/tool-run.ts'
 
 /** Written by a cluster with the format 1 of the backup. It must never be written again. */
@@ -28,7 +27,7 @@ const restore = (...words: string[]) =>
   tool(['restore', `file:${bucket}`, '--data-dir', data, ...words])
 
 async function servedWith(...words: string[]) {
-  return (await configure(parseServe(['--data-dir', data, ...words]), {})).config
+  return configOfServe('--data-dir', data, ...words)
 }
 
 it('restores the format 1, and says what there is and how to start it', async () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { startBroker } from '../../../../src/embed/start-broker.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { HOST } from '../../../host.ts'
 import { startTestBroker, type TestBroker } from '../../../start-broker.ts'

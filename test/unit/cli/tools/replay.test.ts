@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
 import type { EmbeddedBroker, StartBrokerOptions } from '../../../../src/embed/contract.ts'
-import { startBroker } from '../../../../src/embed/start-broker.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
 import { tool } from './tool-run.ts'
 
 const LARGE = 'a'.repeat(20_000)

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach } from 'vitest'
 import { Producer } from '../../../../src/client/producer.ts'
 import type { EmbeddedBroker } from '../../../../src/embed/contract.ts'
-import { startBroker } from '../../../../src/embed/start-broker.ts'
+import { startBroker } from '../../../../src/embed/index.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { EmbeddedBroker } from '../../../../../src/embed/contract.ts'
-import { startBroker } from '../../../../../src/embed/start-broker.ts'
+import { startBroker } from '../../../../../src/embed/index.ts'
 import { schemaText } from '../../../../../src/services/connect/converters/registry/protobuf-meta.ts'
 import { decimalSchema } from '../../../../../src/services/connect/data/logical-types.ts'
 import type { Data } from '../../../../../src/services/connect/data/schema.ts'

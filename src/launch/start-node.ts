@@ -1,0 +1,221 @@
+// The one place where a node starts and stops, for every command and for the library.
+import type { ApiTable } from '../broker/api/api-row.ts'
+import { Broker } from '../broker/broker.ts'
+import type { BrokerOptions } from '../broker/options.ts'
+import { BrokerConfig } from '../config/broker-config.ts'
+import type { Setting } from '../config/config-error.ts'
+import { strayListenerKeys } from '../config/listeners.ts'
+import { hasRole } from '../config/node-roles.ts'
+import type { Clock, Disk, Env } from '../env/env.ts'
+import { NodeClock } from '../env/node/clock.ts'
+import { readConfigFile, readConfigFileAsync } from '../env/node/config-file.ts'
+import { nodeHttp } from '../env/node/http.ts'
+import { keptAlive } from '../env/node/kept-alive.ts'
+import { boundSettings } from './bound-settings.ts'
+import type { ClientHold } from './client-hold.ts'
+import { createDeclaredTopics, type Declaring } from './declared-topics.ts'
+import { limitMemory } from './memory-limit.ts'
+import type { MetricsPort } from './metrics-port.ts'
+import { startMirroring } from './mirroring.ts'
+import type { LocalNode } from './node-client.ts'
+import type { NodePlan } from './plan-cluster.ts'
+import type { Readiness } from './readiness.ts'
+import { startSchemaValidator } from './schema-validation.ts'
+import type { RunningServices } from './service-host.ts'
+import type { ServiceSupervisor } from './service-process/supervisor.ts'
+import { serviceProcessFor, startServices } from './services.ts'
+import { StartProgress } from './start-progress.ts'
+
+export const REHEARSAL =
+  'the bucket is only read; no mirrors, connectors, webhooks or push subscriptions run'
+
+/** What a node gets from the program in which it runs. */
+export interface NodeHost {
+  readonly env: Env
+  /** The machine's clock, which is that of `env` unless a test may move that one. */
+  readonly machineClock: Clock
+  /** The options that differ between a command, which owns its process, and the library. */
+  readonly broker: Omit<BrokerOptions, 'env' | 'config' | 'dataDirs' | 'apis'>
+  readonly apis: ApiTable | undefined
+  readonly hasServiceProcess: boolean
+  /** Keeps clients waiting in `apis` until `onDeclared` was called. */
+  readonly hold: ClientHold
+  readonly init: NodeInit | undefined
+  readonly readiness: Readiness
+  /** Resolves to other settings if the node has had to look for its cluster. */
+  readonly findCluster: (env: Env, readiness: Readiness) => Promise<readonly Setting[] | undefined>
+  /** These two tell a user who does not see the log. A notice is about keys without effect. */
+  readonly warn: (text: string) => void
+  readonly notice: (text: string) => void
+  /** Is called as soon as other nodes can count on this one, which is before it is ready. */
+  readonly onBroker: (broker: Broker) => void
+  readonly onDeclared: () => void
+}
+
+/** An init file that is read. */
+export interface NodeInit {
+  /** Checks the records, which needs no broker. */
+  check(): Promise<void>
+  /** Resolves when the cluster has all that the file declares. */
+  fill(node: Declaring, access: LocalNode & { readonly env: Env }): Promise<void>
+}
+
+export interface StartedNode {
+  readonly services: RunningServices
+  readonly metricsUrl: string | undefined
+  /** The settings with which a later start has the same ports. */
+  readonly settings: readonly Setting[]
+  /** Resolves to whether anybody has used a port of the process of services. */
+  haveServicesHadClient(): Promise<boolean>
+  /** Starts the broker anew on another disk. The services go on, and all ports stay the same. */
+  replaceDisk(disk: Disk): Promise<void>
+  /** Stops the services, the broker and the port for metrics. `how` is for `Broker.stop`. */
+  stop(how?: 'in order' | 'alone'): Promise<void>
+}
+
+/**
+ * Starts a node. Resolves when it has all that is declared, and serves clients. If that fails,
+ * nothing is left running.
+ */
+export async function startNode(plan: NodePlan, host: NodeHost): Promise<StartedNode> {
+  const { env, readiness, machineClock: connectionClock } = host
+  let { settings } = plan
+  let config = new BrokerConfig(settings)
+  const init = hasRole(config, 'broker') ? host.init : undefined
+  if (init !== host.init)
+    env.logger.warn({}, 'only brokers load an init file, and this node is none')
+  const metrics = await metricsPortOf(config)
+  const apis = metrics?.timed(host.apis) ?? host.apis
+  let supervisor: ServiceSupervisor | undefined
+  let services: RunningServices | undefined
+  let broker: Broker | undefined
+  const runBroker = async (disk: Disk) => {
+    broker = await keptAlive(startBroker(plan, host, { env: { ...env, disk }, config, apis }))
+    host.onBroker(broker)
+    return broker
+  }
+  const stop: StartedNode['stop'] = async (how) => {
+    readiness.whyNotReady = () => ['the node is stopping']
+    metrics?.serve(undefined)
+    await (supervisor ?? services)?.close()
+    await broker?.stop(how)
+    await metrics?.close()
+  }
+  try {
+    if (host.hasServiceProcess) supervisor = await serviceProcessFor(config)
+    const metricsUrl = metrics && (await openMetrics(metrics, config, host))
+    if (init !== undefined) readiness.starting('checking its init file')
+    await init?.check()
+    const found = await host.findCluster(env, readiness)
+    if (found !== undefined) [settings, config] = [found, new BrokerConfig(found)]
+    reportNotices(config, host)
+    readiness.starting('opening its logs')
+    await declare(plan, { ...host, init }, await runBroker(env.disk))
+    host.onDeclared()
+    readiness.starting('starting its services')
+    const current = () => broker!
+    const running = await startServices(
+      { env, config, connectionClock, broker: current },
+      supervisor,
+    )
+    services = running
+    const serve = () => {
+      readiness.whyNotReady = () => [...current().whyNotReady(), ...running.whyNotReady()]
+      metrics?.serve(current(), () => running.metrics())
+    }
+    serve()
+    const bound = boundSettings(config, current(), running.urls, metricsUrl)
+    settings = [...settings, ...bound]
+    const replaceDisk = async (disk: Disk) => {
+      await current().stop('alone')
+      config = new BrokerConfig(settings)
+      await runBroker(disk).then(serve)
+    }
+    const haveServicesHadClient = async () => supervisor?.hasHadClient() ?? false
+    return { services, metricsUrl, settings, haveServicesHadClient, replaceDisk, stop }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+}
+
+function startBroker(
+  { dataDirs }: NodePlan,
+  { broker: ofHost, readiness, machineClock }: NodeHost,
+  options: Pick<BrokerOptions, 'env' | 'config' | 'apis'>,
+): Promise<Broker> {
+  const { env, config } = options
+  limitMemory(env.disk, config)
+  const progress = new StartProgress(machineClock, env.logger)
+  return Broker.start({
+    ...ofHost,
+    ...options,
+    dataDirs,
+    connectionClock: machineClock,
+    onProgress: (...how) => progress.report(...how),
+    onStep: (step) => readiness.starting(step),
+    onWaiting: (obstacles) => {
+      readiness.obstacles = obstacles
+      ofHost.onWaiting?.(obstacles)
+    },
+    readFile: readConfigFile,
+    readFileAsync: readConfigFileAsync,
+    httpGet: nodeHttp.get,
+    startMirroring,
+    startSchemaValidator,
+  })
+}
+
+/** Creates what was declared. That comes before the services, which would use defaults. */
+async function declare(plan: NodePlan, host: NodeHost, broker: Broker): Promise<void> {
+  const { env, readiness, hold, init, machineClock: clock } = host
+  const { config, metadata, brokerId } = broker.context
+  const warn = (text: string) => {
+    env.logger.warn({}, text)
+    host.warn(text)
+  }
+  const node = { broker: broker.context, brokerCount: plan.brokerCount, hold, warn }
+  const incarnationId = () => metadata.current.brokers.get(brokerId)?.incarnationId
+  const access = { env, config, clock, connect: () => broker.connect(), incarnationId }
+  readiness.starting('creating its topics')
+  await createDeclaredTopics(node, plan.topics)
+  if (plan.scramUsers.length > 0) {
+    const { storeScramUsers } = await import('./service-host.ts')
+    await keptAlive(storeScramUsers(access, plan.scramUsers))
+  }
+  if (init !== undefined) readiness.starting('loading its init file')
+  await init?.fill(node, access)
+}
+
+/** Creates the port without opening it. Its code is loaded only if it is enabled. */
+async function metricsPortOf(config: BrokerConfig): Promise<MetricsPort | undefined> {
+  const port = config.get('ottla.metrics.port')
+  if (port === null) return undefined
+  const { MetricsPort } = await import('./metrics-port.ts')
+  const { watchProcess } = await import('../env/node/process-figures.ts')
+  return new MetricsPort(port, new NodeClock(), watchProcess())
+}
+
+async function openMetrics(port: MetricsPort, config: BrokerConfig, { env, readiness }: NodeHost) {
+  const { openProbePort } = await import('./probes.ts')
+  // A monitor is no client, so the port does not use the HTTP of `env`, which may note clients.
+  const world = { http: nodeHttp, logger: env.logger }
+  return openProbePort(config, (place) => port.open(world, place, () => readiness.whyNotReady()))
+}
+
+/** Names the keys that have no effect, with one line for each kind. */
+function reportNotices(config: BrokerConfig, { env: { logger }, notice }: NodeHost): void {
+  if (config.get('ottla.rehearsal')) logger.warn({}, `this is a rehearsal: ${REHEARSAL}`)
+  const { unknown, withoutEffect } = config.notices
+  const kinds = {
+    'unknown configuration keys are ignored': [
+      ...unknown.map(({ key, source }) => `${key} (${source})`),
+      ...strayListenerKeys(config),
+    ],
+    'configuration keys are not implemented and have no effect': withoutEffect.map((it) => it.key),
+  }
+  for (const [message, keys] of Object.entries(kinds).filter(([, some]) => some.length > 0)) {
+    logger.warn({ keys }, message)
+    notice(`${message}: ${keys.join(', ')}`)
+  }
+}
