@@ -19,7 +19,6 @@ import {
 import type { NewTopic } from '../contract.ts'
 import { TOPICS } from '../topic-fields.ts'
 import { USERS } from '../user-fields.ts'
-import type { Path } from './yaml-file.ts'
 
 export interface SchemaFields {
   readonly subject: string
@@ -55,7 +54,6 @@ export interface Entry<Fields> {
   readonly place: string
   /** The file that the item names. `name` is for messages. */
   readonly file: { readonly name: string; readonly path: string } | undefined
-  readonly lineOf: (path: Path) => number
 }
 
 export const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const

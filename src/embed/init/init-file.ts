@@ -23,6 +23,9 @@ export interface InitFile {
   readonly schemas: readonly DeclaredSchema[]
 }
 
+/** About the memory that an item of a list takes once it is read. */
+const ITEM_BYTES = 1_024
+
 /** Reads an init file and its schemas, but not its records. Rejects with `InitError`. */
 export async function readInitFile(name: string): Promise<InitFile> {
   const folder = resolve(dirname(name))
@@ -34,25 +37,29 @@ export async function readInitFile(name: string): Promise<InitFile> {
   const given = (await failingAt(name, () => yaml.checked(FILE))) as FileFields
   const entryOf = <Fields extends { file?: string }>(fields: Fields, ...path: Path) => {
     const { file } = fields
+    yaml.reserve(path, ITEM_BYTES)
     const shown = file === undefined || isAbsolute(file) ? file : join(dirname(name), file)
     return {
       fields,
       place: yaml.placeOf(path),
       file: shown === undefined ? undefined : { name: shown, path: resolve(folder, file ?? '') },
-      lineOf: (below: Path) => yaml.lineOf([...path, ...below]),
     }
   }
-  const users = (given.users ?? []).map((user, at, all) => {
+  const usernames = new Set<string>()
+  const users = (given.users ?? []).map((user, at) => {
+    yaml.reserve(['users', at], ITEM_BYTES)
     const place = yaml.placeOf(['users', at])
     // The call throws for a name or a password that a broker cannot have.
     userSettings([user], place)
-    if (all.findIndex(({ username }) => username === user.username) < at) {
+    if (usernames.has(user.username)) {
       yaml.refuse(['users', at], `the user ${user.username} is listed twice`)
     }
+    usernames.add(user.username)
     return { place, ...user }
   })
   const topics = new Map<string, DeclaredTopic>()
   for (const [at, fields] of (given.topics ?? []).entries()) {
+    yaml.reserve(['topics', at], ITEM_BYTES)
     const place = yaml.placeOf(['topics', at])
     const topic = await failingAt(place, () => completeTopic(fields))
     if (topics.has(topic.name))
@@ -66,7 +73,12 @@ export async function readInitFile(name: string): Promise<InitFile> {
   }
   for (const [at, fields] of (given.records ?? []).entries()) {
     const entry = entryOf(fields, 'records', at)
-    const source = await failingAt(entry.place, () => new RecordSource(entry, schemas))
+    const lines = fields.values
+      ? new Uint32Array(fields.values.length).map((_, index) =>
+          yaml.lineOf(['records', at, 'values', index]),
+        )
+      : [yaml.lineOf(['records', at, 'value'])]
+    const source = await failingAt(entry.place, () => new RecordSource(entry, lines, schemas))
     const make = () => ({ place: entry.place, sources: [], ...completeTopic(fields.topic) })
     getOrMake(topics, fields.topic, make).sources.push(source)
   }

@@ -6,6 +6,7 @@ import { keptAlive } from '../../env/node/kept-alive.ts'
 import { NotYet, until } from '../../env/until.ts'
 import { optionsInProcess } from '../../launch/client-in-process.ts'
 import { nodeClientOptions } from '../../launch/node-client.ts'
+import { HeapGuard } from './heap-guard.ts'
 import { failingAt, InitError } from './init-error.ts'
 import { type InitFile, readInitFile } from './init-file.ts'
 import { Markers } from './markers.ts'
@@ -17,6 +18,8 @@ import { checkNewTopic, unmetSettings } from './topics.ts'
 
 /** How long a request is retried. The other nodes of a cluster may still be starting. */
 const TIMEOUT_MS = 30_000
+/** About the memory that the check of an item of `records` leaves behind. */
+const CHECK_BYTES = 1_024
 
 /** An init file that is read. */
 export interface Init extends Pick<InitFile, 'users'> {
@@ -32,7 +35,9 @@ export interface Init extends Pick<InitFile, 'users'> {
 export async function readInit(name: string, reporter: Reporter): Promise<Init> {
   const file = await readInitFile(name)
   const check = once(async () => {
+    const heap = new HeapGuard()
     for (const source of file.topics.flatMap(({ sources }) => sources)) {
+      heap.reserve(CHECK_BYTES, () => source.place)
       await failingAt(source.place, () => source.check(reporter))
     }
   })

@@ -3,7 +3,12 @@ import { didYouMean } from '../../base/nearest.ts'
 import { chunksOfFile, sizeOfFile } from '../../env/node/regular-file.ts'
 import { recordBytes } from '../../records/build.ts'
 import { type GivenOptions, inputOptionsOf } from '../../services/input/input-options.ts'
-import { type InputRecord, inputRecords, singleRecord } from '../../services/input/input-records.ts'
+import {
+  type InputOptions,
+  type InputRecord,
+  inputRecords,
+  singleRecord,
+} from '../../services/input/input-records.ts'
 import { completerOf, type Placement } from '../../services/input/record-options.ts'
 import type { EncoderOf } from '../../services/input/schema-encoding.ts'
 import { RecordEncoder } from '../../services/schemas/record-encoder.ts'
@@ -29,17 +34,22 @@ export class RecordSource {
    */
   extremes: readonly InputRecord[] = []
   readonly #entry: Entry<RecordFields>
-  readonly #options: GivenOptions
+  /** The line of each inline value. */
+  readonly #lines: ArrayLike<number>
   readonly #schemas: readonly DeclaredSchema[]
 
-  constructor(entry: Entry<RecordFields>, schemas: readonly DeclaredSchema[]) {
+  constructor(
+    entry: Entry<RecordFields>,
+    lines: ArrayLike<number>,
+    schemas: readonly DeclaredSchema[],
+  ) {
     const { fields, file, place } = entry
     if ([file, fields.value, fields.values].filter((each) => each !== undefined).length !== 1) {
       throw new Error('records need one of the keys file, value and values')
     }
     const options = optionsOf(fields)
     this.#entry = entry
-    this.#options = options
+    this.#lines = lines
     this.#schemas = schemas
     this.place = file === undefined ? place : `${place}: ${file.name}`
     this.codec = options.choice('compression', CODECS) ?? 'none'
@@ -76,7 +86,7 @@ export class RecordSource {
 
   /** Resolves to the digest. It leaves out how the file is saved, such as its line ends. */
   async #read(step: string, registered: Registered, reporter: Reporter, take: Take) {
-    const options = this.#options
+    const options = optionsOf(this.#entry.fields)
     const shaping = ['key', 'header', 'tombstones', 'partition', 'repartition', 'compression']
     const hash = createHash('sha256').update(JSON.stringify(shaping.map(options.all)))
     const encoderOf: EncoderOf = async (subject, messageName) => {
@@ -86,7 +96,7 @@ export class RecordSource {
       return new RecordEncoder({ ...schema, id }, schema.parsed, messageName)
     }
     const complete = await failingAt(this.#entry.place, () => completerOf(options, encoderOf))
-    for await (const records of this.#records(step, reporter)) {
+    for await (const records of this.#records(step, options, reporter)) {
       for (const record of records) {
         const { key, value, headers, partition, timestampMs } = record
         const sizes = `${key?.length},${value?.length},${partition},${timestampMs}`
@@ -100,14 +110,16 @@ export class RecordSource {
     return hash.digest('hex')
   }
 
-  async *#records(step: string, reporter: Reporter): AsyncGenerator<Iterable<InputRecord>> {
-    const { fields, file, place, lineOf } = this.#entry
+  async *#records(
+    step: string,
+    options: GivenOptions,
+    reporter: Reporter,
+  ): AsyncGenerator<Iterable<InputRecord>> {
+    const { fields, file, place } = this.#entry
     const note = (text: string) => reporter.note(`${this.place}: ${text}`)
-    const reading = await failingAt(place, () => inputOptionsOf(this.#options, file?.name, note))
+    const reading = await failingAt(place, () => inputOptionsOf(options, file?.name, note))
     if (file === undefined) {
-      for (const [at, text] of (fields.values ?? [fields.value ?? '']).entries()) {
-        yield [singleRecord(text, reading, lineOf(fields.values ? ['values', at] : ['value']))]
-      }
+      yield inlineRecords(fields.values ?? [fields.value ?? ''], this.#lines, reading)
       return
     }
     const { name, path } = file
@@ -134,6 +146,10 @@ export class RecordSource {
     const subjects = this.#schemas.map((each) => each.subject)
     throw new Error(`schemas has no subject ${subject}${didYouMean(subject, subjects)}`)
   }
+}
+
+function* inlineRecords(texts: readonly string[], lines: ArrayLike<number>, reading: InputOptions) {
+  for (const [at, text] of texts.entries()) yield singleRecord(text, reading, lines[at])
 }
 
 /** Offers the keys of an item as a command line would. Inline values count as `--value`. */

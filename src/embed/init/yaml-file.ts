@@ -1,56 +1,33 @@
-import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml'
 import { didYouMean } from '../../base/nearest.ts'
 import { isJson } from '../../services/input/input-format.ts'
 import { ANYTHING, type Kind } from '../checked-options.ts'
+import { HeapGuard } from './heap-guard.ts'
 import { InitError } from './init-error.ts'
+import { Aliases } from './yaml-aliases.ts'
+import { YamlReader } from './yaml-reader.ts'
+import { Collection, Digits, MAX_DEPTH, TOO_DEEP } from './yaml-values.ts'
 
 /** The keys and indexes that lead to a value. */
 export type Path = readonly (string | number)[]
 
-/** An alias may contain itself, so the depth of a value needs a limit. */
-const MAX_DEPTH = 200
-
-/** A number as it is written, so that neither a long id nor the password 007 loses digits. */
-class Digits {
-  readonly text: string
-  readonly value: number
-
-  constructor(text: string, value: number) {
-    this.text = text
-    this.value = value
-  }
-
-  toString(): string {
-    return this.text
-  }
-}
+/** The memory that a value and a character take at most while they are checked or become JSON. */
+const VALUE_BYTES = 48
+const CHARACTER_BYTES = 4
 
 /** The content of a YAML file, with the line of each value. Its methods throw `InitError`. */
 export class YamlFile {
   readonly #name: string
-  readonly #lines = new LineCounter()
-  readonly #document: ReturnType<typeof parseDocument>
+  readonly #content: unknown
+  readonly #heap = new HeapGuard()
 
   constructor(name: string, text: string) {
     this.#name = name
-    const options = { lineCounter: this.#lines, prettyErrors: false, merge: true }
-    this.#document = parseDocument(text.replace(/\r\n?/g, '\n'), options)
-    const [fault] = [...this.#document.errors, ...this.#document.warnings]
-    if (fault !== undefined) {
-      const reason = fault.code === 'MULTIPLE_DOCS' ? 'a second document begins' : fault.message
-      this.#refuseAt(fault.pos[0], reason)
-    }
-    visit(this.#document, {
-      Alias: (_, node) => {
-        if (node.resolve(this.#document) !== undefined) return
-        this.#refuseAt(node.range?.[0] ?? 0, `no anchor before *${node.source} has that name`)
-      },
-      Scalar: (role, node) => {
-        const { value, source = '' } = node
-        if (role === 'key' && typeof value !== 'symbol') node.value = source
-        else if (typeof value === 'number') node.value = new Digits(source, value)
-      },
-    })
+    const refuse = (line: number, reason: string) => this.#refuseAt(line, reason)
+    const reserve = (line: number, bytes: number) =>
+      this.#heap.reserve(bytes, () => `${name} line ${line}`)
+    const reader = new YamlReader(refuse, reserve)
+    const written = reader.read(text.replace(/\r\n?/g, '\n'))
+    this.#content = new Aliases(reader.count, refuse, reserve).resolved(written)
   }
 
   /**
@@ -58,23 +35,20 @@ export class YamlFile {
    * asked for. A value of the kind `ANYTHING` becomes text: a string as it is, all else as JSON.
    */
   checked(kind: Kind): unknown {
-    return this.#checked(this.#document.toJS({ mapAsMap: true }), kind, [], 'the file')
+    return this.#checked(this.#content, kind, [], 'the file')
   }
 
   /** Returns the line of a value, or of the nearest value around it. */
   lineOf(path: Path): number {
-    let node: unknown = this.#document.contents
-    let offset = 0
+    let [value, line] = [this.#content, 1]
     for (const step of path) {
-      if (isAlias(node)) node = node.resolve(this.#document)
-      const pair = isMap(node)
-        ? node.items.find(({ key }) => isScalar(key) && key.value === step)
-        : undefined
-      node = isSeq(node) ? node.items[Number(step)] : pair?.value
-      const start = pair?.key ?? node
-      if (isNode(start)) offset = start.range?.[0] ?? offset
+      if (!(value instanceof Collection)) break
+      const at = value.indexOf(step)
+      if (value.items[at] === undefined) break
+      line = value.lineAt(at)
+      value = value.items[at]
     }
-    return this.#lines.linePos(offset).line
+    return line
   }
 
   placeOf(path: Path): string {
@@ -82,35 +56,46 @@ export class YamlFile {
   }
 
   refuse(path: Path, reason: string): never {
-    throw new InitError(`${this.placeOf(path)}: ${reason}`)
+    this.#refuseAt(this.lineOf(path), reason)
   }
 
-  #refuseAt(offset: number, reason: string): never {
-    throw new InitError(`${this.#name} line ${this.#lines.linePos(offset).line}: ${reason}`)
+  /** Refuses the file at a value unless the heap has room for this many bytes. */
+  reserve(path: Path, bytes: number): void {
+    this.#heap.reserve(bytes, () => this.placeOf(path))
+  }
+
+  #refuseAt(line: number, reason: string): never {
+    throw new InitError(`${this.#name} line ${line}: ${reason}`)
   }
 
   #checked(given: unknown, kind: Kind, path: Path, name: string): unknown {
     if (given === null) this.refuse(path, `${name} is empty`)
-    const isScalarValue = !(given instanceof Map || Array.isArray(given))
-    if (kind.accepts === ANYTHING.accepts) {
-      return isScalarValue ? String(given) : this.#jsonOf(given, path)
+    this.reserve(path, VALUE_BYTES)
+    const isCollection = given instanceof Collection
+    const { items } = kind
+    if (isCollection && items === undefined && kind.fields === undefined) {
+      this.reserve(path, given.values * VALUE_BYTES + given.characters * CHARACTER_BYTES)
     }
-    const forms = isScalarValue
-      ? [String(given), given instanceof Digits ? given.value : given]
-      : [given instanceof Map ? {} : given]
+    if (kind.accepts === ANYTHING.accepts) {
+      return isCollection ? this.#jsonOf(given, [...path]) : String(given)
+    }
+    const forms = isCollection
+      ? [given.isMap ? {} : given.items]
+      : [String(given), given instanceof Digits ? given.value : given]
     const value = forms.find(kind.accepts)
     if (value === undefined) this.refuse(path, `${name} must be ${kind.is}`)
-    if (given instanceof Map) return this.#checkedMap(given, kind, path, name)
-    const { items } = kind
+    if (isCollection && given.isMap) return this.#checkedMap(given, kind, path, name)
     if (!Array.isArray(value) || items === undefined) return value
+    this.reserve(path, 8 * value.length)
     return value.map((item, at) => this.#checked(item, items, [...path, at], `an item of ${name}`))
   }
 
-  #checkedMap(given: Map<unknown, unknown>, kind: Kind, path: Path, name: string): object {
+  #checkedMap(given: Collection, kind: Kind, path: Path, name: string): object {
     const { fields = {}, items } = kind
     const names = Object.keys(fields)
-    const entries = [...given].flatMap(([written, value]) => {
-      const key = String(written)
+    this.reserve(path, 3 * VALUE_BYTES * given.items.length)
+    const entries = given.entries().flatMap(([written, value]) => {
+      const key = keyOf(written) ?? this.refuse(path, 'a key must be a string')
       const own = Object.hasOwn(fields, key) ? fields[key] : items
       if (own === undefined) {
         const hint = didYouMean(key, names, `; ${name} takes ${names.join(', ')}`)
@@ -120,25 +105,34 @@ export class YamlFile {
       if (value === null && own.accepts([]) && own.items !== undefined) return []
       return [[key, this.#checked(value, own, [...path, key], key)]]
     })
-    const missing = names.find((key) => fields[key]?.isRequired && !given.has(key))
+    const missing = names.find((key) => fields[key]?.isRequired && given.indexOf(key) === -1)
     if (missing !== undefined) this.refuse(path, `${name} needs the key ${missing}`)
     return Object.fromEntries(entries)
   }
 
-  #jsonOf(value: unknown, path: Path): string {
-    if (path.length > MAX_DEPTH) this.refuse(path, `a value has more than ${MAX_DEPTH} levels`)
+  /** `path` grows and shrinks on the way. */
+  #jsonOf(value: unknown, path: (string | number)[]): string {
+    if (path.length > MAX_DEPTH) this.refuse(path, TOO_DEEP)
     if (value instanceof Digits) {
       if (isJson(value.text)) return value.text
       this.refuse(path, `${value} is no number of JSON; put it in quotes if it is text`)
     }
-    if (Array.isArray(value)) {
-      return `[${value.map((item, at) => this.#jsonOf(item, [...path, at]))}]`
+    if (!(value instanceof Collection)) return JSON.stringify(value)
+    const below = (step: string | number, item: unknown) => {
+      path.push(step)
+      const json = this.#jsonOf(item, path)
+      path.pop()
+      return json
     }
-    if (!(value instanceof Map)) return JSON.stringify(value)
-    const members = [...value].map(([key, item]) => {
+    if (!value.isMap) return `[${value.items.map((item, at) => below(at, item))}]`
+    const members = value.entries().map(([key, item]) => {
       if (typeof key !== 'string') this.refuse(path, 'a key must be a string')
-      return `${JSON.stringify(key)}:${this.#jsonOf(item, [...path, key])}`
+      return `${JSON.stringify(key)}:${below(key, item)}`
     })
     return `{${members}}`
   }
+}
+
+function keyOf(written: unknown): string | undefined {
+  return written instanceof Collection ? undefined : String(written)
 }

@@ -52,7 +52,8 @@ it.each([
   ],
   ['records:\n  - topic: t\n    values:\n      - zip: 01234', 'line 4: 01234 is no number of JSON'],
   ['records:\n  - topic: t\n    values:\n      -', 'line 4: an item of values is empty'],
-  ['records:\n  - { topic: t, value: &a [*a] }', 'line 2: a value has more than 200 levels'],
+  ['records:\n  - { topic: t, value: &a [*a] }', 'line 2: *a is inside the value'],
+  ['topics:\n  - { <<: [a] }', 'line 2: << needs a map'],
   ['records:\n  - topic: t\n    key-field: id\n    values:\n      - { a: 1 }', 'line 2: line 5 '],
 ])('refuses %j before it writes anything', async (text, cause) => {
   const { message, path } = await refusalOf(text)
