@@ -152,7 +152,9 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
   async reset(options: ResetOptions = {}): Promise<void> {
     const view = this.#view
     view.requireOpen()
-    const { topics = [], groups = [], init } = options.declared ? this.#declared : {}
+    const { topics = [], groups = [], init: before } = options.declared ? this.#declared : {}
+    // The files are read first, so that a mistake in an edited one deletes nothing.
+    const init = await before?.reread()
     if (options.faults) {
       this.faults.reset()
       // Requests held by a fault run first, so that what they store is deleted too.

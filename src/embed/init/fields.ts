@@ -1,5 +1,5 @@
-// The keys of an init file. Topics and users have those of the library, and records the options of
-// `ottla produce`.
+// The keys of an init file. Topics and users have those of the library, records the options of
+// `ottla produce`, and ACLs those of `ottla acl create`.
 
 import type { UserPassword } from '../../config/users.ts'
 import { INPUT_FORMATS } from '../../services/input/input-format.ts'
@@ -41,10 +41,24 @@ export interface RecordFields {
   readonly [option: string]: string | number | boolean | readonly string[] | undefined
 }
 
+type Words = string | readonly string[]
+
+export interface AclFields {
+  readonly allow?: Words
+  readonly deny?: Words
+  readonly operation?: Words
+  readonly host?: Words
+  readonly topic?: Words
+  readonly group?: Words
+  readonly 'transactional-id'?: Words
+  readonly cluster?: boolean
+}
+
 export interface FileFields {
   readonly topics?: readonly NewTopic[]
   readonly schemas?: readonly SchemaFields[]
   readonly users?: readonly UserPassword[]
+  readonly acls?: readonly AclFields[]
   readonly records?: readonly RecordFields[]
 }
 
@@ -69,6 +83,24 @@ const SCHEMA = objectOf<SchemaFields>({
   type: TEXT,
   encoding: TEXT,
   references: listOf('{ name, subject, version }', REFERENCE),
+})
+
+/** An empty list must not count as a missing key, which would allow all operations or hosts. */
+const WORDS: Kind = {
+  ...TEXTS,
+  is: 'a string, or a list of one or more',
+  accepts: (value) => TEXT.accepts(value) || (Array.isArray(value) && value.length > 0),
+}
+
+const ACL = objectOf<AclFields>({
+  allow: WORDS,
+  deny: WORDS,
+  operation: WORDS,
+  host: WORDS,
+  topic: WORDS,
+  group: WORDS,
+  'transactional-id': WORDS,
+  cluster: FLAG,
 })
 
 const OF_INPUT = Object.entries(inputOptionTable).map(([name, option]) => [
@@ -101,6 +133,7 @@ export const FILE = objectOf<FileFields>({
   topics: TOPICS,
   schemas: listOf('{ subject, file }', SCHEMA),
   users: USERS,
+  acls: listOf('{ allow, operation, topic }', ACL),
   records: listOf('{ topic, file }', {
     ...objectOf(RECORD_FIELDS),
     is: 'an object with { topic, file } and options of ottla produce',

@@ -4,8 +4,10 @@ import { fileText } from '../../config/file-text.ts'
 import { type UserPassword, userSettings } from '../../config/users.ts'
 import { readConfigFileAsync } from '../../env/node/config-file.ts'
 import { type CompleteTopic, completeTopic } from '../topic-fields.ts'
+import { type DeclaredAcl, readAcls } from './acls.ts'
 import { FILE, type FileFields } from './fields.ts'
 import { failingAt } from './init-error.ts'
+import { ReadFiles } from './read-files.ts'
 import { RecordSource } from './record-source.ts'
 import { type DeclaredSchema, readSchema } from './schemas.ts'
 import { type Path, YamlFile } from './yaml-file.ts'
@@ -21,17 +23,24 @@ export interface InitFile {
   /** The items of `topics`, and then the topics that only `records` names. */
   readonly topics: readonly DeclaredTopic[]
   readonly schemas: readonly DeclaredSchema[]
+  readonly acls: readonly DeclaredAcl[]
+  readonly files: ReadFiles
 }
 
 /** About the memory that an item of a list takes once it is read. */
 const ITEM_BYTES = 1_024
 
-/** Reads an init file and its schemas, but not its records. Rejects with `InitError`. */
-export async function readInitFile(name: string): Promise<InitFile> {
-  const folder = resolve(dirname(name))
+/**
+ * Reads an init file and its schemas, but not its records. `name` is for messages. Rejects with
+ * `InitError`.
+ */
+export async function readInitFile(name: string, absolutePath: string): Promise<InitFile> {
+  const folder = dirname(absolutePath)
   const bytes = await failingAt(`cannot read the init file ${name}`, () =>
-    readConfigFileAsync(name),
+    readConfigFileAsync(absolutePath),
   )
+  const files = new ReadFiles()
+  files.add(absolutePath, bytes)
   const yaml = new YamlFile(name, fileText(bytes))
   // `FILE` has a kind for each field of the type.
   const given = (await failingAt(name, () => yaml.checked(FILE))) as FileFields
@@ -69,7 +78,7 @@ export async function readInitFile(name: string): Promise<InitFile> {
   const schemas: DeclaredSchema[] = []
   for (const [at, fields] of (given.schemas ?? []).entries()) {
     const entry = entryOf(fields, 'schemas', at)
-    schemas.push(await failingAt(entry.place, () => readSchema(entry, schemas)))
+    schemas.push(await failingAt(entry.place, () => readSchema(entry, schemas, files)))
   }
   for (const [at, fields] of (given.records ?? []).entries()) {
     const entry = entryOf(fields, 'records', at)
@@ -82,5 +91,6 @@ export async function readInitFile(name: string): Promise<InitFile> {
     const make = () => ({ place: entry.place, sources: [], ...completeTopic(fields.topic) })
     getOrMake(topics, fields.topic, make).sources.push(source)
   }
-  return { users, topics: [...topics.values()], schemas }
+  const acls = readAcls(given.acls ?? [], yaml)
+  return { users, topics: [...topics.values()], schemas, acls, files }
 }

@@ -14,11 +14,19 @@ import type { EncoderOf } from '../../services/input/schema-encoding.ts'
 import { RecordEncoder } from '../../services/schemas/record-encoder.ts'
 import { CODECS, type Entry, type RecordFields } from './fields.ts'
 import { failingAt } from './init-error.ts'
+import type { ReadFiles } from './read-files.ts'
 import type { Reporter } from './reporter.ts'
 import type { DeclaredSchema, Registered } from './schemas.ts'
 
 /** Takes a record. If it returns a promise, the next record waits for that. */
 type Take = (record: InputRecord) => Promise<void> | undefined
+
+/** One of the two readings of the records. */
+interface Pass {
+  readonly step: 'checking' | 'loading'
+  readonly reporter: Reporter
+  readonly chunksOf: typeof chunksOfFile
+}
 
 /** An item of `records`: a file or some inline values, with the options of `ottla produce`. */
 export class RecordSource {
@@ -33,6 +41,10 @@ export class RecordSource {
    * with the lowest and the highest partition. `check` sets them.
    */
   extremes: readonly InputRecord[] = []
+  /** The line and the time of the oldest record with a timestamp of its own. `check` sets it. */
+  oldest: { readonly line: number; readonly timestampMs: number } | undefined
+  /** The size of all records without compression, at least. `check` sets it. */
+  sizeBytes = 0
   readonly #entry: Entry<RecordFields>
   /** The line of each inline value. */
   readonly #lines: ArrayLike<number>
@@ -61,14 +73,20 @@ export class RecordSource {
   }
 
   /** Reads and encodes all records, and stores none. */
-  async check(reporter: Reporter): Promise<void> {
+  async check(reporter: Reporter, files: ReadFiles): Promise<void> {
     const best = new Map<number, { score: number; record: InputRecord }>()
     const rank = (contest: number, score: number, record: InputRecord) => {
       if (score > (best.get(contest)?.score ?? -Infinity)) best.set(contest, { score, record })
     }
-    this.digest = await this.#read('checking', new Map(), reporter, (record) => {
-      const { key, partition, isCopy } = record
-      rank(0, recordBytes(record, 0, 0), record)
+    const pass: Pass = { step: 'checking', reporter, chunksOf: (path) => files.chunksOf(path) }
+    this.digest = await this.#read(pass, new Map(), (record) => {
+      const { key, partition, isCopy, line, timestampMs = -1 } = record
+      const sizeBytes = recordBytes(record, 0, 0)
+      this.sizeBytes += sizeBytes
+      if (timestampMs >= 0 && timestampMs < (this.oldest?.timestampMs ?? Infinity)) {
+        this.oldest = { line, timestampMs }
+      }
+      rank(0, sizeBytes, record)
       if (key === null) rank(1, 0, record)
       if (partition !== undefined) rank(2, -partition, record)
       if (partition !== undefined && !isCopy) rank(3, partition, record)
@@ -80,12 +98,14 @@ export class RecordSource {
   /** Reads the records again, with the ids of their schemas. Rejects if they have changed. */
   async load(registered: Registered, reporter: Reporter, take: Take): Promise<void> {
     // The remarks on the input were made by `check`.
-    const digest = await this.#read('loading', registered, { ...reporter, note() {} }, take)
+    const quiet = { ...reporter, note() {} }
+    const pass: Pass = { step: 'loading', reporter: quiet, chunksOf: chunksOfFile }
+    const digest = await this.#read(pass, registered, take)
     if (digest !== this.digest) throw new Error('the file has changed while it was loaded')
   }
 
   /** Resolves to the digest. It leaves out how the file is saved, such as its line ends. */
-  async #read(step: string, registered: Registered, reporter: Reporter, take: Take) {
+  async #read(pass: Pass, registered: Registered, take: Take) {
     const options = optionsOf(this.#entry.fields)
     const shaping = ['key', 'header', 'tombstones', 'partition', 'repartition', 'compression']
     const hash = createHash('sha256').update(JSON.stringify(shaping.map(options.all)))
@@ -96,7 +116,7 @@ export class RecordSource {
       return new RecordEncoder({ ...schema, id }, schema.parsed, messageName)
     }
     const complete = await failingAt(this.#entry.place, () => completerOf(options, encoderOf))
-    for await (const records of this.#records(step, options, reporter)) {
+    for await (const records of this.#records(pass, options)) {
       for (const record of records) {
         const { key, value, headers, partition, timestampMs } = record
         const sizes = `${key?.length},${value?.length},${partition},${timestampMs}`
@@ -111,9 +131,8 @@ export class RecordSource {
   }
 
   async *#records(
-    step: string,
+    { step, reporter, chunksOf }: Pass,
     options: GivenOptions,
-    reporter: Reporter,
   ): AsyncGenerator<Iterable<InputRecord>> {
     const { fields, file, place } = this.#entry
     const note = (text: string) => reporter.note(`${this.place}: ${text}`)
@@ -124,7 +143,7 @@ export class RecordSource {
     }
     const { name, path } = file
     const total = await failingAt(`${place}: cannot read ${name}`, () => sizeOfFile(path))
-    const chunks = chunksOfFile(path)
+    const chunks = chunksOf(path)
     async function* counted(): AsyncGenerator<Buffer> {
       let done = 0
       for await (const chunk of chunks) {

@@ -1,6 +1,5 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { chunksOfFile } from '../../env/node/regular-file.ts'
 import { withRegistration } from '../../launch/register-schema.ts'
 import { encodingNamed } from '../../services/input/encoding.ts'
 import { schemaText, typeNamed, typeOf } from '../../services/input/schema-text.ts'
@@ -13,6 +12,7 @@ import { formatOf } from '../../services/schemas/formats/formats.ts'
 import type { StoredSchema } from '../../services/schemas/schema.ts'
 import type { Entry, SchemaFields } from './fields.ts'
 import { failingAt } from './init-error.ts'
+import type { ReadFiles } from './read-files.ts'
 
 export interface DeclaredSchema {
   readonly place: string
@@ -31,6 +31,7 @@ export type Registered = ReadonlyMap<DeclaredSchema, StoredSchema>
 export async function readSchema(
   { fields, place, file }: Entry<SchemaFields>,
   earlier: readonly DeclaredSchema[],
+  files: ReadFiles,
 ): Promise<DeclaredSchema> {
   const { subject, schema: inline, type, encoding } = fields
   if ((file === undefined) === (inline === undefined)) {
@@ -40,7 +41,7 @@ export async function readSchema(
   const schema = file
     ? await schemaText(
         file.name,
-        () => chunksOfFile(file.path),
+        () => files.chunksOf(file.path),
         encoding && encodingNamed(encoding),
       )
     : (inline ?? '')

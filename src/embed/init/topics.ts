@@ -1,10 +1,14 @@
 import { ErrorCode } from '#protocol'
+import { MAX_CHANGES_PER_REQUEST } from '../../broker/controller/limits.ts'
+import { refuseTopicName } from '../../broker/metadata/topic-name.ts'
 import { throwIfError } from '../../client/broker-error.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { validateTiering } from '../../config/tiering.ts'
+import { validateTopicConfigs } from '../../config/topic-config.ts'
 import { HEADER_BYTES } from '../../records/batch.ts'
 import { recordBytes } from '../../records/build.ts'
 import { partitionOf } from '../../services/input/record-options.ts'
-import { failingAt } from './init-error.ts'
+import { failingAt, InitError } from './init-error.ts'
 import type { DeclaredTopic } from './init-file.ts'
 import type { Target } from './target.ts'
 
@@ -14,6 +18,47 @@ export interface TopicShape {
   readonly configs: ReadonlyMap<string, string>
 }
 
+function shapeOf({ config }: Target['broker'], { partitions, configs }: DeclaredTopic): TopicShape {
+  return {
+    partitions: partitions < 0 ? config.get('num.partitions') : partitions,
+    configs: new Map(Object.entries(configs).map(([key, value]) => [key, `${value}`])),
+  }
+}
+
+/** Throws if the topics have more partitions than the one request that creates them may have. */
+export function requireFewPartitions(
+  broker: Target['broker'],
+  topics: Iterable<DeclaredTopic>,
+): void {
+  let partitions = 0
+  for (const topic of topics) {
+    partitions += shapeOf(broker, topic).partitions
+    if (partitions <= MAX_CHANGES_PER_REQUEST) continue
+    const limit = `an init file creates at most ${MAX_CHANGES_PER_REQUEST} partitions`
+    throw new InitError(`${topic.place}: cannot create the topic ${topic.name}: ${limit}`)
+  }
+}
+
+/** Checks topics that a reset will create. The cluster would only answer that they exist. */
+export async function checkTopicsAhead(
+  broker: Target['broker'],
+  topics: readonly DeclaredTopic[],
+): Promise<void> {
+  const { config } = broker
+  requireFewPartitions(broker, topics)
+  for (const topic of topics) {
+    const shape = shapeOf(broker, topic)
+    const refusal =
+      validateTopicConfigs(shape.configs, config.topicConfig()) ??
+      validateTiering(config, config.topicConfig(shape.configs))
+    const reason = refuseTopicName(topic.name) ?? (refusal && `${refusal.key} ${refusal.reason}`)
+    if (reason !== undefined) {
+      throw new InitError(`${topic.place}: cannot create the topic ${topic.name}: ${reason}`)
+    }
+    await checkRecords(broker, topic, shape)
+  }
+}
+
 /** Rejects if the cluster would refuse a new topic, or the topic one of its records. */
 export async function checkNewTopic(
   client: KafkaClient,
@@ -21,11 +66,9 @@ export async function checkNewTopic(
   topic: DeclaredTopic,
 ): Promise<void> {
   const { name, place } = topic
-  const partitions = topic.partitions < 0 ? broker.config.get('num.partitions') : topic.partitions
-  const configs = Object.entries(topic.configs).map(([name, value]) => ({
-    name,
-    value: `${value}`,
-  }))
+  const shape = shapeOf(broker, topic)
+  const { partitions } = shape
+  const configs = [...shape.configs].map(([name, value]) => ({ name, value }))
   // One replica is asked for, since the other brokers may still be starting.
   const topics = [
     { name, numPartitions: partitions, replicationFactor: 1, assignments: [], configs },
@@ -38,8 +81,7 @@ export async function checkNewTopic(
       }
     }),
   )
-  const byName = new Map(configs.map(({ name, value }) => [name, value]))
-  await checkRecords(broker, topic, { partitions, configs: byName })
+  await checkRecords(broker, topic, shape)
 }
 
 /** Rejects if a record does not fit the topic's partitions, its size limit or its compaction. */
@@ -68,6 +110,39 @@ export async function checkRecords(
       }
     })
   }
+}
+
+/** Returns a warning for each limit of the topic by which retention deletes records at once. */
+export function retentionWarnings(
+  { broker, clock }: Target,
+  { name, place, sources }: DeclaredTopic,
+  { partitions, configs }: TopicShape,
+): string[] {
+  const config = broker.config.topicConfig(configs)
+  const { 'retention.ms': maxMs, 'retention.bytes': maxBytes } = config
+  if (!config['cleanup.policy'].includes('delete')) return []
+  const remedy = (key: string) => `to keep them, give the topic configs: { ${key}: -1 }`
+  const warnings: string[] = []
+  const startMs = clock.now() - maxMs
+  const old = sources.find(({ oldest }) => oldest !== undefined && oldest.timestampMs < startMs)
+  if (old && maxMs >= 0 && config['message.timestamp.type'] === 'CreateTime') {
+    warnings.push(
+      `${old.place}: the record in line ${old.oldest?.line} is older than retention.ms of ${name} ` +
+        `(${maxMs}), and such records may be deleted at once; ${remedy('retention.ms')}`,
+    )
+  }
+  // The fullest partition has at least the average. Its first segment goes once the others reach
+  // the limit. Only records that nothing compresses have a known size.
+  const isPlain = ['producer', 'uncompressed'].includes(config['compression.type'])
+  const plain = sources.filter(({ codec }) => isPlain && codec === 'none')
+  const average = plain.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) / partitions
+  if (maxBytes === 0 || (maxBytes > 0 && average >= maxBytes + config['segment.bytes'])) {
+    warnings.push(
+      `${place}: the records exceed retention.bytes of ${name} (${maxBytes}), so the first ` +
+        `are deleted at once; ${remedy('retention.bytes')}`,
+    )
+  }
+  return warnings
 }
 
 /** Returns the declared settings that an existing topic does not have, as `key=value`. */

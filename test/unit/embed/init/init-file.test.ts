@@ -8,6 +8,7 @@ import { folderWith } from './files.ts'
 
 const FILES = { 'a.csv': 'id,n\n1,2\n2,x\n', 'a.jsonl': '{}\n{"a":\n', 'a.avsc': '{"type":"nil"}' }
 const LONG = `{ type: record, name: R, fields: [{ name: id, type: long }, { name: n, type: long }] }`
+const ACL = 'acls:\n- allow: ann\n  topic: t\n  '
 
 async function refusalOf(text: string) {
   const path = folderWith({ ...FILES, 'init.yaml': text })
@@ -33,6 +34,22 @@ it.each([
   ['topics:\n  - a\n  - a', 'line 3: the topic a is listed twice'],
   ['users:\n  - username: ann', 'line 2: an item of users needs the key password'],
   ['users:\n  - { username: "a:b", password: c }', 'line 2: ottla.sasl.users has a username'],
+  ['acls:\n  - { allow: a, topics: t }', 'line 2: unknown key topics; did you mean topic?'],
+  ['acls:\n  - { topic: t }', 'line 2: an ACL needs the key allow or deny'],
+  ['acls:\n  - { allow: a, cluster: false }', 'line 2: an ACL needs one of the keys topic'],
+  ['acls:\n  - allow: *', "line 2: a * needs quotes, as in '*'"],
+  [`${ACL}operation:\n  - read\n  - wirte`, 'line 6: unknown operation wirte; did you mean write?'],
+  [`${ACL}operation:`, 'line 4: operation is empty'],
+  [`${ACL}host: []`, 'line 4: host must be a string, or a list of one or more'],
+  [`${ACL}host: 10.0.0.0/8`, 'line 4: the host 10.0.0.0/8 must be one IP address'],
+  [`${ACL}deny: user:bob`, 'line 4: user:bob is no user; did you mean User:bob?'],
+  [`${ACL}deny: team-*`, 'line 4: team-*: users have no prefixes'],
+  [`${ACL}group: a*b`, 'line 4: a*b: a * can only end a name'],
+  [`${ACL}operation: cluster-action`, 'line 4: cluster-action is no operation on a topic'],
+  [
+    `${ACL}group: g\n  operation: write`,
+    'line 4: a group has none of these operations, only all, r',
+  ],
   ['schemas:\n  - subject: s', 'line 2: a schema needs either'],
   ['schemas:\n  - { subject: s, file: b.avsc }', 'line 2: cannot read b.avsc: there is no such'],
   ['schemas:\n  - { subject: s, file: a.avsc }', 'line 2: a.avsc is not valid AVRO: '],
@@ -69,6 +86,7 @@ it.each([
     'a.csv: the record in line 2 has no key',
   ],
   ['{ name: t, configs: { max.message.bytes: 70 } }', '', 'but max.message.bytes of t is 70'],
+  ['{ name: t, partitions: 10000 }', '', 'line 3: cannot create the topic t: an init file creates'],
   ['t', 'partition: 1', 'line 4: a.csv: t has no partition 1, only 1'],
 ])('creates no topic if it refuses %s', async (topic, option, cause) => {
   const records = `records: [{ topic: t, file: a.csv, ${option} }]`

@@ -132,6 +132,93 @@ describe('a later start', () => {
   })
 })
 
+describe('a reset of what is declared', () => {
+  const FILES = {
+    'init.yaml': 'schemas: [{ subject: s, file: s.avsc }]\nrecords: [{ topic: t, file: a.txt }]',
+    's.avsc': '"string"',
+    'a.txt': 'a',
+  }
+
+  it('loads the files as they are now, and warns of other users', async () => {
+    const path = folderWith(FILES)
+    const broker = await started({ init: path('init.yaml') })
+    writeFileSync(path('a.txt'), 'b')
+    await broker.reset({ declared: true })
+    expect(await textsIn(broker)).toEqual(['b'])
+    const users = 'users: [{ username: ann, password: a }]'
+    writeFileSync(path('init.yaml'), `records: [{ topic: u, value: c }]\n${users}`)
+    const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    onTestFinished(() => warnings.mockRestore())
+    await broker.reset({ declared: true })
+    expect(await textsIn(broker, 'u')).toEqual(['c'])
+    await expect(textsIn(broker)).rejects.toThrow('there is no topic t')
+    expect(`${warnings.mock.calls}`).toContain('line 2: the users have changed')
+  })
+
+  it.each([
+    ['init.yaml', 'topic: []', 'line 1: unknown key topic'],
+    ['init.yaml', 'topics: [a b]', 'line 1: cannot create the topic a b: '],
+    ['init.yaml', 'topics: [{ name: t, configs: { retention.mss: 1 } }]', 'retention.mss is not'],
+    ['init.yaml', 'records: [{ topic: t, value: a, partition: 1 }]', 't has no partition 1'],
+    ['init.yaml', 'records: [{ topic: t, file: b.txt }]', 'cannot read'],
+    ['s.avsc', '"strung"', 's.avsc is not valid AVRO'],
+  ])('deletes nothing if %s becomes %s', async (name, text, cause) => {
+    const path = folderWith(FILES)
+    const broker = await started({ init: path('init.yaml') })
+    await broker.produce('t', ['own'])
+    writeFileSync(path(name), text)
+    await expect(broker.reset({ declared: true })).rejects.toThrow(cause)
+    expect(await textsIn(broker)).toEqual(['a', 'own'])
+  })
+
+  it('checks each version of the files once', async () => {
+    const path = folderWith({ ...FILES, 'b.csv': 'n\n1\n' })
+    const first = await readInit(path('init.yaml'), { warn() {}, note() {}, progress() {} })
+    await first.check()
+    expect(await first.reread()).toBe(first)
+    writeFileSync(path('init.yaml'), 'records: [{ topic: t, file: b.csv }]')
+    const second = await first.reread()
+    expect(second).not.toBe(first)
+    expect(await first.reread()).toBe(second)
+  })
+})
+
+describe('records that retention would delete', () => {
+  const OLD = 'line 2: the record in line 4 is older than retention.ms of t'
+
+  it.each([
+    ['', 8, OLD],
+    ['', 6, ''],
+    ['retention.ms: 1000', 1, OLD],
+    ['retention.ms: -1', 8, ''],
+    ['cleanup.policy: [compact, delete]', 8, OLD],
+    ['cleanup.policy: compact', 8, ''],
+    ['message.timestamp.type: LogAppendTime', 8, ''],
+    ['retention.bytes: 0', 0, 'line 1: the records exceed retention.bytes of t'],
+    ['retention.bytes: 1', 0, ''],
+  ])('with { %s }, at the age of %i days', async (configs, days, warning) => {
+    const broker = await started({})
+    const value = `{ key: k, value: v, timestamp: ${broker.clock.now()} }`
+    const records = `records: [{ topic: t, json: true, values: [\n  { key: k, value: v },\n  ${value}] }]`
+    const path = folderWith({ i: `topics: [{ name: t, configs: { ${configs} } }]\n${records}` })
+    await broker.clock.advance(days * 86_400_000)
+    const expected = warning === '' ? [] : [expect.stringContaining(warning)]
+    expect(await load(broker, path('i'))).toEqual(expected)
+    // A later start loads no records.
+    expect(await load(broker, path('i'))).toEqual([])
+  })
+
+  it('warns of a size at which a segment is deleted', async () => {
+    const configs = '{ retention.bytes: 500000, segment.bytes: 1048576 }'
+    const init = `topics: [{ name: t, configs: ${configs} }]\nrecords: [{ topic: t, file: a.txt }]`
+    const path = folderWith({ init, 'a.txt': longLines(1_600).join('\n') })
+    const broker = await started({})
+    expect(await load(broker, path('init'))).toEqual([expect.stringContaining('bytes: -1 }')])
+    await broker.clock.advance('10m')
+    await expect.poll(async () => (await textsIn(broker)).length).toBeLessThan(1_600)
+  })
+})
+
 describe('a load that is cut off', () => {
   const LINES = longLines(3_000)
 
@@ -187,11 +274,14 @@ describe('a load that is cut off', () => {
 
   it('is not taken for complete if the file changes meanwhile', async () => {
     const path = folderWith({ 'init.yaml': 'records: [{ topic: t, file: a }]', a: 'a' })
-    const broker = await started({ init: path('init.yaml') })
+    const init = await readInit(path('init.yaml'), { warn() {}, note() {}, progress() {} })
+    await init.check()
+    const broker = await started({})
+    const loading = () => fill(Reflect.get(broker, 'view'), broker.clock, init)
     writeFileSync(path('a'), 'b')
-    await expect(broker.reset({ declared: true })).rejects.toThrow('the file has changed')
+    await expect(loading()).rejects.toThrow('the file has changed')
     rmSync(path('a'))
-    await expect(broker.reset({ declared: true })).rejects.toThrow('cannot read')
+    await expect(loading()).rejects.toThrow('cannot read')
   })
 
   it('stores each record once if three write at the same time', async () => {
