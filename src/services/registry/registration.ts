@@ -38,8 +38,6 @@ export interface RegistrationParts {
   readonly configuration: Configuration
   readonly work: SchemaWork
   readonly equal: EqualSchemas
-  /** Called when an import without `force` has given a permanently deleted id another schema. */
-  readonly onReusedId?: ((added: StoredSchema) => void) | undefined
 }
 
 export interface NewSchema extends Schema {
@@ -49,7 +47,7 @@ export interface NewSchema extends Schema {
 }
 
 export interface RegisterOptions extends WorkOptions {
-  /** Whether to skip the check of compatibility, and the warning of a reused id. */
+  /** Whether to skip the check of compatibility, and to import under a permanently deleted id. */
   readonly force: boolean
 }
 
@@ -58,12 +56,6 @@ interface Accepted extends DescribedSchema {
   readonly subject: string
   readonly version: number
   readonly id: number | undefined
-}
-
-interface Addition {
-  readonly added: StoredSchema
-  /** True if its id had another schema, which was deleted permanently. */
-  readonly reusesId: boolean
 }
 
 /** Handles the requests that contain a schema: to find it, to check it, or to register it. */
@@ -171,13 +163,11 @@ export class Registration {
       const basis = this.#basis(subject, wanted)
       const checked = await this.#checked(subject, wanted, how)
       if ('guid' in checked) return checked
-      const addition = await log.change<Addition | undefined>(() => {
+      const added = await log.change<StoredSchema | undefined>(() => {
         const isCurrent = this.#basis(subject, wanted).every((each, at) => each === basis[at])
-        return isCurrent ? this.#added(checked) : { records: [], result: undefined }
+        return isCurrent ? this.#added(checked, how.force) : { records: [], result: undefined }
       })
-      if (addition === undefined) continue
-      const { added, reusesId } = addition
-      if (reusesId && !how.force) this.#parts.onReusedId?.(added)
+      if (added === undefined) continue
       const applied = stored.version(subject, added.version)
       const { text, fingerprints } = checked.description
       if (applied?.schema === text) stored.content.parsed(applied, fingerprints)
@@ -245,7 +235,7 @@ export class Registration {
     return { ...accepted, given }
   }
 
-  #added(accepted: Accepted): Decision<Addition> {
+  #added(accepted: Accepted, force: boolean): Decision<StoredSchema> {
     const { stored, equal } = this.#parts
     const { subject, version, given, description, id: givenId } = accepted
     const context = contextOf(subject)
@@ -263,11 +253,14 @@ export class Registration {
     // An existing id keeps its stored text, even if this request formats the schema differently.
     const content = { ...given, schema: same?.schema ?? description.text }
     const added = { ...content, subject, version, id, guid: guidOf(content), deleted: false }
-    const formerGuid = same === undefined ? stored.deletedGuid(id, context) : undefined
-    const reusesId =
-      formerGuid !== undefined && formerGuid !== added.guid && formerGuid !== guidOf(given)
+    const formerGuid = same === undefined && !force ? stored.deletedGuid(id, context) : undefined
+    if (formerGuid !== undefined && formerGuid !== added.guid && formerGuid !== guidOf(given)) {
+      throw notPermitted(
+        `The id ${id} had another schema, which was deleted permanently. Records with that id would be misread. Import into another context, or with force=true if no record has that id any more.`,
+      )
+    }
     const ofContext = stored.hasContext(context) ? [] : [contextRecord(context, true)]
-    return { records: [...ofContext, schemaRecord(added)], result: { added, reusesId } }
+    return { records: [...ofContext, schemaRecord(added)], result: added }
   }
 
   #optionsFor(subject: string, { client, normalize }: WorkOptions): WorkOptions {

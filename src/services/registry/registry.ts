@@ -4,12 +4,10 @@ import { Catalog } from './catalog.ts'
 import { Configuration, type ConfigurationOptions } from './configuration.ts'
 import { Deletion } from './deletion.ts'
 import { EqualSchemas } from './equal-schemas.ts'
-import { Registration, type RegistrationParts } from './registration.ts'
+import { Registration } from './registration.ts'
 import { SchemaWork } from './schema-work.ts'
 
-export interface RegistryOptions
-  extends ConfigurationOptions,
-    Pick<RegistrationParts, 'onReusedId'> {
+export interface RegistryOptions extends ConfigurationOptions {
   readonly clock: Clock
   readonly workers: Pick<SchemaWorkers, 'run'>
 }
@@ -26,13 +24,13 @@ export class Registry {
   readonly work: SchemaWork
 
   constructor(options: RegistryOptions) {
-    const { clock, log, stored, workers, onReusedId } = options
+    const { clock, log, stored, workers } = options
     const configuration = new Configuration(options)
     const work = new SchemaWork(stored, workers)
     const equal = new EqualSchemas(clock, stored, work)
     this.catalog = new Catalog(log, stored)
     this.configuration = configuration
-    this.registration = new Registration({ log, stored, configuration, work, equal, onReusedId })
+    this.registration = new Registration({ log, stored, configuration, work, equal })
     this.deletion = new Deletion(log, stored, configuration)
     this.work = work
   }

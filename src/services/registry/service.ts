@@ -10,9 +10,6 @@ import { registryApi } from './http-api.ts'
 import { registryOffer } from './offer.ts'
 import { Registry } from './registry.ts'
 
-const ID_REUSED =
-  'an import has reused the id of a permanently deleted schema; records that still have it will be misread'
-
 /** A Schema Registry over HTTP, which keeps its schemas in a topic. */
 export const start: StartService = async (context) => {
   const { env, config, security, schemas } = context
@@ -36,9 +33,6 @@ export const start: StartService = async (context) => {
     isModeMutable: config.get('ottla.schema.registry.mode.mutability'),
     onIgnoredField: (field) => {
       if (mayLog()) env.logger.warn({ field }, 'a setting of the registry has no effect')
-    },
-    onReusedId: ({ id, subject }) => {
-      if (mayLog()) env.logger.warn({ id, subject }, ID_REUSED)
     },
   })
   if (config.get('ottla.schema.registry.warm.up')) {

@@ -5,7 +5,6 @@ import { deleteRecords } from '../../../../src/client/records-deletion.ts'
 import { deleteTopics } from '../../../../src/client/topics.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { Side } from '../../mirror/side.ts'
-import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 
 const fixed = (size: number) => JSON.stringify({ type: 'fixed', name: 'F', size })
 const subject = fc.constantFrom('a', 'b', 'c', ':.team:a')
@@ -31,21 +30,13 @@ class Scene {
   /** The ids of the versions of each subject that are not deleted permanently. */
   readonly held = new Map<string, Set<number>>()
   readonly softlyDeleted = new Set<string>()
-  readonly log: LogLine[] = []
   hasLostRecords = false
   broker!: Awaited<ReturnType<typeof startBroker>>
 
   async start() {
     const snapshot = await this.broker?.snapshot()
     await this.broker?.close()
-    const logger = recordingLogger(this.log, ['warn'])
-    this.broker = await startBroker({ schemaRegistry: true, logger, ...(snapshot && { snapshot }) })
-  }
-
-  /** Returns the ids of which the log says that an import has given them another schema. */
-  reusedIds() {
-    const lines = this.log.filter(({ message }) => message.includes('permanently deleted'))
-    return lines.map(({ fields }) => fields['id'])
+    this.broker = await startBroker({ schemaRegistry: true, ...(snapshot && { snapshot }) })
   }
 
   async send(method: string, path: string, content?: object) {
@@ -77,11 +68,7 @@ class Scene {
     if (step.kind === 'register') expect(ok).toBe(true)
     if (!ok) return
     const key = `${subject.startsWith(':')} ${body.id}`
-    if (schema !== (this.meanings.get(key) ?? schema)) {
-      // Only an import may give an id another schema, and the log must say so.
-      expect(step.kind, `the id ${key}`).toBe('import')
-      await expect.poll(() => this.reusedIds()).toContain(body.id)
-    }
+    expect(schema, `the id ${key}`).toBe(this.meanings.get(key) ?? schema)
     this.meanings.set(key, schema)
     this.held.set(subject, (this.held.get(subject) ?? new Set()).add(body.id))
     this.softlyDeleted.delete(subject)
@@ -153,6 +140,12 @@ it.each<[string, Change[], Upset, Change[]]>([
   ['an import into its version', [imported('a', 1, 10), imported('a', 2, 20)], COMPACT, []],
   ['its permanent deletion', [register('a', 1), remove('a', true)], COMPACT, [register('b', 2)]],
   [
+    'an import after its deletion',
+    [register('a', 1), remove('a', true)],
+    COMPACT,
+    [imported('b', 2, 1)],
+  ],
+  [
     'the loss of its import',
     [imported('a', 1, 14), imported('b', 2, 2)],
     { kind: 'cut', share: 1 },
@@ -179,12 +172,7 @@ it('an id keeps its schema through random changes', async () => {
   await fc.assert(property, { numRuns, endOnFailure: true })
 }, 600_000)
 
-it('an import gives a deleted id another schema with a warning, also after compaction', async () => {
-  const scene = await run([register('a', 1), remove('a', true)], COMPACT, [imported('b', 2, 1)])
-  expect([scene.held.get('b'), scene.reusedIds()]).toEqual([new Set([1]), [1]])
-})
-
-it('a deleted id is imported without a warning with its own schema, or with force', async () => {
+it('a deleted id is imported again with its own schema, or with force', async () => {
   const scene = new Scene()
   await scene.start()
   await using _ = scene.broker
@@ -196,6 +184,9 @@ it('a deleted id is imported without a warning with its own schema, or with forc
   await scene.apply(remove('a', true))
   await scene.send('PUT', '/mode/a', { mode: 'IMPORT' })
   const other = { schema: fixed(2), id: 7 }
+  expect((await scene.send('POST', '/subjects/a/versions', other)).body).toMatchObject({
+    error_code: 42205,
+    message: expect.stringContaining('force=true'),
+  })
   expect((await scene.send('POST', '/subjects/a/versions?force=true', other)).body.id).toBe(7)
-  expect(scene.reusedIds()).toEqual([])
 })
