@@ -14,6 +14,7 @@ const CHECK_MS = 1_000
 const MIN_HUNG_MS = 4_000
 
 export interface DiskWatchOptions {
+  /** The machine's clock: time that a test lets pass says nothing about the disk. */
   readonly clock: Clock
   readonly logger: Logger
   readonly logs: LogManager

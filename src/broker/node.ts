@@ -96,8 +96,8 @@ export function makeNode(
     const givenMs = lifecycle?.lease.sessionMs ?? 0
     return Math.max(node.sessionMsOf(brokerId), Number.isFinite(givenMs) ? givenMs : 0)
   }
-  const { logger } = env
-  const diskWatch = new DiskWatch({ clock, logger, logs, replicas, metadataLog, sessionMs })
+  const machine = { clock: node.connectionClock ?? clock, logger: env.logger }
+  const diskWatch = new DiskWatch({ logs, replicas, metadataLog, sessionMs, ...machine })
   return {
     brokerId,
     metadata,

@@ -13,6 +13,7 @@ import {
 } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HostileClient } from '../../hostile/hostile-client.ts'
+import { type LogLine, recordingLogger } from '../recording-logger.ts'
 
 const TIMEOUT_MS = 60_000
 
@@ -371,6 +372,15 @@ describe('clock', () => {
     expect(await broker.records('orders')).toHaveLength(1)
     await broker.clock.advance('2d')
     expect(await broker.records('orders')).toEqual([])
+  })
+
+  it('time that passes on request is not blamed on the disk', async () => {
+    const lines: LogLine[] = []
+    const broker = await started({ logger: recordingLogger(lines, ['warn', 'error']) })
+    await broker.clock.advance('8d')
+    broker.clock.freeze()
+    await broker.clock.advance('8d')
+    expect(lines).toEqual([])
   })
 
   it('a session times out on request', async () => {
