@@ -48,7 +48,7 @@ export const ConfigSource = {
 } as const
 
 export interface Notices {
-  /** Unknown keys, most likely misspelt. */
+  /** Keys without a row: misspelt ones, and those for parts of Kafka that Ottla lacks. */
   readonly unknown: readonly Setting[]
   /** Keys that Kafka obeys and this broker does not yet implement. */
   readonly withoutEffect: readonly Setting[]

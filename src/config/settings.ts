@@ -1,6 +1,7 @@
 import { didYouMean } from '../base/nearest.ts'
 import { ConfigError, type Setting } from './config-error.ts'
 import { brokerKeyRows } from './keys.ts'
+import { OTHER_KAFKA_KEYS } from './other-kafka-keys.ts'
 import { parseProperties } from './properties.ts'
 
 /** Parses a server.properties file. `name` is the file name used in messages. */
@@ -17,17 +18,35 @@ export function isHarmlessConfluentKey(key: string): boolean {
   )
 }
 
-/** Parses `key=value` from the command line, where an unknown key is an error. */
+/**
+ * Parses `key=value` from the command line, where a key that no release of Kafka knows is an error.
+ * Callers apply `withOldNames` and report `BrokerConfig.notices`, since the key may have no effect.
+ */
 export function commandLineSetting(text: string, source = '--set'): Setting {
   const equals = text.indexOf('=')
   if (equals < 1) throw new ConfigError(text, '', 'is not of the form KEY=VALUE', source)
   const key = text.slice(0, equals).trim()
   const value = unquote(text.slice(equals + 1))
-  if (!brokerKeyRows.has(key) && !key.startsWith('listener.name.')) {
-    const hint = didYouMean(key, brokerKeyRows.keys())
-    throw new ConfigError(key, '', `is not a broker configuration${hint}`, source)
-  }
+  const refusal = refusalOf(key, value)
+  if (refusal !== undefined) throw new ConfigError(key, '', refusal, source)
   return { key, value, source }
+}
+
+const KAFKAS_VALIDATORS =
+  /^(org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator)?$/
+
+/** Returns why a setting is refused: it is unknown, or the broker would be less guarded. */
+function refusalOf(key: string, value: string): string | undefined {
+  if (brokerKeyRows.has(key) || key.startsWith('listener.name.')) return undefined
+  // Not every caller resolves references, and an unresolved one would itself be the password.
+  if (key === 'config.providers' || key.startsWith('config.providers.')) {
+    return 'can be set only in a properties file or an environment variable'
+  }
+  if (key === 'sasl.oauthbearer.jwt.validator.class' && !KAFKAS_VALIDATORS.test(value.trim())) {
+    return 'names a Java class, which cannot be loaded; tokens that it refuses would be accepted'
+  }
+  if (OLD_NAMES.has(key) || OTHER_KAFKA_KEYS.has(key)) return undefined
+  return `is not a broker configuration${didYouMean(key, brokerKeyRows.keys())}`
 }
 
 /** Removes quotes around a whole value, as remain if a shell or YAML value was quoted twice. */
@@ -38,8 +57,9 @@ export function unquote(value: string): string {
 
 /**
  * Translates keys of older releases that many files still contain: separate keys for host and port
- * instead of a listener. The keys that replaced them take precedence. Needs the settings of all
- * sources at once, since the port may be in a file and the advertised host in a variable.
+ * instead of a listener. The keys that replaced them take precedence; an old key then stays as it
+ * is, so that the start warns of it. Needs the settings of all sources at once, since the port may
+ * be in a file and the advertised host in a variable.
  */
 export function withOldNames(settings: readonly Setting[]): Setting[] {
   // broker.id=-1 asked ZooKeeper for a generated id and counts as unset.
@@ -52,16 +72,19 @@ export function withOldNames(settings: readonly Setting[]): Setting[] {
     )
   const last = new Map(settings.map((setting) => [setting.key, setting]))
   const [host, port, toldHost, toldPort] = [...OLD_NAMES].map((key) => last.get(key))
+  const unused = new Set([host, port, toldHost, toldPort])
   const add = (key: string, cause: Setting | undefined, name?: Setting, number?: Setting) => {
     if (cause === undefined || last.has(key)) return
     const value = `PLAINTEXT://${name?.value.trim() ?? ''}:${number?.value.trim() || '9092'}`
     result.push({ key, value, source: cause.source })
+    unused.delete(name)
+    unused.delete(number)
   }
   // An advertised port does not move the listener: it is the outer end of a port mapping.
   const mapped = last.has('advertised.listeners') ? undefined : toldPort
   add('listeners', host ?? port ?? mapped, host, port)
   add('advertised.listeners', toldHost ?? toldPort, toldHost ?? host, toldPort ?? port)
-  return result
+  return [...result, ...[...unused].filter((setting) => setting !== undefined)]
 }
 
 const OLD_NAMES = new Set(['host.name', 'port', 'advertised.host.name', 'advertised.port'])

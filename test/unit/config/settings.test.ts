@@ -1,4 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { BrokerConfig } from '../../../src/config/broker-config.ts'
+import { brokerKeyRows } from '../../../src/config/keys.ts'
+import { BROKER_KEYS } from '../../../src/config/like/recorded/broker-keys.ts'
+import { OTHER_KAFKA_KEYS } from '../../../src/config/other-kafka-keys.ts'
 import {
   commandLineSetting,
   fileSettings,
@@ -54,7 +58,7 @@ describe('a properties file', () => {
       listeners: 'PLAINTEXT://a:1',
       'advertised.listeners': 'PLAINTEXT://b:2',
     })
-    expect(read('port=1\nlisteners=PLAINTEXT://:5')).toEqual({ listeners: 'PLAINTEXT://:5' })
+    expect(read('port=1\nlisteners=PLAINTEXT://:5')).toMatchObject({ listeners: 'PLAINTEXT://:5' })
     expect(read('broker.id=-1\ncluster.id=abc')).toEqual({ 'ottla.cluster.id': 'abc' })
   })
 
@@ -94,6 +98,35 @@ describe('--set', () => {
     expect(commandLineSetting('broker.rack=')).toMatchObject({ value: '' })
   })
 
+  const configOf = (...texts: string[]) =>
+    new BrokerConfig(withOldNames(texts.map((text) => commandLineSetting(text))))
+  const ignoredIn = ({ notices }: BrokerConfig) => notices.unknown.map(({ key }) => key)
+
+  it('accepts the keys of all releases of Kafka, with a notice for those without a row', () => {
+    const recorded = BROKER_KEYS.trim()
+      .split('\n')
+      .map((line) => line.split(' ')[2]!)
+      .filter((key) => !brokerKeyRows.has(key) && key !== 'config.providers')
+    const keys = [...new Set([...recorded, 'zookeeper.sync.time.ms', 'quota.producer.default'])]
+    expect(ignoredIn(configOf(...keys.map((key) => `${key}=`)))).toEqual(keys)
+    expect([...OTHER_KAFKA_KEYS].filter((key) => brokerKeyRows.has(key))).toEqual([])
+  })
+
+  it('accepts the old names of host and port, with a notice if a listener overrides them', () => {
+    const old = ['host.name=a', 'port=1', 'advertised.host.name=b', 'advertised.port=2']
+    expect(configOf(...old).get('listeners')).toContain('PLAINTEXT://a:1')
+    expect(ignoredIn(configOf(...old))).toEqual([])
+    expect(ignoredIn(configOf(...old, 'listeners=PLAINTEXT://:5'))).toEqual(['host.name', 'port'])
+  })
+
+  it("accepts Kafka's own validator of tokens", () => {
+    const key = 'sasl.oauthbearer.jwt.validator.class'
+    const config = configOf(
+      `${key}=org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator`,
+    )
+    expect(ignoredIn(config)).toEqual([key])
+  })
+
   it.each([
     ['num.partitions', '--set: num.partitions is not of the form KEY=VALUE'],
     ['=3', '--set: =3 is not of the form KEY=VALUE'],
@@ -101,6 +134,9 @@ describe('--set', () => {
       'num.partiton=3',
       '--set: num.partiton is not a broker configuration; did you mean num.partitions?',
     ],
+    ['zookeeper.conect=a', '--set: zookeeper.conect is not a broker configuration'],
+    ['sasl.oauthbearer.jwt.validator.class=my.Strict', 'tokens that it refuses would be accepted'],
+    ['config.providers=env', 'can be set only in a properties file or an environment variable'],
     ['retention.ms=3', /^--set: retention\.ms is not a broker configuration/],
     ['wholly.unheard.of.key=3', '--set: wholly.unheard.of.key is not a broker configuration'],
   ])('refuses %s', (text, message) => {
