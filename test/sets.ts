@@ -44,7 +44,7 @@ export const SETS = {
       'cli/restore': 'restore-cluster,restore-command',
       'cli/tools':
         'bootstrap-controller,commands,input-records,kafka-admin,produce,reassignment-throttles,sql',
-      'cli/**': 'join,node-down',
+      'cli/**': 'first-node-down,join,node-down',
       client: 'kafka-client,leases,share-consumer,transactional-producer',
       config: 'bitnami',
       embed: 'admin-port,compiled-code,faults,gateways,reset,slips,sql,start-cluster',

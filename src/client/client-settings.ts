@@ -10,6 +10,11 @@ import { StoreError } from '../security/store-error.ts'
 /** How a client connects to a cluster and authenticates. */
 export interface ClientSettings {
   readonly bootstrap: readonly Endpoint[]
+  /**
+   * True if the bootstrap address is only a default on this machine. While it is down, another
+   * broker of its cluster may stand in for it.
+   */
+  readonly seeksNeighbours?: boolean
   readonly clientId: string
   readonly softwareVersion: string
   readonly requestTimeoutMs: number

@@ -7,6 +7,7 @@ import { BrokerConnection } from './broker-connection.ts'
 import { BrokerError, throwIfError } from './broker-error.ts'
 import type { ClientSettings } from './client-settings.ts'
 import type { ClientWorld, Destination, Dial } from './dial.ts'
+import { firstOrNeighbour } from './neighbours.ts'
 
 export interface KafkaClientOptions {
   readonly world: ClientWorld
@@ -40,6 +41,8 @@ export class KafkaClient {
   readonly #forks = new Set<KafkaClient>()
   #parent: KafkaClient | undefined
   #nodes = new Map<number, Node>()
+  /** The broker that stands in for the bootstrap address; see `seeksNeighbours`. */
+  #neighbour: Endpoint | undefined
   #isClosed = false
 
   constructor(options: KafkaClientOptions) {
@@ -59,6 +62,7 @@ export class KafkaClient {
     const settings = { ...this.settings, clientId, requestTimeoutMs }
     const fork = new KafkaClient({ ...this.#options, settings })
     fork.#nodes = this.#nodes
+    fork.#neighbour = this.#neighbour
     fork.#parent = this
     if (this.#isClosed) fork.close()
     else this.#forks.add(fork)
@@ -143,12 +147,15 @@ export class KafkaClient {
 
   async anyBroker(): Promise<BrokerConnection> {
     let failure: unknown
-    const endpoints = [...this.settings.bootstrap, ...this.#nodes.values()]
+    const { bootstrap, seeksNeighbours } = this.settings
+    const endpoints = [...bootstrap, ...this.#nodes.values()]
+    if (this.#neighbour !== undefined) endpoints.unshift(this.#neighbour)
     // Brokers that are already connected come first, since an unreachable one costs time.
     const known = endpoints.filter((endpoint) => this.#connections.has(placeOf(endpoint)))
     for (const endpoint of new Set([...known, ...endpoints])) {
       try {
-        return await this.#connect(endpoint)
+        const mayBeReplaced = seeksNeighbours && endpoint === bootstrap[0]
+        return await (mayBeReplaced ? this.#connectNear(endpoint) : this.#connect(endpoint))
       } catch (error) {
         if (!(error instanceof NetworkError) || error instanceof TlsError) throw error
         failure = error
@@ -205,6 +212,14 @@ export class KafkaClient {
         await pause(clock, pauseMs)
       }
     }
+  }
+
+  async #connectNear(first: Endpoint): Promise<BrokerConnection> {
+    const connecting = this.#connect(first)
+    const found = await firstOrNeighbour(this.world, this.settings, first, connecting)
+    if (found === first) return connecting
+    this.#neighbour = found
+    return this.#connect(found)
   }
 
   async #connect(node: Destination): Promise<BrokerConnection> {

@@ -19,6 +19,8 @@ import { ToolFailure } from './tool-failure.ts'
 export interface ToolWorld extends ClientWorld {
   readonly terminal: Terminal
   readonly version: string
+  /** The address on this machine for commands that are given none. Default: localhost:9092. */
+  readonly defaultServers?: string
 }
 
 const DEFAULT_SERVERS = 'localhost:9092'
@@ -113,22 +115,28 @@ export class ToolContext {
     }
   }
 
-  /** Returns the given servers, or else those in the properties, or else in the environment. */
+  /** Returns the servers that the user has named, or else the default. */
   serversFor(servers: string | undefined, properties: ReadonlyMap<string, string>): string {
+    return this.#namedServers(servers, properties) ?? this.world.defaultServers ?? DEFAULT_SERVERS
+  }
+
+  /** Returns the given servers, or else those in the properties, or else in the environment. */
+  #namedServers(servers: string | undefined, properties: ReadonlyMap<string, string>) {
     const { variables } = this.terminal
     return (
       servers ??
       properties.get('bootstrap.servers') ??
       properties.get('metadata.broker.list') ??
       variables['OTTLA_BROKERS'] ??
-      variables['KAFKA_BROKERS'] ??
-      DEFAULT_SERVERS
+      variables['KAFKA_BROKERS']
     )
   }
 
+  /** With `findsCluster` and no address, the client finds a local cluster without its first node. */
   async connect(
     servers: string | undefined,
     properties: ReadonlyMap<string, string> = new Map(),
+    { findsCluster = false } = {},
   ): Promise<KafkaClient> {
     const { variables } = this.terminal
     const named = this.serversFor(servers, properties)
@@ -142,12 +150,13 @@ export class ToolContext {
         jaasFile: jaasFileOf(variables),
       },
     )
+    const seeksNeighbours = findsCluster && this.#namedServers(servers, properties) === undefined
     const { clock } = this.world
     const startMs = clock.monotonicMs()
     let isTold = false
     this.#client = new KafkaClient({
       world: this.world,
-      settings,
+      settings: { ...settings, seeksNeighbours },
       waiting: ({ message }) => {
         if (isTold || clock.monotonicMs() - startMs < SILENCE_MS) return
         isTold = true

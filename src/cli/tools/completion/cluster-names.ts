@@ -41,6 +41,7 @@ async function read(kind: NameKind, options: ParsedOptions, context: ToolContext
   const client = await context.connect(
     options.one('brokers') ?? options.one('bootstrap-server'),
     properties,
+    { findsCluster: true },
   )
   switch (kind) {
     case 'topic':

@@ -76,7 +76,7 @@ export function optionsOf(command: Command): OptionTable {
 
 export function connect(options: ParsedOptions, context: ToolContext): Promise<KafkaClient> {
   const properties = context.properties(options.one('command-config'), options.all('property'))
-  return context.connect(options.one('brokers'), properties)
+  return context.connect(options.one('brokers'), properties, { findsCluster: true })
 }
 
 export function pairsOf(words: readonly string[]): ReadonlyMap<string, string> {

@@ -1,4 +1,5 @@
 import { createReadStream, readFileSync, statSync } from 'node:fs'
+import type { ToolWorld } from '../../../../src/cli/tools/context.ts'
 import { runTool } from '../../../../src/cli/tools/run-tool.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
@@ -24,6 +25,8 @@ export interface ToolInput {
   readonly whenTold?: () => void
   /** Called with all output so far. Returns true to stop the tool, like Ctrl-C. */
   readonly stopWhen?: (stdout: string) => boolean
+  /** Parts that replace those of the real machine. */
+  readonly world?: Partial<ToolWorld>
 }
 
 /** A terminal that records its output. */
@@ -90,6 +93,7 @@ export async function tool(args: readonly string[], given: ToolInput = {}): Prom
     clock: new NodeClock(),
     network: new NodeNetwork({ logger: quietLogger }),
     random: new NodeRandom(),
+    ...given.world,
   })
   return { code, stdout: terminal.stdout, stderr: terminal.stderr }
 }
