@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util'
 import { startOttla } from '../compat-tests/servers/ottla.ts'
 import { freePort } from '../compat-tests/servers/readiness.ts'
+import { until } from '../compat-tests/servers/until.ts'
 import { createTopic, deleteTopics } from '../src/client/topics.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../src/records/codecs/codec.ts'
@@ -58,9 +59,17 @@ const ROWS = [
 ] as const
 
 const registryPort = await freePort()
+const registryUrl = `http://127.0.0.1:${registryPort}`
 const server = await startOttla({ 'ottla.schema.registry.port': `${registryPort}` })
 const client = await clusterClient(server.address, { timeoutMs: 30_000 })
 try {
+  // The registry opens its port after the broker's.
+  await until('the registry', () =>
+    fetch(`${registryUrl}/subjects`).then(
+      ({ ok }) => ok,
+      () => false,
+    ),
+  )
   const batches = await Promise.all(ROWS.map(({ type }, index) => batchFor(`t${index}`, type)))
   const turns = ROWS.map((): { rate: number; cpuNs: number }[] => [])
   // The first round warms up.
@@ -91,14 +100,11 @@ try {
 /** Registers the schema, and returns orders of about 150 bytes. */
 async function batchFor(topic: string, schemaType: keyof typeof SCHEMAS): Promise<Buffer> {
   const schema = SCHEMAS[schemaType]
-  const response = await fetch(
-    `http://127.0.0.1:${registryPort}/subjects/${topic}-value/versions`,
-    {
-      method: 'POST',
-      headers: { 'content-type': 'application/json' },
-      body: JSON.stringify({ schemaType, schema }),
-    },
-  )
+  const response = await fetch(`${registryUrl}/subjects/${topic}-value/versions`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ schemaType, schema }),
+  })
   const { id } = (await response.json()) as { id: number }
   const parsed = formatOf(schemaType).parse(schema, [])
   const orders = Array.from({ length: records }, (_, index) => {
