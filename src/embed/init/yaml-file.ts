@@ -25,8 +25,9 @@ export class YamlFile {
     const refuse = (line: number, reason: string) => this.#refuseAt(line, reason)
     const reserve = (line: number, bytes: number) =>
       this.#heap.reserve(bytes, () => `${name} line ${line}`)
-    const reader = new YamlReader(refuse, reserve)
-    const written = reader.read(text.replace(/\r\n?/g, '\n'))
+    const lines = text.replace(/\r\n?/g, '\n')
+    const reader = new YamlReader((line, why) => refuse(line, why + hintOn(lines, line)), reserve)
+    const written = reader.read(lines)
     this.#content = new Aliases(reader.count, refuse, reserve).resolved(written)
   }
 
@@ -131,6 +132,12 @@ export class YamlFile {
     })
     return `{${members}}`
   }
+}
+
+/** Text that is copied from a web page may have spaces that YAML takes for letters. */
+function hintOn(text: string, line: number): string {
+  const hasOne = text.includes('\u00a0') && text.split('\n', line).at(-1)?.includes('\u00a0')
+  return hasOne ? '; the line has a no-break space (U+00A0)' : ''
 }
 
 function keyOf(written: unknown): string | undefined {

@@ -38,6 +38,8 @@ const MAX_SHARED_KEYS = 10_000
 const HEX_DIGITS: Readonly<Record<string, number>> = { x: 2, u: 4, U: 8 }
 const REASONS: Readonly<Record<string, string>> = {
   'Alias cannot be an empty string': "a * needs quotes, as in '*'",
+  'Plain value cannot start with reserved character `':
+    'remove a ``` of Markdown, or quote the text',
 }
 
 type CollectionToken = CST.BlockMap | CST.BlockSequence | CST.FlowCollection

@@ -34,6 +34,12 @@ it.each<ToStringOptions>([
 it.each([
   ['a key of an earlier piece', 'key-7: again', 'line 5001: Map keys must be unique'],
   ['bad syntax', 'a: [b,, c]', 'line 5001: Unexpected ,'],
+  [
+    'a no-break space',
+    'a:\u00a0b',
+    'line 5001: Implicit keys need to be on a single line; the line',
+  ],
+  ['a backtick', 'a: ```', 'line 5001: remove a ``` of Markdown'],
   ['a bad escape', `a: "${'x'.repeat(40_000)}\n  \\q"`, 'line 5002: Invalid escape'],
   ['too many levels', `a: ${'['.repeat(100_000)}`, 'line 5001: a value has more than 200 levels'],
 ])('names the line of %s in a long file', (_, mistake, message) => {
