@@ -67,7 +67,7 @@ public final class ShareChecks {
   private static void waiting() {
     check("consume", "ottla-deliver-at delays a record, and no later one", () -> {
       String topic = produced(1, 0);
-      ConfigEntry allowed = new ConfigEntry("ottla.delivery.max.delay.ms", "60000");
+      ConfigEntry allowed = new ConfigEntry("ottla.delivery.max.delay.ms", "7200000");
       admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.TOPIC, topic),
           List.of(new AlterConfigOp(allowed, AlterConfigOp.OpType.SET)))).all().get();
       try (Member member = new Member(topic, fromStart());
@@ -75,27 +75,37 @@ public final class ShareChecks {
               Map.<String, Object>of("bootstrap.servers", BOOTSTRAP), new StringSerializer(), new StringSerializer())) {
         producer.send(new ProducerRecord<>(topic, "first")).get();
         member.take(1);
-        long due = System.currentTimeMillis() + 3_000;
-        ProducerRecord<String, String> later = new ProducerRecord<>(topic, "later");
-        later.headers().add("ottla-deliver-at", Long.toString(due).getBytes(StandardCharsets.UTF_8));
-        producer.send(later);
-        producer.send(new ProducerRecord<>(topic, "now")).get();
-        equal(List.of("now", "later"), member.take(2).stream().map(ConsumerRecord::value).toList());
-        yes(System.currentTimeMillis() >= due, "too early");
+        producer.send(delayed(topic, "in an hour", 3_600_000));
+        producer.send(new ProducerRecord<>(topic, "now"));
+        producer.send(delayed(topic, "soon", 500)).get();
+        equal(List.of("now", "soon"), member.take(2).stream().map(ConsumerRecord::value).toList());
       }
     });
 
-    check("consume", "a released record returns after the group's pause", () -> {
-      String topic = produced(1, 1);
-      String group = fromStart("ottla.share.retry.backoff.ms", "2000");
-      try (Member member = new Member(topic, group, "share.acknowledgement.mode", "explicit")) {
-        member.consumer.acknowledge(member.take(1).get(0), AcknowledgeType.RELEASE);
-        long released = System.currentTimeMillis();
-        member.consumer.commitSync();
-        equal(Optional.of((short) 2), member.take(1).get(0).deliveryCount());
-        yes(System.currentTimeMillis() - released >= 1_990, "too early");
-      }
+    check("consume", "a released record stays away during the group's pause, and returns after it", () -> {
+      equal(List.of(1L, 1), nextAfterRelease("600000", 1));
+      equal(List.of(0L, 2), nextAfterRelease("200", 0));
     });
+  }
+
+  private static ProducerRecord<String, String> delayed(String topic, String value, long delayMs) {
+    ProducerRecord<String, String> record = new ProducerRecord<>(topic, value);
+    String due = Long.toString(System.currentTimeMillis() + delayMs);
+    record.headers().add("ottla-deliver-at", due.getBytes(StandardCharsets.UTF_8));
+    return record;
+  }
+
+  /** Releases a topic's only record and produces more. Returns the offset and delivery count of the next to arrive. */
+  private static List<Number> nextAfterRelease(String backoffMs, int moreRecords) throws Exception {
+    String topic = produced(1, 1);
+    String group = fromStart("ottla.share.retry.backoff.ms", backoffMs);
+    try (Member member = new Member(topic, group, "share.acknowledgement.mode", "explicit")) {
+      member.consumer.acknowledge(member.take(1).get(0), AcknowledgeType.RELEASE);
+      member.consumer.commitSync();
+      produce(topic, moreRecords);
+      ConsumerRecord<String, String> next = member.take(1).get(0);
+      return List.of(next.offset(), next.deliveryCount().get().intValue());
+    }
   }
 
   private static void acknowledging() {

@@ -260,14 +260,23 @@ describe('consume', () => {
     await disconnectWhile(consumer, () => producer.send({ topic, messages: [{ value: 'more' }] }))
   })
 
-  it('a fetch of an empty partition takes maxWaitTime', async () => {
+  it('a fetch of an empty partition ends after its own maxWaitTime', async () => {
     const topic = await createTopic()
-    const consumer = await openConsumer({ maxWaitTimeInMs: 1_000 })
-    const durations: number[] = []
-    consumer.on(consumer.events.FETCH, ({ payload }) => durations.push(payload.duration))
-    await listen(consumer, { topics: [topic] })
-    await until('two fetches', () => durations.length >= 2)
-    expect(Math.min(...durations)).toBeGreaterThanOrEqual(990)
+    const fetching = async (maxWaitTimeInMs: number) => {
+      const consumer = await openConsumer({ maxWaitTimeInMs })
+      const fetches = { consumer, begun: 0, ended: 0 }
+      consumer.on(consumer.events.FETCH_START, () => fetches.begun++)
+      consumer.on(consumer.events.FETCH, () => fetches.ended++)
+      await listen(consumer, { topics: [topic] })
+      await until('a fetch', () => fetches.begun > 0)
+      return fetches
+    }
+    const long = await fetching(LONG_WAIT_MS)
+    const short = await fetching(100)
+    await until('three short fetches', () => short.ended >= 3)
+    expect(long.ended).toBe(0)
+    const producer = await openProducer()
+    await disconnectWhile(long.consumer, () => producer.send({ topic, messages: [{ value: 'a' }] }))
   })
 
   it('a fetch waits until minBytes are available', async () => {

@@ -300,13 +300,18 @@ def _():
 
 @check("consume", "waits for the backoff of its retry policy")
 def _():
-    topic, subscription = new_pair(retry_policy={"minimum_backoff": {"seconds": 1}})
-    publish(topic, [b"a"])
-    received = pull(subscription, 1)
-    start = time.monotonic()
-    set_deadline(subscription, received, 0)
-    pull(subscription, 1)
-    assert time.monotonic() - start > 0.9
+    def after_refusal(seconds):
+        topic, subscription = new_pair(retry_policy={"minimum_backoff": {"seconds": seconds}})
+        publish(topic, [b"refused"])
+        set_deadline(subscription, pull(subscription, 1), 0)
+        return topic, subscription
+
+    topic, subscription = after_refusal(600)
+    for data in [b"a", b"b"]:
+        publish(topic, [data])
+        equal([data], data_of(pull(subscription, 1)))
+    topic, subscription = after_refusal(1)
+    equal([b"refused"], data_of(pull(subscription, 1)))
 
 
 @check("consume", "has messages pushed until the endpoint accepts them")

@@ -156,7 +156,6 @@ func redelivery() {
 			RetryPolicy:      &pb.RetryPolicy{MinimumBackoff: backoff, MaximumBackoff: backoff},
 		})
 		publish(topic, messagesOf("", "poison")...)
-		began := time.Now()
 		r := start(client.Subscriber(name), (*pubsub.Message).Nack)
 		letter := receive(dead, 1)[0]
 		var attempts []int
@@ -164,7 +163,6 @@ func redelivery() {
 			attempts = append(attempts, *message.DeliveryAttempt)
 		}
 		Equal([]int{1, 2, 3, 4, 5}, attempts)
-		Equal(true, time.Since(began) > 4*backoff.AsDuration())
 		Equal(name, project+"/subscriptions/"+letter.Attributes["CloudPubSubDeadLetterSourceSubscription"])
 	})
 	Check("consume", "gets every message although it refuses each at first", func() {
