@@ -50,7 +50,7 @@ export const SETS = {
       embed: 'admin-port,compiled-code,faults,gateways,reset,slips,sql,start-cluster',
       'embed/chaos': 'chaos',
       'embed/check': 'acls,consumers',
-      'embed/init': 'init-file,loading',
+      'embed/init': 'acls,init-file,loading,yaml-file',
       env: 'directory-lock,http-admission,http-server,network,object-stores,send-files,trust-anchors',
       gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',
       'gateways/event-hubs': 'links,messages,owner-levels,tokens',

@@ -52,3 +52,11 @@ for (const nodes of jobOf('after').strategy?.matrix.nodes ?? []) {
   }
   await kafka?.dispose()
 }
+
+if (!isReal) {
+  await check('groups', 'pytest kills the leader of a partition', async () => {
+    const command = 'ottla run --nodes 3 --topic orders -- pytest after/failover.py'
+    const words = ['-c', `cd "$0" && ${command}`, inFolder.cwd]
+    match((await run('sh', words, { environment: tools })).stdout.toString(), /= 1 passed in /)
+  })
+}

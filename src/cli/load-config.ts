@@ -7,7 +7,7 @@ import type { Setting } from '../config/config-error.ts'
 import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type Variables } from '../config/environment.ts'
 import { PropertiesError } from '../config/properties.ts'
-import { commandLineSetting, fileSettings, unquote, withOldNames } from '../config/settings.ts'
+import { fileSettings, flagSetting, unquote, withOldNames } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
 import { splitList } from '../config/value.ts'
 import type { UnusedVariables } from '../config/variable-names.ts'
@@ -113,7 +113,7 @@ function commandLineSettings({ users, overrides, set }: StartFlags): Setting[] {
   return [
     ...(users.length === 0 ? [] : userSettings(users, '--user')),
     ...overrides.map(overrideSetting),
-    ...set.map((text) => commandLineSetting(text)),
+    ...set.map(flagSetting),
   ]
 }
 

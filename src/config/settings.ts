@@ -32,6 +32,14 @@ export function commandLineSetting(text: string, source = '--set'): Setting {
   return { key, value, source }
 }
 
+/** Like `commandLineSetting`, for --set. Kafka's former `port` would listen on all interfaces. */
+export function flagSetting(text: string): Setting {
+  const setting = commandLineSetting(text)
+  if (!OLD_NAMES.has(setting.key)) return setting
+  const reason = 'is a former key; use --host, --port, listeners or advertised.listeners'
+  throw new ConfigError(setting.key, '', reason, setting.source)
+}
+
 const KAFKAS_VALIDATORS =
   /^(org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator)?$/
 

@@ -1,9 +1,7 @@
 // Turns the options of `startBroker` and `startCluster` into the description of a cluster.
-import type { Setting } from '../config/config-error.ts'
 import { commandLineSetting, withOldNames } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
 import { NodeClock } from '../env/node/clock.ts'
-import { warn } from '../env/node/warning.ts'
 import { type ClusterSpec, ENTRIES } from '../launch/cluster-spec.ts'
 import { LOOPBACK } from '../launch/node-settings.ts'
 import type { StartClusterOptions } from './contract.ts'
@@ -62,21 +60,16 @@ function propertiesOf({ properties = {}, host, port }: StartClusterOptions, sour
   const all = Object.entries(properties).map(([key, value]) =>
     commandLineSetting(`${key}=${value}`, source),
   )
-  const hasListeners = all.some(({ key }) => key === 'listeners')
-  const former = (name: string, option: unknown): string | undefined => {
-    const { value } = all.find(({ key }) => key === name) ?? {}
-    if (value === undefined || (option === undefined && !hasListeners)) return value || undefined
-    warn(`${source}: the property ${name} has no effect beside another address`)
-    return undefined
-  }
-  const formerPort = former('port', port)
-  const place = {
-    host: former('host.name', host) ?? host,
-    port: formerPort === undefined ? port : Number(formerPort),
-  }
-  // The library chooses the listener, which the former keys would open on all interfaces.
-  const isGiven = ({ key }: Setting) => key !== 'listeners' || hasListeners
-  return { ...place, settings: withOldNames(all).filter(isGiven) }
+  const givenAs = (name: string) => all.find(({ key }) => key === name)?.value || undefined
+  if (givenAs('listeners') !== undefined) return { host, port, settings: withOldNames(all) }
+  const place = { host: host ?? givenAs('host.name'), port: port ?? Number(givenAs('port') ?? 0) }
+  // The library chooses the listener, which the former keys would put on all interfaces, or on 9092.
+  const own = { key: 'port', value: String(place.port), source }
+  const settings = withOldNames([...all, own]).filter(({ key }) => key !== 'listeners')
+  const overruled = all.filter(({ key }) =>
+    key === 'port' ? port !== undefined : key === 'host.name' && host !== undefined,
+  )
+  return { ...place, settings: [...settings, ...overruled] }
 }
 
 function clusterDefaults(count: number, replicas: number | undefined): Record<string, string> {

@@ -5,7 +5,11 @@ import { hostPort } from '../base/host-port.ts'
 import { countWithNoun } from '../base/plural.ts'
 import { readMetaProperties } from '../broker/log/directories/meta-properties.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
-import { type ClusterNode, CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
+import {
+  type ClusterNode,
+  CONTROLLER_PORT_DISTANCE,
+  clusterNodes,
+} from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { type Disk, type Network, NetworkError, type Random } from '../env/env.ts'
@@ -166,9 +170,7 @@ async function placeNodes(planning: Planning, count: number): Promise<PlacedNode
   const clusterId = storedClusterId(planning, count) ?? spec.clusterId ?? randomUuid(random)
   const host = spec.host ?? LOOPBACK
   const ports = await portsOf(planning, host, count)
-  const nodes = ports.slice(0, count).map((port, id) => {
-    return { id, host, port, controllerPort: ports[count + id]! }
-  })
+  const nodes = clusterNodes(host, ports, [])
   const password = mustLogIn(spec) ? randomUuid(random) : undefined
   return nodes.map((node) => ({
     ...node,

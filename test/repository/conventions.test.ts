@@ -54,6 +54,7 @@ const outsideTheBroker = [
   'src/services/console/page/',
   // Not code, but text with the names of Kafka's keys.
   'src/config/like/recorded/',
+  'src/config/other-kafka-keys.ts',
 ]
 const insideTheBroker = sourcesBelow('src').filter(
   (source) => !outsideTheBroker.some((path) => source.path.startsWith(path)),

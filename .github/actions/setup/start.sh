@@ -1,29 +1,36 @@
 #!/bin/bash
-# Starts a broker in memory that keeps running after this step, and passes its address to later steps.
+# Starts nodes that keep running after this step, and passes their variables to later steps.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
-[ -f dist/main.js ] || npm ci
-ready=$RUNNER_TEMP/ottla.ready
-log=$RUNNER_TEMP/ottla.log
-rm -f "$ready"
+action=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+root=$(cd "$action/../../.." && pwd)
+[ -f "$root/dist/main.js" ] || (cd "$root" && npm ci)
+cd "${GITHUB_WORKSPACE:-.}"
+
+options=(--log-level info --port "$PORT")
+if [[ " $OPTIONS" =~ [[:space:]]--compose ]]; then
+  options=(--log-level info)
+  [ "$PORT" = 9092 ] || echo "::warning::The port $PORT is not used, since the Compose file has the ports."
+fi
+pid=$RUNNER_TEMP/ottla.pid
+rm -f "$pid"
+inherited=$(node "$action/export.mjs")
 # "run", unlike "serve", leaves aside the KAFKA_… variables that the job has for its application.
 # OPTIONS contains several options, which must be split.
 # shellcheck disable=SC2086
-nohup node dist/main.js run --memory --log-level info --port "$PORT" --ready-file "$ready" $OPTIONS \
-  -- tail -f /dev/null >"$log" 2>&1 &
-broker=$!
-echo "$broker" >"$RUNNER_TEMP/ottla.pid"
-until [ -s "$ready" ]; do
-  if ! kill -0 "$broker" 2>/dev/null; then
-    cat "$log"
-    exit 1
-  fi
+node "$root/dist/main.js" run --detach "${options[@]}" $OPTIONS \
+  -- node "$action/export.mjs" "$inherited" "$pid" | tee "$RUNNER_TEMP/ottla.start"
+log=$(sed -n 's/.*; its log is //p' "$RUNNER_TEMP/ottla.start")
+ln -sf "$log" "$RUNNER_TEMP/ottla.log"
+tries=0
+until [ -s "$pid" ]; do
+  [ "$((tries += 1))" -lt 1200 ] || { cat "$log" && exit 1; }
   sleep 0.05
 done
-brokers=$(head -n 1 "$ready")
-grep '^ottla: ' "$log" || true
-for name in KAFKA_BROKERS BOOTSTRAP_SERVERS KAFKA_BOOTSTRAP_SERVERS ${OTTLA_BROKERS+OTTLA_BROKERS}; do
-  echo "$name=$brokers" >>"$GITHUB_ENV"
-done
-echo "brokers=$brokers" >>"$GITHUB_OUTPUT"
-echo "Ottla serves clients at $brokers; its log is $log"
+
+# Later steps can call "ottla stop" and "ottla cluster kill".
+if [ -n "${GITHUB_PATH-}" ] && ! command -v ottla >/dev/null; then
+  mkdir -p "$RUNNER_TEMP/ottla-bin"
+  printf '#!/bin/bash\nexec node %q "$@"\n' "$root/dist/main.js" >"$RUNNER_TEMP/ottla-bin/ottla"
+  chmod +x "$RUNNER_TEMP/ottla-bin/ottla"
+  echo "$RUNNER_TEMP/ottla-bin" >>"$GITHUB_PATH"
+fi

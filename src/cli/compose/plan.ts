@@ -5,7 +5,7 @@ import { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError, type Setting } from '../../config/config-error.ts'
 import type { TopicToCreate } from '../../config/create-topics.ts'
 import { listenersOf, usesSasl, usesTls } from '../../config/listeners.ts'
-import { commandLineSetting } from '../../config/settings.ts'
+import { flagSetting } from '../../config/settings.ts'
 import type { Variables } from '../../config/variable-reader.ts'
 import type { Clock, Network, Random } from '../../env/env.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
@@ -127,7 +127,7 @@ export async function planCompose(
 }
 
 function givenSettings({ set, services, portOf }: ComposeRequest): Setting[] {
-  const settings = set.map((text) => commandLineSetting(text))
+  const settings = set.map(flagSetting)
   const refused = settings.find(({ key }) => OF_THE_PLAN.test(key) || /^log\.dirs?$/.test(key))
   if (refused !== undefined) {
     throw new ConfigError(refused.key, '', 'cannot be set together with --compose', '--set')
