@@ -52,7 +52,7 @@ export const OPTIONS = {
     refused: { serve: NO_PROGRAM, cluster: NO_PROGRAM },
   },
   'in-process': {
-    doc: 'run all nodes in one process, as --chaos, --check and --admin-port do: needs less memory, but a crash ends all of them',
+    doc: 'run all nodes in one process, which needs less memory; --chaos, --check and --admin-port imply it',
     refused: { ...ONE_NODE, run: 'its nodes are always in one process' },
   },
   host: {
@@ -189,7 +189,7 @@ export const OPTIONS = {
   },
   init: {
     argument: 'FILE',
-    doc: 'fill a new broker with the topics, schemas, users, ACLs and records of this YAML file',
+    doc: 'fill a new broker from this YAML file',
   },
   rehearse: {
     doc: 'try a copy of the disks while the original runs: only read the bucket, and run no mirrors, connectors, webhooks or push subscriptions',

@@ -8,10 +8,8 @@ const SHOWN = /\]\(\.\.\/(examples\/[^)]+)\):\n\n```\w*\n([\s\S]*?)^```$/gm
 
 it('"Replace Kafka in your CI" shows the files that start the broker, whole', () => {
   const shown = [...readPage('docs/replace-kafka-in-ci.md').matchAll(SHOWN)]
-  // The page only links to Kafka's workflow, and to its three nodes, which differ in one line.
-  const paths = files.filter((path) =>
-    /^examples\/replace-kafka\/(after|before(?!.*(cluster|ci\.yml)))\//.test(path),
-  )
+  // The page only links to the files for Kafka, which mostly differ in one line.
+  const paths = files.filter((path) => path.startsWith(`${FOLDER}/after/`))
   expect(Object.fromEntries(shown.map(([, path, text]) => [path, text]))).toEqual(
     Object.fromEntries(paths.map((path) => [path, readPage(path)])),
   )

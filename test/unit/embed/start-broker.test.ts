@@ -13,6 +13,7 @@ import {
 } from '../../../src/embed/index.ts'
 import { connected } from '../../connected.ts'
 import { HostileClient } from '../../hostile/hostile-client.ts'
+import { freePort } from '../../start-node.ts'
 import { type LogLine, recordingLogger } from '../recording-logger.ts'
 
 const TIMEOUT_MS = 60_000
@@ -359,6 +360,22 @@ describe('reset', () => {
     await producer.send({ topic: 'orders', messages: [{ value: 'after' }] })
     const records = await broker.waitForRecords('orders', { timeoutMs: TIMEOUT_MS })
     expect(records.map((record) => [record.offset, record.text()])).toEqual([[0, 'after']])
+  })
+})
+
+describe('the former keys of Kafka', () => {
+  it.each([
+    (port: number) => ({ port }),
+    (port: number) => ({ port, listeners: `PLAINTEXT://127.0.0.1:${port}` }),
+    (port: number) => ({ port, 'advertised.host.name': 'localhost', 'zookeeper.connect': 'zk' }),
+  ])('give a broker on loopback at the port that they name (%#)', async (propertiesFor) => {
+    const port = await freePort()
+    const broker = await startBroker({ properties: propertiesFor(port) })
+    onTestFinished(() => broker.close())
+    expect(broker.bootstrapServers).toBe(`127.0.0.1:${port}`)
+    const kafka = new Kafka({ brokers: broker.brokers, logLevel: logLevel.NOTHING })
+    const { brokers } = await (await connected(kafka.admin())).describeCluster()
+    expect(brokers).toMatchObject([{ port }])
   })
 })
 

@@ -16,13 +16,13 @@ export const command: BrokerCommand = {
       ],
     },
     {
-      text: 'The nodes are numbered from 0. Each one is a separate process, and both broker and controller. Topics get three replicas, two of which must be in sync, or fewer in a smaller cluster. Ctrl-C stops all nodes. Each node writes its log to its directory. With --compose, the nodes have the ids, roles, ports and settings of the file.',
+      text: 'The nodes are numbered from 0. Each one is a separate process, and both broker and controller. Each writes its log to its directory. With --compose, the nodes have the ids and roles of the file.',
     },
     {
       text: 'status says whether the cluster is healthy, degraded or unavailable, and why. It exits with 1 if it is unavailable: it has no controller, or a partition has no leader.',
     },
     {
-      text: 'ottla cluster info, rebalance and drain work with any cluster, and each has its own --help.',
+      text: 'ottla cluster info, rebalance and drain work with any cluster.',
     },
     {
       heading: 'Options',
@@ -32,8 +32,8 @@ export const command: BrokerCommand = {
     {
       heading: 'Actions, from another terminal or within ottla run',
       rows: [
-        ['kill NODE', 'end the process at once, like a crash (SIGKILL)'],
-        ['pause NODE, resume NODE', 'suspend and continue the process (SIGSTOP, SIGCONT)'],
+        ['kill NODE', 'end the node at once, like a crash'],
+        ['pause NODE, resume NODE', 'suspend and continue the node'],
         ['restart NODE', 'stop the node cleanly if it is running, and start it'],
         [
           'isolate NODE, heal NODE',

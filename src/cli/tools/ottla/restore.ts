@@ -61,6 +61,8 @@ export const command: ClientCommand = {
 async function restore(options: ParsedOptions, context: ToolContext): Promise<Output> {
   const { terminal, clock, random } = context.world
   const config = configOf(options, terminal)
+  const ignored = config.notices.unknown.map(({ key }) => key).join(', ')
+  if (ignored !== '') context.complain(`ottla: warning: unknown keys are ignored: ${ignored}`)
   const layout = layoutOf(options, config)
   const [to = ''] = config.get('log.dirs')
   const isDryRun = options.has('dry-run')

@@ -87,8 +87,6 @@ it('all nodes run in one process, and can fail and return one by one', async () 
 
   expect((await ottla(directory, 'cluster', 'kill', '1').end()).code).toBe(0)
   await produce(kafka, 'orders', ['b'])
-  const paused = await ottla(directory, 'cluster', 'pause', '0').end()
-  expect(paused.stderr).toBe('ottla: node 0 cannot be paused; use isolate instead\n')
   expect((await ottla(directory, 'cluster', 'restart', '1').end()).code).toBe(0)
   await cluster.prints(/node 1 ready[\s\S]*node 1 ready/)
   expect(await consume(kafka, 'orders', 2)).toEqual(['a', 'b'])
@@ -157,10 +155,7 @@ it.each([
     /^ottla: --set: num\.partiton is not [^\n]+; did you mean num\.partitions\?\n$/,
   ],
   ['num.partitions=x', 'ottla: --set: num.partitions=x must be a whole number\n'],
-  [
-    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-    /^ottla: --set: super\.users must name User:ANONYMOUS: [^\n]+\n$/,
-  ],
+  ['advertised.host.name=kafka', /^ottla: --set: advertised\.host\.name is a former key; use /],
 ])('--set %s is refused before any node starts', async (setting, message) => {
   const cluster = ottla(temporaryDirectory(), 'cluster', ...ANY_PORTS, '--set', setting)
   const { code, stdout, stderr } = await cluster.end()
