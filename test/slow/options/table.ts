@@ -1,0 +1,514 @@
+// How each option is spelled, and the probe that sees its effect.
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import type { KafkaConfig } from 'kafkajs'
+import { expect } from 'vitest'
+import { startBroker } from '../../../src/embed/index.ts'
+import { SERVICES } from '../../../src/launch/table.ts'
+import { selfSigned } from '../../../src/security/self-signed.ts'
+import { HOST } from '../../host.ts'
+import { type Entry, type Place, post, type Spelling } from './entries.ts'
+import type { Trial } from './trial.ts'
+
+export interface Option {
+  readonly spell: Spelling | ((place: Place, entry: Entry) => Spelling | Promise<Spelling>)
+  /** The options without which this one cannot be seen. */
+  readonly needs?: readonly string[]
+  /** What clients need because of the option. */
+  readonly access?: (trial: Trial) => Partial<KafkaConfig>
+  /** Whether the probe stops the nodes. Such probes come last. */
+  readonly stops?: boolean
+  readonly probe: (trial: Trial) => Promise<unknown>
+}
+
+const mapped = <T>(keys: Record<string, unknown>, map: (key: string, value: string) => T) =>
+  Object.entries(keys).map(([key, value]) => map(key, String(value)))
+const variableOf = (key: string) =>
+  `${key.startsWith('ottla.') ? '' : 'KAFKA_'}${key.toUpperCase().replaceAll('.', '_')}`
+const variablesOf = (keys: Record<string, unknown>) =>
+  Object.fromEntries(mapped(keys, (key, value) => [variableOf(key), value]))
+const settings = (keys: Record<string, unknown>): Spelling => ({
+  flags: mapped(keys, (key, value) => `--set ${key}=${value}`).join(' '),
+  image: variablesOf(keys),
+  library: { properties: keys },
+})
+/** Spells an option for which the image has the variables of some keys. */
+const spelled = (flags: string, keys?: Record<string, unknown>, library?: Spelling['library']) => ({
+  flags,
+  image: keys && variablesOf(keys),
+  library,
+})
+
+const hasValue = (key: string, value: string) => async (trial: Trial) =>
+  expect(await trial.valuesOf(key)).toEqual(trial.each(value))
+const prints = (pattern: RegExp) => ({
+  stops: true,
+  probe: async (trial: Trial) => expect(await trial.output()).toMatch(pattern),
+})
+const listensOnPorts = async (trial: Trial) => {
+  const { brokers } = await (await trial.admin()).describeCluster()
+  const ports = brokers.map(({ port }) => port - trial.place.port).sort()
+  expect(ports).toEqual(trial.started.brokers.map((_, index) => index))
+}
+const answers = async (trial: Trial, more: Partial<KafkaConfig>) =>
+  trial.ofEach((admin) => admin.listTopics().then(() => 'served'), more)
+const serves = async (trial: Trial, more: Partial<KafkaConfig>) =>
+  expect(await answers(trial, more)).toEqual(trial.each('served'))
+const refuses = async (trial: Trial, more: Partial<KafkaConfig>) =>
+  expect(await answers(trial, more)).not.toContain('served')
+const hasPartitions = (topic: string, count: number) => async (trial: Trial) => {
+  const answers = await trial.ofEach((admin) => admin.fetchTopicMetadata({ topics: [topic] }))
+  expect(answers).toMatchObject(trial.each({ topics: [{ partitions: Array(count).fill({}) }] }))
+}
+const trusting = (ca: string | undefined) => ({ ssl: { ca, rejectUnauthorized: ca !== undefined } })
+
+const ANN = { mechanism: 'plain', username: 'ann', password: 'of-ann' } as const
+const OWN = selfSigned([HOST, '127.0.0.1'], Date.now())
+const INIT = `
+topics: [{ name: open, partitions: 3 }, { name: closed, partitions: 3 }]
+users: [{ username: ann, password: of-ann }]
+acls:
+  - { allow: ann, operation: [write], topic: open }
+  - { allow: ann, operation: [describe], topic: closed }`
+
+/** The keys of the server.properties that comes with Kafka 4, with addresses on loopback. */
+const stockFile = ({ port, folder }: Place) => `
+process.roles=broker,controller
+node.id=7
+controller.quorum.bootstrap.servers=${HOST}:${port + 1}
+listeners=PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${port + 1}
+inter.broker.listener.name=PLAINTEXT
+advertised.listeners=PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${port + 1}
+controller.listener.names=CONTROLLER
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL
+num.network.threads=3
+num.io.threads=8
+socket.send.buffer.bytes=102400
+socket.receive.buffer.bytes=102400
+socket.request.max.bytes=104857600
+log.dirs=${folder}/kraft-combined-logs
+num.partitions=1
+num.recovery.threads.per.data.dir=1
+offsets.topic.replication.factor=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+transaction.state.log.replication.factor=1
+transaction.state.log.min.isr=1
+log.retention.hours=169
+log.segment.bytes=1073741824
+log.retention.check.interval.ms=300000`
+
+/** The options of one object are given to the same start. */
+export const STARTS: readonly Record<string, Option>[] = [
+  {
+    host: {
+      spell: spelled(`--host ${HOST}`, { listeners: `PLAINTEXT://${HOST}:0` }, { host: HOST }),
+      async probe(trial) {
+        const { brokers } = await (await trial.admin()).describeCluster()
+        expect(brokers).toMatchObject(trial.each({ host: HOST }))
+      },
+    },
+    port: {
+      spell: ({ port }) =>
+        spelled(`--port ${port}`, { listeners: `PLAINTEXT://${HOST}:${port}` }, { port }),
+      needs: ['host'],
+      probe: listensOnPorts,
+    },
+    env: {
+      spell: spelled('--env OWN'),
+      probe: async ({ started }) => expect(started.env?.OWN).toBe(started.brokers.join()),
+    },
+    rack: {
+      spell: spelled('--rack a,b', { 'broker.rack': 'a' }, { racks: ['a', 'b'] }),
+      probe: async (trial) =>
+        expect(await trial.valuesOf('broker.rack')).toEqual([...'aba'].slice(0, trial.entry.nodes)),
+    },
+    config: {
+      spell: (place) => spelled(`--config ${place.write('own.properties', 'log.roll.hours=5')}`),
+      probe: hasValue('log.roll.hours', '5'),
+    },
+    set: {
+      spell: settings({ 'message.max.bytes': 5000 }),
+      async probe(trial) {
+        const partitions = await trial.create('large', { numPartitions: trial.entry.nodes })
+        const producer = await trial.producer()
+        for (const { partitionId: partition } of partitions) {
+          const messages = [{ partition, value: Buffer.alloc(6000) }]
+          await expect(producer.send({ topic: 'large', messages })).rejects.toThrow('larger than')
+        }
+      },
+    },
+    KAFKA_NUM_PARTITIONS: {
+      spell: { variables: { KAFKA_NUM_PARTITIONS: '4' }, image: { KAFKA_NUM_PARTITIONS: '4' } },
+      async probe(trial) {
+        expect(await trial.create('by-default')).toHaveLength(4)
+        await hasValue('num.partitions', '4')(trial)
+      },
+    },
+    'ottla.metrics.port': {
+      spell: ({ port }) => settings({ 'ottla.metrics.port': port + 10 }),
+      needs: ['host'],
+      async probe({ place, started }) {
+        const statusOf = (_: string, index: number) =>
+          fetch(`http://${HOST}:${place.port + 10 + index}/metrics`).then((it) => it.text(), String)
+        for (const text of await Promise.all(started.brokers.map(statusOf)))
+          expect(text).toContain('# TYPE')
+      },
+    },
+    topic: {
+      spell: spelled(
+        '--topic orders:3',
+        { 'create.topics': 'orders:3:1' },
+        { topics: [{ name: 'orders', partitions: 3 }] },
+      ),
+      probe: hasPartitions('orders', 3),
+    },
+    groups: {
+      spell: {
+        library: {
+          groups: [{ groupId: 'g', offsets: [{ topic: 'orders', partition: 0, offset: 0 }] }],
+        },
+      },
+      needs: ['topic'],
+      probe: async (trial) =>
+        expect(await (await trial.admin()).fetchOffsets({ groupId: 'g' })).toMatchObject([
+          { topic: 'orders', partitions: [{ offset: '0' }] },
+        ]),
+    },
+    'replication-factor': {
+      spell: { library: { replicationFactor: 2 } },
+      probe: async (trial) => expect((await trial.create('twice'))[0].replicas).toHaveLength(2),
+    },
+    'any-replication-factor': {
+      spell: spelled(
+        '--any-replication-factor',
+        { 'ottla.replication.factor.cap.enable': true },
+        { anyReplicationFactor: true },
+      ),
+      async probe(trial) {
+        const [{ replicas }] = await trial.create('wide', { replicationFactor: 5 })
+        expect(replicas).toHaveLength(trial.entry.nodes)
+      },
+    },
+    dev: {
+      spell: spelled('--dev', { 'ottla.dev': true }, { dev: true }),
+      probe: hasValue('ottla.fetch.max.wait.ms', '100'),
+    },
+    rehearse: {
+      spell: spelled('--rehearse', { 'ottla.rehearsal': true }),
+      async probe(trial) {
+        const tool = trial.place.run('mirror list', { KAFKA_BROKERS: trial.started.brokers.join() })
+        expect((await tool.end()).stderr).toContain('a rehearsal runs no mirrors')
+        await hasValue('ottla.rehearsal', 'true')(trial)
+      },
+    },
+    'ready-file': {
+      spell: spelled('--ready-file given-ready'),
+      probe: (trial) =>
+        serves(trial, { brokers: trial.place.read('given-ready').trim().split(',') }),
+    },
+    'ready-lines': {
+      spell: spelled('--ready-lines kafka'),
+      stops: true,
+      probe: async (trial) =>
+        expect((await trial.output()).match(/Kafka Server started/g)).toHaveLength(
+          trial.entry.nodes,
+        ),
+    },
+    'create.topic.policy.class.name': {
+      spell: settings({ 'create.topic.policy.class.name': 'com.example.Policy' }),
+      ...prints(/^(?=.*not implemented).*create\.topic\.policy\.class\.name/m),
+    },
+    'data-dir': {
+      spell: spelled('--data-dir given', { 'log.dirs': 'given' }, { storage: { dir: 'given' } }),
+      stops: true,
+      async probe(trial) {
+        const logs = (await trial.filesWithRecord()).filter((it) => it.includes('kept-0/'))
+        expect(logs).toEqual(trial.each(expect.stringMatching(/^given\//)))
+        const again = await trial.startAgain()
+        expect(await (await again.admin()).fetchTopicOffsets('kept')).toMatchObject([
+          { high: '12' },
+        ])
+      },
+    },
+  },
+  {
+    tls: {
+      spell: spelled('--tls', undefined, { tls: true }),
+      access: ({ started }) => trusting(started.ca),
+      probe: (trial) =>
+        serves(trial, trusting(trial.started.ca)).then(() => refuses(trial, { ssl: false })),
+    },
+    user: {
+      spell: spelled(
+        '--user ann:of-ann',
+        {
+          'ottla.sasl.users': 'ann:of-ann',
+          'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
+          listeners: `SASL_PLAINTEXT://${HOST}:0`,
+        },
+        { users: [{ username: 'ann', password: 'of-ann' }] },
+      ),
+      access: () => ({ sasl: ANN }),
+      async probe(trial) {
+        await serves(trial, { sasl: { ...ANN, mechanism: 'scram-sha-256' } })
+        for (const sasl of [undefined, { ...ANN, password: 'wrong' }])
+          await refuses(trial, { sasl })
+      },
+    },
+    like: {
+      spell: spelled('--like kafka-3.9', { 'ottla.like': 'kafka-3.9' }, { like: 'kafka-3.9' }),
+      // That release does not have this key.
+      probe: async (trial) =>
+        expect(await trial.valuesOf('cordoned.log.dirs')).toEqual(trial.each(undefined)),
+    },
+    memory: {
+      spell: spelled('--memory', { 'ottla.storage': 'memory' }, { storage: 'memory' }),
+      stops: true,
+      probe: async (trial) => expect(await trial.filesWithRecord()).toEqual([]),
+    },
+    'log-level': {
+      spell: spelled('--log-level debug', { 'log4j.root.loglevel': 'DEBUG' }, { logger: 'debug' }),
+      stops: true,
+      async probe(trial) {
+        for (const log of await trial.logs()) expect(log).toMatch(/"level":("debug"|20)|\bDEBUG\b/i)
+      },
+    },
+    'log-format': {
+      spell: spelled('--log-format pretty'),
+      needs: ['log-level'],
+      stops: true,
+      async probe(trial) {
+        for (const log of await trial.logs()) expect(log).toMatch(/^[^{\n]*\bDEBUG\b/im)
+      },
+    },
+  },
+  {
+    with: {
+      spell: {
+        flags: `--with ${SERVICES.map(({ name }) => name)}`,
+        image: { OTTLA_WITH: SERVICES.map(({ name }) => name).join() },
+        library: Object.fromEntries(SERVICES.map(({ option }) => [option, true])),
+      },
+      needs: ['host'],
+      async probe(trial) {
+        const nodes = await trial.started.services()
+        const named = Object.fromEntries(SERVICES.map(({ name }) => [name, expect.any(String)]))
+        expect(nodes).toEqual(trial.each(named))
+        for (const [name, url] of nodes.flatMap(Object.entries)) {
+          const { hostname, port } = new URL(url.includes('://') ? url : `http://${url}`)
+          if (name === 'mqtt' || name === 'eventhubs')
+            await once(connect(Number(port), hostname).end().resume(), 'connect')
+          else expect((await fetch(`http://${hostname}:${port}/livez`)).status, name).toBe(200)
+        }
+      },
+    },
+    write: {
+      spell: spelled('--write', { 'ottla.console.write': true }),
+      needs: ['host', 'with'],
+      async probe({ started }) {
+        const urls = (await started.services()).flatMap(({ console }) => console ?? [])
+        expect(urls).not.toEqual([])
+        for (const url of urls)
+          expect(await (await fetch(`${url}/api/session`)).json()).not.toHaveProperty('whyReadOnly')
+      },
+    },
+  },
+  {
+    init: {
+      spell(place) {
+        const init = place.write('init.yaml', INIT)
+        return spelled(`--init ${init}`, { 'ottla.init': init }, { init })
+      },
+      access: () => ({ sasl: ANN }),
+      async probe(trial) {
+        await refuses(trial, { sasl: undefined })
+        const producer = await trial.producer()
+        for (const partition of [0, 1, 2]) {
+          const messages = [{ partition, value: 'tea' }]
+          await producer.send({ topic: 'open', messages })
+          await expect(producer.send({ topic: 'closed', messages })).rejects.toThrow('authoriz')
+        }
+      },
+    },
+    'tls-certificate': {
+      spell: spelled('--tls-certificate ca.pem'),
+      access: ({ place }) => trusting(place.read('ca.pem')),
+      probe: (trial) => serves(trial, trusting(trial.place.read('ca.pem'))),
+    },
+  },
+  {
+    'admin-port': {
+      spell: ({ port }) => spelled(`--admin-port ${port + 20}`),
+      needs: ['host'],
+      async probe(trial) {
+        const url = `http://${HOST}:${trial.place.port + 20}/v1/test`
+        expect(await (await fetch(`${url}/nodes`)).json()).toMatchObject(
+          trial.each({ state: 'running' }),
+        )
+        await post(`${url}/topics`, { topics: [{ name: 'posted', partitions: 2 }] })
+        await hasPartitions('posted', 2)(trial)
+      },
+    },
+    snapshot: {
+      async spell(place) {
+        const broker = await startBroker({ topics: [{ name: 'saved', partitions: 2 }] })
+        place.write('saved', broker.snapshot())
+        await broker.close()
+        return { library: { snapshot: 'saved' } }
+      },
+      probe: hasPartitions('saved', 2),
+    },
+    'recorded-requests': { spell: { library: { recordedRequests: 5 } }, ...prints(/recorded 5 /) },
+    chaos: {
+      spell: spelled('--chaos', { 'ottla.chaos': true }, { chaos: true }),
+      ...prints(/chaos with --seed \d+: .*\d+ (leader-move|lost-produce-response|late-topic)/),
+    },
+    seed: {
+      spell: spelled('--seed 75', { 'ottla.chaos.seed': 75 }, { seed: 75 }),
+      needs: ['chaos'],
+      ...prints(/chaos with --seed 75\b/),
+    },
+    'chaos-without': {
+      spell: spelled(
+        '--chaos-without lost-produce-response',
+        { 'ottla.chaos.without': 'lost-produce-response' },
+        { chaos: { without: ['lost-produce-response'] } },
+      ),
+      needs: ['chaos', 'seed'],
+      ...prints(/chaos with --seed 75: (?!.*lost-produce-response)/),
+    },
+    check: {
+      spell: spelled('--check', { 'ottla.check': true }, { check: true }),
+      stops: true,
+      probe: async (trial) =>
+        expect(await trial.end()).toMatchObject({
+          code: 1,
+          stderr: expect.stringMatching(/fault acks-zero.*careless/),
+        }),
+    },
+    'check-allow': {
+      spell: spelled(
+        '--check-allow acks-zero:meant',
+        { 'ottla.check.allow': 'acks-zero:meant' },
+        { check: { allow: ['acks-zero:meant'] } },
+      ),
+      needs: ['check'],
+      ...prints(/besides 1 allowed finding/),
+    },
+    'check-json': {
+      spell: spelled('--check-json check.json', { 'ottla.check.json': 'check.json' }),
+      needs: ['check'],
+      stops: true,
+      probe: (trial) =>
+        trial.end().then(() => expect(trial.place.read('check.json')).toContain('careless')),
+    },
+    'check-acls': {
+      spell: spelled('--check-acls', { 'ottla.check.acls': true }),
+      needs: ['check'],
+      ...prints(/--operation Write.* --topic kept/),
+    },
+  },
+  {
+    'ssl.keystore.location': {
+      spell(place, { name }) {
+        const stores = {
+          'ssl.keystore.location': place.write(
+            'store.pem',
+            `${OWN.privateKey}\n${OWN.certificate}`,
+          ),
+          'ssl.truststore.location': place.write('trusted.pem', OWN.certificate),
+        }
+        if (name.includes('--compose'))
+          return { ...settings(stores), variables: { PROTOCOL: 'SSL' } }
+        return settings({
+          ...stores,
+          'listener.security.protocol.map': 'PLAINTEXT:SSL,CONTROLLER:PLAINTEXT',
+        })
+      },
+      probe: (trial) => serves(trial, trusting(OWN.certificate)),
+    },
+  },
+  {
+    "Kafka's server.properties": {
+      spell: (place) => spelled(`--config ${place.write('server.properties', stockFile(place))}`),
+      async probe(trial) {
+        await hasValue('log.retention.hours', '169')(trial)
+        if (trial.entry.nodes === 1) expect(await trial.nodeIds()).toEqual([7])
+        else
+          expect(await trial.output()).toMatch(
+            /(?=.*node\.id)(?=.*listeners)(?=.*log\.dirs).*left aside/,
+          )
+      },
+    },
+  },
+  {
+    nodes: {
+      spell: spelled('--nodes 2', undefined, { brokers: 2 }),
+      probe: async (trial) => expect(await trial.nodeIds()).toHaveLength(2),
+    },
+    'base-port': {
+      spell: ({ port }) => spelled(`--base-port ${port}`),
+      needs: ['host'],
+      probe: listensOnPorts,
+    },
+    'in-process': {
+      spell: spelled('--in-process'),
+      async probe({ place }) {
+        const { nodes } = JSON.parse((await place.run('cluster status -o json').end()).stdout)
+        expect(new Set(nodes.map(({ pid }) => pid))).toEqual(new Set([expect.any(Number)]))
+      },
+    },
+    detach: {
+      spell: spelled('--detach'),
+      stops: true,
+      async probe(trial) {
+        expect(await trial.end()).toMatchObject({
+          code: 0,
+          stdout: expect.stringContaining('has stopped'),
+        })
+        await expect(trial.admin({ retry: { retries: 0 } })).rejects.toThrow('ECONNREFUSED')
+      },
+    },
+  },
+  {
+    compose: {
+      spell: spelled('--compose compose.yaml'),
+      async probe(trial) {
+        const { brokers } = await (await trial.admin()).describeCluster()
+        expect(brokers.map(({ host, port }) => `${host}:${port}`).sort()).toEqual(
+          trial.place.composed,
+        )
+      },
+    },
+  },
+  {
+    join: {
+      async spell(place, { kind, nodes }) {
+        const [address, quorum] = [`${HOST}:${place.port + 25}`, `${HOST}:${place.port + 26}`]
+        const { flags } = settings({
+          'node.id': 9,
+          listeners: `PLAINTEXT://${address},CONTROLLER://${quorum}`,
+          'controller.listener.names': 'CONTROLLER',
+          'controller.quorum.bootstrap.servers': quorum,
+        })
+        if (kind === 'command' && nodes === 1)
+          await place.run(`serve --data-dir first ${flags}`).ready()
+        return spelled(`--join ${address}`)
+      },
+      needs: ['host'],
+      probe: async (trial) => expect(await trial.nodeIds()).toEqual(expect.arrayContaining([9])),
+    },
+    voter: {
+      spell: spelled('--voter'),
+      needs: ['host', 'port', 'join'],
+      async probe({ place, started }) {
+        const line = `kafka-metadata-quorum --bootstrap-server ${started.brokers} describe --replication`
+        const states = async () => (await place.run(line).end()).stdout
+        await expect.poll(states, { timeout: 10_000 }).toContain('Follower')
+      },
+    },
+  },
+]
+
+export const OPTIONS: Record<string, Option> = Object.assign({}, ...STARTS)
