@@ -30,6 +30,8 @@ export async function spellingOf(name: string, place: Place, entry: Entry) {
   return { flags, variables, image, library: given.library ?? { [guess]: true } }
 }
 
+const stops: (() => Promise<unknown>)[] = []
+
 async function start(entry: Entry, names: readonly string[], place = new Place()): Promise<Trial> {
   const all = { flags: '', variables: {}, image: {}, library: {} as Record<string, unknown> }
   for (const name of names) {
@@ -46,8 +48,6 @@ async function start(entry: Entry, names: readonly string[], place = new Place()
   for (const name of names) Object.assign(trial.access, OPTIONS[name].access?.(trial))
   return trial
 }
-
-const stops: (() => Promise<unknown>)[] = []
 
 async function stopAll(): Promise<void> {
   await Promise.all(stops.splice(0).map((stop) => stop()))

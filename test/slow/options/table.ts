@@ -21,23 +21,22 @@ export interface Option {
   readonly probe: (trial: Trial) => Promise<unknown>
 }
 
-const mapped = <T>(keys: Record<string, unknown>, map: (key: string, value: string) => T) =>
-  Object.entries(keys).map(([key, value]) => map(key, String(value)))
+type Keys = Record<string, unknown>
+
 const variableOf = (key: string) =>
   `${key.startsWith('ottla.') ? '' : 'KAFKA_'}${key.toUpperCase().replaceAll('.', '_')}`
-const variablesOf = (keys: Record<string, unknown>) =>
-  Object.fromEntries(mapped(keys, (key, value) => [variableOf(key), value]))
-const settings = (keys: Record<string, unknown>): Spelling => ({
-  flags: mapped(keys, (key, value) => `--set ${key}=${value}`).join(' '),
-  image: variablesOf(keys),
-  library: { properties: keys },
-})
-/** Spells an option for which the image has the variables of some keys. */
-const spelled = (flags: string, keys?: Record<string, unknown>, library?: Spelling['library']) => ({
-  flags,
-  image: keys && variablesOf(keys),
-  library,
-})
+/** Spells an option. The image gets the variables of `keys`. */
+const spelled = (flags: string, library?: Keys, keys: Keys = {}): Spelling => {
+  const variables = Object.entries(keys).map(([key, value]) => [variableOf(key), String(value)])
+  return { flags, library, image: Object.fromEntries(variables) }
+}
+/** Spells an option that stands for one key, whose value is the flag's argument or else true. */
+const keyed = (flags: string, key: string, library?: Keys) =>
+  spelled(flags, library, { [key]: flags.split(' ')[1] ?? true })
+const settings = (properties: Keys) => {
+  const flags = Object.entries(properties).map(([key, value]) => `--set ${key}=${value}`)
+  return spelled(flags.join(' '), { properties }, properties)
+}
 
 const hasValue = (key: string, value: string) => async (trial: Trial) =>
   expect(await trial.valuesOf(key)).toEqual(trial.each(value))
@@ -53,7 +52,7 @@ const listensOnPorts = async (trial: Trial) => {
 const answers = async (trial: Trial, more: Partial<KafkaConfig>) =>
   trial.ofEach((admin) => admin.listTopics().then(() => 'served'), more)
 const serves = async (trial: Trial, more: Partial<KafkaConfig>) =>
-  expect(await answers(trial, more)).toEqual(trial.each('served'))
+  expect((await answers(trial, more)).join()).toBe(trial.each('served').join())
 const refuses = async (trial: Trial, more: Partial<KafkaConfig>) =>
   expect(await answers(trial, more)).not.toContain('served')
 const hasPartitions = (topic: string, count: number) => async (trial: Trial) => {
@@ -62,7 +61,10 @@ const hasPartitions = (topic: string, count: number) => async (trial: Trial) => 
 }
 const trusting = (ca: string | undefined) => ({ ssl: { ca, rejectUnauthorized: ca !== undefined } })
 
-const ANN = { mechanism: 'plain', username: 'ann', password: 'of-ann' } as const
+/** Returns a new object each time, since kafkajs keeps its state in it. */
+const ann = (mechanism: 'plain' | 'scram-sha-256' = 'plain', password = 'of-ann') => ({
+  sasl: { mechanism, username: 'ann', password },
+})
 const OWN = selfSigned([HOST, '127.0.0.1'], Date.now())
 const INIT = `
 topics: [{ name: open, partitions: 3 }, { name: closed, partitions: 3 }]
@@ -72,37 +74,26 @@ acls:
   - { allow: ann, operation: [describe], topic: closed }`
 
 /** The keys of the server.properties that comes with Kafka 4, with addresses on loopback. */
-const stockFile = ({ port, folder }: Place) => `
-process.roles=broker,controller
-node.id=7
-controller.quorum.bootstrap.servers=${HOST}:${port + 1}
-listeners=PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${port + 1}
-inter.broker.listener.name=PLAINTEXT
-advertised.listeners=PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${port + 1}
-controller.listener.names=CONTROLLER
-listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL
-num.network.threads=3
-num.io.threads=8
-socket.send.buffer.bytes=102400
-socket.receive.buffer.bytes=102400
-socket.request.max.bytes=104857600
-log.dirs=${folder}/kraft-combined-logs
-num.partitions=1
-num.recovery.threads.per.data.dir=1
-offsets.topic.replication.factor=1
-share.coordinator.state.topic.replication.factor=1
-share.coordinator.state.topic.min.isr=1
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
-log.retention.hours=169
-log.segment.bytes=1073741824
-log.retention.check.interval.ms=300000`
+const stockFile = ({ port, folder }: Place) => {
+  const listeners = `PLAINTEXT://${HOST}:${port},CONTROLLER://${HOST}:${port + 1}`
+  return `process.roles=broker,controller node.id=7 log.dirs=${folder}/kraft-combined-logs
+    listeners=${listeners} advertised.listeners=${listeners} inter.broker.listener.name=PLAINTEXT
+    controller.quorum.bootstrap.servers=${HOST}:${port + 1} controller.listener.names=CONTROLLER
+    listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL
+    num.network.threads=3 num.io.threads=8 num.partitions=1 num.recovery.threads.per.data.dir=1
+    socket.send.buffer.bytes=102400 socket.receive.buffer.bytes=102400
+    socket.request.max.bytes=104857600 offsets.topic.replication.factor=1
+    share.coordinator.state.topic.replication.factor=1 share.coordinator.state.topic.min.isr=1
+    transaction.state.log.replication.factor=1 transaction.state.log.min.isr=1
+    log.retention.hours=169 log.segment.bytes=1073741824 log.retention.check.interval.ms=300000
+  `.replace(/\s+/g, '\n')
+}
 
 /** The options of one object are given to the same start. */
 export const STARTS: readonly Record<string, Option>[] = [
   {
     host: {
-      spell: spelled(`--host ${HOST}`, { listeners: `PLAINTEXT://${HOST}:0` }, { host: HOST }),
+      spell: spelled(`--host ${HOST}`, { host: HOST }, { listeners: `PLAINTEXT://${HOST}:0` }),
       async probe(trial) {
         const { brokers } = await (await trial.admin()).describeCluster()
         expect(brokers).toMatchObject(trial.each({ host: HOST }))
@@ -110,7 +101,7 @@ export const STARTS: readonly Record<string, Option>[] = [
     },
     port: {
       spell: ({ port }) =>
-        spelled(`--port ${port}`, { listeners: `PLAINTEXT://${HOST}:${port}` }, { port }),
+        spelled(`--port ${port}`, { port }, { listeners: `PLAINTEXT://${HOST}:${port}` }),
       needs: ['host'],
       probe: listensOnPorts,
     },
@@ -119,7 +110,7 @@ export const STARTS: readonly Record<string, Option>[] = [
       probe: async ({ started }) => expect(started.env?.OWN).toBe(started.brokers.join()),
     },
     rack: {
-      spell: spelled('--rack a,b', { 'broker.rack': 'a' }, { racks: ['a', 'b'] }),
+      spell: spelled('--rack a,b', { racks: ['a', 'b'] }, { 'broker.rack': 'a' }),
       probe: async (trial) =>
         expect(await trial.valuesOf('broker.rack')).toEqual([...'aba'].slice(0, trial.entry.nodes)),
     },
@@ -149,17 +140,17 @@ export const STARTS: readonly Record<string, Option>[] = [
       spell: ({ port }) => settings({ 'ottla.metrics.port': port + 10 }),
       needs: ['host'],
       async probe({ place, started }) {
-        const statusOf = (_: string, index: number) =>
+        const textOf = (_: string, index: number) =>
           fetch(`http://${HOST}:${place.port + 10 + index}/metrics`).then((it) => it.text(), String)
-        for (const text of await Promise.all(started.brokers.map(statusOf)))
-          expect(text).toContain('# TYPE')
+        const texts = await Promise.all(started.brokers.map(textOf))
+        expect(texts.filter((text) => !text.includes('# TYPE'))).toEqual([])
       },
     },
     topic: {
       spell: spelled(
         '--topic orders:3',
-        { 'create.topics': 'orders:3:1' },
         { topics: [{ name: 'orders', partitions: 3 }] },
+        { 'create.topics': 'orders:3:1' },
       ),
       probe: hasPartitions('orders', 3),
     },
@@ -180,22 +171,20 @@ export const STARTS: readonly Record<string, Option>[] = [
       probe: async (trial) => expect((await trial.create('twice'))[0].replicas).toHaveLength(2),
     },
     'any-replication-factor': {
-      spell: spelled(
-        '--any-replication-factor',
-        { 'ottla.replication.factor.cap.enable': true },
-        { anyReplicationFactor: true },
-      ),
+      spell: keyed('--any-replication-factor', 'ottla.replication.factor.cap.enable', {
+        anyReplicationFactor: true,
+      }),
       async probe(trial) {
         const [{ replicas }] = await trial.create('wide', { replicationFactor: 5 })
         expect(replicas).toHaveLength(trial.entry.nodes)
       },
     },
     dev: {
-      spell: spelled('--dev', { 'ottla.dev': true }, { dev: true }),
+      spell: keyed('--dev', 'ottla.dev', { dev: true }),
       probe: hasValue('ottla.fetch.max.wait.ms', '100'),
     },
     rehearse: {
-      spell: spelled('--rehearse', { 'ottla.rehearsal': true }),
+      spell: keyed('--rehearse', 'ottla.rehearsal'),
       async probe(trial) {
         const tool = trial.place.run('mirror list', { KAFKA_BROKERS: trial.started.brokers.join() })
         expect((await tool.end()).stderr).toContain('a rehearsal runs no mirrors')
@@ -220,7 +209,7 @@ export const STARTS: readonly Record<string, Option>[] = [
       ...prints(/^(?=.*not implemented).*create\.topic\.policy\.class\.name/m),
     },
     'data-dir': {
-      spell: spelled('--data-dir given', { 'log.dirs': 'given' }, { storage: { dir: 'given' } }),
+      spell: keyed('--data-dir given', 'log.dirs', { storage: { dir: 'given' } }),
       stops: true,
       async probe(trial) {
         const logs = (await trial.filesWithRecord()).filter((it) => it.includes('kept-0/'))
@@ -234,7 +223,7 @@ export const STARTS: readonly Record<string, Option>[] = [
   },
   {
     tls: {
-      spell: spelled('--tls', undefined, { tls: true }),
+      spell: spelled('--tls', { tls: true }),
       access: ({ started }) => trusting(started.ca),
       probe: (trial) =>
         serves(trial, trusting(trial.started.ca)).then(() => refuses(trial, { ssl: false })),
@@ -242,33 +231,34 @@ export const STARTS: readonly Record<string, Option>[] = [
     user: {
       spell: spelled(
         '--user ann:of-ann',
+        { users: [{ username: 'ann', password: 'of-ann' }] },
         {
           'ottla.sasl.users': 'ann:of-ann',
           'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256',
           listeners: `SASL_PLAINTEXT://${HOST}:0`,
         },
-        { users: [{ username: 'ann', password: 'of-ann' }] },
       ),
-      access: () => ({ sasl: ANN }),
+      access: () => ann(),
       async probe(trial) {
-        await serves(trial, { sasl: { ...ANN, mechanism: 'scram-sha-256' } })
-        for (const sasl of [undefined, { ...ANN, password: 'wrong' }])
-          await refuses(trial, { sasl })
+        await serves(trial, ann())
+        await serves(trial, ann('scram-sha-256'))
+        await refuses(trial, ann('plain', 'wrong'))
+        await refuses(trial, { sasl: undefined })
       },
     },
     like: {
-      spell: spelled('--like kafka-3.9', { 'ottla.like': 'kafka-3.9' }, { like: 'kafka-3.9' }),
+      spell: keyed('--like kafka-3.9', 'ottla.like', { like: 'kafka-3.9' }),
       // That release does not have this key.
       probe: async (trial) =>
         expect(await trial.valuesOf('cordoned.log.dirs')).toEqual(trial.each(undefined)),
     },
     memory: {
-      spell: spelled('--memory', { 'ottla.storage': 'memory' }, { storage: 'memory' }),
+      spell: spelled('--memory', { storage: 'memory' }, { 'ottla.storage': 'memory' }),
       stops: true,
       probe: async (trial) => expect(await trial.filesWithRecord()).toEqual([]),
     },
     'log-level': {
-      spell: spelled('--log-level debug', { 'log4j.root.loglevel': 'DEBUG' }, { logger: 'debug' }),
+      spell: spelled('--log-level debug', { logger: 'debug' }, { 'log4j.root.loglevel': 'DEBUG' }),
       stops: true,
       async probe(trial) {
         for (const log of await trial.logs()) expect(log).toMatch(/"level":("debug"|20)|\bDEBUG\b/i)
@@ -304,7 +294,7 @@ export const STARTS: readonly Record<string, Option>[] = [
       },
     },
     write: {
-      spell: spelled('--write', { 'ottla.console.write': true }),
+      spell: keyed('--write', 'ottla.console.write'),
       needs: ['host', 'with'],
       async probe({ started }) {
         const urls = (await started.services()).flatMap(({ console }) => console ?? [])
@@ -318,9 +308,9 @@ export const STARTS: readonly Record<string, Option>[] = [
     init: {
       spell(place) {
         const init = place.write('init.yaml', INIT)
-        return spelled(`--init ${init}`, { 'ottla.init': init }, { init })
+        return keyed(`--init ${init}`, 'ottla.init', { init })
       },
-      access: () => ({ sasl: ANN }),
+      access: () => ann(),
       async probe(trial) {
         await refuses(trial, { sasl: undefined })
         const producer = await trial.producer()
@@ -361,25 +351,23 @@ export const STARTS: readonly Record<string, Option>[] = [
     },
     'recorded-requests': { spell: { library: { recordedRequests: 5 } }, ...prints(/recorded 5 /) },
     chaos: {
-      spell: spelled('--chaos', { 'ottla.chaos': true }, { chaos: true }),
+      spell: keyed('--chaos', 'ottla.chaos', { chaos: true }),
       ...prints(/chaos with --seed \d+: .*\d+ (leader-move|lost-produce-response|late-topic)/),
     },
     seed: {
-      spell: spelled('--seed 75', { 'ottla.chaos.seed': 75 }, { seed: 75 }),
+      spell: keyed('--seed 75', 'ottla.chaos.seed', { seed: 75 }),
       needs: ['chaos'],
       ...prints(/chaos with --seed 75\b/),
     },
     'chaos-without': {
-      spell: spelled(
-        '--chaos-without lost-produce-response',
-        { 'ottla.chaos.without': 'lost-produce-response' },
-        { chaos: { without: ['lost-produce-response'] } },
-      ),
+      spell: keyed('--chaos-without lost-produce-response', 'ottla.chaos.without', {
+        chaos: { without: ['lost-produce-response'] },
+      }),
       needs: ['chaos', 'seed'],
       ...prints(/chaos with --seed 75: (?!.*lost-produce-response)/),
     },
     check: {
-      spell: spelled('--check', { 'ottla.check': true }, { check: true }),
+      spell: keyed('--check', 'ottla.check', { check: true }),
       stops: true,
       probe: async (trial) =>
         expect(await trial.end()).toMatchObject({
@@ -388,23 +376,21 @@ export const STARTS: readonly Record<string, Option>[] = [
         }),
     },
     'check-allow': {
-      spell: spelled(
-        '--check-allow acks-zero:meant',
-        { 'ottla.check.allow': 'acks-zero:meant' },
-        { check: { allow: ['acks-zero:meant'] } },
-      ),
+      spell: keyed('--check-allow acks-zero:meant', 'ottla.check.allow', {
+        check: { allow: ['acks-zero:meant'] },
+      }),
       needs: ['check'],
       ...prints(/besides 1 allowed finding/),
     },
     'check-json': {
-      spell: spelled('--check-json check.json', { 'ottla.check.json': 'check.json' }),
+      spell: keyed('--check-json check.json', 'ottla.check.json'),
       needs: ['check'],
       stops: true,
       probe: (trial) =>
         trial.end().then(() => expect(trial.place.read('check.json')).toContain('careless')),
     },
     'check-acls': {
-      spell: spelled('--check-acls', { 'ottla.check.acls': true }),
+      spell: keyed('--check-acls', 'ottla.check.acls'),
       needs: ['check'],
       ...prints(/--operation Write.* --topic kept/),
     },
@@ -426,7 +412,19 @@ export const STARTS: readonly Record<string, Option>[] = [
           'listener.security.protocol.map': 'PLAINTEXT:SSL,CONTROLLER:PLAINTEXT',
         })
       },
+      access: () => trusting(OWN.certificate),
       probe: (trial) => serves(trial, trusting(OWN.certificate)),
+    },
+    detach: {
+      spell: spelled('--detach'),
+      stops: true,
+      async probe(trial) {
+        expect(await trial.end()).toMatchObject({
+          code: 0,
+          stdout: expect.stringContaining('has stopped'),
+        })
+        await expect(trial.admin({ retry: { retries: 0 } })).rejects.toThrow('ECONNREFUSED')
+      },
     },
   },
   {
@@ -434,17 +432,22 @@ export const STARTS: readonly Record<string, Option>[] = [
       spell: (place) => spelled(`--config ${place.write('server.properties', stockFile(place))}`),
       async probe(trial) {
         await hasValue('log.retention.hours', '169')(trial)
-        if (trial.entry.nodes === 1) expect(await trial.nodeIds()).toEqual([7])
-        else
-          expect(await trial.output()).toMatch(
-            /(?=.*node\.id)(?=.*listeners)(?=.*log\.dirs).*left aside/,
-          )
+        const { brokers } = await (await trial.admin()).describeCluster()
+        const [output, files] = [await trial.output(), await trial.filesWithRecord()]
+        // Each key of a single node has its effect, or the user is told that it has none.
+        const effects = {
+          'node.id': brokers.every(({ nodeId }) => nodeId === 7),
+          listeners: brokers.every(({ host }) => host === HOST),
+          'log.dirs': files.some((file) => file.startsWith('kraft-combined-logs/')),
+        }
+        const isTold = (key: string) => new RegExp(`warning.*${key}`).test(output)
+        expect(Object.keys(effects).filter((key) => !effects[key] && !isTold(key))).toEqual([])
       },
     },
   },
   {
     nodes: {
-      spell: spelled('--nodes 2', undefined, { brokers: 2 }),
+      spell: spelled('--nodes 2', { brokers: 2 }),
       probe: async (trial) => expect(await trial.nodeIds()).toHaveLength(2),
     },
     'base-port': {
@@ -457,17 +460,6 @@ export const STARTS: readonly Record<string, Option>[] = [
       async probe({ place }) {
         const { nodes } = JSON.parse((await place.run('cluster status -o json').end()).stdout)
         expect(new Set(nodes.map(({ pid }) => pid))).toEqual(new Set([expect.any(Number)]))
-      },
-    },
-    detach: {
-      spell: spelled('--detach'),
-      stops: true,
-      async probe(trial) {
-        expect(await trial.end()).toMatchObject({
-          code: 0,
-          stdout: expect.stringContaining('has stopped'),
-        })
-        await expect(trial.admin({ retry: { retries: 0 } })).rejects.toThrow('ECONNREFUSED')
       },
     },
   },

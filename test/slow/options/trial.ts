@@ -101,7 +101,7 @@ export class Trial {
     const producer = await this.producer()
     const send = (topic: string, acks: number, value = 'tea') =>
       producer.send({ topic, acks, messages: [{ partition: 0, value }] })
-    await this.create('kept', { numPartitions: 1, replicationFactor: this.started.brokers.length })
+    await this.create('kept', { numPartitions: 1, replicationFactor: this.entry.nodes })
     for (let count = 0; count < 12; count++) await send('kept', -1, RECORD)
     for (const topic of ['meant', 'careless']) {
       await this.create(topic)
