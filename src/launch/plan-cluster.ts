@@ -31,8 +31,8 @@ import {
   StartRefused,
 } from './cluster-spec.ts'
 import { LOOPBACK, membershipOf, nodeConfig, singleConfig } from './node-settings.ts'
-import { unsecuredIn } from './secured-listeners.ts'
 import { storedSettings } from './stored-settings.ts'
+import { unheededOptions } from './unheeded-options.ts'
 
 /** The folder of a library's node on its disk in memory. Snapshots have this path. */
 export const MEMORY_DIRECTORY = '/memory'
@@ -79,24 +79,20 @@ export async function planCluster(spec: ClusterSpec, early?: EarlyPorts): Promis
   const network = new NodeNetwork({ logger: quietLogger })
   const planning = { spec, network, disk: new NodeDisk(), random: new NodeRandom(), notes: [] }
   const plan = isSingle(spec) ? planSingle(spec) : await planWhole(planning)
-  const notes = [...plan.notes]
-  for (const { settings } of plan.nodes) {
-    const config = new BrokerConfig(settings)
+  const configs = plan.nodes.map(({ settings }) => new BrokerConfig(settings))
+  for (const config of configs) {
     checkAccessRule(config)
     configuredAuthorizer(config)
     await checkPorts(config, early)
     if (plan.whole !== undefined) await checkServicePorts(config, network)
-    notes.push(...unsecuredIn(spec, config))
   }
-  return { ...plan, notes: [...new Set(notes)] }
+  return { ...plan, notes: [...plan.notes, ...unheededOptions(spec, configs)] }
 }
 
 /** Plans a node that its own settings place. `found` is what it has learned of its cluster. */
 export function planSingle(spec: ClusterSpec, found?: readonly Setting[]): ClusterPlan {
   const node = nodePlanOf(spec, singleConfig(spec, found), spec.dataDir)
-  const isUnused = spec.entry.isLibrary && spec.settings.some(({ key }) => /^log\.dirs?$/.test(key))
-  const notes = isUnused ? ['log.dirs has no effect; the option storage chooses the folder'] : []
-  return { nodes: [node], whole: undefined, notes }
+  return { nodes: [node], whole: undefined, notes: [] }
 }
 
 async function planWhole(planning: Planning): Promise<ClusterPlan> {
@@ -171,7 +167,7 @@ async function placeNodes(planning: Planning, count: number): Promise<PlacedNode
   const host = spec.host ?? LOOPBACK
   const ports = await portsOf(planning, host, count)
   const nodes = clusterNodes(host, ports, [])
-  const password = mustLogIn(spec) ? randomUuid(random) : undefined
+  const password = mustLogIn(spec, count) ? randomUuid(random) : undefined
   return nodes.map((node) => ({
     ...node,
     bootstrapServer: hostPort(host, node.port),
@@ -180,10 +176,12 @@ async function placeNodes(planning: Planning, count: number): Promise<PlacedNode
 }
 
 /** Reports whether ACLs would keep out nodes that do not log in to each other. */
-function mustLogIn({ init, defaults, settings }: ClusterSpec): boolean {
+function mustLogIn({ init, defaults, settings }: ClusterSpec, count: number): boolean {
   const config = new BrokerConfig(defaults, settings)
+  // A user who chooses the protocols also gives the nodes their login.
+  if (config.isSet('listener.security.protocol.map')) return false
   if (config.get('super.users').includes('User:ANONYMOUS')) return false
-  const isStrict = !config.get('allow.everyone.if.no.acl.found')
+  const isStrict = count > 1 && !config.get('allow.everyone.if.no.acl.found')
   return init?.hasAcls === true || (isStrict && config.get('authorizer.class.name') !== '')
 }
 

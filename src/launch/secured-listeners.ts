@@ -2,13 +2,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { NODE_USER } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
-import {
-  type ListenerConfig,
-  listenersOf,
-  nodeListeners,
-  usesSasl,
-  usesTls,
-} from '../config/listeners.ts'
+import { type ListenerConfig, listenersOf, nodeListeners, usesSasl } from '../config/listeners.ts'
 import { isAlone } from '../config/node-roles.ts'
 import { userSettings, usersOf } from '../config/users.ts'
 import { type ClusterSpec, type InitAccess, isSingle, StartRefused } from './cluster-spec.ts'
@@ -45,15 +39,6 @@ export function securedBy(spec: ClusterSpec): Step[] {
   if (init?.hasAcls) steps.push(withAuthorizer)
   if (!isSingle(spec)) steps.push(withNodesAsSuperUsers)
   return steps
-}
-
-/** Returns warnings if the listeners that the user has set lack what the options ask for. */
-export function unsecuredIn({ hasUsers, certificate }: ClusterSpec, config: BrokerConfig) {
-  const protocols = listenersOf(config).map(({ securityProtocol }) => securityProtocol)
-  return [
-    ...(hasUsers && !protocols.some(usesSasl) ? ['users'] : []),
-    ...(certificate !== undefined && !protocols.some(usesTls) ? ['tls'] : []),
-  ].map((option) => `warning: ${option} has no effect on the listeners that are set`)
 }
 
 /** Adds the users of an init file, as if `--user` had named them. */

@@ -205,7 +205,10 @@ async function openMetrics(port: MetricsPort, config: BrokerConfig, { env, readi
 
 /** Names the keys that have no effect, with one line for each kind. */
 function reportNotices(config: BrokerConfig, { env: { logger }, notice }: NodeHost): void {
-  if (config.get('ottla.rehearsal')) logger.warn({}, `this is a rehearsal: ${REHEARSAL}`)
+  if (config.get('ottla.rehearsal')) {
+    logger.warn({}, `this is a rehearsal: ${REHEARSAL}`)
+    notice(`this is a rehearsal: ${REHEARSAL}`)
+  }
   const { unknown, withoutEffect } = config.notices
   const kinds = {
     'unknown configuration keys are ignored': [

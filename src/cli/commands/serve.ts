@@ -21,6 +21,10 @@ export async function serve(
   await serveUntil(signal, log, readyFile, async (failed) => {
     const audience = { logger: log.logger, warn: tell, inform: tell }
     const planned = await planOf(configuration, audience, earlyPorts)
+    for (const note of planned.plan.notes) {
+      log.logger.warn({}, note.replace(/^warning: /, ''))
+      tell(note)
+    }
     // The old ready file goes first: a crash leaves it behind, and joining a cluster may take long.
     readyFile.clear()
     const { adminPort } = flags

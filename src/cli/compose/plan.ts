@@ -179,6 +179,9 @@ async function planCluster(
       const isSecondRegistry = key === REGISTRY_PORT && source === '--with' && registries.length > 0
       return !isPortKey(key) || (hasServices && !isSecondRegistry)
     })
+    if (hasServices && brokers.length > 1 && given.some(({ key }) => isPortKey(key))) {
+      notes.list('the only node with the ports of --with and --set', container.name)
+    }
     const own = [...keptSettings(member, notes), ...(await servicePorts(member, planning))]
     const settings = nodeSettings(placed, node, [memory, ...own, ...given])
     await requireSecurity(settings, world).catch((error: unknown) => {
@@ -283,7 +286,9 @@ async function requireSecurity(settings: readonly Setting[], world: ComposeWorld
   const config = new BrokerConfig(settings)
   const none = () => undefined
   const credentials = { credentialOf: none, saltSecret: none, tokenOf: none }
-  for (const { name: listener, securityProtocol } of listenersOf(config)) {
+  // The listener of Event Hubs has the security of another one.
+  const own = listenersOf(config).filter(({ lender }) => lender === undefined)
+  for (const { name: listener, securityProtocol } of own) {
     if (usesTls(securityProtocol))
       await new ListenerTls(config, world.readFile, listener).settings()
     if (usesSasl(securityProtocol)) {

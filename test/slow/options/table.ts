@@ -59,6 +59,9 @@ const hasPartitions = (topic: string, count: number) => async (trial: Trial) => 
   const answers = await trial.ofEach((admin) => admin.fetchTopicMetadata({ topics: [topic] }))
   expect(answers).toMatchObject(trial.each({ topics: [{ partitions: Array(count).fill({}) }] }))
 }
+/** Returns the value for each node with further ports. With --compose, only the first has them. */
+const withPorts = <T>(trial: Trial, value: T) =>
+  trial.entry.name.includes('--compose') ? [value] : trial.each(value)
 const trusting = (ca: string | undefined) => ({ ssl: { ca, rejectUnauthorized: ca !== undefined } })
 
 /** Returns a new object each time, since kafkajs keeps its state in it. */
@@ -139,10 +142,11 @@ export const STARTS: readonly Record<string, Option>[] = [
     'ottla.metrics.port': {
       spell: ({ port }) => settings({ 'ottla.metrics.port': port + 10 }),
       needs: ['host'],
-      async probe({ place, started }) {
-        const textOf = (_: string, index: number) =>
+      async probe(trial) {
+        const { place } = trial
+        const textOf = (_: unknown, index: number) =>
           fetch(`http://${HOST}:${place.port + 10 + index}/metrics`).then((it) => it.text(), String)
-        const texts = await Promise.all(started.brokers.map(textOf))
+        const texts = await Promise.all(withPorts(trial, true).map(textOf))
         expect(texts.filter((text) => !text.includes('# TYPE'))).toEqual([])
       },
     },
@@ -284,7 +288,7 @@ export const STARTS: readonly Record<string, Option>[] = [
       async probe(trial) {
         const nodes = await trial.started.services()
         const named = Object.fromEntries(SERVICES.map(({ name }) => [name, expect.any(String)]))
-        expect(nodes).toEqual(trial.each(named))
+        expect(nodes.filter(({ registry }) => registry)).toEqual(withPorts(trial, named))
         for (const [name, url] of nodes.flatMap(Object.entries)) {
           const { hostname, port } = new URL(url.includes('://') ? url : `http://${url}`)
           if (name === 'mqtt' || name === 'eventhubs')

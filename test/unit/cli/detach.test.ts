@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { connected } from '../../connected.ts'
-import { HOST } from '../../host.ts'
 import { folderWith } from '../embed/init/files.ts'
 import { OttlaProcess } from './process.ts'
 
@@ -87,7 +86,7 @@ describe('ottla stop', { timeout: TIMEOUT_MS }, () => {
       response.end('1')
     })
     onTestFinished(() => void server.close())
-    await once(server.listen(0, HOST), 'listening')
+    await once(server.listen(0, '127.0.0.1'), 'listening')
     const control = { port: server.address().port, token: 't' }
     const stale = { pid: process.pid, command: 'ottla serve', paths: [path('notes.json')], control }
     mkdirSync(path('.ottla'))

@@ -63,9 +63,9 @@ it('ottla cluster has the users, and shows the warnings of its nodes', async () 
   writeFileSync(path('init.yaml'), RECORDS)
   const again = ottla(args, path('.'))
   await again.prints(/ready after/)
-  expect(again.stdout).toContain('node 0 says: warning: init.yaml line 1: the records for t have')
   again.process.kill()
-  await again.end()
+  const { stderr } = await again.end()
+  expect(stderr.match(/warning: init.yaml line 1: the records for t have/g)).toHaveLength(1)
 })
 
 it('a node that shares its listener with the nodes of other processes refuses users', async () => {

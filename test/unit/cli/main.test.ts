@@ -435,7 +435,7 @@ describe('run', () => {
     [['--', 'no-such-program'], 127, /^ottla: cannot run no-such-program: program not found\n$/],
     [['--', tmpdir()], 126, /^ottla: cannot run [^\n]+: permission denied\n$/],
     [['--', `${process.execPath}/x`], 126, /^ottla: cannot run [^\n]+: not a directory\n$/],
-    [['-t', 'no spaces', '--', 'true'], 1, /^ottla: cannot create the topic no spaces: [^\n]+\n$/],
+    [['-t', 'no spaces', '--', 'true'], 1, /^ottla: topic no spaces cannot be created: [^\n]+\n$/],
   ])('%j prints a one-line error, and exits with code %i', async (argv, expected, message) => {
     const { code, stdout, stderr } = await run(...argv).end()
     expect([code, stdout]).toEqual([expected, ''])
@@ -481,8 +481,8 @@ describe('cluster', () => {
   it('reports why a node does not start, and where its log is', async () => {
     const { code, stderr } = await cluster('--set', 'ottla.secrets.keys.file=nowhere').end()
     expect(code).toBe(1)
-    expect(stderr).toBe(
-      'ottla: node 0 ended with exit code 1 before it was ready; its log is in ./cluster-data\n',
+    expect(stderr).toMatch(
+      /^ottla: node 0 ended [^:]+: --set: ottla.secrets.keys.file=.+; its log is in .\/cluster-data\n$/,
     )
     expect(readFileSync(join(directory, 'cluster-data/node-0/ottla.log'), 'utf8')).toMatch(
       /^ottla: --set: ottla\.secrets\.keys\.file=nowhere /,

@@ -292,7 +292,8 @@ describe('the admin port', () => {
   }
 
   it.each(adminRoutes)('$method $path refuses each slip', async ({ method, path, fields }) => {
-    const url = (await openPort()) + path.replace(':broker', '1').replace(':name', 'orders')
+    const named = path.replace(':broker', '1').replace('nodes/:name', 'nodes/unknown')
+    const url = (await openPort()) + named.replace(':name', 'orders')
     const send = (given, query = '') =>
       method === 'GET'
         ? fetch(`${url}?${new URLSearchParams(given)}`)
@@ -311,7 +312,9 @@ describe('the admin port', () => {
     slips.push([{ ...right, unheard: 1 }, 'has no option unheard'])
     expect(await unrefused(slips, refusal)).toEqual([])
     if (method !== 'GET') expect(await refusal(right ?? {}, '?count=3')).toContain('takes no query')
-    expect((await send(right ?? {})).ok).toBe(true)
+    // The broker is shared, so no action may reach its node.
+    const { ok, status } = await send(right ?? {})
+    expect(named.includes('nodes/unknown') ? status === 409 : ok).toBe(true)
   })
 
   it('suggests the right spelling of a path', async () => {

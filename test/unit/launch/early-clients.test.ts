@@ -64,7 +64,7 @@ describe(
         ? ['--', process.execPath, '-e', 'process.stdin.resume()']
         : []
       const ottla = new OttlaProcess(
-        [...line.split(' '), `-p${port}`, ...program],
+        [...line.split(' '), `-p${port}`, `--host=${HOST}`, ...program],
         folderWith(FILES)(''),
       )
       onTestFinished(async () => void (ottla.process.kill() && (await ottla.end())))
@@ -76,10 +76,10 @@ describe(
       const services = ports.map(
         (port, id) => `  k${id}:
     image: wurstmeister/kafka
-    ports: ['${port}:9092']
+    ports: ['${HOST}:${port}:9092']
     environment:
       KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
-      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://localhost:${port}
+      KAFKA_ADVERTISED_LISTENERS: PLAINTEXT://${HOST}:${port}
       KAFKA_LISTENERS: PLAINTEXT://:9092
       KAFKA_CREATE_TOPICS: orders:6:3`,
       )
@@ -123,6 +123,6 @@ it('a node that waits for further brokers answers health checks meanwhile', PATI
   const client = await clusterClient(`${HOST}:${port}`, { timeoutMs: 25_000 })
   onTestFinished(() => client.close())
   expect((await client.send('Metadata', { topics: null })).topics).toEqual([])
-  serve('--join', `${HOST}:${port}`, '-p0')
+  serve('--join', `${HOST}:${port}`, '-p0', `--host=${HOST}`)
   await expectOnlySix(counts)
 })

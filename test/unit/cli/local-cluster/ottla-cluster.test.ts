@@ -230,7 +230,7 @@ it('says so if the folder has a cluster of another size, and refuses to start no
   const outputOf = async (running: OttlaProcess) => {
     await running.prints(/ready after/)
     running.process.kill('SIGTERM')
-    return (await running.end()).stdout
+    return (await running.end()).stderr
   }
   expect(await outputOf(cluster('1'))).not.toContain('--nodes')
   expect(await outputOf(cluster('2'))).toContain('a cluster of 1 node, not of 2; use --nodes 1')
