@@ -42,6 +42,7 @@ export async function recipes(): Promise<void> {
       GITHUB_ACTION_PATH: path,
       GITHUB_ENV: join(folder, 'env'),
       GITHUB_OUTPUT: join(folder, 'output'),
+      GITHUB_WORKSPACE: folder,
       RUNNER_TEMP: folder,
       PORT: '0',
       // A setting of the job's application, which no broker accepts.
@@ -53,7 +54,7 @@ export async function recipes(): Promise<void> {
       /^KAFKA_BROKERS=(.+)$/m.exec(readFileSync(environment.GITHUB_ENV, 'utf8')) ?? []
     equal(readFileSync(environment.GITHUB_OUTPUT, 'utf8'), `brokers=${address}\n`)
     await writeAndRead(address)
-    process.kill(Number(readFileSync(join(folder, 'ottla.pid'), 'utf8')))
+    await run(process.execPath, [join(root, 'dist/main.js'), 'stop'], { folder })
     rmSync(folder, { recursive: true })
   })
 }

@@ -3,22 +3,9 @@ import type { Network, Socket } from './env.ts'
 const UNREAD_BYTES = 64
 
 /**
- * Returns different ports that are free now. Another process may take one before it is used, which
- * then fails.
- */
-export async function freePorts(network: Network, host: string, count: number): Promise<number[]> {
-  const listeners = await Promise.all(
-    Array.from({ length: count }, () => network.listen(host, 0, (socket) => socket.destroy())),
-  )
-  const ports = listeners.map(({ port }) => port)
-  await Promise.all(listeners.map((listener) => listener.close()))
-  return ports
-}
-
-/**
- * Like `freePorts`, but leaves a connection in TIME_WAIT on each port, so that for about a minute
- * the system does not choose it as a free port. Keeping a listener open would not do, since the
- * port of a node that does not serve has to refuse connections.
+ * Returns ports that are free now. A connection stays in TIME_WAIT on each, so that for about a
+ * minute the system does not choose it as a free port. Keeping a listener open would not do, since
+ * the port of a node that does not serve has to refuse connections.
  */
 export function reservedPorts(network: Network, host: string, count: number): Promise<number[]> {
   return Promise.all(Array.from({ length: count }, () => reservedPort(network, host)))

@@ -5,7 +5,7 @@ import type { PartitionImage } from '../../src/broker/metadata/image.ts'
 import { electLeaders } from '../../src/client/elections.ts'
 import { reassignPartitions } from '../../src/client/reassignments.ts'
 import type { Membership } from '../../src/config/cluster-nodes.ts'
-import { freePorts } from '../../src/env/free-ports.ts'
+import { reservedPorts } from '../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { BrokerClient } from '../broker-client.ts'
@@ -19,7 +19,7 @@ const PARTITIONS = 3
 const TIMEOUT_MS = 60_000
 
 async function threeMachines(): Promise<Machine[]> {
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 6)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 6)
   const plan: Membership = {
     clusterId: 'three-brokers-test-aaa',
     nodes: [0, 1, 2].map((id) => ({

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join } from 'node:path'
 import type { StartBroker } from '../../src/embed/contract.ts'
-import { freePorts } from '../../src/env/free-ports.ts'
+import { reservedPorts } from '../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
 import { HOST } from '../host.ts'
@@ -41,7 +41,8 @@ export const SETTINGS = {
   'offsets.retention.minutes': '2147483647',
 }
 
-const portsFor = (count: number) => freePorts(new NodeNetwork({ logger: quietLogger }), HOST, count)
+const portsFor = (count: number) =>
+  reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, count)
 
 const listenersAt = (plain: number, sasl: number) =>
   `PLAINTEXT://${HOST}:${plain},SASL_PLAINTEXT://${HOST}:${sasl}`

@@ -12,7 +12,7 @@ import { createTopic } from '../../src/client/topics.ts'
 import { clusterNodes, clusterSettings } from '../../src/config/cluster-nodes.ts'
 import { startBroker } from '../../src/embed/index.ts'
 import { subscriptionsAt } from '../../src/embed/subscriptions.ts'
-import { freePorts } from '../../src/env/free-ports.ts'
+import { reservedPorts } from '../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
@@ -45,7 +45,7 @@ const soon = <Value>(read: () => Value) => expect.poll(read, { timeout: 60_000 }
 
 /** Node 0 has no gateway. */
 async function startNodes() {
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 12)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 12)
   const metricsPorts = ports.splice(9)
   const httpPorts = ports.splice(6)
   const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }

@@ -7,7 +7,7 @@ import { randomUuid } from '#protocol'
 import { groupBy } from '../../../src/base/group-by.ts'
 import { createPartitions, createTopic } from '../../../src/client/topics.ts'
 import { clusterNodes, clusterSettings } from '../../../src/config/cluster-nodes.ts'
-import { freePorts } from '../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
@@ -29,7 +29,7 @@ const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 90
 
 async function startNodes() {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-events-'))
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
   const urls = ports.splice(6).map((port) => `http://${HOST}:${port}`)
   const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }
   const processes: OttlaProcess[] = []

@@ -10,7 +10,7 @@ import { describeTopics } from '../../../src/client/topics.ts'
 import { clusterNodes, clusterSettings } from '../../../src/config/cluster-nodes.ts'
 import type { EmbeddedCluster } from '../../../src/embed/contract.ts'
 import { startCluster } from '../../../src/embed/index.ts'
-import { freePorts } from '../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
@@ -130,7 +130,7 @@ describe('three nodes', () => {
 
 it('streams, shards and records survive kill -9 in the middle of a resharding', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-kinesis-'))
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
   const ownPorts = ports.splice(6)
   const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }
   const start = (id: number) => {

@@ -7,7 +7,7 @@ import { randomUuid } from '#protocol'
 import { listOffsets, OffsetTime } from '../../../src/client/offsets.ts'
 import { Reader } from '../../../src/client/reader.ts'
 import { clusterNodes, clusterSettings } from '../../../src/config/cluster-nodes.ts'
-import { freePorts } from '../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
@@ -30,7 +30,7 @@ const soon = <Value>(read: () => Value) => expect.poll(read, { timeout: 90_000 }
 
 async function startNodes(count: number, more: readonly string[] = []) {
   const folder = mkdtempSync(join(root, 'test-'))
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 3 * count)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 3 * count)
   const mqttPorts = ports.splice(2 * count)
   const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }
   const start = (id: number) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
 import { randomUuid } from '#protocol'
 import { clusterNodes, clusterSettings } from '../../../src/config/cluster-nodes.ts'
-import { freePorts } from '../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../src/env/node/random.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
@@ -19,7 +19,7 @@ const folder = mkdtempSync(join(tmpdir(), 'ottla-pubsub-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 async function startNodes() {
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 9)
   const pubsubPorts = ports.splice(6)
   const plan = { clusterId: randomUuid(new NodeRandom()), nodes: clusterNodes(HOST, ports, []) }
   const start = (id: number) => {

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
 import type { Membership } from '../../../src/config/cluster-nodes.ts'
-import { freePorts } from '../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { Machine } from '../../cluster/machine.ts'
@@ -11,7 +11,7 @@ import { eventually, Side, untilSame } from '../../unit/mirror/side.ts'
 const TIMEOUT_MS = 180_000
 
 async function clusterOf(clusterId: string, count: number, settings = {}) {
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 2 * count)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 2 * count)
   const nodes = Array.from({ length: count }, (_, id) => {
     return { id, host: HOST, port: ports[id] ?? 0, controllerPort: ports[count + id] ?? 0 }
   })

@@ -34,8 +34,10 @@ function clientOf(servers: string) {
 
 /** Fails the leader of `orders` in each way, and checks that clients go on and lose nothing. */
 async function failOver(servers: string, act: (action: string, id: number) => Promise<unknown>) {
+  // kafkajs never gives up a bootstrap server that accepts connections but does not answer.
+  let reachable = servers
   const partition = async () => {
-    const admin = clientOf(servers).admin()
+    const admin = clientOf(reachable).admin()
     const { topics } = await admin.fetchTopicMetadata({ topics: ['orders'] })
     await admin.disconnect()
     return topics[0].partitions[0]
@@ -48,8 +50,9 @@ async function failOver(servers: string, act: (action: string, id: number) => Pr
   ]) {
     const { leader } = await partition()
     await act(fault, leader)
+    reachable = servers.split(',').toSpliced(leader, 1).join()
     await expect.poll(async () => (await partition()).leader, PATIENT).not.toBe(leader)
-    const producer = await connected(clientOf(servers).producer())
+    const producer = await connected(clientOf(reachable).producer())
     sent.push(...(await producer.send({ topic: 'orders', messages: [{ value: fault }] })))
     await act(remedy, leader)
     await expect.poll(async () => (await partition()).isr.length, PATIENT).toBe(3)
@@ -127,9 +130,11 @@ it('added brokers count in the reports while they run, and afterwards', PATIENT,
   const reportOf = async (path: string) => (await admin(path, 'GET')).json()
   const send = (acks: number) =>
     producer.send({ topic: 'orders', acks, messages: [{ value: 'a' }] })
-  await send(0)
   const countEvents = () => send(-1).then(async () => (await reportOf('/chaos')).events.length)
   await expect.poll(countEvents, PATIENT).toBeGreaterThan(0)
+  await send(0)
+  // The broker answers this request after it has read the one without an answer.
+  await send(-1)
   const expected = {
     findings: expect.arrayContaining([expect.objectContaining({ kind: 'acks-zero', count: 1 })]),
     chaos: { counts: (await reportOf(`/brokers/${id}/chaos`)).counts },

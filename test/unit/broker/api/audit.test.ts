@@ -3,7 +3,7 @@ import { type ApiName, ErrorCode } from '#protocol'
 import type { ApiTable } from '../../../../src/broker/api/api-row.ts'
 import { auditedApis } from '../../../../src/broker/api/audit.ts'
 import type { RequestContext } from '../../../../src/broker/api/request-context.ts'
-import { freePorts } from '../../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../../src/env/free-ports.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { user } from '../../../../src/security/principal.ts'
@@ -43,7 +43,7 @@ test('refused partitions of a transaction are logged', async () => {
 test('changes through a controller listener are logged (KIP-919)', async () => {
   const lines: LogLine[] = []
   const logger = recordingLogger(lines, ['info'])
-  const [port] = await freePorts(new NodeNetwork({ logger }), HOST, 1)
+  const [port] = await reservedPorts(new NodeNetwork({ logger }), HOST, 1)
   const settings = {
     listeners: `PLAINTEXT://${HOST}:0,CONTROLLER://${HOST}:${port}`,
     'controller.listener.names': 'CONTROLLER',

@@ -8,7 +8,7 @@ import {
 } from 'kafkajs'
 import { afterEach, expect, test } from 'vitest'
 import type { BrokerKey } from '../../../../src/config/broker-config.ts'
-import { freePorts } from '../../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../../src/env/free-ports.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { PauseAwareClock } from '../../../../src/env/pause-aware-clock.ts'
@@ -39,7 +39,7 @@ const login = (module: string) =>
 async function startCluster(
   settings: Partial<Record<BrokerKey, string>> = {},
 ): Promise<readonly string[]> {
-  const ports = await freePorts(new NodeNetwork({ logger }), HOST, 6)
+  const ports = await reservedPorts(new NodeNetwork({ logger }), HOST, 6)
   const ids = [0, 1, 2]
   const shared = {
     'ottla.cluster.id': 'AAAAAAAAAAAAAAAAAAAAAQ',

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
-import { freePorts } from '../../../../src/env/free-ports.ts'
+import { reservedPorts } from '../../../../src/env/free-ports.ts'
 import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { selfSigned } from '../../../../src/security/self-signed.ts'
@@ -20,7 +20,7 @@ async function project(files: Record<string, string>) {
   for (const [name, text] of Object.entries(files)) {
     writeFileSync(join(folder, name), text.replaceAll('%', '$'))
   }
-  const ports = await freePorts(new NodeNetwork({ logger: quietLogger }), HOST, 5)
+  const ports = await reservedPorts(new NodeNetwork({ logger: quietLogger }), HOST, 5)
   const addresses = ports.map((port) => `${HOST}:${port}`)
   const variables = Object.fromEntries(addresses.map((address, index) => [`P${index}`, address]))
   const ottla = (...argv: string[]) => {
