@@ -69,7 +69,9 @@ describe('the admin API', () => {
       expect(await add(properties)).toEqual({ status: 400, body: { error } })
     }
     expect((await add({ 'ottla.connect.allowed.variables': 'HOME' })).status).toBe(400)
-    expect((await add({ 'config.providers': 'file' })).body.error).toMatch('is not a broker config')
+    expect((await add({ 'config.providers': 'file' })).body.error).toMatch(
+      'only in a properties file',
+    )
     expect((await exchange('POST', '/v1/test/brokers', { init: 'absent' })).status).toBe(400)
     const inline = {
       'ottla.webhooks.subscriptions': '[]',
