@@ -6,9 +6,9 @@ root=$(cd "$action/../../.." && pwd)
 [ -f "$root/dist/main.js" ] || (cd "$root" && npm ci)
 cd "${GITHUB_WORKSPACE:-.}"
 
-options=(--log-level info --port "$PORT")
+flags=(--log-level info --port "$PORT")
 if [[ " $OPTIONS" =~ [[:space:]]--compose ]]; then
-  options=(--log-level info)
+  flags=(--log-level info)
   [ "$PORT" = 9092 ] || echo "::warning::The port $PORT is not used, since the Compose file has the ports."
 fi
 pid=$RUNNER_TEMP/ottla.pid
@@ -17,7 +17,7 @@ inherited=$(node "$action/export.mjs")
 # "run", unlike "serve", leaves aside the KAFKA_… variables that the job has for its application.
 # OPTIONS contains several options, which must be split.
 # shellcheck disable=SC2086
-node "$root/dist/main.js" run --detach "${options[@]}" $OPTIONS \
+node "$root/dist/main.js" run --detach "${flags[@]}" $OPTIONS \
   -- node "$action/export.mjs" "$inherited" "$pid" | tee "$RUNNER_TEMP/ottla.start"
 log=$(sed -n 's/.*; its log is //p' "$RUNNER_TEMP/ottla.start")
 ln -sf "$log" "$RUNNER_TEMP/ottla.log"
