@@ -1,3 +1,4 @@
+import { NODE_ACTIONS } from '../../../src/launch/node-actions.ts'
 import { type Door, served } from '../door.ts'
 import { HttpDoor, type HttpRow } from '../http.ts'
 
@@ -42,12 +43,17 @@ const OF_BROKER: HttpRow[] = [
   // The broker of `ottla serve` cannot be restored.
   ['POST /snapshots/:name/restore', 'cluster', undefined, { served: 409 }],
   ['DELETE /snapshots/:name', 'cluster'],
+  ['GET /nodes', 'cluster'],
+  // No node has this id, so that the one under test keeps running.
+  ...NODE_ACTIONS.map(
+    (action): HttpRow => [`POST /nodes/:name/${action}`, 'cluster', undefined, { served: 409 }],
+  ),
   ['POST /reset', 'cluster'],
 ]
 
 const below = (prefix: string) =>
   OF_BROKER.map(([route, ...rest]): HttpRow => [route.replace(' ', ` ${prefix}`), ...rest])
-const port = new HttpDoor('the admin port', { brokers: '$broker', groups: 'none' })
+const port = new HttpDoor('the admin port', { brokers: '$broker', groups: 'none', nodes: '999' })
 
 export const admin: Door = {
   name: 'admin',
