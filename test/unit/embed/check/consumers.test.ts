@@ -193,6 +193,10 @@ describe('member-timeout', () => {
     const broker = await checked({ properties: { 'group.min.session.timeout.ms': '1' } })
     const consumer = await (await Consumer.of(broker)).join({ sessionTimeoutMs: 300 })
     await broker.waitForGroup('billing', 'Empty')
+    // The check counts from the last response, which is a little later than the coordinator does.
+    // Once another member's session is over too, both have seen a whole session of silence.
+    await (await Consumer.of(broker)).join({ sessionTimeoutMs: 300 })
+    await broker.waitForGroup('billing', 'Empty')
     expect(await faultsOf(broker)).toEqual([])
     expect(await consumer.heartbeat()).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     expect(await faultsOf(broker)).toEqual(TIMEOUT)
