@@ -101,6 +101,11 @@ export class BrokerConfig {
     for (const [key, value] of this.get('ottla.dev') ? Object.entries(DEV_VALUES) : []) {
       if (!this.#static.has(key)) this.#static.set(key, { key, value, source: '--dev' })
     }
+    for (const detail of ['ottla.chaos.on', 'ottla.chaos.only'] as const) {
+      if (this.#static.has('ottla.chaos') || this.get(detail).length === 0) continue
+      const source = this.sourceOf(detail)
+      this.#static.set('ottla.chaos', { key: 'ottla.chaos', value: 'true', source })
+    }
     for (const setting of this.#listenerKeys.values()) {
       const key = keyOfListenerKey(setting.key)
       if (key !== undefined) requireValid(key, setting)

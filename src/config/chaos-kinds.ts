@@ -1,5 +1,5 @@
-/** The kinds of events of `--chaos`, by the names that `--chaos-without` takes. */
-export const CHAOS_KINDS = [
+/** The kinds of events that `--chaos` has unless `--chaos-only` names others. */
+export const USUAL_CHAOS_KINDS = [
   'rebalance',
   'lost-produce-response',
   'lost-commit-response',
@@ -9,5 +9,8 @@ export const CHAOS_KINDS = [
   'partition-lag',
   'late-topic',
 ] as const
+
+/** The kinds of events, by the names that `--chaos-only` and `--chaos-without` take. */
+export const CHAOS_KINDS = [...USUAL_CHAOS_KINDS, 'redelivery', 'member-join', 'backlog'] as const
 
 export type ChaosKind = (typeof CHAOS_KINDS)[number]

@@ -22,7 +22,10 @@ export function requireReachable(config: CheckedConfig): void {
 export function requireChaosAndCheck(config: CheckedConfig): void {
   const details = [
     ['ottla.chaos', ['ottla.chaos.seed', 'ottla.chaos.without']],
-    ['ottla.check', ['ottla.check.allow', 'ottla.check.json', 'ottla.check.acls']],
+    [
+      'ottla.check',
+      ['ottla.check.allow', 'ottla.check.fail', 'ottla.check.json', 'ottla.check.acls'],
+    ],
   ] as const
   for (const [main, keys] of details) {
     // A CI matrix may switch the main key off, and leave the others in place.

@@ -61,7 +61,9 @@ export class ChaosAndCheck {
     this.#clock = clock
     this.#isSeedDrawn = given === undefined
     this.chaos = config.get('ottla.chaos') ? new Chaos({ seed, without, faults, clock }) : undefined
-    this.check = config.get('ottla.check') ? new Check({ allow, clock }) : undefined
+    this.check = config.get('ottla.check')
+      ? new Check({ allow, fail: config.get('ottla.check.fail'), clock })
+      : undefined
     // The file of an earlier run must not pass for that of a run that is killed.
     this.#write({ hasFailed: true, findings: [], notes: ['The run has not ended.'], acls: [] })
   }

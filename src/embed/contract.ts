@@ -259,14 +259,24 @@ export interface StartOptions extends ServiceOptions {
   readonly like?: 'kafka-4.4' | 'kafka-4.0' | 'kafka-3.9' | 'kafka-3.6'
   /**
    * Like `--chaos`: clients meet rebalances, lost responses and moving leaders, within Kafka's
-   * guarantees. `without` names the kinds of events to leave out.
+   * guarantees. `on` has patterns for the only groups, topics or client ids to disturb. `only`
+   * picks kinds of events, such as 'redelivery', and `without` leaves some out.
    */
-  readonly chaos?: boolean | { readonly without?: readonly string[] }
+  readonly chaos?:
+    | boolean
+    | {
+        readonly on?: readonly string[]
+        readonly only?: readonly string[]
+        readonly without?: readonly string[]
+      }
   /**
-   * Like `--check`: watches the clients, and makes `close` reject if one may do harm in
-   * production. `allow` has the findings that fail nothing, as 'KIND' or 'KIND:NAME'.
+   * Like `--check`: watches the clients, and makes `close` reject if one does harm in production.
+   * `allow` has the faults that fail nothing, and `fail` the advice that fails too, each as 'KIND'
+   * or 'KIND:NAME'.
    */
-  readonly check?: boolean | { readonly allow?: readonly string[] }
+  readonly check?:
+    | boolean
+    | { readonly allow?: readonly string[]; readonly fail?: readonly string[] }
   /** Any keys of a Kafka broker's server.properties. */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   /** A log level, or a logger with the methods of pino. Default: 'silent'. */

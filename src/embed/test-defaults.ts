@@ -3,10 +3,16 @@ import { OPTION_ROWS } from '../launch/options.ts'
 import { either, FLAG, listOf, OBJECT, objectOf, oneOf, TEXT } from './checked-options.ts'
 import type { StartOptions } from './contract.ts'
 
+const NAMES = listOf('names', TEXT)
+
 export const TEST_OPTIONS = {
   like: oneOf(...RELEASES),
-  chaos: either(FLAG, objectOf({ without: listOf('names', TEXT) }), 'true, false or { without }'),
-  check: either(FLAG, objectOf({ allow: listOf('names', TEXT) }), 'true, false or { allow }'),
+  chaos: either(
+    FLAG,
+    objectOf({ on: NAMES, only: NAMES, without: NAMES }),
+    'true, false or { on, only, without }',
+  ),
+  check: either(FLAG, objectOf({ allow: NAMES, fail: NAMES }), 'true, false or { allow, fail }'),
 }
 
 /**

@@ -166,8 +166,22 @@ export const OPTIONS = {
     values: 'list',
     path: ['chaos', 'without'],
   },
+  'chaos-only': {
+    argument: 'KIND,…',
+    doc: 'chaos with only these kinds of events, such as redelivery; repeatable',
+    key: 'ottla.chaos.only',
+    values: 'list',
+    path: ['chaos', 'only'],
+  },
+  'chaos-on': {
+    argument: 'PATTERN,…',
+    doc: 'chaos for only these groups, topics or client ids; * stands for any text; repeatable',
+    key: 'ottla.chaos.on',
+    values: 'list',
+    path: ['chaos', 'on'],
+  },
   check: {
-    doc: 'for tests: watch the clients, and exit with 1 if one may do harm in production',
+    doc: 'for tests: watch the clients, and exit with 1 if one does harm in production',
     key: 'ottla.check',
     path: ['check'],
   },
@@ -177,6 +191,13 @@ export const OPTIONS = {
     key: 'ottla.check.allow',
     values: 'list',
     path: ['check', 'allow'],
+  },
+  'check-fail': {
+    argument: 'KIND[:NAME],…',
+    doc: 'with --check: let this advice fail the run too; repeatable',
+    key: 'ottla.check.fail',
+    values: 'list',
+    path: ['check', 'fail'],
   },
   'check-json': {
     argument: 'FILE',

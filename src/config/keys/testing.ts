@@ -46,6 +46,22 @@ export const testingKeys = {
     listedIfSet: true,
     doc: 'The kinds of events that chaos leaves out, like `--chaos-without`.',
   },
+  'ottla.chaos.only': {
+    type: 'list',
+    scope: 'node',
+    default: [],
+    values: CHAOS_KINDS,
+    mayBeEmpty: true,
+    listedIfSet: true,
+    doc: 'The only kinds of events that chaos has, like `--chaos-only`. It switches chaos on.',
+  },
+  'ottla.chaos.on': {
+    type: 'list',
+    scope: 'node',
+    default: [],
+    listedIfSet: true,
+    doc: 'Patterns for the only groups, topics or client ids that chaos disturbs, like `--chaos-on`. It switches chaos on.',
+  },
   'ottla.check': {
     type: 'boolean',
     scope: 'node',
@@ -60,6 +76,14 @@ export const testingKeys = {
     check: allowanceProblem,
     listedIfSet: true,
     doc: 'The findings that fail nothing, as KIND or KIND:NAME, like `--check-allow`.',
+  },
+  'ottla.check.fail': {
+    type: 'list',
+    scope: 'node',
+    default: [],
+    check: allowanceProblem,
+    listedIfSet: true,
+    doc: 'The advice that fails the run, as KIND or KIND:NAME, like `--check-fail`.',
   },
   'ottla.check.json': {
     type: 'string',

@@ -32,6 +32,7 @@ export { aclLines, checkLines } from './lines.ts'
 
 export interface CheckOptions {
   readonly allow: readonly string[]
+  readonly fail: readonly string[]
   /** The machine's clock. */
   readonly clock: Clock
 }
