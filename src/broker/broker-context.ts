@@ -1,6 +1,7 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { hasRole } from '../config/node-roles.ts'
 import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
+import { LikeRefusals } from './api/like-refusals.ts'
 import type { BrokerContext } from './api/request-context.ts'
 import { TopicClients } from './api/topic-clients.ts'
 import { ControllerService } from './controller/controller-service.ts'
@@ -46,7 +47,6 @@ export function makeBrokerContext(
   const quotas = new ClientQuotas(config, connectionClock)
   metadata.subscribe(({ clientQuotas }) => quotas.setLimits(clientQuotas))
   const connectionRates = new ConnectionRates(config, connectionClock, metadata)
-  const fetchSessions = new FetchSessions(config, connectionClock, random)
   const quorum = new QuorumAdministration(metadataLog, clock)
   const leaders = new BrokerPeers(node.brokerAt)
   const peer = (id: number) => leaders.to(id)
@@ -71,8 +71,9 @@ export function makeBrokerContext(
     mirrors:
       options.startMirroring &&
       new Mirrors(options.startMirroring, { env, config, clock: connectionClock, logs, ...node }),
-    fetchSessions,
+    fetchSessions: new FetchSessions(config, connectionClock, random),
     topicClients,
+    likeRefusals: config.release && new LikeRefusals(config.release.name),
     settingsWatch: node.settingsWatch,
     telemetry: new ClientTelemetry(connectionClock, random, config, metadata),
     control: [

@@ -1,11 +1,14 @@
 import { type ApiTable, enabledApis } from './api/api-row.ts'
 import { auditedApis } from './api/audit.ts'
+import { notingRefusals } from './api/noting-refusals.ts'
 import { apis } from './api/table.ts'
 import type { BrokerOptions } from './options.ts'
 
 /** Returns the APIs for clients that the configuration enables. */
 export function servedApis(options: BrokerOptions): ApiTable {
-  return addAuditing(options, enabledApis(options.apis ?? apis, options.config))
+  const { release } = options.config
+  const enabled = enabledApis(options.apis ?? apis, options.config)
+  return addAuditing(options, release ? notingRefusals(enabled, release.name) : enabled)
 }
 
 export function addAuditing(

@@ -9,7 +9,9 @@ import { isOwnRequest } from './services-of-nodes.ts'
  * `ottla.like`. Ottla's own nodes, services and library always keep the departure.
  */
 export function departsFor(context: RequestContext, name: Departure): boolean {
-  return departs(context.broker.config, name) || isOwnRequest(context)
+  if (departs(context.broker.config, name) || isOwnRequest(context)) return true
+  context.likeCauses?.add(name)
+  return false
 }
 
 /** Returns the error for a request to the controller that leaves it no time, if it is refused. */

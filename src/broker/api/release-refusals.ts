@@ -1,6 +1,7 @@
 // What Kafka refuses of producers and consumers, and Ottla only with `ottla.like`.
 import { ErrorCode, type FetchRequest, KafkaError, type ProduceRequest } from '#protocol'
 import { keyOfPartition } from '../../base/partition-key.ts'
+import { brokerKeyRows } from '../../config/keys.ts'
 import { hasHeader, isTransactional } from '../../records/batch.ts'
 import type { FetchOptions } from '../replica/fetch-options.ts'
 import { ACKS_ALL } from '../replica/partition.ts'
@@ -64,6 +65,15 @@ export function fetchRefusal(
       ? ErrorCode.UNKNOWN_SERVER_ERROR
       : ErrorCode.NONE
   }
+}
+
+/** Notes a session timeout that Ottla's own default for memory storage would allow. */
+export function noteSessionTimeout({ broker, likeCauses }: RequestContext, ms: number): void {
+  const { config } = broker
+  const key = 'group.min.session.timeout.ms'
+  if (likeCauses === undefined || config.isSet(key) || ms >= config.get(key)) return
+  const isAllowed = ms >= Number(brokerKeyRows.get(key)?.ephemeralDefault)
+  if (isAllowed && config.get('ottla.storage') === 'memory') likeCauses.add('session timeout')
 }
 
 export function requireShareMemberId(context: RequestContext, memberId: string | null): void {

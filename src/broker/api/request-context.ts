@@ -33,6 +33,8 @@ import type { ClientTelemetry } from '../telemetry/client-telemetry.ts'
 import type { Coordinators } from '../txn/add-partitions.ts'
 import type { MarkerDestination } from '../txn/markers.ts'
 import type { TransactionCoordinator } from '../txn/transaction-coordinator.ts'
+import type { LikeRefusals } from './like-refusals.ts'
+import type { Cause } from './refusal-causes.ts'
 import type { TopicClients } from './topic-clients.ts'
 
 /** The parts of a broker that handlers may use. Each broker has one such object. */
@@ -73,6 +75,8 @@ export interface BrokerContext {
   readonly localMarkers: MarkerDestination
   readonly fetchSessions: FetchSessions
   readonly topicClients?: TopicClients
+  /** What `ottla.like` has refused, or undefined without that key. */
+  readonly likeRefusals?: LikeRefusals | undefined
   /** Knows the cluster-wide settings in which nodes differ, and compares them again on request. */
   readonly settingsWatch?: {
     readonly differences: readonly Difference[]
@@ -172,6 +176,8 @@ export interface RequestContext {
    * resolves, or for the response.
    */
   nextWaits?: Promise<void> | 'for the response'
+  /** Under `ottla.like`, collects the rules of the release that may explain an error. */
+  likeCauses?: Set<Cause>
 }
 
 /** Returned instead of a response for Produce with acks=0: nothing is sent. */

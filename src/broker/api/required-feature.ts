@@ -10,5 +10,6 @@ export function requireFeature(
 ): void {
   const stored = context.broker.controller.finalizedFeatures().levels.get(feature)
   if (levelIn(releaseFor(context), feature, stored) >= 1) return
+  if (stored) context.likeCauses?.add('feature')
   throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, `The feature ${feature} is at level 0.`)
 }

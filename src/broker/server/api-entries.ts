@@ -17,6 +17,7 @@ import type { HandlerResult, RequestContext } from '../api/request-context.ts'
 export interface ApiEntry {
   readonly apiKey: number
   readonly name: ApiName
+  readonly lowestVersion: number
   readonly highestVersion: number
   readonly servedFrom: number
   /** The versions for clients, which `ottla.like` narrows. Undefined if it leaves none. */
@@ -80,6 +81,7 @@ function entryOf(
   return {
     apiKey: codec.apiKey,
     name: codec.name,
+    lowestVersion,
     highestVersion,
     servedFrom: lowestServed,
     offered: offeredVersions(release, codec.name, row),

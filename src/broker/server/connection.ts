@@ -421,6 +421,7 @@ export class Connection implements SocketReceiver {
         const { bytes, start, end } = this.#decoder
         entry.onUnserved(this.#dispatcher.readHeader(entry, bytes, start, end))
       }
+      if (entry !== undefined) this.#dispatcher.noteUnserved(entry, this.#decoder)
       this.#closeBehindResponses('unsupported api or version', { apiKey, apiVersion })
       return
     }

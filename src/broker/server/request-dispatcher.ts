@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../../env/env.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
 import type { HeaderReader } from '../../wire/header-reader.ts'
 import { isOfService } from '../api/authorization/authorization.ts'
+import { CLOSED } from '../api/refusal-causes.ts'
 import {
   type BrokerContext,
   type HandlerResult,
@@ -93,6 +94,20 @@ export class RequestDispatcher {
     const from = frame.start + CLIENT_ID_OFFSET
     const clientId = frame.bytes.toString('latin1', from, Math.min(from + 16, frame.end))
     return claimsToBeService(this.#client) || isSentByNode(clientId)
+  }
+
+  /** Notes a frame that is not served, if only `ottla.like` is the reason. */
+  noteUnserved(entry: ApiEntry, frame: { bytes: Buffer; start: number; end: number }): void {
+    const { header, context } = this.#host
+    const { apiVersion } = header
+    if (context.likeRefusals === undefined || apiVersion > entry.highestVersion) return
+    const isOffOnPurpose = context.config.isSet('ottla.old.clients.enable')
+    if (apiVersion < (isOffOnPurpose ? entry.servedFrom : entry.lowestVersion)) return
+    // `readHeader` would throw for a malformed header, and so change why the connection closes.
+    const from = frame.start + CLIENT_ID_OFFSET
+    const length = from <= frame.end ? frame.bytes.readInt16BE(from - 2) : 0
+    const clientId = frame.bytes.toString('utf8', from, Math.min(from + length, frame.end))
+    context.likeRefusals.note('version', clientId, `${entry.name} v${apiVersion} got ${CLOSED}`)
   }
 
   /** Reads the rest of the header whose fixed part `host.header` has just read. */

@@ -190,6 +190,38 @@ describe('--nodes', () => {
   })
 })
 
+describe('what --like has refused', () => {
+  const ended = (options: string, code: number) => {
+    const script = `
+      const { Kafka } = require('node:module').createRequire(${JSON.stringify(built)})('kafkajs')
+      const brokers = process.env.KAFKA_BROKERS.split(',')
+      const kafka = new Kafka({ clientId: 'billing', brokers, logLevel: 0 })
+      const configEntries = [{ name: 'segment.bytes', value: '100' }]
+      Promise.allSettled([
+        kafka.consumer({ groupId: 'billing' }).subscribe({ topic: 'refunds' }),
+        kafka.admin().createTopics({ topics: [{ topic: 'small', configEntries }] }),
+      ]).then(() => process.exit(${code}))`
+    return started(['run', ...options.split(' '), '--', process.execPath, '-e', script], {}).end()
+  }
+
+  it.each(['', ' --nodes 3'])('is listed after a failure%s', async (nodes) => {
+    const { code, stderr } = await ended(`--like kafka-4.4${nodes}`, 3)
+    expect(code).toBe(3)
+    expect(stderr.split('\n')).toEqual([
+      '--like kafka-4.4 has refused these requests:',
+      '  The release does not take this setting.',
+      expect.stringMatching(/billing: CreateTopics for topic small got INVALID_CONFIG: segment/),
+      '  A topic created on demand is unknown at first.',
+      expect.stringMatching(/billing: Metadata for topic refunds got .*; add --topic refunds$/),
+      '',
+    ])
+  })
+
+  it('is not listed after a success', async () => {
+    expect(await ended('--like kafka-4.4', 0)).toMatchObject({ code: 0, stderr: '' })
+  })
+})
+
 describe('a program that has not connected', () => {
   const ran = (options: string, script: string) =>
     started(['run', ...options.split(' '), '--', process.execPath, '-e', script], {}).end()

@@ -3,6 +3,7 @@ import type { JoinResponse } from '../../group/classic/classic-responses.ts'
 import { clientHostOf } from '../client-host.ts'
 import { departsFor } from '../departs-for.ts'
 import { leaveOnDisconnect } from '../leave-on-disconnect.ts'
+import { noteSessionTimeout } from '../release-refusals.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 
 // JoinGroup v0–9
@@ -14,6 +15,7 @@ import type { Handler, RequestContext } from '../request-context.ts'
 export const joinGroup: Handler<'JoinGroup'> = (context, request) => {
   const { apiVersion, clientId, caller } = context
   const { groupId, memberId, groupInstanceId, sessionTimeoutMs, rebalanceTimeoutMs } = request
+  noteSessionTimeout(context, sessionTimeoutMs)
   const joining = context.broker.groups.join({
     groupId,
     memberId,

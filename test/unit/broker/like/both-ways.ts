@@ -1,5 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { errorName } from '#protocol'
+import { LikeRefusals } from '../../../../src/broker/api/like-refusals.ts'
+import { CAUSES } from '../../../../src/broker/api/refusal-causes.ts'
 import type { Departure } from '../../../../src/config/like/departures.ts'
 import type { Release } from '../../../../src/config/like/releases.ts'
 import { BrokerClient } from '../../../broker-client.ts'
@@ -16,13 +18,24 @@ export interface Case {
   readonly like?: Release
   /** A release that behaves as Ottla does. */
   readonly keptBy?: Release
+  /** True if `observe` calls a handler or a module directly, so that the broker notes no refusal. */
+  readonly bypassesServer?: boolean
+}
+
+/** The refusals of the brokers that the running test has started with `started`. */
+const refusals: LikeRefusals[] = []
+
+export function reportOfRefusals(): string {
+  return LikeRefusals.report(refusals)
 }
 
 export function testBothWays(cases: { readonly [Name in Departure]?: Case }): void {
-  it.each(Object.entries(cases))('%s', async (_, one) => {
+  it.each(Object.entries(cases))('%s', async (name, one) => {
     const { observe, ottla, kafka, like = 'kafka-4.4', keptBy } = one
     expect(await observe({})).toEqual(ottla)
     expect(await observe({ 'ottla.like': like })).toEqual(kafka)
+    const text = CAUSES.find(([cause]) => cause === name)?.[2]
+    if (text !== undefined && !one.bypassesServer) expect(reportOfRefusals()).toContain(text)
     if (keptBy !== undefined) expect(await observe({ 'ottla.like': keptBy })).toEqual(ottla)
   })
 }
@@ -37,6 +50,8 @@ export async function started(settings: Settings) {
     ...settings,
   })
   onTestFinished(() => broker.close())
+  if (broker.context.likeRefusals !== undefined) refusals.push(broker.context.likeRefusals)
+  onTestFinished(() => void refusals.splice(0))
   const size = { partitionCount: 2, replicationFactor: 1 }
   await broker.context.controller.topics.createOwnTopics([{ name: 'a', configs: [], ...size }])
   const connect = async () => {

@@ -53,6 +53,7 @@ testBothWays({
     observe: async (like) => (await refusedOnce(like)).errors,
     ottla: ['NONE', 'INVALID_PRODUCER_ID_MAPPING'],
     kafka: ['NOT_LEADER_OR_FOLLOWER', 'NOT_COORDINATOR'],
+    bypassesServer: true,
   },
   'kafkajs is served to its pause': {
     observe: async (like) =>

@@ -78,6 +78,7 @@ testBothWays({
     },
     ottla: [true, true],
     kafka: [true, false],
+    bypassesServer: true,
   },
   'fenced producer aborts nothing': {
     async observe(like) {
