@@ -144,7 +144,7 @@ export class AdminPort {
   /** Returns the options of a further broker, which has the same `--like`, `--chaos` and `--check`. */
   #inheriting<Options extends StartOptions>(options: Options): Options {
     const config = this.#config
-    const seed = this.instruments.chaosAndCheck?.chaos?.report().seed
+    const seed = this.instruments.chaosAndCheck?.chaos?.seed
     const inherited = INHERITED.filter((key) => config.isSet(key) && config.get(key) !== null)
     const properties = Object.fromEntries(inherited.map((key) => [key, String(config.get(key))]))
     this.instruments.noteOtherClient()

@@ -3,6 +3,7 @@ import { errorText } from '../base/error-text.ts'
 import { keepNewest } from '../base/keep-newest.ts'
 import { isOnlyVoter } from '../broker/quorum/quorum-config.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { USUAL_CHAOS_KINDS } from '../config/chaos-kinds.ts'
 import { ConfigError } from '../config/config-error.ts'
 import { hasRole } from '../config/node-roles.ts'
 import type { Clock } from '../env/env.ts'
@@ -10,12 +11,16 @@ import { writeArtefact } from '../env/node/artefact.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { warn } from '../env/node/warning.ts'
 import { othersTurn } from '../env/pause.ts'
-import { Chaos, chaosLines } from './chaos/chaos.ts'
+import { Chaos } from './chaos/chaos.ts'
+import { type ChaosFacts, reportOf, sumOfFacts } from './chaos/chaos-facts.ts'
 import type { ChaosReport } from './chaos/chaos-report.ts'
+import { EventFile } from './chaos/event-file.ts'
+import { chaosLines, summaryLines, warningLines } from './chaos/lines.ts'
 import { aclLines, Check, checkLines } from './check/check.ts'
 import type { CheckReport } from './check/findings.ts'
+import type { Reports } from './contract.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
-import { failsRun, identityOf, sumOfChaos, sumOfReports, type WholeReport } from './whole-report.ts'
+import { failsRun, identityOf, sumOfReports, type WholeReport } from './whole-report.ts'
 
 /** A seed that is drawn stays below this number, so that it is easy to type. */
 const DRAWN_SEEDS = 1_000_000
@@ -49,6 +54,8 @@ export class ChaosAndCheck {
   #ofClosed: WholeReport = { hasFailed: false, findings: [], notes: [], acls: [] }
   /** The findings and notes that the test has fetched, and that are therefore its own business. */
   readonly #fetched = new Set<string>()
+  #chaosOfClosed: ChaosFacts | undefined
+  readonly #eventFile = new EventFile()
   #isSeedFetched = false
   #hasBegun = false
 
@@ -57,10 +64,15 @@ export class ChaosAndCheck {
     const given = config.get('ottla.chaos.seed') ?? givenSeed
     const seed = given ?? new NodeRandom().below(DRAWN_SEEDS)
     const [without, allow] = [config.get('ottla.chaos.without'), config.get('ottla.check.allow')]
+    const [only, patterns] = [config.get('ottla.chaos.only'), config.get('ottla.chaos.on')]
+    const chosen = only.length > 0 ? [...new Set(only)] : USUAL_CHAOS_KINDS
+    const kinds = chosen.filter((kind) => !without.includes(kind))
     this.#config = config
     this.#clock = clock
     this.#isSeedDrawn = given === undefined
-    this.chaos = config.get('ottla.chaos') ? new Chaos({ seed, without, faults, clock }) : undefined
+    this.chaos = config.get('ottla.chaos')
+      ? new Chaos({ seed, kinds, patterns, faults, clock })
+      : undefined
     this.check = config.get('ottla.check')
       ? new Check({ allow, fail: config.get('ottla.check.fail'), clock })
       : undefined
@@ -83,11 +95,31 @@ export class ChaosAndCheck {
   }
 
   /** Returns what chaos has done, also as text, or undefined without chaos. */
-  chaosReport(): (ChaosReport & { readonly text: string }) | undefined {
-    const further = [...this.#further].map(({ chaos }) => chaos?.report())
-    const report = [this.chaos?.report(), this.#ofClosed.chaos, ...further].reduce(sumOfChaos)
+  chaosReport(): ReturnType<Reports['chaos']> {
+    const report = this.#wholeChaos()
     this.#isSeedFetched = true
-    return report && { ...report, text: chaosLines(report).join('\n') }
+    if (report === undefined) return undefined
+    return {
+      ...report,
+      text: chaosLines(report).join('\n'),
+      summary: summaryLines(report).join('\n'),
+    }
+  }
+
+  /** Returns what chaos has done as text, which names a file with all events. */
+  explainChaos(): string | undefined {
+    const [text, events = []] = [this.chaosReport()?.text, this.#chaosFacts()?.events]
+    return events.length === 0 ? text : `${text}\n  ${this.#eventFile.write(events)}`
+  }
+
+  #chaosFacts(): ChaosFacts | undefined {
+    const further = [...this.#further].map(({ chaos }) => chaos?.facts())
+    return [this.chaos?.facts(), this.#chaosOfClosed, ...further].reduce(sumOfFacts)
+  }
+
+  #wholeChaos(): ChaosReport | undefined {
+    const facts = this.#chaosFacts()
+    return facts && reportOf(facts)
   }
 
   /** Judges the clients as if the run ended now. */
@@ -96,11 +128,11 @@ export class ChaosAndCheck {
     for (let turn = 0; turn < READING_TURNS; turn++) await othersTurn(this.#clock)
     const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
     const { findings = [], notes = [] } = own ?? {}
-    const chaos = this.chaos && { chaos: this.chaos.report() }
     const acls = this.check?.neededAcls() ?? []
     const further = await Promise.all([...this.#further].map((other) => other.#unjudged()))
-    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, acls, ...chaos }
-    return [ofOwn, this.#ofClosed, ...further].reduce(sumOfReports)
+    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, acls }
+    const chaos = this.#wholeChaos()
+    return { ...[ofOwn, this.#ofClosed, ...further].reduce(sumOfReports), ...(chaos && { chaos }) }
   }
 
   /** Returns the report for a test that judges it itself. `conclude` then leaves its content out. */
@@ -120,6 +152,7 @@ export class ChaosAndCheck {
   async adopt(other: ChaosAndCheck): Promise<void> {
     const last = await other.#unjudged()
     this.#ofClosed = sumOfReports(this.#ofClosed, last)
+    this.#chaosOfClosed = sumOfFacts(this.#chaosOfClosed, other.chaos?.facts())
     this.#further.delete(other)
     // Without a check here, the other's own check keeps its verdict.
     if (this.check !== undefined) await other.fetch()
@@ -154,8 +187,10 @@ export class ChaosAndCheck {
   async concludeInLibrary(): Promise<Error | undefined> {
     const { hasFailed, lines, isClean } = await this.conclude()
     const isSeedUnknown = this.#hasBegun && this.#isSeedDrawn && !this.#isSeedFetched
-    const chaos = hasFailed || isSeedUnknown ? this.chaosReport()?.text : undefined
-    const text = [...(isClean ? [] : lines), ...(chaos === undefined ? [] : [chaos])].join('\n')
+    const report = this.#hasBegun ? this.#wholeChaos() : undefined
+    const ofPassed = report && (isSeedUnknown ? chaosLines : warningLines)(report)
+    const chaos = hasFailed ? this.explainChaos() : ofPassed?.join('\n')
+    const text = [...(isClean ? [] : lines), ...(chaos ? [chaos] : [])].join('\n')
     if (hasFailed) return new Error(text)
     if (text !== '' && !warned.has(text)) warn(text)
     keepNewest(warned.add(text), REMEMBERED_WARNINGS)

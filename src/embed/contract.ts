@@ -162,7 +162,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot>
   /**
    * Resolves when the group has committed the end offsets of all its topics, or of `topic` alone.
-   * Its topics are those that it has offsets for, and those that its members subscribe to.
+   * Its topics are those that it has offsets for, and those that its members subscribe to. With
+   * the chaos of `redelivery`, it also waits until the records have come again.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
   /** Calls the listener for each event. Returns a function that removes the listener. */
@@ -187,8 +188,16 @@ export interface Reports {
   findings(): Promise<Finding[]>
   /** Returns the least ACLs that the clients have needed so far. Needs `check`. */
   neededAcls(): NeededAcl[]
-  /** Returns the seed of `chaos` and what it has done, also as `text`, or undefined without it. */
-  chaos(): (ChaosReport & { readonly text: string }) | undefined
+  /**
+   * Returns the seed of `chaos` and what it has done, or undefined without it. `text` has that for
+   * people, and `summary` has what matters after a test that has passed.
+   */
+  chaos(): (ChaosReport & { readonly text: string; readonly summary: string }) | undefined
+  /**
+   * Returns the text to show after a failed test: what `like` has refused, and what `chaos` has
+   * done. It writes all events of chaos to a temporary file, which the text names.
+   */
+  explain(): string
 }
 
 /** A broker in this process. */

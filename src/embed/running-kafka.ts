@@ -1,5 +1,6 @@
 import { warn } from '../env/node/warning.ts'
 import { endOfTurn, within } from '../env/pause.ts'
+import { NotYet } from '../env/until.ts'
 import type { Restoring } from '../services/service.ts'
 import type { ChaosAndCheck } from './chaos-and-check.ts'
 import type { NodesHere } from './cluster/nodes-here.ts'
@@ -38,6 +39,7 @@ import { fill } from './init-option.ts'
 import type { Instruments } from './instruments.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
 import { TopicRecords } from './records/topic-records.ts'
+import { watchRefusals } from './refusals-of-like.ts'
 import { addressesOf, envOf } from './service-options.ts'
 import { CLOCK, checkingCalls, SUBSCRIPTIONS } from './signatures.ts'
 import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
@@ -77,6 +79,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
   readonly #events = new Events()
   readonly #declared: Declared
   readonly #chaosAndCheck: ChaosAndCheck | undefined
+  readonly #refusals: () => string
   #closed: Promise<void> | undefined
 
   constructor({ here, instruments, declared, access }: KafkaParts) {
@@ -93,6 +96,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     this.#view = view
     this.#declared = declared
     this.#chaosAndCheck = chaosAndCheck
+    this.#refusals = watchRefusals(here.nodes)
     this.#records = new TopicRecords(view, clock)
     this.faults = faults
     this.recorder = recorder
@@ -244,6 +248,10 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     return this.#chaosAndCheck?.chaosReport()
   }
 
+  explain(): string {
+    return [this.#refusals(), this.#chaosAndCheck?.explainChaos()].filter(Boolean).join('\n')
+  }
+
   async sql<Row = Record<string, unknown>>(query: string): Promise<Row[]> {
     this.#view.requireOpen()
     const { queryTopics } = await import('./records/topic-queries.ts')
@@ -263,7 +271,12 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     groupId: string,
     { timeoutMs, topic }: WaitOptions & { readonly topic?: string } = {},
   ): Promise<void> {
-    await this.#view.until(timeoutMs, () => caughtUp(this.#view, groupId, topic))
+    await this.#view.until(timeoutMs, async () => {
+      const result = await caughtUp(this.#view, groupId, topic)
+      if (result !== true || !this.#chaosAndCheck?.chaos?.awaitsRedelivery(groupId, topic))
+        return result
+      return new NotYet(`group ${groupId} has not caught up with the records that come again`)
+    })
   }
 
   on<Name extends keyof BrokerEvents>(

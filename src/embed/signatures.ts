@@ -118,6 +118,7 @@ const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports> = {
   findings: NOTHING,
   neededAcls: NOTHING_SYNC,
   chaos: NOTHING_SYNC,
+  explain: NOTHING_SYNC,
   sql: { takes: { query: NAME } },
   waitForGroup: {
     takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },

@@ -2,8 +2,6 @@
 import type { ChaosReport } from './chaos/chaos-report.ts'
 import type { CheckReport, Finding, NeededAcl } from './check/findings.ts'
 
-const EVENTS_OF_KIND = 100
-
 /** The content of `--check-json`, and of the admin port's /findings. */
 export interface WholeReport extends CheckReport {
   readonly hasFailed: boolean
@@ -30,22 +28,6 @@ export function sumOfReports(one: WholeReport, other: WholeReport): WholeReport 
   }
   const acls = new Map([...one.acls, ...other.acls].map((acl) => [JSON.stringify(acl), acl]))
   const notes = [...new Set([...one.notes, ...other.notes])]
-  const chaos = sumOfChaos(one.chaos, other.chaos)
   const hasFailed = findings.some(failsRun)
-  return { hasFailed, findings, notes, acls: [...acls.values()], ...(chaos && { chaos }) }
-}
-
-export function sumOfChaos(one?: ChaosReport, other?: ChaosReport): ChaosReport | undefined {
-  if (one === undefined || other === undefined) return one ?? other
-  const counts = { ...one.counts }
-  for (const [kind, count] of Object.entries(other.counts))
-    counts[kind] = (counts[kind] ?? 0) + count
-  const all = [...one.events, ...other.events]
-  const latest = new Set(
-    Object.keys(counts).flatMap((kind) =>
-      all.filter((it) => it.kind === kind).slice(-EVENTS_OF_KIND),
-    ),
-  )
-  const notes = [...new Set([...one.notes, ...other.notes])]
-  return { seed: one.seed, counts, events: all.filter((event) => latest.has(event)), notes }
+  return { hasFailed, findings, notes, acls: [...acls.values()] }
 }

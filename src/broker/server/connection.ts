@@ -276,7 +276,8 @@ export class Connection implements SocketReceiver {
     const header = host.header
     header.readFixed(decoder.bytes, decoder.start, decoder.end)
     const entry = this.#dispatcher.entryOf(header.apiKey)
-    if (!this.#mayOverlap(entry)) return false
+    this.client.isRequestWaiting = !this.#mayOverlap(entry)
+    if (this.client.isRequestWaiting) return false
     if (this.#turnAway(header.apiKey)) return true
     if (entry === undefined || !this.#dispatcher.serves(entry, decoder)) {
       this.#refuse(entry)

@@ -52,7 +52,7 @@ export function announceReady(
     ...(admin === undefined ? {} : { admin }),
     ...(metrics === undefined ? {} : { metrics }),
     startMs: performance.now(),
-    seed: instruments?.chaosAndCheck?.chaos?.report().seed,
+    seed: instruments?.chaosAndCheck?.chaos?.seed,
   }
   const bannerOf = () =>
     banner(styleFor(log.hasColour), config, { ...facts, clients, services: urls })

@@ -199,8 +199,7 @@ async function start(nodes: Nodes, planned: Planned, directory: string, screen: 
     throw new UsageError(`${error.message}; its log is in ${directory}`)
   })
   const lines = nodes instanceof CommandNodes && nodes.adminUrl ? [`admin: ${nodes.adminUrl}`] : []
-  const seed =
-    nodes instanceof CommandNodes && nodes.instruments?.chaosAndCheck?.chaos?.report().seed
+  const seed = nodes instanceof CommandNodes && nodes.instruments?.chaosAndCheck?.chaos?.seed
   if (typeof seed === 'number')
     lines.push(`chaos: clients are disturbed on purpose; --seed ${seed}`)
   if (planned.registries.length === 0) return { lines, close: async () => {} }

@@ -1,8 +1,8 @@
 import { constants } from 'node:os'
 import { isatty } from 'node:tty'
 import { getSystemErrorMap } from 'node:util'
-import { LikeRefusals } from '../../broker/api/like-refusals.ts'
 import type { Variables } from '../../config/environment.ts'
+import { watchRefusals } from '../../embed/refusals-of-like.ts'
 import { signalChild, startProgram } from '../../env/node/child-process.ts'
 import { clientFacts } from '../../launch/client-facts.ts'
 import { brokerVariables } from '../../launch/variables.ts'
@@ -38,7 +38,7 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const clusters = await startClusters(flags, note)
   const { bootstrapServers: servers, serviceUrls, planned } = clusters
   const first = clusters.all[0]!
-  const refusals = clusters.all.map(({ nodes }) => refusalsOf(nodes))
+  const refusals = clusters.all.map(({ nodes }) => watchRefusals(nodes))
   const facts = clientFacts(first.here.view.running[0]!.config)
   const given: Variables = {
     ...(first.adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: first.adminUrl }),
@@ -61,19 +61,10 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   if (end.hasRun && !hasHadClient) unusedNotes(flags, servers).forEach(note)
   const hasFailedCheck = end.hasRun && (await conclude(clusters, hasHadClient, end.code === 0))
   for (const ofCluster of end.hasRun && code !== 0 ? refusals : []) {
-    await printVerdict({ hasFailed: false, text: LikeRefusals.report(ofCluster) })
+    await printVerdict({ hasFailed: false, text: ofCluster() })
   }
   await clusters.stop()
   await exitWith(code === 0 && hasFailedCheck ? 1 : code)
-}
-
-/** Returns what `--like` refuses on the nodes. The list grows when a node starts again. */
-function refusalsOf(nodes: CommandNodes['nodes']): readonly LikeRefusals[] {
-  const all: LikeRefusals[] = []
-  for (const node of nodes) {
-    node.onBroker(({ context }) => context.likeRefusals && all.push(context.likeRefusals))
-  }
-  return all
 }
 
 /** Opens the port for `ottla cluster kill` and its siblings. Resolves to how they reach it. */

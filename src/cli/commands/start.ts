@@ -178,8 +178,8 @@ export class CommandNodes {
   }
 
   /**
-   * Closes the added brokers, and ends chaos and the check. What chaos did is in the verdict, unless
-   * the program and the check have both passed.
+   * Closes the added brokers, and ends chaos and the check. Of chaos, the verdict has only a
+   * summary if the program and the check have both passed.
    */
   async conclude(hasProgramPassed: boolean): Promise<Verdict> {
     const { chaosAndCheck } = this.instruments ?? {}
@@ -187,7 +187,10 @@ export class CommandNodes {
     await this.#admin?.stopServing()
     if (await this.haveServicesHadClient()) chaosAndCheck.hasHadOtherClient = true
     const { hasFailed, lines } = await chaosAndCheck.conclude()
-    const chaos = hasProgramPassed && !hasFailed ? undefined : chaosAndCheck.chaosReport()?.text
+    const chaos =
+      hasProgramPassed && !hasFailed
+        ? chaosAndCheck.chaosReport()?.summary
+        : chaosAndCheck.explainChaos()
     return { hasFailed, text: [...lines, ...(chaos === undefined ? [] : [chaos])].join('\n') }
   }
 

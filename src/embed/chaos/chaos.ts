@@ -1,18 +1,20 @@
 import type { ApiName } from '#protocol'
-import { escapeControls } from '../../base/escape-controls.ts'
 import { type ApiRow, type ApiTable, type Forwarding, withRows } from '../../broker/api/api-row.ts'
 import type { Handler, RequestContext } from '../../broker/api/request-context.ts'
 import { isOwnRequest } from '../../broker/api/services-of-nodes.ts'
-import type { ChaosReport } from './chaos-report.ts'
+import type { ChaosFacts } from './chaos-facts.ts'
+import { noteVersion } from './clients.ts'
 import { Coordinators } from './coordinators.ts'
-import { type Call, type ChaosOptions, Disturber, type Outcome } from './disturber.ts'
+import { type Call, type ChaosOptions, Disturber, type Outcome, run } from './disturber.ts'
+import { FeignedRebalances } from './feigned-rebalances.ts'
 import { Fetches } from './fetches.ts'
 import { Groups } from './groups.ts'
 import { LateTopics } from './late-topics.ts'
+import { Members } from './members.ts'
+import { Offsets } from './offsets.ts'
 import { Producers } from './producers.ts'
-
-/** The most events of one kind that are printed. */
-const PRINTED_OF_KIND = 3
+import { Redelivery } from './redelivery.ts'
+import { Rejoins } from './rejoins.ts'
 
 type Disturbances = { readonly [Name in ApiName]?: (call: Call<Name>) => Outcome<Name> }
 
@@ -20,17 +22,48 @@ type Disturbances = { readonly [Name in ApiName]?: (call: Call<Name>) => Outcome
 function newRound(options: ChaosOptions) {
   const disturber = new Disturber(options)
   const coordinators = new Coordinators(disturber)
-  const groups = new Groups(disturber, coordinators)
-  const fetches = new Fetches(disturber, groups)
+  const members = new Members(disturber)
+  const redelivery = new Redelivery(disturber)
+  const rebalances = new FeignedRebalances(disturber, members)
+  const rejoins = new Rejoins(disturber, members, rebalances, redelivery)
+  const offsets = new Offsets(disturber, members, redelivery)
+  const groups = new Groups(disturber, coordinators, members, redelivery)
+  const fetches = new Fetches(disturber, { members, groups, rejoins, redelivery })
   const producers = new Producers(disturber)
   const topics = new LateTopics(disturber)
   const apis: Disturbances = {
     Produce: (call) => producers.produce(call),
     Fetch: (call) => fetches.fetch(call),
-    JoinGroup: (call) => groups.join(call),
-    Heartbeat: (call) => groups.heartbeat(call),
-    ConsumerGroupHeartbeat: (call) => groups.consumerHeartbeat(call),
-    OffsetFetch: (call) => groups.offsetFetch(call),
+    JoinGroup: (call) => {
+      rejoins.noteJoin(call)
+      return groups.join({ ...call, handle: () => rebalances.join(call) })
+    },
+    SyncGroup: (call) => rebalances.sync(call),
+    LeaveGroup: (call) => {
+      const { groupId, memberId, members } = call.request
+      groups.leave(groupId, [memberId, ...members.map((each) => each.memberId)])
+      return run(call)
+    },
+    Heartbeat: async (call) => {
+      await groups.beforeHeartbeat(call.context, call.request)
+      return rejoins.heartbeat(call)
+    },
+    ConsumerGroupHeartbeat: async (call) => {
+      const { groupId, memberId, memberEpoch, instanceId: groupInstanceId } = call.request
+      if (memberEpoch < 0) groups.leave(groupId, [memberId])
+      if (memberEpoch > 0)
+        await groups.beforeHeartbeat(call.context, { groupId, memberId, groupInstanceId })
+      return rejoins.consumerHeartbeat(call)
+    },
+    StreamsGroupHeartbeat: (call) => {
+      redelivery.noteStreamsGroup(call)
+      return run(call)
+    },
+    InitProducerId: (call) => {
+      redelivery.hasTransactionalProducer ||= call.request.transactionalId !== null
+      return run(call)
+    },
+    OffsetFetch: (call) => offsets.offsetFetch(call),
     OffsetCommit: (call) => groups.commit(call),
     TxnOffsetCommit: (call) => groups.commit(call),
     ShareFetch: (call) => groups.acknowledge(call),
@@ -41,7 +74,7 @@ function newRound(options: ChaosOptions) {
     CreateTopics: ({ context, request, handle }) =>
       topics.createTopics(context, request, () => handle(context, request)),
   }
-  return { disturber, topics, apis }
+  return { disturber, topics, offsets, apis }
 }
 
 /** Does to the clients of all nodes in this process what a healthy cluster does now and then. */
@@ -74,6 +107,7 @@ export class Chaos {
     const handle: Handler<Name> = (context, request) => {
       const disturb: Disturbances[Name] = this.#round.apis[api]
       if (disturb === undefined || this.#isSpared(context)) return row.handle(context, request)
+      noteVersion(api, context)
       return disturb({ api, context, request, handle: row.handle })
     }
     return { ...row, handle }
@@ -89,8 +123,19 @@ export class Chaos {
     this.reset()
   }
 
-  report(): ChaosReport {
-    return this.#round.disturber.report()
+  facts(): ChaosFacts {
+    const { seed, kinds } = this.#options
+    const { aim, log } = this.#round.disturber
+    return { ...log.facts(), seed, kinds, unusedPatterns: aim.unused }
+  }
+
+  get seed(): number {
+    return this.#options.seed
+  }
+
+  /** Reports whether a group has committed records that have yet to come again. */
+  awaitsRedelivery(groupId: string, topic: string | undefined): boolean {
+    return this.#round.offsets.awaitsRedelivery(groupId, topic)
   }
 
   /** Forgets all events, so that the next test meets what the first one did. */
@@ -101,27 +146,4 @@ export class Chaos {
   close(): void {
     this.#isActive = false
   }
-}
-
-/** Returns the lines that tell the developer of a failed program what chaos has done to it. */
-export function chaosLines({ seed, counts, events, notes }: ChaosReport): string[] {
-  const kinds = Object.entries(counts)
-  if (kinds.length === 0) return [`chaos with --seed ${seed} has disturbed nothing`]
-  const distinct = [...new Map(events.map((event) => [event.text, event])).values()]
-  const latest = new Set(
-    kinds.flatMap(([kind]) =>
-      distinct.filter((each) => each.kind === kind).slice(-PRINTED_OF_KIND),
-    ),
-  )
-  const lines = [
-    `chaos with --seed ${seed}: ${kinds.map(([kind, count]) => `${count} ${kind}`).join(', ')}`,
-    ...events
-      .filter((event) => latest.has(event))
-      .map(({ atMs, kind, clientId, text }) => {
-        const time = `${(atMs / 1000).toFixed(2)} s`.padStart(9)
-        return `${time}  ${kind}: ${text} (client ${JSON.stringify(clientId)})`
-      }),
-    ...notes.map((note) => `  note: ${note}`),
-  ]
-  return lines.map(escapeControls)
 }

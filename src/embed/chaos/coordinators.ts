@@ -1,14 +1,14 @@
 import { type ApiName, KafkaError } from '#protocol'
 import { departsFor } from '../../broker/api/departs-for.ts'
-import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { BrokerContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
 import { coordinatorPartition } from '../../broker/coordinator/java-hash.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
-import { loseResponse } from './clients.ts'
+import type { Place } from './chaos-log.ts'
+import { clientOf, loseResponse } from './clients.ts'
 import { type Call, type Disturber, run } from './disturber.ts'
 import { moveLeader } from './move-leader.ts'
-import { NOTES } from './notes.ts'
+import { NOTES, SPARED } from './notes.ts'
 
 /** Moves the coordinators of groups and transactions, and loses responses to EndTxn. */
 export class Coordinators {
@@ -32,26 +32,30 @@ export class Coordinators {
     const senders = call.api === 'JoinGroup' ? 0 : 1
     const isAlone = await hasCoordinatorAlone(call.context.broker, groupId, senders)
     if (isAlone && (await this.#move(call, OFFSETS_TOPIC, groupId, subject))) return run(call)
-    return this.#feignMove(call, subject)
+    return this.#feignMove(call, { group: groupId }, subject)
   }
 
   async endTransaction(call: Call<'EndTxn'>) {
     const { context, request } = call
+    if (!this.#disturber.aim.includes(context.clientId)) return run(call)
     const subject = `transactional id ${request.transactionalId}`
     const { loss, move } = this.#schedulesOf(request.transactionalId)
     const [isLossDue, isMoveDue] = [loss.isDue(), move.isDue()]
     // kafkajs can neither repeat EndTxn nor abort after it. Only the broker can follow a move.
-    const isOfKafkajs = isKafkajs(context)
-    if (isLossDue && !isOfKafkajs) {
+    const isOfKafkajs = clientOf(context) === 'kafkajs'
+    if (isLossDue && isOfKafkajs)
+      this.#disturber.log.spared.add('client', context.clientId, SPARED.transactionOfKafkajs)
+    else if (isLossDue) {
       loss.hit()
-      return loseResponse(this.#disturber, call, `a transaction of ${subject} ended`)
+      return loseResponse(this.#disturber, call, {}, `a transaction of ${subject} ended`)
     }
     if (!isMoveDue) return run(call)
     move.hit()
     const hasMoved = await this.#move(call, TRANSACTIONS_TOPIC, request.transactionalId, subject)
     const isUnshielded = !departsFor(context, 'kafkajs follows moves')
-    if (hasMoved && isOfKafkajs && isUnshielded) this.#disturber.note(NOTES.transactionOfKafkajs)
-    return hasMoved || isOfKafkajs ? run(call) : this.#feignMove(call, subject)
+    if (hasMoved && isOfKafkajs && isUnshielded)
+      this.#disturber.log.note(NOTES.transactionOfKafkajs)
+    return hasMoved || isOfKafkajs ? run(call) : this.#feignMove(call, {}, subject)
   }
 
   async #move(
@@ -62,13 +66,19 @@ export class Coordinators {
   ) {
     const next = await moveLeader(context.broker, topic, partitionOf(context.broker, topic, key))
     if (next === undefined) return false
-    this.#disturber.record('coordinator-move', context, `node ${next} took over ${subject}`)
+    const place = topic === OFFSETS_TOPIC ? { group: key } : {}
+    this.#disturber.log.record(
+      'coordinator-move',
+      context,
+      place,
+      `node ${next} took over ${subject}`,
+    )
     return true
   }
 
-  #feignMove<Name extends ApiName>(call: Call<Name>, subject: string) {
+  #feignMove<Name extends ApiName>(call: Call<Name>, place: Place, subject: string) {
     const text = `${call.api} of ${subject} got NOT_COORDINATOR`
-    this.#disturber.record('coordinator-move', call.context, text)
+    this.#disturber.log.record('coordinator-move', call.context, place, text)
     return this.#disturber.apply({ error: 'NOT_COORDINATOR' }, call)
   }
 }

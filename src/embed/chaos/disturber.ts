@@ -6,11 +6,14 @@ import type { ChaosKind } from '../../config/chaos-kinds.ts'
 import type { Clock } from '../../env/env.ts'
 import type { FaultAction } from '../contract.ts'
 import type { FaultRules } from '../faults/fault-rules.ts'
-import type { ChaosEvent, ChaosReport } from './chaos-report.ts'
+import { Aim } from './aim.ts'
+import { ChaosLog, MAX_NAMES } from './chaos-log.ts'
 
 export interface ChaosOptions {
   readonly seed: number
-  readonly without: readonly ChaosKind[]
+  readonly kinds: readonly ChaosKind[]
+  /** The patterns of `--chaos-on`. */
+  readonly patterns: readonly string[]
   readonly faults: FaultRules
   /** The machine's clock. */
   readonly clock: Clock
@@ -26,8 +29,6 @@ export interface Call<Name extends ApiName> {
 
 export type Outcome<Name extends ApiName> = ReturnType<Handler<Name>>
 
-const EVENTS_OF_KIND = 100
-const MAX_NAMES = 10_000
 /** A schedule hits ever more rarely, down to about once in this many occasions. */
 const LONGEST_GAP = 4096
 
@@ -43,6 +44,12 @@ const FIRST_HITS = {
   'coordinator-move': [3, 7, 1],
   'partition-lag': [1, 1, 1],
 } as const
+
+/**
+ * The kind that each remainder leaves out, unless it is the only one. Small fetches hide a handler
+ * that is too slow for a full batch, and a late topic may end a test before any other event.
+ */
+const LEFT_OUT: readonly (ChaosKind | undefined)[] = ['small-fetch', undefined, 'late-topic']
 
 /** Counts the occasions for one kind of event on one subject, such as the commits of a group. */
 export class Schedule {
@@ -69,16 +76,15 @@ export class Schedule {
 /** What all kinds of events share until the next reset: decisions, the means to act, and the log. */
 export class Disturber {
   readonly clock: Clock
+  readonly aim: Aim
+  readonly log: ChaosLog
   readonly #options: ChaosOptions
-  readonly #startMs: number
-  readonly #counts: Record<string, number> = {}
-  #events: ChaosEvent[] = []
-  readonly #notes = new Set<string>()
 
   constructor(options: ChaosOptions) {
     this.#options = options
     this.clock = options.clock
-    this.#startMs = options.clock.monotonicMs()
+    this.aim = new Aim(options.patterns)
+    this.log = new ChaosLog(options.clock)
   }
 
   get seed(): number {
@@ -86,7 +92,8 @@ export class Disturber {
   }
 
   isOn(kind: ChaosKind): boolean {
-    return !this.#options.without.includes(kind)
+    const { kinds } = this.#options
+    return kinds.includes(kind) && (kinds.length === 1 || LEFT_OUT[this.seed % 3] !== kind)
   }
 
   /**
@@ -114,7 +121,7 @@ export class Disturber {
       const key = hashable(name ?? '')
       const known = states.get(key)
       if (known !== undefined) return known
-      if (states.size === MAX_NAMES) this.note(`Chaos remembers the last ${MAX_NAMES} ${what}.`)
+      if (states.size === MAX_NAMES) this.log.note(`Chaos remembers the last ${MAX_NAMES} ${what}.`)
       const state = make()
       keepNewest(states.set(key, state), MAX_NAMES)
       return state
@@ -126,30 +133,9 @@ export class Disturber {
     return this.#options.faults.apply(action, call, this.clock, () => run(call))
   }
 
-  /** Waits by the machine's clock, or until the node stops. */
-  async pause({ broker }: RequestContext, delayMs: number): Promise<void> {
-    await this.#options.faults.hold(broker, (release) => this.clock.after(delayMs, release))
-  }
-
-  record(kind: ChaosKind, { clientId }: RequestContext, text: string): void {
-    const count = (this.#counts[kind] ?? 0) + 1
-    this.#counts[kind] = count
-    if (count > EVENTS_OF_KIND) {
-      const oldest = this.#events.find((event) => event.kind === kind)
-      this.#events = this.#events.filter((event) => event !== oldest)
-    }
-    const atMs = Math.round(this.clock.monotonicMs() - this.#startMs)
-    this.#events.push({ atMs, kind, clientId: clientId ?? '', text })
-  }
-
-  note(text: string): void {
-    this.#notes.add(text)
-  }
-
-  report(): ChaosReport {
-    const { seed } = this.#options
-    const counts = { ...this.#counts }
-    return { seed, counts, events: [...this.#events], notes: [...this.#notes] }
+  /** Waits by the machine's clock, or until the node stops. Resolves to whether it still runs. */
+  pause({ broker }: RequestContext, delayMs: number): Promise<boolean> {
+    return this.#options.faults.hold(broker, (release) => this.clock.after(delayMs, release))
   }
 }
 

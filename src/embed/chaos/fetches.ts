@@ -1,150 +1,216 @@
-import { ErrorCode, inMemory } from '#protocol'
+import { ErrorCode, type FetchResponseDraft, inMemory } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { decompressionLimits } from '../../broker/api/decompression-limits.ts'
-import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
-import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
+import type { Caller, HandlerResult, RequestContext } from '../../broker/api/request-context.ts'
 import type { PartitionFetched } from '../../broker/replica/fetch-response-builder.ts'
 import { isListedAsInternal } from '../../config/internal-topics.ts'
-import { clientOf } from './clients.ts'
-import {
-  type Call,
-  type Disturber,
-  type Outcome,
-  runThen,
-  type Schedule,
-  topicNameOf,
-} from './disturber.ts'
+import { clientOf, isCluster } from './clients.ts'
+import { Delays } from './delays.ts'
+import { countDelivery, FIRST_VERSION_WITH_BATCHES } from './deliveries.ts'
+import { type Call, type Disturber, type Outcome, runThen, topicNameOf } from './disturber.ts'
 import { firstRecords } from './first-records.ts'
 import type { Groups } from './groups.ts'
+import type { Member, Members } from './members.ts'
+import { NOTES, UNTESTED } from './notes.ts'
+import type { Redelivery } from './redelivery.ts'
+import type { Rejoins } from './rejoins.ts'
 
-const FIRST_VERSION_WITH_BATCHES = 4
-/** kafkajs neither sends heartbeats nor rejoins while a fetch waits. */
-const KAFKAJS_WAIT_MS = 100
+/** The longest wait of a fetch that would delay a rejoin. kafkajs sends no heartbeat meanwhile. */
+const SHORT_WAIT_MS = 100
 /** The most fetches of a partition that are cut on one connection. The size doubles at every third. */
 const MAX_CUTS = 24
-/** Topics lag by up to two of the first steps, and their partitions by up to two of the second. */
-const TOPIC_LAG_MS = 90
-const PARTITION_LAG_MS = 30
-/** How long a fetch waits if all its records lag. Those of other partitions can then overtake. */
-const LAGGING_WAIT_MS = 15
+/** How long a fetch waits if all its records are held. Those of other partitions can then overtake. */
+const HELD_WAIT_MS = 15
+const WITHOUT_SESSION = -1
 
-/** What one connection has met in one partition. */
-interface Reading {
-  cuts: number
-  readonly lag: Schedule
-  /** The time from which the withheld records are delivered, or undefined if there are none. */
-  lagsUntilMs: number | undefined
+/** The records of one partition in a response. */
+export interface Reading {
+  readonly fetched: PartitionFetched
+  readonly topic: string
+  readonly index: number
+  /** The topic with the partition, such as `orders-0`. */
+  readonly name: string
+  readonly member: Member | undefined
+  /** Tells this consumer from others, also over a new connection. */
+  readonly reader: string
 }
 
-/** Cuts fetches short, lets partitions lag, and tells consumers that a leader has moved. */
+interface Parts {
+  readonly members: Members
+  readonly groups: Groups
+  readonly rejoins: Rejoins
+  readonly redelivery: Redelivery
+}
+
+/** Decides what a consumer gets of its records: all, a few, none for now, or a leader's error. */
 export class Fetches {
   readonly #disturber: Disturber
-  readonly #groups: Groups
-  readonly #readings = new WeakMap<Caller, Map<string, Reading>>()
+  readonly #parts: Parts
+  readonly #delays: Delays
+  /** How many fetches of each partition were cut on each connection. */
+  readonly #cuts = new WeakMap<Caller, Map<string, number>>()
   readonly #movesOf
 
-  constructor(disturber: Disturber, groups: Groups) {
+  constructor(disturber: Disturber, parts: Parts) {
     this.#disturber = disturber
-    this.#groups = groups
+    this.#parts = parts
+    this.#delays = new Delays(disturber)
     // A move costs sarama two seconds and kafkajs a rebalance, so consumers meet it later.
     this.#movesOf = disturber.memory('consumers', () => disturber.schedule('leader-move', 8))
   }
 
   fetch(call: Call<'Fetch'>): Outcome<'Fetch'> {
     const { context, request } = call
-    const isOfKafkajs = isKafkajs(context)
-    const mustRejoin = this.#groups.noteFetch(context, request)
-    if (mustRejoin) return this.#disturber.apply({ error: 'NOT_LEADER_OR_FOLLOWER' }, call)
-    const maxWaitMs = Math.min(request.maxWaitMs, isOfKafkajs ? KAFKAJS_WAIT_MS : Infinity)
+    const { members, rejoins } = this.#parts
+    for (const { topic, topicId, partitions } of request.topics) {
+      for (const { partition, fetchOffset } of partitions) {
+        const name = `${topicNameOf(context, topic, topicId)}-${partition}`
+        const position = members.readerOf(context, name, fetchOffset)?.group.at(name)
+        if (position !== undefined)
+          position.start = Math.min(position.start ?? fetchOffset, fetchOffset)
+      }
+    }
+    const member = members.fetchingOver(context.caller)
+    if (member !== undefined) rejoins.noteFetch(context, member)
+    if (member?.failsNextFetch) {
+      member.failsNextFetch = false
+      return this.#disturber.apply({ error: 'NOT_LEADER_OR_FOLLOWER' }, call)
+    }
+    const isShort = member !== undefined && this.#delaysRejoin(member)
+    const waitMs = Math.min(request.maxWaitMs, isShort ? SHORT_WAIT_MS : Infinity)
+    return this.#answer(call, member, this.#disturber.clock.monotonicMs() + waitMs)
+  }
+
+  #delaysRejoin(member: Member): boolean {
+    const { rejoins } = this.#parts
+    if (member.client !== 'kafkajs') return rejoins.isNear(member)
+    return rejoins.concerns(member) || (member.isAimedAt && this.#disturber.isOn('rebalance'))
+  }
+
+  #answer(
+    call: Call<'Fetch'>,
+    member: Member | undefined,
+    untilMs: number,
+  ): Promise<HandlerResult<'Fetch'>> {
+    const { context, request } = call
+    const leftMs = () => Math.ceil(untilMs - this.#disturber.clock.monotonicMs())
+    const assignedMs = member?.assignedMs
+    const maxWaitMs = Math.min(Math.max(leftMs(), 0), request.maxWaitMs)
     return runThen({ ...call, request: { ...request, maxWaitMs } }, async (response) => {
-      const fetched = (response.responses ?? []).flatMap(({ partitions }) => partitions)
-      const filled = fetched.filter(hasRecords)
-      for (const partition of filled) {
-        const records = this.#fewerRecords(context, partition)
-        if (records === undefined) continue
-        bigBuffers.releaseAll(partition.records)
-        partition.records = records
+      const filled = partitionsOf(response).filter(hasRecords)
+      // kafkajs would take the answer to a fetch from before its rejoin, and so skip records.
+      const isOutdated =
+        member?.client === 'kafkajs' && member.isAimedAt && member.assignedMs !== assignedMs
+      for (const fetched of filled) {
+        if (isOutdated) replaceRecords(fetched, [])
+        else this.#disturb(context, fetched)
       }
-      if (isOfKafkajs && fetched.some(({ errorCode }) => errorCode !== ErrorCode.NONE)) {
-        this.#groups.noteRejoin(context)
-      }
+      const hasError = partitionsOf(response).some(({ errorCode }) => errorCode !== ErrorCode.NONE)
+      if (hasError && member?.client === 'kafkajs') this.#noteRejoin(context, member)
       if (filled.length === 0 || filled.some(hasRecords)) return response
-      await this.#disturber.pause(context, LAGGING_WAIT_MS)
+      const goesOn = await this.#disturber.pause(context, HELD_WAIT_MS)
+      const mayRepeat = request.sessionEpoch === WITHOUT_SESSION && !hasError && !isOutdated
+      const mustWait =
+        goesOn && leftMs() > 0 && !context.caller.closed && !context.caller.isRequestWaiting
+      // kafka-go takes an early answer without records for a broken one.
+      if (mayRepeat && mustWait) return this.#answer(call, member, untilMs)
       // Only a throttled response may have no records at all although there are some (KIP-74).
       return { ...response, throttleTimeMs: 1 }
     })
   }
 
-  /** Returns what the consumer gets of a partition's records, or undefined if it gets all. */
-  #fewerRecords(context: RequestContext, partition: PartitionFetched): Buffer[] | undefined {
-    const { topic: nameOrId, byId, index } = partition.target
+  /** Notes that kafkajs gets an error in a fetch, after which it rejoins. */
+  #noteRejoin(context: RequestContext, member: Member): void {
+    if (!this.#disturber.isOn('leader-move')) return
+    member.group.resume()
+    if (isCluster(context)) this.#disturber.log.note(NOTES.sleepingKafkajs)
+  }
+
+  #disturb(context: RequestContext, fetched: PartitionFetched): void {
+    const { members, groups, rejoins, redelivery } = this.#parts
+    const { aim, log } = this.#disturber
+    const { topic: nameOrId, byId, index, fetchOffset } = fetched.target
     const topic = byId ? topicNameOf(context, '', nameOrId) : nameOrId
     const name = `${topic}-${index}`
-    const readings = getOrMake(this.#readings, context.caller, () => new Map())
-    const reading = getOrMake(readings, name, (): Reading => {
-      return { cuts: 0, lag: this.#disturber.schedule('partition-lag'), lagsUntilMs: undefined }
-    })
-    if (this.#lags(context, reading, topic, index) || !this.#groups.mayDeliver(context, name))
-      return []
+    const member = members.readerOf(context, name, fetchOffset)
+    if (!aim.includes(context.clientId, topic, member?.groupId)) return
+    const reader = JSON.stringify([context.clientId, member?.groupId])
+    const reading = { fetched, topic, index, name, member, reader }
+    // A topic that has been created again begins anew.
+    if (member && fetched.highWatermark < member.group.at(name).sentEnd)
+      member.group.positions.delete(name)
+    const isHeld =
+      this.#delays.isBacklogHeld(context, reading) ||
+      (member !== undefined &&
+        (groups.isStalled(member) || !rejoins.mayDeliver(member, name, fetchOffset))) ||
+      this.#delays.lags(context, reading)
+    if (isHeld || this.#movesLeader(context, reading)) {
+      replaceRecords(fetched, [])
+      return
+    }
+    if (!this.#delays.sendsBacklog(reading)) this.#cut(context, reading)
+    const partitions = context.broker.metadata.current.topicsByName.get(topic)?.partitions
+    if (
+      partitions?.length === 1 &&
+      !isListedAsInternal(topic) &&
+      this.#disturber.isOn('partition-lag')
+    ) {
+      log.untested.add('topic', topic, UNTESTED.onePartition)
+    }
+    if (member === undefined) return
+    groups.noteSent(member)
+    redelivery.noteSending(member, name, fetchOffset)
+    rejoins.noteSent(context, member, countDelivery(log, context, member, reading))
+  }
+
+  #movesLeader(context: RequestContext, { fetched, topic, name, member }: Reading): boolean {
     const move = this.#movesOf(`${topic} ${context.clientId}`)
     // In a cluster, the leaders that producers write to really move.
-    const isAlone = context.broker.metadata.current.brokers.size === 1
-    if (move.isDue() && isAlone && clientOf(context) !== 'franz-go') {
-      move.hit()
-      this.#disturber.record('leader-move', context, `Fetch of ${name} got NOT_LEADER_OR_FOLLOWER`)
-      partition.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
-      return []
-    }
-    if (!this.#disturber.isOn('small-fetch') || reading.cuts >= MAX_CUTS) return undefined
+    if (!move.isDue() || isCluster(context) || clientOf(context) === 'franz-go') return false
+    move.hit()
+    const text = `Fetch of ${name} got NOT_LEADER_OR_FOLLOWER`
+    this.#disturber.log.record('leader-move', context, { group: member?.groupId, topic }, text)
+    fetched.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
+    return true
+  }
+
+  #cut(context: RequestContext, { fetched, topic, name, member }: Reading): void {
+    const { seed, log } = this.#disturber
+    const counts = getOrMake(this.#cuts, context.caller, () => new Map<string, number>())
+    const cuts = counts.get(name) ?? 0
+    if (!this.#disturber.isOn('small-fetch') || cuts >= MAX_CUTS) return
     // A mirror of Ottla stores batches as they come, and refuses one that overlaps the last.
     const mayMirror = clientOf(context) === 'Ottla'
-    if (context.apiVersion < FIRST_VERSION_WITH_BATCHES || mayMirror) return undefined
-    const drawn = this.#disturber.draw('small-fetch', reading.cuts)
+    if (context.apiVersion < FIRST_VERSION_WITH_BATCHES || mayMirror) return
     // One of three consecutive seeds begins with a single record.
-    const small = 1 + ((reading.cuts === 0 ? this.#disturber.seed + 2 : drawn) % 3)
-    const count = small << Math.floor(reading.cuts / 3)
-    const { fetchOffset } = partition.target
-    const batches = Buffer.concat(partition.records.map(inMemory))
+    const small = 1 + ((cuts === 0 ? seed + 2 : this.#disturber.draw('small-fetch', cuts)) % 3)
+    const count = small << Math.floor(cuts / 3)
+    const { fetchOffset } = fetched.target
+    const batches = Buffer.concat(fetched.records.map(inMemory))
     const cut = firstRecords(
       batches,
       fetchOffset,
       count,
       decompressionLimits(context.broker.config),
     )
-    if (cut === undefined) return undefined
-    reading.cuts++
+    if (cut === undefined) return
+    counts.set(name, cuts + 1)
     const text = `Fetch of ${name} at offset ${fetchOffset} got only ${countWithNoun(count, 'record')}`
-    this.#disturber.record('small-fetch', context, text)
-    return [cut]
+    log.record('small-fetch', context, { group: member?.groupId, topic }, text)
+    log.untested.add('topic', topic, UNTESTED.fullBatches)
+    replaceRecords(fetched, [cut])
   }
+}
 
-  /** Reports whether the records that a partition has now are withheld. */
-  #lags(context: RequestContext, reading: Reading, topic: string, index: number): boolean {
-    const nowMs = this.#disturber.clock.monotonicMs()
-    if (reading.lagsUntilMs === undefined && reading.lag.isDue()) {
-      reading.lag.hit()
-      const lagMs = this.#lagMs(context, topic, index)
-      reading.lagsUntilMs = nowMs + lagMs
-      const text = `records of ${topic}-${index} came ${lagMs} ms late`
-      if (lagMs > 0) this.#disturber.record('partition-lag', context, text)
-    }
-    if (reading.lagsUntilMs !== undefined && nowMs < reading.lagsUntilMs) return true
-    reading.lagsUntilMs = undefined
-    return false
-  }
+function partitionsOf({ responses = [] }: FetchResponseDraft) {
+  return responses.flatMap(({ partitions }) => partitions)
+}
 
-  /**
-   * Three consecutive seeds give neighbouring topics and partitions each order. Topics are counted
-   * in the order of their creation, which does not depend on their names.
-   */
-  #lagMs({ broker }: RequestContext, topic: string, index: number): number {
-    const topics = [...broker.metadata.current.topicsByName.keys()]
-    const rank = topics.filter((name) => !isListedAsInternal(name)).indexOf(topic)
-    const steps = (position: number) => (this.#disturber.seed + 2 * Math.max(position, 0)) % 3
-    return steps(rank) * TOPIC_LAG_MS + steps(index) * PARTITION_LAG_MS
-  }
+function replaceRecords(fetched: PartitionFetched, records: readonly Buffer[]): void {
+  bigBuffers.releaseAll(fetched.records)
+  fetched.records = records
 }
 
 /** Reports whether a partition of a response was read from the log, and has records. */

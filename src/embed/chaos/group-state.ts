@@ -1,38 +1,56 @@
+import { getOrMake } from '../../base/get-or-make.ts'
 import type { Disturber } from './disturber.ts'
-
-/** Where a group is in a partition. */
-interface Position {
-  /** The committed offset, or undefined if there is none. */
-  committed?: number
-  /** The offset from which a member began to read, without a committed one. */
-  start?: number
-}
+import type { Member } from './members.ts'
 
 /** For how long after an event a group may still be looking for its offsets. */
 const RESUMING_MS = 30_000
 
+/** Where a group is in a partition. */
+export class Position {
+  /** The committed offset, or undefined if there is none. */
+  committed: number | undefined
+  /** The offset from which a member began to read. */
+  start: number | undefined
+  /** The time until which the partition's next reader resumes after an event. */
+  resumesUntilMs = -Infinity
+  /** True from an assignment of the partition until the group's offset in it is asked for. */
+  isNewlyAssigned = false
+  /** The offset after the last batch that was sent, or -1. */
+  sentEnd = -1
+  /** The same without markers and aborted records. */
+  recordsEnd = -1
+  /** The records from the first of these offsets to the second count as repeated if they are sent. */
+  repeatsFrom = 0
+  repeatsUpTo = 0
+}
+
 /**
  * What chaos knows of a group. A consumer with `auto.offset.reset=latest` skips records if it loses
  * a partition before its first commit there. In production that time is short, and in a test it is
- * all the time, so after an event the group resumes where it began.
+ * all the time, so the rejoin that an event has caused resumes where the group began.
  */
 export class GroupState {
   readonly rebalances
   readonly losses
   readonly moves
-  /** The time of the last rebalance that chaos has caused. */
+  readonly members = new Map<string, Member>()
+  /** Counts the joins and leaves that the coordinator has been asked for. */
+  changes = 0
+  /** How the group has stored its progress, if it has. One transaction outweighs other commits. */
+  commitsBy: 'OffsetCommit' | 'TxnOffsetCommit' | undefined
+  /** The time of the last eviction that chaos has caused. */
   rebalancedMs = -Infinity
   /** True if a member has got records since the last commit or heartbeat. */
   hasNews = false
-  /** The time until which the members get no more records, unless a rebalance comes first. */
+  /** The time until which the members get no more records, unless an eviction comes first. */
   stallsUntilMs: number | undefined
   /** The offsets of the last commit whose response was lost, as text. */
   lostCommit: string | undefined
   /** Members whose connection chaos has closed, and who must not leave for that. */
   readonly disconnected = new Set<string>()
-  readonly #positions = new Map<string, Position>()
+  /** The positions in the partitions that are assigned, by names such as `orders-0`. */
+  readonly positions = new Map<string, Position>()
   readonly #disturber: Disturber
-  #resumesUntilMs = -Infinity
 
   constructor(disturber: Disturber) {
     this.#disturber = disturber
@@ -41,50 +59,39 @@ export class GroupState {
     this.moves = disturber.schedule('coordinator-move')
   }
 
-  /** True if it is known where the group would resume in each of its partitions. */
-  get canResume(): boolean {
-    return [...this.#positions.values()].every(
-      ({ committed, start }) => (committed ?? start) !== undefined,
+  at(partition: string): Position {
+    return getOrMake(this.positions, partition, () => new Position())
+  }
+
+  /** Reports whether it is known where the group would resume in these partitions. */
+  canResume(partitions: Iterable<string> = this.#assigned()): boolean {
+    return [...partitions].every(
+      (name) => (this.at(name).committed ?? this.at(name).start) !== undefined,
     )
   }
 
-  get isResuming(): boolean {
-    return this.#disturber.clock.monotonicMs() < this.#resumesUntilMs
+  #assigned(): string[] {
+    return [...this.members.values()].flatMap(({ assigned }) => [...assigned])
   }
 
-  resume(): void {
-    this.#resumesUntilMs = this.#disturber.clock.monotonicMs() + RESUMING_MS
+  /** Notes that an event makes the group look for its offsets in these partitions. */
+  resume(partitions: Iterable<string> = this.#assigned()): void {
+    const untilMs = this.#disturber.clock.monotonicMs() + RESUMING_MS
+    for (const name of partitions) this.at(name).resumesUntilMs = untilMs
   }
 
-  reads(partition: string): boolean {
-    return this.#positions.has(partition)
-  }
-
-  /** Notes the offset that a member is told, -1 for none. Returns the one to tell it instead. */
-  offsetFor(partition: string, committed: number): number {
-    const start = this.isResuming ? this.#positions.get(partition)?.start : undefined
-    if (committed < 0 && start !== undefined) return start
-    this.#positions.set(partition, committed < 0 ? {} : { committed })
-    return committed
-  }
-
-  noteFetch(partition: string, offset: number): void {
-    const position = this.#positions.get(partition)
-    if (position !== undefined) position.start = Math.min(position.start ?? offset, offset)
+  isResuming({ resumesUntilMs }: Position): boolean {
+    return this.#disturber.clock.monotonicMs() < resumesUntilMs
   }
 
   /** Reports whether a commit of this offset would be a step forward. */
   isProgress(partition: string, offset: number): boolean {
-    const position = this.#positions.get(partition)
+    const position = this.positions.get(partition)
     return offset > (position?.committed ?? position?.start ?? 0)
   }
+}
 
-  committedIn(partition: string): number {
-    return this.#positions.get(partition)?.committed ?? -1
-  }
-
-  noteCommit(partition: string, offset: number): void {
-    const position = this.#positions.get(partition)
-    if (position !== undefined) position.committed = offset
-  }
+/** Returns the topic in a name such as `orders-0`. */
+export function topicIn(partition: string): string {
+  return partition.slice(0, partition.lastIndexOf('-'))
 }

@@ -1,119 +1,75 @@
-import {
-  ErrorCode,
-  type FetchRequest,
-  KafkaError,
-  type OffsetFetchResponseGroupDraft,
-} from '#protocol'
+import { ErrorCode, KafkaError } from '#protocol'
 import { keepNewest } from '../../base/keep-newest.ts'
-import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import { hasLeft, leaveOnDisconnect } from '../../broker/api/leave-on-disconnect.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
-import { UNSTABLE_OFFSET } from '../../broker/group/offsets/pending-offsets.ts'
-import { clientOf, loseResponse, losesConnection } from './clients.ts'
+import { clientOf, isCluster, loseResponse, losesConnection } from './clients.ts'
 import type { Coordinators } from './coordinators.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
-import { GroupState } from './group-state.ts'
-import { NOTES } from './notes.ts'
+import { type GroupState, topicIn } from './group-state.ts'
+import type { Member, Members } from './members.ts'
+import { NOTES, SPARED } from './notes.ts'
+import type { Redelivery } from './redelivery.ts'
+import { HEARTBEAT_WAIT_MS } from './rejoins.ts'
 
-/** The least time between two rebalances of a group if one takes seconds, as with a heartbeat. */
+/** The least time between two evictions from a group if one takes seconds, as with a heartbeat. */
 const SLOW_REBALANCES_MS = 15_000
-/** The longest wait for a heartbeat. Most clients send one every three seconds. */
-const STALL_MS = 3_500
-/** The most groups that are remembered for one client id. */
-const GROUPS_OF_CLIENT = 16
+/** The most members of a group that are remembered as disconnected. */
+const MAX_DISCONNECTED = 16
 
 type Commit = 'OffsetCommit' | 'TxnOffsetCommit'
 
-type Answer = Pick<OffsetFetchResponseGroupDraft, 'groupId' | 'topics'>
-
-interface Member {
+interface Sender {
   readonly groupId: string
   readonly memberId: string
   readonly groupInstanceId: string | null
 }
 
 /**
- * Disturbs groups and their commits. A rebalance removes a member, as the end of its session would,
+ * Disturbs groups and their commits. A rebalance evicts a member, as the end of its session would,
  * just before its commit or heartbeat. All errors that follow are the coordinator's own.
  */
 export class Groups {
   readonly #disturber: Disturber
   readonly #coordinators: Coordinators
-  readonly #groupOf
-  readonly #clientOf
+  readonly #members: Members
+  readonly #redelivery: Redelivery
   /** The member id that kafkajs last got on each connection. */
-  readonly #joined = new WeakMap<Caller, Member>()
+  readonly #joined = new WeakMap<Caller, Sender>()
 
-  constructor(disturber: Disturber, coordinators: Coordinators) {
+  constructor(
+    disturber: Disturber,
+    coordinators: Coordinators,
+    members: Members,
+    redelivery: Redelivery,
+  ) {
     this.#disturber = disturber
     this.#coordinators = coordinators
-    this.#groupOf = disturber.memory('groups', () => new GroupState(disturber))
-    this.#clientOf = disturber.memory('members', () => ({
-      groups: new Set<GroupState>(),
-      /** The group from which kafkajs was removed, and that it has not joined again. */
-      removedFrom: undefined as GroupState | undefined,
-    }))
-  }
-
-  /** Notes where a consumer reads. Reports whether it is a kafkajs that should now rejoin. */
-  noteFetch(context: RequestContext, { topics }: FetchRequest): boolean {
-    const client = this.#clientOf(context.clientId)
-    let mustRejoin = false
-    for (const { topic, topicId, partitions } of topics) {
-      for (const { partition, fetchOffset } of partitions) {
-        const name = `${topicNameOf(context, topic, topicId)}-${partition}`
-        for (const group of client.groups) group.noteFetch(name, fetchOffset)
-        mustRejoin ||= client.removedFrom?.reads(name) === true
-      }
-    }
-    if (!mustRejoin) return false
-    client.removedFrom = undefined
-    this.noteRejoin(context)
-    return true
-  }
-
-  /** Notes that kafkajs has got an error in a fetch, after which it rejoins. */
-  noteRejoin(context: RequestContext): void {
-    for (const group of this.#clientOf(context.clientId).groups) group.resume()
-    if (isCluster(context)) this.#disturber.note(NOTES.sleepingKafkajs)
+    this.#members = members
+    this.#redelivery = redelivery
   }
 
   /**
-   * Notes that a consumer gets records of a partition, or reports that it must wait for them. With
-   * one seed in three, a group gets no more after its first records until it has rebalanced. A
-   * short test of a consumer that commits by a timer would otherwise end before any heartbeat.
+   * Reports whether a member must wait for more records. With one seed in three, a group gets none
+   * after its first ones until an eviction. A short test of a consumer that commits by a timer
+   * would otherwise end before any heartbeat.
    */
-  mayDeliver(context: RequestContext, partition: string): boolean {
-    const groups = [...this.#clientOf(context.clientId).groups].filter((each) =>
-      each.reads(partition),
-    )
-    const nowMs = this.#disturber.clock.monotonicMs()
-    const stalls =
-      this.#disturber.isOn('rebalance') && this.#disturber.seed % 3 === 1 && !isKafkajs(context)
-    const isStalled = ({ stallsUntilMs = 0, rebalancedMs }: GroupState) =>
-      nowMs < stallsUntilMs && rebalancedMs === -Infinity
-    if (groups.some(isStalled)) return false
-    for (const group of groups) {
-      group.hasNews = true
-      if (stalls) group.stallsUntilMs ??= nowMs + STALL_MS
-    }
-    return true
+  isStalled({ group: { stallsUntilMs = 0, rebalancedMs } }: Member): boolean {
+    return this.#disturber.clock.monotonicMs() < stallsUntilMs && rebalancedMs === -Infinity
   }
 
-  #enter({ clientId }: RequestContext, groupId: string): GroupState {
-    const group = this.#groupOf(groupId)
-    const client = this.#clientOf(clientId)
-    client.groups.delete(group)
-    keepNewest(client.groups.add(group), GROUPS_OF_CLIENT)
-    if (client.removedFrom === group) client.removedFrom = undefined
-    return group
+  noteSent({ group, client }: Member): void {
+    const { clock, seed } = this.#disturber
+    group.hasNews = true
+    if (!this.#disturber.isOn('rebalance') || seed % 3 !== 1 || client === 'kafkajs') return
+    group.stallsUntilMs ??= clock.monotonicMs() + HEARTBEAT_WAIT_MS
   }
 
   async join(call: Call<'JoinGroup'>) {
     const { context, request } = call
     const { groupId, memberId } = request
-    const group = this.#enter(context, groupId)
+    if (!this.#disturber.aim.includes(context.clientId, groupId)) return run(call)
+    const group = this.#members.groupOf(groupId)
     const former = this.#joined.get(context.caller)
     if (memberId === '' && former?.groupId === groupId) {
       // Two fetchers of kafkajs may each rejoin, and the group would wait for the forgotten id.
@@ -122,63 +78,83 @@ export class Groups {
       group.moves.hit()
       return this.#coordinators.moveOfGroup(call, groupId)
     }
-    if (!isKafkajs(context)) return run(call)
+    if (clientOf(context) !== 'kafkajs') return run(call)
     return runThen(call, (response) => {
-      const member = { groupId, memberId: response.memberId, groupInstanceId: null }
-      if (member.memberId !== '') this.#joined.set(context.caller, member)
+      const sender = { groupId, memberId: response.memberId, groupInstanceId: null }
+      if (sender.memberId !== '') this.#joined.set(context.caller, sender)
       return response
     })
   }
 
-  async heartbeat(call: Call<'Heartbeat'>) {
-    await this.#beforeHeartbeat(call.context, call.request)
-    return run(call)
+  leave(groupId: string, memberIds: readonly string[]): void {
+    const group = this.#members.groupOf(groupId)
+    group.changes++
+    for (const member of memberIds.flatMap((id) => group.members.get(id) ?? []))
+      this.#members.leave(member)
   }
 
-  async consumerHeartbeat(call: Call<'ConsumerGroupHeartbeat'>) {
-    const { groupId, memberId, memberEpoch, instanceId: groupInstanceId } = call.request
-    if (memberEpoch === 0) this.#enter(call.context, groupId)
-    const member = { groupId, memberId, groupInstanceId }
-    if (memberEpoch > 0) await this.#beforeHeartbeat(call.context, member)
-    return run(call)
-  }
-
-  /** Consumers that commit by a timer meet a rebalance at a heartbeat after they got records. */
-  async #beforeHeartbeat(context: RequestContext, member: Member): Promise<void> {
-    const group = this.#groupOf(member.groupId)
-    watchAgain(context, group, member)
-    if (!group.hasNews || !this.#disturber.isOn('rebalance')) return
+  /** Consumers that commit by a timer are evicted at a heartbeat after they got records. */
+  async beforeHeartbeat(context: RequestContext, sender: Sender): Promise<void> {
+    const group = this.#members.groupOf(sender.groupId)
+    watchAgain(context, group, sender)
+    const isAimedAt = group.members.get(sender.memberId)?.isAimedAt
+    if (!isAimedAt || !group.hasNews || !this.#disturber.isOn('rebalance')) return
     group.hasNews = false
     const isDue = group.rebalances.isDue() || group.rebalancedMs === -Infinity
-    if (isDue) await this.#remove(context, member, 'a heartbeat', true)
+    if (isDue) await this.#evict(context, sender, 'a heartbeat', true)
   }
 
   commit<Name extends Commit>(call: Call<Name>): Outcome<Name> {
-    const { context, request } = call
-    const group = this.#groupOf(request.groupId)
+    const { api, context, request } = call
+    const { groupId } = request
+    const group = this.#members.groupOf(groupId)
     watchAgain(context, group, request)
+    if (api === 'TxnOffsetCommit') group.commitsBy = api
+    else this.#members.heardFrom(context, request)
     const offsets = request.topics.flatMap(({ name, topicId, partitions }) =>
       partitions.map(({ partitionIndex, committedOffset }): [string, number] => [
         `${topicNameOf(context, name, topicId)}-${partitionIndex}`,
         committedOffset,
       ]),
     )
+    const topics = offsets.map(([partition]) => topicIn(partition))
+    if (!this.#disturber.aim.includes(context.clientId, groupId, ...topics)) return run(call)
     const progress = offsets.find(([partition, offset]) => group.isProgress(partition, offset))
-    if (progress === undefined)
-      return run(`${offsets}` === group.lostCommit ? caughtUp(call, group) : call)
-    const what = `its commit of ${progress[0]} at offset ${progress[1]}`
-    // A later commit must not overtake one that waits here.
-    context.nextWaits = 'for the response'
+    if (progress === undefined && `${offsets}` === group.lostCommit)
+      return run(caughtUp(call, group))
     const noted = (): Outcome<Name> =>
       runThen(call, (response) => {
         const isStored = response.topics.every(({ partitions }) =>
           partitions.every(({ errorCode }) => errorCode === ErrorCode.NONE),
         )
-        if (isStored) for (const [partition, offset] of offsets) group.noteCommit(partition, offset)
-        group.hasNews &&= !isStored
+        if (isStored) this.#noteCommit(call, group, offsets)
+        group.hasNews &&= !isStored || progress === undefined
         return response
       })
+    if (progress === undefined) return noted()
+    const what = `its commit of ${progress[0]} at offset ${progress[1]}`
+    // A later commit must not overtake one that waits here.
+    context.nextWaits = 'for the response'
     return this.#disturbCommit({ ...call, handle: noted }, group, what, `${offsets}`)
+  }
+
+  #noteCommit<Name extends Commit>(
+    { api, request }: Call<Name>,
+    group: GroupState,
+    offsets: readonly [string, number][],
+  ): void {
+    const isOfMember = request.generationIdOrMemberEpoch >= 0
+    if (!isOfMember && api === 'OffsetCommit' && this.#disturber.isOn('redelivery')) {
+      this.#disturber.log.spared.add('group', request.groupId, SPARED.withoutMember)
+    }
+    for (const [partition, offset] of offsets) {
+      const position = group.positions.get(partition)
+      if (position === undefined) continue
+      // kafkajs commits -1 or -2 in order to forget an offset.
+      position.committed = offset < 0 ? undefined : offset
+      if (isOfMember && offset > (position.start ?? offset)) group.commitsBy ??= 'OffsetCommit'
+      this.#redelivery.noteCommit(position, offset, isOfMember && offset >= 0)
+    }
   }
 
   async #disturbCommit<Name extends Commit>(
@@ -189,28 +165,36 @@ export class Groups {
   ) {
     const { api, context, request } = call
     const { groupId, memberId } = request
-    const isOfKafkajs = isKafkajs(context)
+    const { log } = this.#disturber
+    const client = clientOf(context)
     const isMember = request.generationIdOrMemberEpoch >= 0
     const isRebalanceDue = isMember && group.rebalances.isDue()
-    // aiokafka takes a lost response for a move.
-    const isLossDue = group.losses.isDue() && clientOf(context) !== 'unnamed'
+    const isLossDue = group.losses.isDue()
     const isMoveDue = meetsMoveAtCommit(context) && group.moves.isDue()
     // A producer's failure does not reach its consumer before the next heartbeat.
-    if (isRebalanceDue && (await this.#remove(context, request, what, api !== 'OffsetCommit'))) {
-      this.#disturber.note(isOfKafkajs ? NOTES.failedCommitOfKafkajs : NOTES.failedCommit)
+    if (isRebalanceDue && (await this.#evict(context, request, what, api !== 'OffsetCommit'))) {
+      log.note(client === 'kafkajs' ? NOTES.failedCommitOfKafkajs : NOTES.failedCommit)
+      const member = group.members.get(memberId)
       // If the application catches the error, kafkajs would go on until its next heartbeat.
-      if (isOfKafkajs && !isCluster(context)) this.#clientOf(context.clientId).removedFrom = group
+      if (member?.client === 'kafkajs' && !isCluster(context)) member.failsNextFetch = true
       return run(call)
     }
-    if (isLossDue) {
+    if (isLossDue && (client === 'unnamed' || client === 'kafka-go'))
+      log.spared.add('group', groupId, SPARED.commitsOfUnnamed)
+    else if (isLossDue) {
       group.losses.hit()
       group.lostCommit = offsets
       const isWatched = api === 'OffsetCommit' && isMember && request.groupInstanceId === null
       if (isWatched && losesConnection(context)) {
         hasLeft(context, memberId)
-        keepNewest(group.disconnected.add(memberId), GROUPS_OF_CLIENT)
+        keepNewest(group.disconnected.add(memberId), MAX_DISCONNECTED)
       }
-      return loseResponse(this.#disturber, call, `group ${groupId} stored ${what}`)
+      return loseResponse(
+        this.#disturber,
+        call,
+        { group: groupId },
+        `group ${groupId} stored ${what}`,
+      )
     }
     if (!isMoveDue) return run(call)
     group.moves.hit()
@@ -218,12 +202,18 @@ export class Groups {
   }
 
   /** Removes a member from a settled group. Resolves to whether it has done so. */
-  async #remove(context: RequestContext, member: Member, before: string, isSlow: boolean) {
-    const { groupId, memberId, groupInstanceId } = member
+  async #evict(context: RequestContext, sender: Sender, before: string, isSlow: boolean) {
+    const { groupId, memberId, groupInstanceId } = sender
     const { groups, config } = context.broker
-    const group = this.#groupOf(groupId)
+    const group = this.#members.groupOf(groupId)
+    const member = group.members.get(memberId)
+    const { log } = this.#disturber
+    if (member?.client === 'Platformatic' && member.protocol === 'consumer') {
+      log.spared.add('group', groupId, SPARED.evictionOfPlatformatic)
+      return false
+    }
     const classic = await orKafkaError(groups.describe(groupId))
-    if (classic instanceof KafkaError || !group.canResume) return false
+    if (classic instanceof KafkaError || !group.canResume()) return false
     if (classic !== undefined && classic.state !== 'Stable') return false
     const isAlone = classic?.members.length === 1 && !isCluster(context)
     const isQuick = !isSlow && isAlone && config.get('group.initial.rebalance.delay.ms') === 0
@@ -231,65 +221,35 @@ export class Groups {
     if (!isQuick && nowMs - group.rebalancedMs < SLOW_REBALANCES_MS) return false
     const codes = await orKafkaError(groups.leave(groupId, [{ memberId, groupInstanceId }]))
     if (codes instanceof KafkaError || codes[0] !== ErrorCode.NONE) return false
+    if (member !== undefined) member.isEvicted = true
+    group.changes++
     group.rebalancedMs = nowMs
     group.rebalances.hit()
     group.resume()
     const text = `a member of group ${groupId} lost its partitions before ${before}`
-    this.#disturber.record('rebalance', context, text)
-    if (isKafkajs(context) && isCluster(context)) this.#disturber.note(NOTES.sleepingKafkajs)
+    log.record('rebalance', context, { group: groupId }, text)
+    if (clientOf(context) === 'kafkajs' && isCluster(context)) log.note(NOTES.sleepingKafkajs)
     return true
-  }
-
-  async offsetFetch(call: Call<'OffsetFetch'>) {
-    const { context, request } = call
-    const { groups } = this.#clientOf(context.clientId)
-    if (isKafkajs(context) && this.#groupOf(request.groupId).isResuming) {
-      await this.#whenStable(context, request.groupId)
-    }
-    return runThen(call, (response) => {
-      const answers: readonly Answer[] = response.groups ?? [
-        { ...response, groupId: request.groupId },
-      ]
-      for (const { groupId = '', topics = [] } of answers) {
-        const group = this.#groupOf(groupId)
-        if (!groups.has(group)) continue
-        for (const topic of topics) {
-          const name = topicNameOf(context, topic.name, topic.topicId)
-          const known = context.broker.metadata.current.topicsByName.get(name)?.partitions
-          for (const partition of topic.partitions ?? []) {
-            const { partitionIndex: index = -1, committedOffset = -1, errorCode } = partition
-            if (errorCode !== ErrorCode.NONE || known?.[index] === undefined) continue
-            const offset = group.offsetFor(`${name}-${index}`, committedOffset)
-            if (offset !== committedOffset) Object.assign(partition, { committedOffset: offset })
-          }
-        }
-      }
-      return response
-    })
-  }
-
-  /** Waits briefly for the offsets of a transaction that has ended. kafkajs cannot ask for that. */
-  async #whenStable(context: RequestContext, groupId: string): Promise<void> {
-    for (let attempt = 0; attempt < 20; attempt++) {
-      const topics = await orKafkaError(context.broker.groups.allCommittedOffsets(groupId, true))
-      if (topics instanceof KafkaError) return
-      const offsets = topics.flatMap(({ partitions }) => partitions)
-      if (!offsets.some(({ committed }) => committed === UNSTABLE_OFFSET)) return
-      await this.#disturber.pause(context, 10)
-    }
   }
 
   /** Ends the session of a share consumer before it acknowledges, so its records come again. */
   acknowledge<Name extends 'ShareFetch' | 'ShareAcknowledge'>(call: Call<Name>): Outcome<Name> {
     const { context, request } = call
+    const group = request.groupId ?? ''
     const acknowledges = request.topics.some(({ partitions }) =>
       partitions.some(({ acknowledgementBatches }) => acknowledgementBatches.length > 0),
     )
-    const { rebalances } = this.#groupOf(request.groupId)
-    if (!acknowledges || !rebalances.isDue()) return run(call)
+    const topics = request.topics.map(({ topicId }) => topicNameOf(context, '', topicId))
+    if (!this.#disturber.aim.includes(context.clientId, group, ...topics) || !acknowledges)
+      return run(call)
+    const { rebalances } = this.#members.groupOf(group)
+    if (!rebalances.isDue()) {
+      this.#redelivery.release(context, request)
+      return run(call)
+    }
     rebalances.hit()
-    const text = `a member of share group ${request.groupId} lost its records before acknowledging`
-    this.#disturber.record('rebalance', context, text)
+    const text = `a member of share group ${group} lost its records before acknowledging`
+    this.#disturber.log.record('rebalance', context, { group }, text)
     return this.#disturber.apply({ drop: 'before' }, call)
   }
 }
@@ -301,9 +261,8 @@ export class Groups {
 function caughtUp<Name extends Commit>(call: Call<Name>, group: GroupState): Call<Name> {
   for (const { name, topicId, partitions } of call.request.topics) {
     for (const partition of partitions) {
-      const committed = group.committedIn(
-        `${topicNameOf(call.context, name, topicId)}-${partition.partitionIndex}`,
-      )
+      const key = `${topicNameOf(call.context, name, topicId)}-${partition.partitionIndex}`
+      const committed = group.positions.get(key)?.committed ?? -1
       partition.committedOffset = Math.max(partition.committedOffset, committed)
     }
   }
@@ -311,12 +270,8 @@ function caughtUp<Name extends Commit>(call: Call<Name>, group: GroupState): Cal
 }
 
 /** Lets a member whose connection chaos has closed leave when its next connection closes. */
-function watchAgain(context: RequestContext, group: GroupState, { groupId, memberId }: Member) {
+function watchAgain(context: RequestContext, group: GroupState, { groupId, memberId }: Sender) {
   if (group.disconnected.delete(memberId)) leaveOnDisconnect(context, groupId, memberId)
-}
-
-function isCluster({ broker }: RequestContext): boolean {
-  return broker.metadata.current.brokers.size > 1
 }
 
 /**

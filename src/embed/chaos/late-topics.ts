@@ -1,6 +1,5 @@
 import { ErrorCode, type Requests, ZERO_UUID } from '#protocol'
 import { keepNewest } from '../../base/keep-newest.ts'
-import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { MAX_TOPIC_NAME_LENGTH } from '../../broker/metadata/topic-name.ts'
 import { clientOf } from './clients.ts'
@@ -52,12 +51,13 @@ export class LateTopics {
     return runThen({ ...call, handle }, async (response) => {
       // kafkajs gives up on a topic that it has just created, so it gets a late answer instead.
       const isCreator = missing.length > 0 || this.#creators.has(context.caller)
-      if (isKafkajs(context) && isCreator) {
+      if (clientOf(context) === 'kafkajs' && isCreator) {
         const [late] = named.filter(({ name }) => this.#isMissed(context, name))
         if (late === undefined) return response
-        this.#disturber.record(
+        this.#disturber.log.record(
           'late-topic',
           context,
+          { topic: late.name ?? '' },
           `Metadata waited for the new topic ${late.name}`,
         )
         await this.#disturber.pause(context, LATE_MS)
@@ -76,8 +76,7 @@ export class LateTopics {
   }
 
   #missing(context: RequestContext, topics: readonly { readonly name: string | null }[]) {
-    // One of three seeds lists topics at once, so that tests get as far as the other events.
-    if (!this.#disturber.isOn('late-topic') || this.#disturber.seed % 3 === 2) return []
+    if (!this.#disturber.isOn('late-topic')) return []
     // Scripts that prepare a test expect a topic of Ottla's tools to be there for the next command.
     if (clientOf(context) === 'Ottla') return []
     const { topicsByName } = context.broker.metadata.current
@@ -107,8 +106,8 @@ export class LateTopics {
   /** Reports whether a client that looks for the topic now misses it. */
   #isMissed(context: RequestContext, name: string | null | undefined): boolean {
     const topic = this.#topics.get(name ?? '')
-    if (topic === undefined) return false
-    const isFirstLook = topic.creator === context.clientId && !isKafkajs(context)
+    if (topic === undefined || !this.#disturber.aim.includes(context.clientId, name)) return false
+    const isFirstLook = topic.creator === context.clientId && clientOf(context) !== 'kafkajs'
     if (isFirstLook) topic.creator = undefined
     const ageMs = this.#disturber.clock.monotonicMs() - topic.createdMs
     return ageMs < (isFirstLook ? FIRST_LOOK_MS : LATE_MS)
@@ -128,9 +127,16 @@ export class LateTopics {
     )
     const [first] = late
     if (first === undefined) return topics
-    this.#disturber.record('late-topic', context, `the new topic ${first.name} was not listed yet`)
+    this.#disturber.log.record(
+      'late-topic',
+      context,
+      { topic: first.name ?? '' },
+      `the new topic ${first.name} was not listed yet`,
+    )
     if (!areNamed) return topics.filter((topic) => !late.has(topic))
-    this.#disturber.note(isKafkajs(context) ? NOTES.lateTopicOfKafkajs : NOTES.lateTopic)
+    this.#disturber.log.note(
+      clientOf(context) === 'kafkajs' ? NOTES.lateTopicOfKafkajs : NOTES.lateTopic,
+    )
     return topics.map((topic) => (late.has(topic) ? { ...topic, ...UNKNOWN } : topic))
   }
 }

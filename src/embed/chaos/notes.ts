@@ -14,9 +14,11 @@ export const NOTES = {
   ),
   sleepingKafkajs:
     'kafkajs pauses for maxWaitTimeInMs (5 s) at a rebalance or a move if a node leads none of its partitions. Lower it if a test timed out.',
+  waitForHeartbeat:
+    'Records waited up to 3 s for a heartbeat of their consumer, so that a rebalance could follow at once. If a test timed out, set the heartbeat interval to 100 ms.',
   repeatedBatch: noteOf(
     'lost-produce-response',
-    'A producer without idempotence lost a response, so its retry stores the records twice. Enable idempotence, or let consumers skip duplicates.',
+    'A producer without idempotence lost a response, so its retry stores the records twice. Let consumers skip duplicates.',
   ),
   partialRetryOfKafkajs: noteOf(
     'leader-move',
@@ -34,4 +36,39 @@ export const NOTES = {
     'late-topic',
     'A client asked for a topic that was not listed yet. Consumers of librdkafka and of Python may not ask again for minutes. Wait until a new topic is listed.',
   ),
+} as const
+
+/** Why a client or a group has not met an event. */
+export const SPARED = {
+  notAimedAt: '--chaos-on does not match.',
+  acksZero: 'with acks=0 there is no response to lose.',
+  idempotentKafkajs:
+    'an idempotent producer of kafkajs lost no response. After one, it loses a record if two of its sends overlap, on Kafka too.',
+  transactionOfKafkajs:
+    'kafkajs cannot repeat the end of a transaction, so it lost no response to one.',
+  transactionalRecords: 'records in transactions lost no response, since librdkafka may hang then.',
+  commitsOfUnnamed:
+    'commits lost no response, since aiokafka and kafka-go do not repeat them safely.',
+  evictionOfPlatformatic:
+    'no member was evicted, since Platformatic does not come back with the consumer protocol.',
+  transactions: 'it commits its offsets in transactions, so no record came again.',
+  ownProtocol: 'Kafka Streams and Connect assign their work themselves, so no record came again.',
+  withoutMember:
+    'offsets were committed from outside the group. A consumer that assigns its own partitions has no rebalance, so it gets no record again.',
+  onlyPartitionOfKafkajs:
+    'no member took its only partition, since kafkajs would pause for seconds.',
+} as const
+
+export const UNTESTED = {
+  onePartition: 'order among partitions, since there is only one. --topic NAME:3 makes three.',
+  fullBatches: 'full batches, since small-fetch has cut them. A seed that 3 divides does not.',
+} as const
+
+export const WARNINGS = {
+  unusedPattern: '--chaos-on has matched no group, topic or client id.',
+  notReread:
+    'it did not read from its committed offsets after a rebalance, so it got no record again. It may keep its offsets itself.',
+  notRepeated:
+    'not every record came again. Let each test wait until the group has no lag, and only then check its results and close the consumer.',
+  noDelivery: 'No member of a chosen group was sent a record, so none came again.',
 } as const

@@ -1,12 +1,11 @@
 import { departsFor } from '../../broker/api/departs-for.ts'
-import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { Caller } from '../../broker/api/request-context.ts'
 import { ACKS_NONE } from '../../broker/replica/partition.ts'
 import { baseSequenceOf, hasHeader, NO_PRODUCER_ID, producerIdOf } from '../../records/batch.ts'
 import { clientOf, loseResponse } from './clients.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
 import { canMove, swapLeaders } from './move-leader.ts'
-import { NOTES } from './notes.ts'
+import { NOTES, SPARED } from './notes.ts'
 
 /** A client fails at most twice in this time, because sarama retries only three times. */
 const QUIET_MS = 1_500
@@ -47,17 +46,29 @@ export class Producers {
       this.#unacknowledged.add(caller)
       for (const { topic } of batches) this.#topicOf(topic).hasAcksNone = true
     }
-    const [first] = batches
-    if (first === undefined || this.#unacknowledged.has(caller)) return run(call)
+    const { aim, log } = this.#disturber
+    const first = batches.find(({ topic }) => aim.includes(clientId, topic))
+    if (first === undefined) return this.#refusing.has(caller) ? this.#refuse(call) : run(call)
+    const spare = (reason: string) => {
+      if (this.#disturber.isOn('lost-produce-response')) log.spared.add('client', clientId, reason)
+    }
+    if (this.#unacknowledged.has(caller)) {
+      spare(SPARED.acksZero)
+      return run(call)
+    }
     // librdkafka hangs if it aborts a transaction while a batch waits for its retry.
-    if (request.transactionalId !== null && clientOf(context) === 'other') return run(call)
+    if (request.transactionalId !== null && clientOf(context) === 'other') {
+      spare(SPARED.transactionalRecords)
+      return run(call)
+    }
     if (this.#refusing.has(caller)) return this.#refuse(call)
     const { topic, index } = first
     if (!broker.replicas.find(topic, false, index)?.isLeader) return run(call)
     const { loss, move } = this.#schedulesOf(`${topic} ${clientId}`)
     const [isLossDue, isMoveDue] = [loss.isDue(), move.isDue()]
     const isIdempotent = first.sequence >= 0
-    const isOfKafkajs = isKafkajs(context)
+    const isOfKafkajs = clientOf(context) === 'kafkajs'
+    if (isOfKafkajs && isIdempotent) spare(SPARED.idempotentKafkajs)
     // An idempotent kafkajs gives the sequence numbers of a failed request to the next `send`,
     // whose records then pass for duplicates. franz-go pauses for seconds if its first batch fails.
     const isSpared = isOfKafkajs
@@ -65,11 +76,17 @@ export class Producers {
       : first.sequence === 0 && clientOf(context) === 'franz-go'
     if (isLossDue && !isSpared && this.#mayFail(clientId)) {
       loss.hit()
-      if (!isIdempotent) this.#disturber.note(NOTES.repeatedBatch)
-      return loseResponse(this.#disturber, call, `records were stored in ${topic}-${index}`)
+      if (!isIdempotent) log.note(NOTES.repeatedBatch)
+      return loseResponse(
+        this.#disturber,
+        call,
+        { topic },
+        `records were stored in ${topic}-${index}`,
+      )
     }
     if (!isMoveDue) return run(call)
-    const isReal = canMove(broker, topic, index)
+    // A real move concerns all clients of the topic.
+    const isReal = canMove(broker, topic, index) && aim.includes(topic)
     // A partition that does not know a producer yet would accept the batch behind a refused one.
     // kafkajs repeats only a part of a `send` that went to several nodes. franz-go pauses for five
     // seconds unless it is told a new leader.
@@ -98,9 +115,15 @@ export class Producers {
     return runThen(call, async (response) => {
       const next = await swapLeaders(context.broker, topic, index)
       if (next === undefined) return response
-      this.#disturber.record('leader-move', context, `node ${next} took over ${topic}-${index}`)
+      this.#disturber.log.record(
+        'leader-move',
+        context,
+        { topic },
+        `node ${next} took over ${topic}-${index}`,
+      )
       const isUnshielded = !departsFor(context, 'kafkajs follows moves')
-      if (isUnshielded && isKafkajs(context)) this.#disturber.note(NOTES.partialRetryOfKafkajs)
+      if (isUnshielded && clientOf(context) === 'kafkajs')
+        this.#disturber.log.note(NOTES.partialRetryOfKafkajs)
       return response
     })
   }
@@ -112,7 +135,7 @@ export class Producers {
   ) {
     const { context } = call
     const text = `Produce to ${first.topic}-${first.index} got NOT_LEADER_OR_FOLLOWER`
-    this.#disturber.record('leader-move', context, text)
+    this.#disturber.log.record('leader-move', context, { topic: first.topic }, text)
     if (first.sequence < 0) {
       this.#refusing.add(context.caller)
       await this.#disturber.pause(context, REFUSAL_MS)

@@ -1,11 +1,11 @@
 import type { EmbeddedBroker } from 'ottla'
 
 /**
- * Closes the broker of a whole run. Prints what chaos did unless the tests are known to have
- * passed, and fails the run for findings of the check.
+ * Closes the broker of a whole run. Prints what `like` and chaos did, in short if the tests are
+ * known to have passed, and fails the run for findings of the check.
  */
 export async function closeAfterRun(broker: EmbeddedBroker, hasPassed: boolean): Promise<void> {
-  const chaos = broker.chaos()?.text
+  const text = hasPassed ? broker.chaos()?.summary : broker.explain()
   try {
     await broker.close()
   } catch (error) {
@@ -13,5 +13,5 @@ export async function closeAfterRun(broker: EmbeddedBroker, hasPassed: boolean):
     process.exitCode ||= 1
     throw error
   }
-  if (chaos !== undefined && !hasPassed) process.stderr.write(`${chaos}\n`)
+  if (text) process.stderr.write(`${text}\n`)
 }

@@ -60,10 +60,10 @@ async function finish(kafka: EmbeddedKafka & Reports, task: TestContext['task'])
   }
 }
 
-/** Adds what chaos did to the error of a failed test, and keeps its recording. */
+/** Adds what `like` and chaos did to the error of a failed test, and keeps its recording. */
 function explain(kafka: EmbeddedKafka & Reports, task: TestContext['task']): void {
-  const [chaos, error] = [kafka.chaos()?.text, task.result?.errors?.[0]]
-  if (chaos !== undefined && error?.message.includes(chaos) === false) error.message += `\n${chaos}`
+  const [text, error] = [kafka.explain(), task.result?.errors?.[0]]
+  if (text !== '' && error?.message.includes(text) === false) error.message += `\n${text}`
   keepRecording(kafka, task)
 }
 

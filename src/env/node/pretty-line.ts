@@ -1,4 +1,5 @@
 import { escapeControls } from '../../base/escape-controls.ts'
+import { timeOfDay } from '../../base/time-of-day.ts'
 
 const COLOURS: Readonly<Record<string, number>> = {
   trace: 90,
@@ -16,19 +17,12 @@ export function prettyLine(json: string, hasColour: boolean): string {
   const paint = (code: number, text: string) =>
     hasColour ? `\u001b[${code}m${text}\u001b[0m` : text
   const { level, time, msg, err, ...fields } = JSON.parse(json)
-  const clock = paint(90, localTime(time))
+  const clock = paint(90, timeOfDay(time))
   const label = paint(COLOURS[level] ?? 0, String(level).padEnd(5))
   const rest = Object.entries(fields).map(
     ([name, value]) => ` ${paint(90, `${escapeControls(name)}=`)}${printed(value)}`,
   )
   return `${clock} ${label} ${escapeControls(String(msg ?? ''))}${rest.join('')}${printedError(err)}\n`
-}
-
-function localTime(time: string): string {
-  const date = new Date(time)
-  const two = (part: number) => String(part).padStart(2, '0')
-  const clock = [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(':')
-  return `${clock}.${String(date.getMilliseconds()).padStart(3, '0')}`
 }
 
 /** Formats a field's value. Unlike JSON, it escapes C1 controls and bidirectional overrides. */

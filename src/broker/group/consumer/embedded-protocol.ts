@@ -1,5 +1,6 @@
 import {
   type ConsumerProtocolAssignment,
+  type ConsumerProtocolAssignmentDraft,
   type ConsumerProtocolSubscription,
   ProtocolError,
   readConsumerProtocolAssignment,
@@ -56,10 +57,29 @@ export function writeAssignment(
     const topic = topicsById.get(topicId)?.name
     return topic === undefined ? [] : [{ topic, partitions }]
   })
-  const version = versionOf(subscription)
+  return written({ assignedPartitions, userData: null }, versionOf(subscription))
+}
+
+/** Returns a serialized assignment with only some of its partitions. */
+export function withPartitions(
+  assignment: Buffer,
+  isKept: (topic: string, partition: number) => boolean,
+): Buffer {
+  const whole = readAssignment(assignment)
+  if (whole === undefined) return assignment
+  const assignedPartitions = whole.assignedPartitions
+    .map(({ topic, partitions }) => ({
+      topic,
+      partitions: partitions.filter((it) => isKept(topic, it)),
+    }))
+    .filter(({ partitions }) => partitions.length > 0)
+  return written({ ...whole, assignedPartitions }, versionOf(assignment))
+}
+
+function written(assignment: ConsumerProtocolAssignmentDraft, version: number): Buffer {
   const writer = new Writer()
   writer.int16(version)
-  writeConsumerProtocolAssignment(writer, { assignedPartitions, userData: null }, version)
+  writeConsumerProtocolAssignment(writer, assignment, version)
   return Buffer.concat(writer.finish())
 }
 

@@ -1,0 +1,108 @@
+// Adds up what chaos has done on a broker and on those of its admin port, and judges the whole.
+import { groupBy } from '../../base/group-by.ts'
+import type { ChaosKind } from '../../config/chaos-kinds.ts'
+import type { ChaosEvent, ChaosReport } from './chaos-report.ts'
+import { WARNINGS } from './notes.ts'
+
+export const MAX_EVENTS = 100_000
+const EVENTS_OF_KIND = 100
+/** The most names that one sentence of the report has. */
+const NAMES_OF_SENTENCE = 5
+
+/** A sentence about a client, a group or a topic. */
+export interface Statement {
+  readonly name: string
+  readonly sentence: string
+}
+
+/** What a report is made from. It has all events that are remembered. */
+export interface ChaosFacts extends Omit<ChaosReport, 'spared' | 'untested' | 'warnings'> {
+  readonly kinds: readonly ChaosKind[]
+  readonly unusedPatterns: readonly string[]
+  readonly spared: readonly Statement[]
+  readonly untested: readonly Statement[]
+  readonly warnings: readonly Statement[]
+}
+
+export function named(noun: string, name: string): string {
+  return `${noun} ${JSON.stringify(name)}`
+}
+
+export function sumOfFacts(one?: ChaosFacts, other?: ChaosFacts): ChaosFacts | undefined {
+  if (one === undefined || other === undefined) return one ?? other
+  const counts = { ...one.counts }
+  for (const [kind, count] of Object.entries(other.counts))
+    counts[kind] = (counts[kind] ?? 0) + count
+  const events = [...one.events, ...other.events].sort((first, second) =>
+    first.time.localeCompare(second.time),
+  )
+  const newest = <Entry>(older: readonly Entry[], newer: readonly Entry[]) =>
+    [...older, ...newer].slice(-MAX_EVENTS)
+  return {
+    seed: one.seed,
+    kinds: [...new Set([...one.kinds, ...other.kinds])],
+    counts,
+    events: events.slice(-MAX_EVENTS),
+    subjects: newest(one.subjects, other.subjects),
+    deliveries: newest(one.deliveries, other.deliveries),
+    unusedPatterns: one.unusedPatterns.filter((pattern) => other.unusedPatterns.includes(pattern)),
+    spared: newest(one.spared, other.spared),
+    untested: newest(one.untested, other.untested),
+    warnings: newest(one.warnings, other.warnings),
+    notes: [...new Set([...one.notes, ...other.notes])],
+  }
+}
+
+export function reportOf(facts: ChaosFacts): ChaosReport {
+  const { kinds, unusedPatterns, ...rest } = facts
+  const missing = kinds.filter((kind) => facts.counts[kind] === undefined)
+  const unused = unusedPatterns.map((pattern) => ({
+    name: named('pattern', pattern),
+    sentence: WARNINGS.unusedPattern,
+  }))
+  return {
+    ...rest,
+    events: latestOfEachKind(facts.events, EVENTS_OF_KIND),
+    spared: sentences(facts.spared),
+    untested: [
+      ...(missing.length > 0 ? [`${missing.join(', ')}: no such event happened.`] : []),
+      ...sentences(facts.untested),
+    ],
+    warnings: [
+      ...sentences([...unused, ...facts.warnings]),
+      ...(kinds.includes('redelivery') ? missedRedeliveries(facts) : []),
+    ],
+  }
+}
+
+/** Names the groups that have not got every record twice, unless the report has a reason. */
+function missedRedeliveries({ deliveries, spared, warnings }: ChaosFacts): string[] {
+  if (deliveries.length === 0) return [WARNINGS.noDelivery]
+  const explained = new Set([...spared, ...warnings].map(({ name }) => name))
+  const names = deliveries
+    .filter(({ records, repeated }) => repeated < records)
+    .map(({ group }) => named('group', group))
+  return sentences(
+    names
+      .filter((name) => !explained.has(name))
+      .map((name) => ({ name, sentence: WARNINGS.notRepeated })),
+  )
+}
+
+function sentences(statements: readonly Statement[]): string[] {
+  return [...groupBy(statements, ({ sentence }) => sentence)].map(([sentence, equal]) => {
+    const names = [...new Set(equal.map(({ name }) => name))]
+    const more = names.length - NAMES_OF_SENTENCE
+    return `${names.slice(0, NAMES_OF_SENTENCE).join(', ')}${more > 0 ? ` and ${more} more` : ''}: ${sentence}`
+  })
+}
+
+export function latestOfEachKind(events: readonly ChaosEvent[], count: number): ChaosEvent[] {
+  const seen = new Map<string, number>()
+  const isAmongLatest = ({ kind }: ChaosEvent) => {
+    const later = seen.get(kind) ?? 0
+    seen.set(kind, later + 1)
+    return later < count
+  }
+  return events.toReversed().filter(isAmongLatest).reverse()
+}

@@ -1,0 +1,187 @@
+import { keepNewest } from '../../base/keep-newest.ts'
+import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
+import { type Client, clientOf } from './clients.ts'
+import type { Disturber } from './disturber.ts'
+import { GroupState, topicIn } from './group-state.ts'
+import { SPARED } from './notes.ts'
+
+/** The most members that are remembered for one client id, and for one group. */
+const MAX_MEMBERS = 1_000
+
+/**
+ * How a member hands over partitions: all at each rebalance, only those that move, or by the
+ * heartbeats of KIP-848. Kafka Streams and Connect have a way of their own.
+ */
+export type Protocol = 'eager' | 'cooperative' | 'consumer' | 'own'
+
+/** A member of a group that has been given an assignment. */
+export class Member {
+  readonly groupId: string
+  readonly group: GroupState
+  readonly id: string
+  readonly clientId: string | null
+  readonly client: Client
+  protocol: Protocol = 'eager'
+  /** The connection over which it last spoke to its coordinator. */
+  caller: Caller
+  /** Its partitions, as the coordinator has them. */
+  assigned: ReadonlySet<string> = new Set()
+  /** When it last received an assignment. */
+  assignedMs = -Infinity
+  isAimedAt = false
+  /** True once chaos has removed it from its group. */
+  isEvicted = false
+  /** True if its next fetch must fail, which makes kafkajs rejoin. */
+  failsNextFetch = false
+  /** The connection that fetches each partition. */
+  readonly fetchers = new Map<string, Caller>()
+  /** The connections that have been sent records, and have not fetched again. */
+  readonly busy = new Set<Caller>()
+
+  constructor(context: RequestContext, groupId: string, group: GroupState, id: string) {
+    this.groupId = groupId
+    this.group = group
+    this.id = id
+    this.clientId = context.clientId
+    this.client = clientOf(context)
+    this.caller = context.caller
+  }
+
+  /** True if it has asked for more after all records that it was sent. */
+  get isIdle(): boolean {
+    return [...this.busy].every(({ closed }) => closed)
+  }
+}
+
+/** Knows the members of all groups, also of calm ones, and finds the member behind a fetch. */
+export class Members {
+  readonly groupOf
+  readonly #disturber: Disturber
+  readonly #withClientId
+  /** The member for which each connection has last fetched. */
+  readonly #fetchingFor = new WeakMap<Caller, Member>()
+
+  constructor(disturber: Disturber) {
+    this.#disturber = disturber
+    this.groupOf = disturber.memory('groups', () => new GroupState(disturber))
+    this.#withClientId = disturber.memory('client ids of members', () => new Set<Member>())
+  }
+
+  /** Returns the member that a request to its coordinator names, if it is known. */
+  heardFrom(context: RequestContext, { groupId, memberId }: { groupId: string; memberId: string }) {
+    const member = this.groupOf(groupId).members.get(memberId)
+    if (member !== undefined) member.caller = context.caller
+    return member
+  }
+
+  /** Notes the partitions that the coordinator has given to a member. */
+  assign(
+    context: RequestContext,
+    { groupId, memberId }: { groupId: string; memberId: string },
+    protocol: Protocol,
+    assigned: ReadonlySet<string>,
+  ): Member {
+    const group = this.groupOf(groupId)
+    const member = group.members.get(memberId) ?? new Member(context, groupId, group, memberId)
+    for (const other of group.members.values()) {
+      // One that has lost a partition without a word has gone, or gets an assignment of its own.
+      const isReplaced = [...other.assigned].some((partition) => assigned.has(partition))
+      if (other !== member && (other.isEvicted || isReplaced)) this.#forget(other)
+    }
+    const gained = [...assigned].filter((it) => protocol === 'eager' || !member.assigned.has(it))
+    Object.assign(member, { protocol, assigned })
+    this.noteGain(member, gained)
+    member.isAimedAt = this.#disturber.aim.includes(
+      member.clientId,
+      groupId,
+      ...[...assigned].map(topicIn),
+    )
+    if (!member.isAimedAt) this.#disturber.log.spared.add('group', groupId, SPARED.notAimedAt)
+    keepNewest(group.members.set(memberId, member), MAX_MEMBERS)
+    keepNewest(this.#withClientId(member.clientId).add(member), MAX_MEMBERS)
+    return member
+  }
+
+  /** Notes that a member is told of partitions whose offsets it must look up. */
+  noteGain(member: Member, gained: readonly string[]): void {
+    member.assignedMs = this.#disturber.clock.monotonicMs()
+    for (const partition of gained) {
+      const position = member.group.at(partition)
+      position.isNewlyAssigned = true
+      if (!member.group.isResuming(position)) position.start = undefined
+      member.fetchers.delete(partition)
+    }
+  }
+
+  /** Forgets a member with its positions, so that its successor starts as on a calm broker. */
+  leave(member: Member): void {
+    // kafka-go leaves on its way back into the group.
+    if (member.isEvicted && member.client === 'kafka-go') return
+    for (const partition of member.assigned) member.group.positions.delete(partition)
+    this.#forget(member)
+  }
+
+  #forget(member: Member): void {
+    member.group.members.delete(member.id)
+    this.#withClientId(member.clientId).delete(member)
+  }
+
+  /**
+   * Returns the member that fetches a partition over this connection. A fetch names only a client
+   * id, which consumers often share. A new connection is taken for that of the member which has
+   * waited longest to read from this offset.
+   */
+  readerOf({ caller, clientId }: RequestContext, partition: string, offset: number) {
+    const owners = [...this.#withClientId(clientId)].filter(({ assigned }) =>
+      assigned.has(partition),
+    )
+    const known = owners.find(({ fetchers }) => fetchers.get(partition) === caller)
+    if (known !== undefined) return known
+    const former = this.#fetchingFor.get(caller)
+    const rank = ({ group, fetchers, caller: { closed } }: Member) => {
+      const { committed = offset } = group.at(partition)
+      const isWaiting = fetchers.get(partition)?.closed !== false
+      return [group === former?.group, !closed, isWaiting, committed === offset]
+        .map(Number)
+        .join('')
+    }
+    const [member] = owners
+      .filter((each) => !isReadElsewhere(each, partition, caller))
+      .sort(
+        (one, other) => rank(other).localeCompare(rank(one)) || one.assignedMs - other.assignedMs,
+      )
+    if (member !== undefined) this.#bind(member, partition, caller)
+    return member
+  }
+
+  /** Returns the member for which a connection has last fetched. */
+  fetchingOver(caller: Caller): Member | undefined {
+    const member = this.#fetchingFor.get(caller)
+    return member?.group.members.get(member.id)
+  }
+
+  /** Returns the other members with the same client id. */
+  namesakesOf(member: Member): Member[] {
+    return [...this.#withClientId(member.clientId)].filter((other) => other !== member)
+  }
+
+  /** Corrects that the fetches of two members were taken for each other's. */
+  swapFetchers(one: Member, other: Member): void {
+    const [ofOne, ofOther] = [[...one.fetchers], [...other.fetchers]]
+    for (const [partition, caller] of ofOne) this.#bind(other, partition, caller)
+    for (const [partition, caller] of ofOther) this.#bind(one, partition, caller)
+  }
+
+  #bind(member: Member, partition: string, caller: Caller): void {
+    member.fetchers.set(partition, caller)
+    this.#fetchingFor.set(caller, member)
+  }
+}
+
+/** Reports whether a member reads the partition over another open connection to the same node. */
+function isReadElsewhere({ fetchers }: Member, partition: string, caller: Caller): boolean {
+  const fetcher = fetchers.get(partition)
+  if (fetcher === undefined || fetcher.closed) return false
+  const [{ host, port }, here] = [fetcher.advertised, caller.advertised]
+  return host === here.host && port === here.port
+}

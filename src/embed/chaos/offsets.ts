@@ -1,0 +1,107 @@
+import { ErrorCode, KafkaError, type OffsetFetchResponseGroupDraft } from '#protocol'
+import type { RequestContext } from '../../broker/api/request-context.ts'
+import { orKafkaError } from '../../broker/api/responses.ts'
+import { UNSTABLE_OFFSET } from '../../broker/group/offsets/pending-offsets.ts'
+import { clientOf } from './clients.ts'
+import { type Call, type Disturber, runThen, topicNameOf } from './disturber.ts'
+import { topicIn } from './group-state.ts'
+import type { Member, Members } from './members.ts'
+import type { Redelivery } from './redelivery.ts'
+
+type Answer = Pick<OffsetFetchResponseGroupDraft, 'groupId' | 'topics'>
+
+/** Tells a member where to resume after an event, and others how far its group has come. */
+export class Offsets {
+  readonly #disturber: Disturber
+  readonly #members: Members
+  readonly #redelivery: Redelivery
+
+  constructor(disturber: Disturber, members: Members, redelivery: Redelivery) {
+    this.#disturber = disturber
+    this.#members = members
+    this.#redelivery = redelivery
+  }
+
+  async offsetFetch(call: Call<'OffsetFetch'>) {
+    const { context, request } = call
+    const asked = this.#members.groupOf(request.groupId)
+    if (
+      clientOf(context) === 'kafkajs' &&
+      [...asked.positions.values()].some((it) => asked.isResuming(it))
+    ) {
+      await this.#whenStable(context, request.groupId)
+    }
+    return runThen(call, (response) => {
+      const answers: readonly Answer[] = response.groups ?? [
+        { ...response, groupId: request.groupId },
+      ]
+      for (const { groupId = '', topics = [] } of answers) {
+        const owners = this.#ownersIn(groupId)
+        for (const topic of topics) {
+          const name = topicNameOf(context, topic.name, topic.topicId)
+          for (const partition of topic.partitions ?? []) {
+            const { partitionIndex: index, committedOffset: stored = -1, errorCode } = partition
+            const owner = owners.get(`${name}-${index}`)
+            if (errorCode !== ErrorCode.NONE || owner === undefined) continue
+            const offset = this.#offsetFor(context, owner, `${name}-${index}`, stored)
+            const told = { committedOffset: offset, committedLeaderEpoch: -1, metadata: '' }
+            if (offset !== stored) Object.assign(partition, told)
+          }
+        }
+      }
+      return response
+    })
+  }
+
+  #ownersIn(groupId: string): Map<string, Member> {
+    const members = [...this.#members.groupOf(groupId).members.values()]
+    return new Map(
+      members.flatMap((member) => [...member.assigned].map((it) => [it, member] as const)),
+    )
+  }
+
+  /** Returns the offset to answer with. `stored` is the coordinator's, or -1. */
+  #offsetFor(
+    { caller, clientId }: RequestContext,
+    owner: Member,
+    partition: string,
+    stored: number,
+  ) {
+    const { group } = owner
+    const position = group.at(partition)
+    position.committed = stored < 0 ? undefined : stored
+    const isOwn = caller === owner.caller
+    if (!position.isNewlyAssigned || clientId !== owner.clientId) {
+      // A test that waits until the group has no lag also waits for the records that come again.
+      const offset = isOwn ? stored : (this.#redelivery.offsetOf(owner, partition) ?? stored)
+      return Math.min(offset, stored)
+    }
+    const isResuming = group.isResuming(position)
+    // Another connection may be an administrator's with the same client id.
+    if (isOwn) Object.assign(position, { isNewlyAssigned: false, resumesUntilMs: -Infinity })
+    if (isResuming) position.repeatsUpTo = position.sentEnd
+    if (stored < 0 && !isResuming) return stored
+    this.#redelivery.rewind(owner, partition)
+    return this.#redelivery.offsetOf(owner, partition) ?? position.committed ?? position.start ?? -1
+  }
+
+  /** Reports whether a group has committed records that have yet to come again. */
+  awaitsRedelivery(groupId: string, topic: string | undefined): boolean {
+    return [...this.#ownersIn(groupId)].some(([partition, owner]) => {
+      const { committed = -1 } = owner.group.at(partition)
+      const isMeant = !owner.caller.closed && (topic ?? topicIn(partition)) === topicIn(partition)
+      return isMeant && (this.#redelivery.offsetOf(owner, partition) ?? committed) < committed
+    })
+  }
+
+  /** Waits briefly for the offsets of a transaction that has ended. kafkajs cannot ask for that. */
+  async #whenStable(context: RequestContext, groupId: string): Promise<void> {
+    for (let attempt = 0; attempt < 20; attempt++) {
+      const topics = await orKafkaError(context.broker.groups.allCommittedOffsets(groupId, true))
+      if (topics instanceof KafkaError) return
+      const offsets = topics.flatMap(({ partitions }) => partitions)
+      if (!offsets.some(({ committed }) => committed === UNSTABLE_OFFSET)) return
+      await this.#disturber.pause(context, 10)
+    }
+  }
+}

@@ -1,0 +1,182 @@
+import type { ShareAcknowledgeRequest } from '#protocol'
+import { keepNewest } from '../../base/keep-newest.ts'
+import type { RequestContext } from '../../broker/api/request-context.ts'
+import { type Call, type Disturber, topicNameOf } from './disturber.ts'
+import { type Position, topicIn } from './group-state.ts'
+import type { Member } from './members.ts'
+import { SPARED, WARNINGS } from './notes.ts'
+
+/** The time in which a member that has its partition back must read the records again. */
+const REREAD_MS = 5_000
+/** The most records of a share group that are remembered as released. */
+const MAX_RELEASED = 100_000
+const ACCEPT = 1
+const RELEASE = 2
+
+/** How far a group has come in a partition, in its first pass and in its second. */
+interface Passes {
+  /** The commits below this offset have been taken back once. */
+  repeatedEnd: number
+  /** The offset that the group would have, if the commits that were taken back had been lost. */
+  committed: number
+  /** The records below this offset have already caused a rebalance. */
+  rebalancedEnd: number
+  /** True if there was a commit since the last rebalance. */
+  hasCommitted: boolean
+  /** True from a rebalance until the member reads records again. */
+  isRereadDue: boolean
+}
+
+/**
+ * Decides which records a group must get again. All its commits are stored, but after a rebalance
+ * its member is told the offset from before them, as if they had been lost. So a record comes again
+ * only after the client has said that it is done with it, and a member that leaves owes nothing.
+ */
+export class Redelivery {
+  /** True once any producer has begun to use transactions. */
+  hasTransactionalProducer = false
+  readonly #disturber: Disturber
+  readonly #passes = new WeakMap<Position, Passes>()
+  readonly #releasedBy
+
+  constructor(disturber: Disturber) {
+    this.#disturber = disturber
+    this.#releasedBy = disturber.memory('share groups', () => new Set<string>())
+  }
+
+  /** Reports whether a member is to get the records of this partition twice. */
+  appliesTo(member: Member, partition: string): boolean {
+    const { clientId, groupId, group, protocol } = member
+    const { aim, log } = this.#disturber
+    if (!this.#disturber.isOn('redelivery')) return false
+    if (!aim.includes(clientId, groupId, topicIn(partition))) return false
+    if (protocol === 'own') log.spared.add('group', groupId, SPARED.ownProtocol)
+    else if (group.commitsBy === 'TxnOffsetCommit')
+      log.spared.add('group', groupId, SPARED.transactions)
+    else return true
+    return false
+  }
+
+  /**
+   * Reports whether a member may be made to rejoin before it has committed. One that has a
+   * transaction open might then write its results twice in it.
+   */
+  mayPrecedeCommit({ group }: Member): boolean {
+    return group.commitsBy === 'OffsetCommit' || !this.hasTransactionalProducer
+  }
+
+  /** Notes that records are sent from this offset on. The position does not have them yet. */
+  noteSending(member: Member, partition: string, offset: number): void {
+    const position = member.group.at(partition)
+    const passes = this.#passes.get(position)
+    if (passes !== undefined && offset <= Math.min(passes.repeatedEnd, passes.committed))
+      passes.isRereadDue = false
+    // The records that a member has skipped by a seek must not come later.
+    if ((passes !== undefined && offset <= position.sentEnd) || !this.appliesTo(member, partition))
+      return
+    const ends = { repeatedEnd: offset, committed: offset, rebalancedEnd: offset }
+    this.#passes.set(position, { ...ends, hasCommitted: false, isRereadDue: false })
+  }
+
+  noteCommit(position: Position, offset: number, isOfMember: boolean): void {
+    const passes = this.#passes.get(position)
+    if (!isOfMember) this.#passes.delete(position)
+    else if (passes !== undefined) Object.assign(passes, { committed: offset, hasCommitted: true })
+  }
+
+  /** Returns the partitions in which a member has had records only once. */
+  dueOf(member: Member): string[] {
+    const isLate = this.#disturber.clock.monotonicMs() - member.assignedMs > REREAD_MS
+    return [...member.assigned].filter((partition) => {
+      const position = member.group.at(partition)
+      const passes = this.#passes.get(position)
+      if (passes === undefined || !this.appliesTo(member, partition)) return false
+      if (passes.isRereadDue && isLate) this.#giveUp(member, position, passes)
+      if (passes.isRereadDue) return false
+      const isSentOnce = position.recordsEnd > Math.max(passes.repeatedEnd, passes.rebalancedEnd)
+      const isCommittedOnce = Math.min(passes.committed, position.recordsEnd) > passes.repeatedEnd
+      return isCommittedOnce || (isSentOnce && this.mayPrecedeCommit(member))
+    })
+  }
+
+  #giveUp({ groupId }: Member, position: Position, passes: Passes): void {
+    this.#disturber.log.warnings.add('group', groupId, WARNINGS.notReread)
+    const committed = position.committed ?? passes.committed
+    const ends = { repeatedEnd: Math.max(committed, position.sentEnd), committed }
+    Object.assign(passes, { ...ends, isRereadDue: false })
+  }
+
+  /** Notes that a rebalance has begun for these partitions. */
+  noteRebalance({ group }: Member, partitions: readonly string[]): void {
+    for (const partition of partitions) {
+      const passes = this.#passes.get(group.at(partition))
+      if (passes !== undefined) passes.isRereadDue = true
+    }
+  }
+
+  /** Returns the offset up to which the owner of a partition has committed records in both passes. */
+  offsetOf(member: Member, partition: string): number | undefined {
+    const passes = this.#passes.get(member.group.at(partition))
+    if (passes === undefined || !this.appliesTo(member, partition)) return undefined
+    const isOnlyMarkers = member.group.at(partition).recordsEnd <= passes.repeatedEnd
+    return isOnlyMarkers ? passes.committed : Math.min(passes.committed, passes.repeatedEnd)
+  }
+
+  /** Takes back the commits of the first pass, for a member that has got the partition anew. */
+  rewind(member: Member, partition: string): void {
+    const [position, offset] = [member.group.at(partition), this.offsetOf(member, partition)]
+    const passes = this.#passes.get(position)
+    if (passes === undefined || offset === undefined) return
+    passes.repeatedEnd = Math.max(passes.repeatedEnd, passes.committed)
+    passes.committed = offset
+    // Clients fetch ahead. Without a commit, another rebalance would bring them no further.
+    passes.rebalancedEnd = passes.hasCommitted ? passes.repeatedEnd : position.sentEnd
+    passes.hasCommitted = false
+    position.repeatsUpTo =
+      member.group.commitsBy === undefined ? position.sentEnd : passes.repeatedEnd
+  }
+
+  noteStreamsGroup({ context, request: { groupId } }: Call<'StreamsGroupHeartbeat'>): void {
+    const { aim, log } = this.#disturber
+    if (!aim.includes(context.clientId, groupId) || !this.#disturber.isOn('redelivery')) return
+    log.spared.add('group', groupId, SPARED.ownProtocol)
+  }
+
+  /** Turns the first acceptance of each record of a share group into a release. */
+  release(
+    context: RequestContext,
+    { groupId, topics }: Pick<ShareAcknowledgeRequest, 'groupId' | 'topics'>,
+  ): void {
+    const { aim, log } = this.#disturber
+    const [group, released] = [groupId ?? '', this.#releasedBy(groupId)]
+    for (const { topicId, partitions } of this.#disturber.isOn('redelivery') ? topics : []) {
+      const topic = topicNameOf(context, '', topicId)
+      if (topic === '' || !aim.includes(context.clientId, group, topic)) continue
+      for (const { partitionIndex, acknowledgementBatches } of partitions) {
+        let [first, second] = [0, 0]
+        for (const batch of acknowledgementBatches) {
+          const { firstOffset, lastOffset, acknowledgeTypes: types } = batch
+          const length = lastOffset - firstOffset + 1
+          if (length > MAX_RELEASED || (types.length !== 1 && types.length !== length)) continue
+          batch.acknowledgeTypes = Array.from({ length }, (_, at) => {
+            const [type, record] = [
+              types[at] ?? types[0]!,
+              `${topicId} ${partitionIndex} ${firstOffset + at}`,
+            ]
+            if (type !== ACCEPT) return type
+            if (released.delete(record)) {
+              second++
+              return ACCEPT
+            }
+            first++
+            keepNewest(released.add(record), MAX_RELEASED)
+            return RELEASE
+          })
+        }
+        if (first + second > 0) log.countDelivery(group, topic, first, second)
+        const text = `accepted records of ${topic}-${partitionIndex} went back to share group ${group}`
+        if (first > 0) log.record('redelivery', context, { group, topic }, text)
+      }
+    }
+  }
+}

@@ -1,0 +1,258 @@
+import { ErrorCode } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
+import { countWithNoun } from '../../base/plural.ts'
+import type { RequestContext } from '../../broker/api/request-context.ts'
+import { isCluster } from './clients.ts'
+import { type Call, type Disturber, runThen } from './disturber.ts'
+import type { FeignedRebalances } from './feigned-rebalances.ts'
+import { type GroupState, topicIn } from './group-state.ts'
+import type { Member, Members } from './members.ts'
+import { NOTES, SPARED } from './notes.ts'
+import type { Redelivery } from './redelivery.ts'
+
+/** The longest wait for a heartbeat. Most clients send one every three seconds. */
+export const HEARTBEAT_WAIT_MS = 3_500
+/** How long the answer to a heartbeat is held. Members are patient for at least five seconds. */
+const HOLD_MS = 2_900
+const LOOK_MS = 10
+/** A member gets this long for its latest records before it must rejoin, and this long for all. */
+const HANDLING_MS = 100
+const LONGEST_HANDLING_MS = 1_000
+/** How long a member that has joined keeps partitions, and the least time between two in a group. */
+const VISIT_MS = 500
+const BETWEEN_VISITS_MS = 5_000
+/** The intervals of heartbeats by KIP-848. librdkafka takes its interval for a timeout too. */
+const INTERVAL_OF_JAVA_MS = 100
+const INTERVAL_MS = 1_000
+
+interface Timing {
+  /** When the first and the last records since the member's last rebalance were sent. */
+  firstSentMs?: number | undefined
+  lastSentMs: number
+  /** Since when records wait for a heartbeat. */
+  waitingSinceMs?: number | undefined
+  isHeartbeatHeld: boolean
+  /** When a fetch last failed in order to make kafkajs rejoin. */
+  failedFetchMs: number
+}
+
+/**
+ * Makes members rejoin soon after they were sent records, for `redelivery` and `member-join`.
+ * kafkajs rejoins after a failed fetch. Other clients learn of a rebalance only from a heartbeat,
+ * which may come after their test has ended. So their records wait for a heartbeat, and its answer
+ * waits until the records are handled.
+ */
+export class Rejoins {
+  readonly #disturber: Disturber
+  readonly #members: Members
+  readonly #rebalances: FeignedRebalances
+  readonly #redelivery: Redelivery
+  readonly #timings = new WeakMap<Member, Timing>()
+  /** When a member last seemed to join each group. */
+  readonly #visitedMs = new WeakMap<GroupState, number>()
+
+  constructor(
+    disturber: Disturber,
+    members: Members,
+    rebalances: FeignedRebalances,
+    redelivery: Redelivery,
+  ) {
+    this.#disturber = disturber
+    this.#members = members
+    this.#rebalances = rebalances
+    this.#redelivery = redelivery
+  }
+
+  get #nowMs(): number {
+    return this.#disturber.clock.monotonicMs()
+  }
+
+  #timingOf(member: Member): Timing {
+    const make = () => ({ lastSentMs: -Infinity, isHeartbeatHeld: false, failedFetchMs: -Infinity })
+    return getOrMake(this.#timings, member, make)
+  }
+
+  /** Reports whether a member may have to rejoin for one of the two kinds. */
+  concerns({ isAimedAt, protocol, isEvicted }: Member): boolean {
+    const isOn = this.#disturber.isOn('redelivery') || this.#disturber.isOn('member-join')
+    return isOn && isAimedAt && protocol !== 'own' && !isEvicted
+  }
+
+  /** Reports whether a member is about to rejoin, so that its fetches should not wait for long. */
+  isNear(member: Member): boolean {
+    return this.#rebalances.isRunning(member) || this.#isDue(member)
+  }
+
+  #isDue(member: Member): boolean {
+    if (!this.concerns(member) || this.#rebalances.isRunning(member)) return false
+    const hasHadRecords = this.#timingOf(member).firstSentMs !== undefined
+    return (
+      this.#redelivery.dueOf(member).length > 0 ||
+      (hasHadRecords && this.#toTake(member).length > 0)
+    )
+  }
+
+  /** Returns the partitions that a new member would take now. */
+  #toTake(member: Member): string[] {
+    const { assigned, client, group, groupId } = member
+    if (!this.#disturber.isOn('member-join')) return []
+    if (this.#nowMs - (this.#visitedMs.get(group) ?? -Infinity) < BETWEEN_VISITS_MS) return []
+    if (assigned.size === 1 && client === 'kafkajs') {
+      this.#disturber.log.spared.add('group', groupId, SPARED.onlyPartitionOfKafkajs)
+      return []
+    }
+    const isTaken = (at: number) => assigned.size === 1 || (at + this.#disturber.seed) % 2 === 0
+    return [...assigned].sort().filter((_, at) => isTaken(at))
+  }
+
+  /** Begins a rebalance if one is due and the member is ready. Reports whether it has to rejoin. */
+  #begins(context: RequestContext, member: Member, isUrgent: boolean): boolean {
+    if (this.#rebalances.beginReturn(member)) return true
+    if (!this.#isDue(member)) return false
+    const { group, groupId, assigned, protocol, client } = member
+    const timing = this.#timingOf(member)
+    const isOverdue = this.#nowMs - (timing.firstSentMs ?? -Infinity) > LONGEST_HANDLING_MS
+    const isSettled = member.isIdle && this.#nowMs - timing.lastSentMs > HANDLING_MS
+    // A cooperative member of Java goes on with its records while it rejoins, and cannot commit them.
+    const isSafe = member.isIdle || protocol !== 'cooperative'
+    const mayResume = isOverdue || group.canResume(assigned)
+    if (!isSafe || !mayResume || !(isUrgent || isSettled || isOverdue)) return false
+    const { log } = this.#disturber
+    const [due, taken] = [
+      this.#redelivery.dueOf(member),
+      timing.firstSentMs === undefined ? [] : this.#toTake(member),
+    ]
+    const handedOver = protocol === 'eager' ? taken : [...taken, ...due]
+    this.#rebalances.begin(member, new Set(handedOver), taken.length > 0 ? VISIT_MS : 0)
+    this.#redelivery.noteRebalance(member, due)
+    timing.firstSentMs = undefined
+    if (taken.length > 0) {
+      this.#visitedMs.set(group, this.#nowMs)
+      const text = `a new member took ${countWithNoun(taken.length, 'partition')} of group ${groupId} for a moment`
+      log.record('member-join', context, { group: groupId }, text)
+      if (client === 'kafkajs' && isCluster(context)) log.note(NOTES.sleepingKafkajs)
+    }
+    for (const topic of new Set(due.map(topicIn))) {
+      const text = `group ${groupId} rebalanced, to get its latest records of ${topic} again`
+      log.record('redelivery', context, { group: groupId, topic }, text)
+    }
+    return true
+  }
+
+  /** Notes a fetch of a member. For kafkajs, which has then handled all records, it may fail. */
+  noteFetch(context: RequestContext, member: Member): void {
+    member.busy.delete(context.caller)
+    if (member.client !== 'kafkajs' || !member.isIdle || !this.#begins(context, member, true))
+      return
+    member.failsNextFetch = true
+    this.#timingOf(member).failedFetchMs = this.#nowMs
+  }
+
+  /** Mends a wrong guess of whose fetch has failed, which shows when another member rejoins. */
+  noteJoin({ context, request }: Call<'JoinGroup'>): void {
+    const member = this.#members.heardFrom(context, request)
+    if (member?.client !== 'kafkajs' || this.#rebalances.isRunning(member)) return
+    const meant = this.#members
+      .namesakesOf(member)
+      .find(
+        (other) =>
+          this.#hasJustFailed(other) && [...other.assigned].some((it) => member.assigned.has(it)),
+      )
+    if (meant === undefined) return
+    this.#members.swapFetchers(meant, member)
+    this.#rebalances.begin(member, new Set(), 0)
+    meant.failsNextFetch = true
+  }
+
+  #hasJustFailed(member: Member): boolean {
+    const isRecent = this.#nowMs - this.#timingOf(member).failedFetchMs < LONGEST_HANDLING_MS
+    return isRecent && this.#rebalances.isRejoining(member)
+  }
+
+  /** Reports whether a member may be sent the records of a partition from this offset on. */
+  mayDeliver(member: Member, partition: string, offset: number): boolean {
+    if (!this.concerns(member)) return true
+    if (this.#rebalances.isRejoining(member)) return false
+    const timing = this.#timingOf(member)
+    // A member that gets records all the time would never be idle.
+    const mustIdle =
+      member.client === 'kafkajs' || (member.protocol === 'cooperative' && timing.isHeartbeatHeld)
+    if (this.#isDue(member)) return !mustIdle
+    const causesRebalance =
+      (this.#redelivery.appliesTo(member, partition) &&
+        this.#redelivery.mayPrecedeCommit(member)) ||
+      this.#toTake(member).length > 0
+    const isNew = offset >= member.group.at(partition).sentEnd
+    if (!causesRebalance || !isNew || timing.isHeartbeatHeld || !mayWaitForAnswer(member))
+      return true
+    timing.waitingSinceMs ??= this.#nowMs
+    const waitedMs = this.#nowMs - timing.waitingSinceMs
+    if (waitedMs > LONGEST_HANDLING_MS) this.#disturber.log.note(NOTES.waitForHeartbeat)
+    return waitedMs > HEARTBEAT_WAIT_MS
+  }
+
+  noteSent({ caller }: RequestContext, member: Member, isNew: boolean): void {
+    const timing = this.#timingOf(member)
+    member.busy.add(caller)
+    timing.lastSentMs = this.#nowMs
+    if (!isNew) return
+    timing.firstSentMs ??= timing.lastSentMs
+    timing.waitingSinceMs = undefined
+  }
+
+  heartbeat(call: Call<'Heartbeat'>) {
+    const { context, request } = call
+    const member = this.#members.heardFrom(context, request)
+    return runThen(call, async (response) => {
+      if (response.errorCode !== ErrorCode.NONE || !member || !this.concerns(member))
+        return response
+      if (this.#hasJustFailed(member)) return response
+      const { changes } = member.group
+      const mustRejoin = this.#rebalances.isRejoining(member) || (await this.#held(context, member))
+      if (mustRejoin) return { ...response, errorCode: ErrorCode.REBALANCE_IN_PROGRESS }
+      return member.group.changes === changes ? response : call.handle(context, request)
+    })
+  }
+
+  /** Holds a heartbeat until a rebalance begins, or something else needs the answer. */
+  async #held(context: RequestContext, member: Member): Promise<boolean> {
+    const [{ caller }, { changes }, timing] = [context, member.group, this.#timingOf(member)]
+    const holdMs = Math.min(HOLD_MS, this.#rebalances.sessionMsOf(member) / 3)
+    const untilMs = this.#nowMs + (mayWaitForAnswer(member) ? holdMs : 0)
+    timing.isHeartbeatHeld = true
+    try {
+      while (member.group.changes === changes && !caller.closed) {
+        const isLast = caller.isRequestWaiting === true || this.#nowMs >= untilMs
+        if (this.#begins(context, member, isLast)) return true
+        if (isLast || !(await this.#disturber.pause(context, LOOK_MS))) break
+      }
+      return false
+    } finally {
+      timing.isHeartbeatHeld = false
+    }
+  }
+
+  consumerHeartbeat(call: Call<'ConsumerGroupHeartbeat'>) {
+    return runThen(call, (response) => {
+      if (response.errorCode !== ErrorCode.NONE || call.request.memberEpoch < 0) return response
+      const member = this.#rebalances.noteConsumerHeartbeat(call, response)
+      if (member === undefined || !this.concerns(member)) return response
+      if (!response.assignment && !this.#rebalances.isRunning(member))
+        this.#begins(call.context, member, false)
+      const assignment = this.#rebalances.assignmentFor(member, call) ?? response.assignment
+      const intervalMs = member.client === 'Java' ? INTERVAL_OF_JAVA_MS : INTERVAL_MS
+      const heartbeatIntervalMs = Math.min(intervalMs, response.heartbeatIntervalMs ?? intervalMs)
+      return { ...response, assignment, heartbeatIntervalMs }
+    })
+  }
+}
+
+/**
+ * Reports whether a member goes on reading while its heartbeat waits for an answer. kafkajs and
+ * sarama do not, nor does a client that has one connection for both.
+ */
+function mayWaitForAnswer({ client, protocol, caller, fetchers }: Member): boolean {
+  if (protocol === 'consumer' || client === 'kafkajs' || client === 'sarama') return false
+  const connections = [...fetchers.values()]
+  return !connections.includes(caller) && (connections.length > 0 || client !== 'unnamed')
+}
