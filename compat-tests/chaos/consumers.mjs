@@ -17,10 +17,16 @@ async function kafkajs({ brokers, mode, say, stopped }) {
     if (mode === 'manual') await consumer.commitOffsets([{ topic, ...next }])
     if (mode !== 'transaction') return
     const transaction = await producer.transaction()
-    await transaction.send({ topic: 'out', messages: [{ key, value }] })
-    const topics = [{ topic, partitions: [next] }]
-    await transaction.sendOffsets({ consumerGroupId: 'billing', topics })
-    await transaction.commit()
+    try {
+      await transaction.send({ topic: 'out', messages: [{ key, value }] })
+      const topics = [{ topic, partitions: [next] }]
+      await transaction.sendOffsets({ consumerGroupId: 'billing', topics })
+      await transaction.commit()
+    } catch (error) {
+      // kafkajs calls the handler again after some errors, which needs a new transaction.
+      await transaction.abort()
+      throw error
+    }
   }
   consumer.on('consumer.group_join', ({ payload }) =>
     say('assigned', payload.memberAssignment.orders ?? []),

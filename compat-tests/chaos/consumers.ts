@@ -1,7 +1,7 @@
 // Consumers of the stock clients, written as in their introductions: they have the default timers
 // and catch no error. Each reads the topic `orders` in the group `billing`. As a job of `jobs.ts`
 // it prints `record PARTITION OFFSET`, `assigned P,P,…` if its library tells, and `stopped`.
-import { goProgram, streamsJars } from '../runner/toolchains.ts'
+import { goProgram, rustProgram, streamsJars } from '../runner/toolchains.ts'
 import { inJava, inNode24, inPython, JobProcess } from './jobs.ts'
 
 /** A consumer commits after each record or poll, unless its mode is about commits. */
@@ -41,6 +41,8 @@ export const CONSUMER_MODES = {
   'franz-go': [...USUAL, 'static', 'kip-848', 'transaction'],
   sarama: [...USUAL, 'cooperative', 'static'],
   'kafka-go': USUAL,
+  // This client has only the protocol of KIP-848.
+  'confluent-rust': USUAL,
 } as const satisfies Record<string, readonly Mode[]>
 
 export type Client = keyof typeof CONSUMER_MODES
@@ -60,6 +62,7 @@ const PROGRAMS: Record<Client, (client: Client) => JobProcess> = {
   'franz-go': go,
   sarama: go,
   'kafka-go': go,
+  'confluent-rust': () => new JobProcess(rustProgram('rust', 'consumers'), []),
 }
 
 /** What a consumer has reported so far. Times are those of `performance.now()`. */
