@@ -14,10 +14,14 @@ public class Copier {
   static final int COUNT = 12;
 
   public static void main(String[] arguments) throws Exception {
-    var jobs = new BufferedReader(new InputStreamReader(System.in));
-    for (String job; (job = jobs.readLine()) != null; System.out.println("done")) {
-      copy(job.split(" ")[0], job.split(" ")[1]);
-    }
+    new BufferedReader(new InputStreamReader(System.in)).lines().map(line -> line.split(" ")).forEach(words -> new Thread(() -> {
+      try {
+        copy(words[2], words[3]);
+        System.out.println(words[1] + " done");
+      } catch (Exception error) {
+        System.out.println(words[1] + " error " + error);
+      }
+    }).start());
   }
 
   static void copy(String servers, String mode) throws Exception {

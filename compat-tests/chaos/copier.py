@@ -2,11 +2,11 @@
 import asyncio
 import contextlib
 import functools
-import logging
 import sys
 import time
 
-logging.disable()
+from jobs import serve
+
 COUNT = 12
 NUMBERS = [(f"k{n % 4}".encode(), str(n).encode()) for n in range(COUNT)]
 
@@ -120,7 +120,11 @@ copy = {
     "kafka-python": kafka_python,
     "aiokafka": lambda *job: asyncio.run(with_aiokafka(*job)),
 }[sys.argv[1]]
-for job in sys.stdin:
-    create_topics(job.split()[0])
-    copy(*job.split())
-    print("done", flush=True)
+
+
+def run(job):
+    create_topics(job.servers)
+    copy(job.servers, job.mode)
+
+
+serve(run, "done")

@@ -6,8 +6,7 @@ import { pathToFileURL } from 'node:url'
 export const importPlatformatic = () =>
   import(pathToFileURL(join(process.env.CLIENT_MODULES, '@platformatic/kafka/dist/index.js')).href)
 
-const textOf = (error) =>
-  [error, ...[...(error.errors ?? []), ...(error.cause ? [error.cause] : [])].map(textOf)].join(' ')
+const textOf = (error) => [error, ...(error.errors ?? []).map(textOf)].join(' ')
 
 /** Calls `run` for each job, and prints `lastWord` when it has returned. */
 export async function serve(run, lastWord) {

@@ -2,36 +2,69 @@
 package main
 
 import (
-	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"os"
-	"strings"
+	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"ottla.compat/chaos/jobs"
 )
 
 const count = 12
 
 var background = context.Background()
 
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
-}
+func must[T any](value T, err error) T { return jobs.Must(value, err) }
 
 func main() {
-	for jobs := bufio.NewScanner(os.Stdin); jobs.Scan(); fmt.Println("done") {
-		job := strings.Fields(jobs.Text())
-		servers := strings.Split(job[0], ",")
-		admin := must(kgo.NewClient(kgo.SeedBrokers(servers...)))
+	clients := map[string]func([]string, string){"franz-go": franz, "sarama": withSarama, "kafka-go": kafkaGo}
+	jobs.Serve(func(job jobs.Job) {
+		admin := must(kgo.NewClient(kgo.SeedBrokers(job.Servers...)))
 		must(kadm.NewClient(admin).CreateTopics(background, 3, -1, nil, "in", "out"))
 		admin.Close()
-		map[string]func([]string, string){"franz-go": franz, "sarama": withSarama}[os.Args[1]](servers, job[1])
+		clients[os.Args[1]](job.Servers, job.Mode)
+	}, "done")
+}
+
+func kafkaGo(servers []string, mode string) {
+	// The default transport is shared by all writers of the process, and so by all jobs.
+	transport := &kafka.Transport{}
+	defer transport.CloseIdleConnections()
+	writer := &kafka.Writer{Addr: kafka.TCP(servers...), Transport: transport, Balancer: &kafka.Hash{},
+		RequiredAcks: kafka.RequireAll, BatchTimeout: time.Millisecond, AllowAutoTopicCreation: true}
+	defer writer.Close()
+	send := func(topic string, key, value []byte) {
+		record := kafka.Message{Topic: topic, Key: key, Value: value}
+		err := writer.WriteMessages(background, record)
+		// The writer does not wait for a new topic to be listed.
+		for ; errors.Is(err, kafka.UnknownTopicOrPartition); err = writer.WriteMessages(background, record) {
+			time.Sleep(250 * time.Millisecond)
+		}
+		must(0, err)
+	}
+	for n := range count {
+		send("in", fmt.Append(nil, "k", n%4), fmt.Append(nil, n))
+	}
+	config := kafka.ReaderConfig{Brokers: servers, GroupID: "copier", Topic: "in",
+		MaxWait: time.Second, JoinGroupBackoff: time.Second}
+	if mode == "auto" {
+		config.CommitInterval = time.Second
+	}
+	reader := kafka.NewReader(config)
+	defer reader.Close()
+	for copied := map[string]bool{}; len(copied) < count; {
+		record := must(reader.FetchMessage(background))
+		if !copied[string(record.Value)] {
+			send("out", record.Key, record.Value)
+		}
+		copied[string(record.Value)] = true
+		// After a failed commit the records come again.
+		_ = reader.CommitMessages(background, record)
 	}
 }
 
