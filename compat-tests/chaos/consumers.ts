@@ -82,9 +82,14 @@ export interface StockConsumer {
 const processes = new Map<Client, JobProcess>()
 
 /** The first call for a client blocks while it builds the program, which then keeps running. */
-export function startConsumer(client: Client, mode: Mode, servers: string): StockConsumer {
+export function prepareConsumers(client: Client): JobProcess {
   const program = processes.get(client) ?? PROGRAMS[client](client)
   processes.set(client, program)
+  return program
+}
+
+export function startConsumer(client: Client, mode: Mode, servers: string): StockConsumer {
+  const program = prepareConsumers(client)
   let markEnded = () => {}
   const ended = new Promise<void>((resolve) => {
     markEnded = resolve

@@ -103,6 +103,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   ],
 
   chaos: [...CHAOS, ...own('chaos/', 'go/chaos/')],
+  redelivery: [...CHAOS, ...own('chaos/', 'go/chaos/', 'rust/')],
   bugs: [...CHAOS, ...own('bugs/')],
   runtimes: [...PACKAGE, 'src/env/node/', 'src/embed/runners/', ...own('runtimes/')],
   manual: ['docs/clients.md', ...own('manual/')],

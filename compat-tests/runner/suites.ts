@@ -518,8 +518,25 @@ export const suites: readonly Suite[] = [
       requireProgram('java')
       clientJars(kafkaVersion)
       python()
+      node24()
       goProgram('chaos', 'go/chaos')
       return typescript('chaos/chaos.ts')
+    },
+  },
+  {
+    name: 'redelivery',
+    what: 'consumers of stock clients that catch no error, under redelivery and member-join',
+    limitMs: minutes(15),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireProgram('java')
+      streamsJars()
+      python()
+      node24()
+      goProgram('chaos-consumers', 'go/chaos/consumers')
+      rustProgram('rust', 'consumers')
+      return typescript('chaos/redelivery.ts')
     },
   },
   {
