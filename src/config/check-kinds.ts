@@ -1,4 +1,4 @@
-/** The kinds of findings of `--check`, by the names that `--check-allow` takes. */
+/** The kinds of findings, by the names that `--check-allow` and `--check-fail` take. */
 export const CHECK_KINDS = [
   'split-key',
   'acks-zero',
@@ -19,6 +19,9 @@ export const CHECK_KINDS = [
   'no-idempotence',
   'single-replica',
   'no-commits',
+  'unsafe-idempotence',
+  'stopped-consumer',
+  'backward-commit',
 ] as const
 
 export type CheckKind = (typeof CHECK_KINDS)[number]

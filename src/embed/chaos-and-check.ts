@@ -13,9 +13,10 @@ import { othersTurn } from '../env/pause.ts'
 import { Chaos, chaosLines } from './chaos/chaos.ts'
 import type { ChaosReport } from './chaos/chaos-report.ts'
 import { aclLines, Check, checkLines } from './check/check.ts'
+import { identityOf } from './check/finding-list.ts'
 import type { CheckReport } from './check/findings.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
-import { failsRun, identityOf, sumOfChaos, sumOfReports, type WholeReport } from './whole-report.ts'
+import { failsRun, sumOfChaos, sumOfReports, type WholeReport } from './whole-report.ts'
 
 /** A seed that is drawn stays below this number, so that it is easy to type. */
 const DRAWN_SEEDS = 1_000_000
@@ -26,6 +27,8 @@ const READING_TURNS = 4
 /** The latest warnings, so that the same advice is not printed for each test of a file. */
 const warned = new Set<string>()
 const REMEMBERED_WARNINGS = 100
+
+const EMPTY_REPORT = { hasFailed: false, findings: [], notes: [], untested: [], acls: [] }
 
 export interface Verdict {
   readonly hasFailed: boolean
@@ -46,7 +49,7 @@ export class ChaosAndCheck {
   /** Those of the brokers that the admin port has added, which count in every report. */
   readonly #further = new Set<ChaosAndCheck>()
   /** What added brokers have reported before they closed. */
-  #ofClosed: WholeReport = { hasFailed: false, findings: [], notes: [], acls: [] }
+  #ofClosed: WholeReport = EMPTY_REPORT
   /** The findings and notes that the test has fetched, and that are therefore its own business. */
   readonly #fetched = new Set<string>()
   #isSeedFetched = false
@@ -65,7 +68,7 @@ export class ChaosAndCheck {
       ? new Check({ allow, fail: config.get('ottla.check.fail'), clock })
       : undefined
     // The file of an earlier run must not pass for that of a run that is killed.
-    this.#write({ hasFailed: true, findings: [], notes: ['The run has not ended.'], acls: [] })
+    this.#write({ ...EMPTY_REPORT, hasFailed: true, notes: ['The run has not ended.'] })
   }
 
   /** Must be called when the nodes are ready for clients. */
@@ -95,11 +98,11 @@ export class ChaosAndCheck {
     // A request with acks=0 may still be in its socket, and that may not even be accepted yet.
     for (let turn = 0; turn < READING_TURNS; turn++) await othersTurn(this.#clock)
     const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
-    const { findings = [], notes = [] } = own ?? {}
+    const { findings = [], notes = [], untested = [] } = own ?? {}
     const chaos = this.chaos && { chaos: this.chaos.report() }
     const acls = this.check?.neededAcls() ?? []
     const further = await Promise.all([...this.#further].map((other) => other.#unjudged()))
-    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, acls, ...chaos }
+    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, untested, acls, ...chaos }
     return [ofOwn, this.#ofClosed, ...further].reduce(sumOfReports)
   }
 
@@ -134,13 +137,13 @@ export class ChaosAndCheck {
   }
 
   /** Ends chaos, writes the JSON file, and returns the verdict. The nodes must still run. */
-  async conclude(): Promise<Verdict> {
+  async conclude({ tellsUntested = true } = {}): Promise<Verdict> {
     this.chaos?.close()
     if (this.check === undefined || !this.#hasBegun)
       return { hasFailed: false, lines: [], isClean: true }
     const whole = await this.report()
     this.#write(whole)
-    const report = this.#notFetched(whole)
+    const report = { ...this.#notFetched(whole), untested: tellsUntested ? whole.untested : [] }
     const acls = this.#config.get('ottla.check.acls') ? aclLines(whole.acls) : []
     const { findings, notes } = report
     const isClean = findings.every(({ isAllowed }) => isAllowed) && notes.length + acls.length === 0
@@ -152,7 +155,7 @@ export class ChaosAndCheck {
    * for `close`. All else becomes a warning.
    */
   async concludeInLibrary(): Promise<Error | undefined> {
-    const { hasFailed, lines, isClean } = await this.conclude()
+    const { hasFailed, lines, isClean } = await this.conclude({ tellsUntested: false })
     const isSeedUnknown = this.#hasBegun && this.#isSeedDrawn && !this.#isSeedFetched
     const chaos = hasFailed || isSeedUnknown ? this.chaosReport()?.text : undefined
     const text = [...(isClean ? [] : lines), ...(chaos === undefined ? [] : [chaos])].join('\n')
@@ -162,7 +165,7 @@ export class ChaosAndCheck {
     return undefined
   }
 
-  #notFetched({ findings, notes }: CheckReport): CheckReport {
+  #notFetched({ findings, notes }: CheckReport): Omit<CheckReport, 'untested'> {
     return {
       findings: findings.filter((finding) => !this.#fetched.has(identityOf(finding))),
       notes: notes.filter((note) => !this.#fetched.has(note)),

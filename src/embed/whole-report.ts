@@ -1,5 +1,6 @@
 // Adds up the reports of a broker and of those that its admin port has added.
 import type { ChaosReport } from './chaos/chaos-report.ts'
+import { identityOf } from './check/finding-list.ts'
 import type { CheckReport, Finding, NeededAcl } from './check/findings.ts'
 
 const EVENTS_OF_KIND = 100
@@ -15,10 +16,6 @@ export function failsRun({ severity, isAllowed }: Finding): boolean {
   return severity === 'fault' && !isAllowed
 }
 
-export function identityOf({ kind, severity, clientId, topic, group }: Finding): string {
-  return JSON.stringify([kind, severity, clientId, topic, group])
-}
-
 /** Returns both reports as one, which has equal entries once. */
 export function sumOfReports(one: WholeReport, other: WholeReport): WholeReport {
   const findings = [...one.findings]
@@ -26,13 +23,15 @@ export function sumOfReports(one: WholeReport, other: WholeReport): WholeReport 
   for (const finding of other.findings) {
     const index = places.get(identityOf(finding)) ?? findings.length
     const known = findings[index]
-    findings[index] = known ? { ...known, count: known.count + finding.count } : finding
+    const first = known && known.time <= finding.time ? known : finding
+    findings[index] = { ...first, count: (known?.count ?? 0) + finding.count }
   }
   const acls = new Map([...one.acls, ...other.acls].map((acl) => [JSON.stringify(acl), acl]))
   const notes = [...new Set([...one.notes, ...other.notes])]
+  const untested = [...new Set([...one.untested, ...other.untested])]
   const chaos = sumOfChaos(one.chaos, other.chaos)
   const hasFailed = findings.some(failsRun)
-  return { hasFailed, findings, notes, acls: [...acls.values()], ...(chaos && { chaos }) }
+  return { hasFailed, findings, notes, untested, acls: [...acls.values()], ...(chaos && { chaos }) }
 }
 
 export function sumOfChaos(one?: ChaosReport, other?: ChaosReport): ChaosReport | undefined {

@@ -1,5 +1,7 @@
 import type { ApiName, ResponseDrafts } from '#protocol'
 import { errorText } from '../../base/error-text.ts'
+import { escapeControls } from '../../base/escape-controls.ts'
+import { loggable } from '../../base/loggable.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { type ApiRow, type ApiTable, withRows } from '../../broker/api/api-row.ts'
 import type { BrokerContext, Handler, RequestContext } from '../../broker/api/request-context.ts'
@@ -8,15 +10,16 @@ import { isOwnRequest } from '../../broker/api/services-of-nodes.ts'
 import { isSentByNode } from '../../broker/replica/partition-leaders.ts'
 import { factsOf } from '../../config/like/facts.ts'
 import type { Clock } from '../../env/env.ts'
+import { BackwardCommitRule } from './backward-commits.ts'
 import { CommitRule } from './commits.ts'
 import { DuplicateRule } from './duplicates.ts'
-import { FindingList, MAX_FINDINGS } from './finding-list.ts'
+import { type Choices, FindingList, MAX_FINDINGS } from './finding-list.ts'
 import type { CheckReport, NeededAcl } from './findings.ts'
 import { KeyRule } from './keys.ts'
 import { MemberRule } from './members.ts'
 import { NeededAcls } from './needed-acls.ts'
 import { ProducerRule } from './producers.ts'
-import { type Library, libraryOf } from './remedies.ts'
+import { explain, type Library, libraryOf } from './remedies.ts'
 import {
   LimitedMap,
   type Observation,
@@ -25,14 +28,14 @@ import {
   shown,
   type Watch,
 } from './rule.ts'
+import { StoppedConsumerRule } from './stopped-consumers.ts'
 import { TopicRule } from './topics.ts'
 import { TransactionRule } from './transactions.ts'
+import { Untested } from './untested.ts'
 
 export { aclLines, checkLines } from './lines.ts'
 
-export interface CheckOptions {
-  readonly allow: readonly string[]
-  readonly fail: readonly string[]
+export interface CheckOptions extends Choices {
   /** The machine's clock. */
   readonly clock: Clock
 }
@@ -45,11 +48,11 @@ interface Nodes {
 }
 
 const PARTIAL_VIEW =
-  'Some brokers run in other processes, so the check sees only a part of the requests. It leaves out commit-one-short, skipped-records, no-commits, unread-topic, unwritten-topic, open-transaction and no-client, and may miss other findings and ACLs.'
+  'Some brokers run in other processes, so the check sees only a part of the requests. It leaves out commit-one-short, skipped-records, backward-commit, no-commits, stopped-consumer, unread-topic, unwritten-topic, open-transaction and no-client, and may miss other findings and ACLs.'
 
 /** Watches the clients of the nodes in this process, and finds what would hurt in production. */
 export class Check {
-  readonly #allow: ReadonlySet<string>
+  readonly #choices: Choices
   readonly #found: FindingList
   readonly #notes = new Set<string>()
   readonly #background = new Set<Promise<unknown>>()
@@ -59,18 +62,19 @@ export class Check {
   readonly #libraries: LimitedMap<Library>
   readonly #acls: NeededAcls
   readonly #topics: TopicRule
+  readonly #untested: Untested
   /** The rules that remember data of the cluster, and are replaced with it. */
   #rules: readonly [ProducerRule & Rule, ...Rule[]]
   /** Undefined until the nodes are in service. */
   #nodes: Nodes | undefined
   #hasHadClient = false
 
-  constructor({ allow, clock }: CheckOptions) {
-    this.#allow = new Set(allow)
-    this.#found = new FindingList(this.#allow)
+  constructor({ clock, ...choices }: CheckOptions) {
+    this.#choices = choices
+    this.#found = new FindingList(choices)
     this.#host = {
       clock,
-      found: (observation) => this.#found.add(observation),
+      found: (observation) => this.#add(observation),
       reachedLimit: (what, limit) => this.#notes.add(limitNote(what, limit)),
       inBackground: (work) => {
         const done = work.catch(this.#failed).finally(() => this.#background.delete(done))
@@ -83,11 +87,13 @@ export class Check {
         return replicas.find(({ isLeader }) => isLeader) ?? replicas[0]
       },
       guarded: (run) => this.#guarded(run),
+      libraryOf: (clientId) => this.#libraries.get(clientId ?? ''),
       seesAll: () => this.#seesAll(),
     }
     this.#libraries = new LimitedMap(this.#host, 'client ids')
     this.#acls = new NeededAcls(this.#host)
     this.#topics = new TopicRule(this.#host)
+    this.#untested = new Untested(this.#host)
     this.#rules = rulesOf(this.#host)
   }
 
@@ -125,6 +131,8 @@ export class Check {
       if (name === 'ApiVersions') on(() => meet(context))
       else if (this.#isClient(context)) {
         this.#meet(name, row, context)
+        // Some libraries show themselves in this request, and send no other on its connection.
+        if (name === 'Metadata') on(() => this.#noteLibrary(context))
         this.#show('outside', name, context, request, on)
         this.#acls.watch(name, context, request, on)
       }
@@ -159,6 +167,7 @@ export class Check {
     ...[context, request, on]: Parameters<Watch<Name>>
   ): void {
     this.#topics[side][name]?.(context, request, on)
+    if (side === 'outside') this.#untested.outside[name]?.(context, request, on)
     for (const rule of this.#rules) rule[side]?.[name]?.(context, request, on)
   }
 
@@ -170,13 +179,37 @@ export class Check {
   #meet<Name extends ApiName>(api: Name, row: ApiRow<Name>, context: RequestContext): void {
     const { clientId, apiVersion } = context
     this.#hasHadClient = true
-    const library = libraryOf(context)
-    if (library !== undefined) this.#libraries.obtain(clientId ?? '', () => library)
+    this.#noteLibrary(context)
     // Kafka 4 advertises versions of Produce that it does not serve.
     const lowest = Math.max(row.modernFrom ?? 0, factsOf('kafka-4.4').api.get(api)?.[0] ?? 0)
     if (apiVersion >= lowest) return
     const what = `It sent ${api} in version ${apiVersion}, and Kafka 4 begins at version ${lowest}.`
-    this.#found.add({ kind: 'removed-version', clientId, what })
+    // Only `--like` says that production runs Kafka 4.
+    const isAdvice = !context.broker.config.get('ottla.like')?.startsWith('kafka-4')
+    this.#add({ kind: 'removed-version', clientId, what, isAdvice })
+  }
+
+  /** Several libraries may use one client id, above all the empty one. The latest counts. */
+  #noteLibrary(context: RequestContext): void {
+    const [library, key] = [libraryOf(context), context.clientId ?? '']
+    if (library && this.#libraries.obtain(key, () => library)) this.#libraries.set(key, library)
+  }
+
+  /** Keeps an observation. A new fault is logged, since a broker that is killed prints no report. */
+  #add(observation: Observation): void {
+    const entry = this.#found.add(observation, this.#host.clock.now())
+    if (entry?.severity !== 'fault' || entry.isAllowed) return
+    const { kind, clientId, topic, group, what } = entry
+    const fields = {
+      kind,
+      clientId: loggable(clientId),
+      ...(topic !== undefined && { topic: loggable(topic) }),
+      ...(group !== undefined && { group: loggable(group) }),
+      what: escapeControls(what),
+      remedy: explain(kind, this.#host.libraryOf(clientId)).remedy,
+    }
+    const [broker] = this.#brokers.values()
+    broker?.logger.warn(fields, 'the check has found a fault, which its report will list')
   }
 
   #guarded(run: () => void): void {
@@ -190,7 +223,7 @@ export class Check {
   readonly #failed = (error: unknown): void => {
     const place = error instanceof Error ? error.stack?.split('\n')[1]?.trim() : undefined
     const what = `The check itself failed: ${errorText(error)}, ${place ?? 'at an unknown place'}.`
-    this.#found.add({ kind: 'internal-error', clientId: null, what })
+    this.#add({ kind: 'internal-error', clientId: null, what, isAdvice: true })
   }
 
   /** Must be called when the nodes are in service. Earlier requests are not those of a client. */
@@ -209,20 +242,22 @@ export class Check {
     await Promise.all(this.#background)
     await Promise.all(this.#rules.map((rule) => rule.settle?.().catch(this.#failed)))
     const deferred = this.#judged([this.#topics, ...this.#rules])
-    const list = new FindingList(this.#allow, this.#found)
-    for (const observation of deferred) list.add(observation)
+    const list = new FindingList(this.#choices, this.#found)
+    const nowMs = this.#host.clock.now()
+    for (const observation of deferred) list.add(observation, nowMs)
     const seesAll = this.#seesAll()
     if (seesAll && !this.#hasHadClient && !hasServiceHadClient) {
-      list.add({ kind: 'no-client', clientId: null, what: 'No client sent a request.' })
+      list.add({ kind: 'no-client', clientId: null, what: 'No client sent a request.' }, nowMs)
     }
-    const unused = [...this.#allow].filter((each) => !list.used.has(each))
+    const unused = [...new Set(this.#choices.allow)].filter((each) => !list.used.has(each))
     const notes = [
       ...this.#notes,
       ...(list.hasOverflowed ? [limitNote('findings of one kind', MAX_FINDINGS)] : []),
       ...(seesAll ? [] : [PARTIAL_VIEW]),
       ...unused.map((each) => `The allowance ${shown(each)} matched nothing.`),
     ]
-    return { findings: list.findings((clientId) => this.#libraries.get(clientId ?? '')), notes }
+    const findings = list.findings(this.#host.libraryOf)
+    return { findings, notes, untested: this.#untested.sentences() }
   }
 
   #judged(rules: readonly Rule[]): Observation[] {
@@ -244,14 +279,17 @@ export class Check {
 
   /** Judges what has happened so far for good, since the data that it concerns is gone. */
   reset(): void {
-    for (const observation of this.#judged(this.#rules)) this.#found.add(observation)
+    for (const observation of this.#judged(this.#rules)) this.#add(observation)
     this.#rules = rulesOf(this.#host)
   }
 }
 
 function rulesOf(host: RuleHost): [ProducerRule, ...Rule[]] {
-  const others = [KeyRule, DuplicateRule, CommitRule, MemberRule, TransactionRule]
-  return [new ProducerRule(host), ...others.map((Kind) => new Kind(host))]
+  const producers = new ProducerRule(host)
+  const keys = new KeyRule(host, () => producers.test)
+  const ofGroups = [CommitRule, BackwardCommitRule, MemberRule, StoppedConsumerRule]
+  const others = [DuplicateRule, ...ofGroups, TransactionRule]
+  return [producers, keys, ...others.map((Kind) => new Kind(host))]
 }
 
 function limitNote(what: string, limit: number): string {

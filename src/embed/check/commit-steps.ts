@@ -16,7 +16,7 @@ export interface Step {
  * place of the next. Ending on the last record is not enough: a right consumer may stop there.
  */
 export class CommitSteps {
-  /** The latest committed offset. */
+  /** The highest committed offset. */
   offset: number
   /** The distances of the first two commits from the offset before them. */
   readonly #steps: number[] = []
@@ -34,6 +34,8 @@ export class CommitSteps {
   }
 
   commit({ offset, ends, highWatermark, isFromLibrary }: Step): void {
+    // Records that come a second time say nothing new.
+    if (offset < this.offset) return
     const [step, end] = [offset - this.offset, Math.max(...ends)]
     this.offset = offset
     // Before the end of the partition, where a marker may follow, the record may be fetched ahead.
@@ -41,7 +43,7 @@ export class CommitSteps {
     this.hasAdvanced ||= step > 0 && !isFromLibrary
     const [isBehindResponse, isOnItsLast] = [ends.includes(offset), ends.includes(offset + 1)]
     if (offset >= end || (step > 1 && isBehindResponse && !isOnItsLast)) this.isRight = true
-    if (step < 0 || (step === 0 && this.#steps.length > 0)) return
+    if (step === 0 && this.#steps.length > 0) return
     if (this.#steps.length < 2) this.#steps.push(step)
     const isTelling = step >= TELLING_STEP && step !== this.#lastStep && !isFromLibrary
     this.#hasJumped ||= isTelling && isOnItsLast && !isBehindResponse

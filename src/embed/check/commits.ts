@@ -19,7 +19,7 @@ import {
   type Watches,
 } from './rule.ts'
 
-/** The most ranges, and ends of responses, that are kept for a client and partition. */
+/** The most ranges, jumps and ends of responses that are kept for a client and partition. */
 const MAX_RANGES = 64
 const MAX_READERS = 100
 const READ_BYTES = 1024 * 1024
@@ -32,6 +32,8 @@ interface Reading {
   ranges: Range[]
   /** The offsets after the last records of the latest responses. */
   readonly ends: number[]
+  /** The latest offsets that were asked for outside of `ranges`, as after a seek. */
+  readonly jumps: number[]
   /** The rule's counter at the latest fetch. */
   fetchedAt: number
   /** The connection of the latest fetch. */
@@ -44,6 +46,8 @@ interface Group {
   /** The rule's counter when a new member last joined, or -1 if none has. */
   joinedAt: number
   hasCommitted: boolean
+  /** The time of day at which the group was first seen. */
+  readonly atMs: number
 }
 
 interface Commit {
@@ -54,6 +58,16 @@ interface Commit {
   readonly partition: number
   readonly offset: number
   readonly isFromLibrary: boolean
+  readonly atMs: number
+}
+
+/** A commit past records that its group was not sent. */
+interface Skip {
+  readonly observation: Observation
+  /** False for a member that had not fetched yet, which may be a tool that resets offsets. */
+  readonly hasFetched: boolean
+  /** Reports whether a consumer of the group has itself jumped over the records. */
+  readonly isSeek: () => boolean
 }
 
 /** Finds commits that are one short, or that skip records which the group was never sent. */
@@ -62,8 +76,8 @@ export class CommitRule implements Rule {
   readonly #readings: LimitedMap<Reading>
   readonly #groups: LimitedMap<Group>
   readonly #steps: LimitedMap<{ readonly commit: Commit; readonly steps: CommitSteps }>
-  /** Skips by members that had not fetched yet. They count once the member does. */
-  readonly #early: LimitedMap<{ readonly commit: Commit; readonly skip: Observation }>
+  /** Skips that wait for the next fetch, which shows whether the consumer has moved on purpose. */
+  readonly #skips: LimitedMap<Skip>
   #counter = 0
 
   constructor(host: RuleHost) {
@@ -71,7 +85,7 @@ export class CommitRule implements Rule {
     this.#readings = new LimitedMap(host, 'pairs of consumer and partition')
     this.#groups = new LimitedMap(host, 'groups')
     this.#steps = new LimitedMap(host, 'pairs of group and partition')
-    this.#early = new LimitedMap(host, 'commits before a fetch')
+    this.#skips = new LimitedMap(host, 'commits before a fetch')
   }
 
   readonly inside: Watches = {
@@ -86,15 +100,20 @@ export class CommitRule implements Rule {
     StreamsGroupHeartbeat: (context, { groupId, memberEpoch }) =>
       this.#reads(context, groupId, memberEpoch === 0),
     LeaveGroup: (_, { groupId }) => {
-      for (const [key, { commit }] of this.#early)
-        if (commit.group === groupId) this.#early.delete(key)
+      for (const [key, { observation, hasFetched }] of this.#skips)
+        if (observation.group === groupId && !hasFetched) this.#skips.delete(key)
+    },
+    // A commit that chaos refuses still shows that the program commits.
+    OffsetCommit: (_, { groupId }) => {
+      const group = this.#groups.get(groupId)
+      if (group !== undefined) group.hasCommitted = true
     },
     Fetch: (context, { topics }, onResponse) => {
       for (const { topic: name, topicId, partitions } of topics) {
         const id = topicOf(context.broker, name, topicId)?.topicId
         if (id === undefined) continue
         for (const { partition, fetchOffset } of partitions) {
-          this.#fetched(context, id, partition, [fetchOffset, fetchOffset])
+          this.#asksFor(context, id, partition, fetchOffset)
         }
       }
       onResponse((response) => {
@@ -109,7 +128,8 @@ export class CommitRule implements Rule {
   }
 
   #reads({ clientId }: RequestContext, groupId: string, isNew: boolean): Group | undefined {
-    const make = (): Group => ({ readers: new Set(), joinedAt: -1, hasCommitted: false })
+    const atMs = this.#host.clock.now()
+    const make = (): Group => ({ readers: new Set(), joinedAt: -1, hasCommitted: false, atMs })
     const group = this.#groups.obtain(groupId, make)
     if (group === undefined) return undefined
     if (isNew) group.joinedAt = this.#counter++
@@ -121,9 +141,23 @@ export class CommitRule implements Rule {
     return undefined
   }
 
+  #asksFor(context: RequestContext, topicId: string, partition: number, offset: number): void {
+    const key = keyOf(topicId, partition, context.clientId)
+    const isJump = !this.#readings
+      .get(key)
+      ?.ranges.some(([from, to]) => from <= offset && offset <= to)
+    const { jumps = [] } = this.#fetched(context, topicId, partition, [offset, offset]) ?? {}
+    if (isJump && jumps.push(offset) > MAX_RANGES) jumps.shift()
+    const skip = this.#skips.get(key)
+    if (skip === undefined) return
+    this.#skips.delete(key)
+    const isAdvice = skip.isSeek()
+    if (isAdvice || skip.hasFetched) this.#host.found({ isAdvice, ...skip.observation })
+  }
+
   #fetched({ clientId, caller }: RequestContext, topicId: string, partition: number, range: Range) {
     const key = keyOf(topicId, partition, clientId)
-    const make = (): Reading => ({ ranges: [], ends: [], fetchedAt: 0, caller })
+    const make = (): Reading => ({ ranges: [], ends: [], jumps: [], fetchedAt: 0, caller })
     const reading = this.#readings.obtain(key, make)
     if (reading === undefined) return undefined
     reading.fetchedAt = this.#counter++
@@ -132,9 +166,6 @@ export class CommitRule implements Rule {
     // Closing the oldest gap can hide a skip, but never invents one.
     const [first, second] = reading.ranges
     if (reading.ranges.length > MAX_RANGES) reading.ranges.splice(0, 2, [first![0], second![1]])
-    const early = this.#early.get(key)
-    if (early !== undefined && range[0] === early.commit.offset) this.#host.found(early.skip)
-    this.#early.delete(key)
     return reading
   }
 
@@ -147,12 +178,13 @@ export class CommitRule implements Rule {
     const group = this.#reads(context, groupId, false)
     if (group === undefined || this.#readings.hasOverflowed || !this.#host.seesAll()) return
     group.hasCommitted = true
+    const atMs = this.#host.clock.now()
     const commits = request.topics.flatMap(({ name, topicId: id, partitions }) => {
       const { name: topic = '', topicId = '' } = topicOf(broker, name, id) ?? {}
       return partitions.map((each): Commit => {
         const { partitionIndex: partition, committedOffset: offset } = each
         const isFromLibrary = each.committedLeaderEpoch >= 0
-        return { clientId, group: groupId, topic, topicId, partition, offset, isFromLibrary }
+        return { clientId, group: groupId, topic, topicId, partition, offset, isFromLibrary, atMs }
       })
     })
     // A tool that resets offsets is no member, and has no open connection on which it fetches.
@@ -179,10 +211,8 @@ export class CommitRule implements Rule {
 
   /** `before` is the offset that the commit has replaced, or negative if there was none. */
   async #judge(commit: Commit, group: Group, before = -1): Promise<void> {
-    const { clientId, topic, topicId, partition, offset } = commit
-    const readings = [...group.readers].flatMap(
-      (reader) => this.#readings.get(keyOf(topicId, partition, reader)) ?? [],
-    )
+    const { clientId, topic, topicId, partition, offset, atMs } = commit
+    const readings = this.#readingsOf(group, commit)
     const ranges = merged(readings.flatMap((each) => each.ranges))
     const hasFetched = readings.some(({ fetchedAt }) => fetchedAt > group.joinedAt)
     // Without an earlier commit, the group began where it chose to, as by auto.offset.reset.
@@ -198,16 +228,32 @@ export class CommitRule implements Rule {
       const { steps } = this.#steps.obtain(keyOf(topicId, partition, commit.group), make) ?? {}
       steps?.commit({ ends, highWatermark: replica.log.highWatermark, ...commit })
     }
-    const skipped = await orKafkaError(skippedIn(replica, gapsIn([start, offset], ranges)))
+    const gaps = gapsIn([start, offset], ranges)
+    const skipped = await orKafkaError(skippedIn(replica, gaps))
     if (typeof skipped !== 'string') return
     const what = `It committed offset ${offset} in partition ${partition}, but ${skipped}.`
-    const skip = { kind: 'skipped-records', clientId, group: commit.group, topic, what } as const
+    const subject = { clientId, group: commit.group, topic, atMs }
+    const observation = { kind: 'skipped-records', what, ...subject } as const
+    const isJump = (to: number) => gaps[0]![0] < to && to <= offset
+    const isSeek = () => this.#readingsOf(group, commit).some(({ jumps }) => jumps.some(isJump))
     // The admin client of kafkajs resets offsets as a member that never fetches.
-    if (hasFetched) this.#host.found(skip)
-    else this.#early.obtain(keyOf(topicId, partition, clientId), () => ({ commit, skip }))
+    if (hasFetched && isSeek()) this.#host.found({ isAdvice: true, ...observation })
+    else
+      this.#skips.obtain(keyOf(topicId, partition, clientId), () => ({
+        observation,
+        hasFetched,
+        isSeek,
+      }))
+  }
+
+  #readingsOf({ readers }: Group, { topicId, partition }: Commit): Reading[] {
+    return [...readers].flatMap((each) => this.#readings.get(keyOf(topicId, partition, each)) ?? [])
   }
 
   *judge(): Iterable<Observation> {
+    for (const { observation, hasFetched, isSeek } of this.#skips.values()) {
+      if (hasFetched) yield { isAdvice: isSeek(), ...observation }
+    }
     const byTopic = groupBy(
       [...this.#steps.values()],
       ({ commit }) => `${commit.topicId} ${commit.group}`,
@@ -218,19 +264,19 @@ export class CommitRule implements Rule {
       const advanced = suspects.filter(({ steps }) => steps.hasAdvanced)
       const isSure = advanced.length > 1 || advanced.some(({ steps }) => steps.isTelling)
       const { commit, steps } = advanced[0] ?? suspects[0]!
-      const { clientId, group, topic, partition } = commit
+      const { clientId, group, topic, partition, atMs } = commit
       const doubt = isSure ? '' : ' That is right only if it did not process that record.'
       const what = `Its last commit in partition ${partition} is ${steps.offset}, the offset of the last record that it was sent.${doubt}`
-      yield { kind: 'commit-one-short', clientId, group, topic, what, isAdvice: !isSure }
+      yield { kind: 'commit-one-short', clientId, group, topic, what, atMs, isAdvice: !isSure }
     }
     if (!this.#host.seesAll() || this.#readings.hasOverflowed) return
     const served = [...this.#readings].filter(([, { ends }]) => ends.length > 0)
     const clientIds = new Set(served.map(([key]) => key.slice(key.indexOf(' ') + 1)))
-    for (const [group, { readers, hasCommitted }] of this.#groups) {
+    for (const [group, { readers, hasCommitted, atMs }] of this.#groups) {
       const clientId = [...readers].find((reader) => clientIds.has(String(reader)))
       if (hasCommitted || clientId === undefined) continue
       const what = 'It was sent records, and the group committed no offset.'
-      yield { kind: 'no-commits', clientId, group, what, isAdvice: true }
+      yield { kind: 'no-commits', clientId, group, what, atMs, isAdvice: true }
     }
   }
 }

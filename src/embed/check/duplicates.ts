@@ -79,7 +79,7 @@ export class DuplicateRule implements Rule {
     if (length === 0) return
     const what = `It sent ${countWithNoun(length, 'record')} again after a lost or failed response, and both copies were stored.`
     const { clientId } = context
-    this.#host.found({ kind: 'duplicates', clientId, topic: copy.topic.name, what })
+    this.#host.found({ kind: 'duplicates', clientId, topic: copy.topic.name, what, isAdvice: true })
   }
 }
 

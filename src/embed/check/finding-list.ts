@@ -1,19 +1,43 @@
+import { matchesPattern } from '../../base/name-pattern.ts'
 import type { Finding } from './findings.ts'
+import { patternOf, withoutCounter } from './names.ts'
 import { explain, type Library } from './remedies.ts'
-import { type Observation, withoutCounter } from './rule.ts'
+import type { Observation } from './rule.ts'
 
 /** The most different findings of one kind. Each kind has its own, so advice displaces no fault. */
 export const MAX_FINDINGS = 200
 
-interface Entry {
-  readonly observation: Observation
-  readonly isAllowed: boolean
+/** What the user has said about findings, each as KIND or KIND:PATTERN. */
+export interface Choices {
+  readonly allow: readonly string[]
+  readonly fail: readonly string[]
+}
+
+type Identity = Pick<Finding, 'kind' | 'severity' | 'isAllowed' | 'clientId'> &
+  Pick<Observation, 'topic' | 'group'>
+
+/** Returns a text that is the same for findings that are merged. */
+export function identityOf({
+  kind,
+  severity,
+  isAllowed,
+  clientId,
+  topic,
+  group,
+}: Identity): string {
+  // Duplicates come from the settings of a producer, whichever topics it writes.
+  const names = [withoutCounter(clientId), kind === 'duplicates' ? undefined : topic, group]
+  return JSON.stringify([kind, severity, isAllowed, ...names.map((it) => it && patternOf(it))])
+}
+
+export interface Entry extends Observation, Pick<Finding, 'severity' | 'isAllowed'> {
+  readonly atMs: number
   count: number
 }
 
-/** Merges equal observations, and knows which are allowed. */
+/** Merges equal observations, and knows which fail the run. */
 export class FindingList {
-  readonly #allow: ReadonlySet<string>
+  readonly #choices: Choices
   readonly #entries: Map<string, Entry>
   readonly #counts: Map<string, number>
   /** The allowances that have matched a finding. */
@@ -21,8 +45,8 @@ export class FindingList {
   hasOverflowed: boolean
 
   /** Begins with a copy of what `earlier` has. */
-  constructor(allow: ReadonlySet<string>, earlier?: FindingList) {
-    this.#allow = allow
+  constructor(choices: Choices, earlier?: FindingList) {
+    this.#choices = choices
     const entries = earlier === undefined ? [] : [...earlier.#entries]
     this.#entries = new Map(entries.map(([key, entry]) => [key, { ...entry }]))
     this.#counts = new Map(earlier === undefined ? [] : earlier.#counts)
@@ -30,37 +54,46 @@ export class FindingList {
     this.hasOverflowed = earlier?.hasOverflowed ?? false
   }
 
-  add(observation: Observation): void {
-    const { kind, clientId, topic, group, isAdvice = false } = observation
-    const names = [clientId, topic, group].flatMap((name) => (name ? `${kind}:${name}` : []))
-    const matches = [kind, ...names].filter((each) => this.#allow.has(each))
-    for (const match of matches) this.used.add(match)
-    const isAllowed = matches.length > 0
-    const sort = `${kind} ${isAdvice} ${isAllowed}`
-    const key = JSON.stringify([sort, withoutCounter(clientId), topic, group])
+  /** Returns the entry if the observation is the first of its finding. */
+  add(observation: Observation, nowMs: number): Entry | undefined {
+    const { kind, clientId, topic, group, isAdvice = false, atMs = nowMs } = observation
+    const allowances = this.#choices.allow.filter((each) => covers(each, observation))
+    for (const allowance of allowances) this.used.add(allowance)
+    const isAllowed = allowances.length > 0
+    const isFault = !isAdvice || this.#choices.fail.some((each) => covers(each, observation))
+    const severity = isFault ? 'fault' : 'advice'
+    const sort = `${kind} ${severity} ${isAllowed}`
+    const key = identityOf({ kind, severity, isAllowed, clientId, topic, group })
     const [known, count = 0] = [this.#entries.get(key), this.#counts.get(sort)]
     if (known !== undefined) known.count++
     else if (count >= MAX_FINDINGS) this.hasOverflowed = true
     else {
-      this.#entries.set(key, { observation, isAllowed, count: 1 })
+      const entry: Entry = { ...observation, severity, isAllowed, atMs, count: 1 }
+      this.#entries.set(key, entry)
       this.#counts.set(sort, count + 1)
+      return entry
     }
+    return undefined
   }
 
   /** Returns the findings, with the faults first. */
   findings(libraryOf: (clientId: string | null) => Library | undefined): Finding[] {
-    const findings = [...this.#entries.values()].map(
-      ({ observation, isAllowed, count }): Finding => {
-        const { kind, clientId, topic, group, what, isAdvice } = observation
-        const severity = isAdvice ? 'advice' : 'fault'
-        const where = {
-          ...(topic === undefined ? {} : { topic }),
-          ...(group === undefined ? {} : { group }),
-        }
-        const texts = { what, ...explain(kind, libraryOf(clientId)) }
-        return { kind, severity, isAllowed, clientId, ...where, count, ...texts }
-      },
-    )
+    const findings = [...this.#entries.values()].map((entry): Finding => {
+      const { kind, severity, isAllowed, clientId, topic, group, count, what } = entry
+      const where = {
+        ...(topic === undefined ? {} : { topic }),
+        ...(group === undefined ? {} : { group }),
+      }
+      const time = new Date(entry.atMs).toISOString()
+      const texts = { what, ...explain(kind, libraryOf(clientId)) }
+      return { kind, severity, isAllowed, clientId, ...where, count, time, ...texts }
+    })
     return findings.sort((one, other) => other.severity.localeCompare(one.severity))
   }
+}
+
+function covers(choice: string, { kind, clientId, topic, group }: Observation): boolean {
+  if (!choice.startsWith(`${kind}:`)) return choice === kind
+  const pattern = choice.slice(kind.length + 1)
+  return [clientId, topic, group].some((name) => name && matchesPattern(pattern, name))
 }

@@ -12,6 +12,8 @@ export interface Finding {
   readonly group?: string
   /** How often it happened. `what` describes the first time. */
   readonly count: number
+  /** When it first happened, in ISO 8601. */
+  readonly time: string
   readonly what: string
   /** What would happen in production. */
   readonly consequence: string
@@ -22,6 +24,8 @@ export interface CheckReport {
   readonly findings: readonly Finding[]
   /** What the check could not see, such as after one of its limits was reached. */
   readonly notes: readonly string[]
+  /** What the run could not show, such as the order of keys on a topic with one partition. */
+  readonly untested: readonly string[]
 }
 
 /** An ACL that the clients needed. It allows the operation from any host. */

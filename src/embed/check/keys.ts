@@ -5,6 +5,7 @@ import { recordsOrDefect } from '../../records/decompress.ts'
 import { murmur2 } from '../../records/key-partition.ts'
 import type { RecordCursor } from '../../records/record-cursor.ts'
 import { type ProducedBatch, producedBatches } from './batches.ts'
+import type { Library } from './remedies.ts'
 import { LimitedMap, type Rule, type RuleHost, shown, topicOf, type Watches } from './rule.ts'
 
 const MAX_KEYS = 100_000
@@ -15,7 +16,11 @@ const SHOWN_KEY_BYTES = 60
 interface FirstRecord {
   readonly partition: number
   readonly clientId: string | null
+  readonly library: Library | undefined
   readonly valueHash: number
+  /** The numbers of its request and of its test. */
+  readonly request: number
+  readonly test: number
   /** True once the key has been in another partition. */
   isJudged: boolean
 }
@@ -31,16 +36,20 @@ export class KeyRule implements Rule {
   readonly #host: RuleHost
   /** The keys by topic id, since a topic that is created again starts afresh. */
   readonly #topics: LimitedMap<TopicKeys>
+  readonly #testNumber: () => number
+  #requestCount = 0
   #keyCount = 0
   #bytes = 0
 
-  constructor(host: RuleHost) {
+  constructor(host: RuleHost, testNumber: () => number) {
+    this.#testNumber = testNumber
     this.#host = host
     this.#topics = new LimitedMap(host, 'topics with keys')
   }
 
   readonly outside: Watches = {
     Produce: (context, request) => {
+      this.#requestCount++
       for (const produced of producedBatches(context, request)) this.#examine(context, produced)
     },
     // Producers learn of new partitions at different times, even before their first record.
@@ -70,18 +79,28 @@ export class KeyRule implements Rule {
     }
     const cursor = recordsOrDefect(batch, 0, decompressionLimits(broker.config))
     this.#bytes += cursor.bytes.length
+    const [library, request] = [this.#host.libraryOf(clientId), this.#requestCount]
+    const test = this.#testNumber()
+    const remembered = (): FirstRecord => {
+      const value = valueHash(cursor)
+      return { partition, clientId, library, valueHash: value, request, test, isJudged: false }
+    }
     while (cursor.next()) {
-      // librdkafka treats an empty key like none.
-      if (cursor.keyStart < 0 || cursor.keyEnd === cursor.keyStart) continue
+      if (!hasKey(cursor)) continue
       const hash = hashOf(cursor.bytes, cursor.keyStart, cursor.keyEnd)
       const first = keys.get(hash)
       if (first === undefined) {
         if (this.#keyCount++ >= MAX_KEYS) this.#host.reachedLimit('keys', MAX_KEYS)
-        else keys.set(hash, { partition, clientId, valueHash: valueHash(cursor), isJudged: false })
+        else keys.set(hash, remembered())
       } else if (first.partition !== partition && !first.isJudged) {
-        first.isJudged = true
+        // Two tests may each choose a partition for a key. The later one may still split it itself.
+        const isOfOtherTest = first.test !== test && first.library === library
+        if (isOfOtherTest) keys.set(hash, remembered())
+        else first.isJudged = true
         // A client that sends the same record to several partitions broadcasts it on purpose.
-        const isAdvice = first.clientId === clientId && first.valueHash === valueHash(cursor)
+        const isBroadcast = first.clientId === clientId && first.valueHash === valueHash(cursor)
+        // A test that fills each partition names them all in one request.
+        const isAdvice = isOfOtherTest || isBroadcast || first.request === request
         const key = shown(cursor.key()!.toString('utf8', 0, SHOWN_KEY_BYTES))
         const who =
           first.clientId === clientId ? 'a client with the same id' : shown(first.clientId)
@@ -90,6 +109,11 @@ export class KeyRule implements Rule {
       }
     }
   }
+}
+
+/** Reports whether a record has a key. librdkafka treats an empty key like none. */
+export function hasKey({ keyStart, keyEnd }: RecordCursor): boolean {
+  return keyStart >= 0 && keyEnd > keyStart
 }
 
 /** Returns a hash of 53 bits. Among `MAX_KEYS` keys, two collide in one run of two million. */

@@ -3,10 +3,11 @@ import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { shellWord } from '../../base/shell-word.ts'
 import type { CheckReport, Finding, NeededAcl } from './findings.ts'
+import { patternOf } from './names.ts'
 import { shown } from './rule.ts'
 
 /** Returns the report as text. Allowed findings are only counted. */
-export function checkLines({ findings, notes }: CheckReport): string[] {
+export function checkLines({ findings, notes, untested }: CheckReport): string[] {
   const open = findings.filter(({ isAllowed }) => !isAllowed)
   const faults = open.filter(({ severity }) => severity === 'fault')
   const advice = open.filter(({ severity }) => severity === 'advice')
@@ -16,7 +17,7 @@ export function checkLines({ findings, notes }: CheckReport): string[] {
   return [
     `The check found ${faults.length === 0 ? 'no fault' : countWithNoun(faults.length, 'fault')}${allowed}.`,
     ...faults.flatMap((finding) => [
-      `fault ${finding.kind}: ${subjectOf(finding)}${finding.count > 1 ? `, ${finding.count} times` : ''}`,
+      `fault ${finding.kind}: ${subjectOf(finding)}, ${occasionsOf(finding)}`,
       `  ${finding.what}`,
       `  In production: ${finding.consequence}`,
       `  Remedy: ${finding.remedy}`,
@@ -27,6 +28,7 @@ export function checkLines({ findings, notes }: CheckReport): string[] {
       `  ${first!.what} ${first!.consequence} ${first!.remedy}`,
     ]),
     ...notes.map((note) => `note: ${note}`),
+    ...untested.map((each) => `not tested: ${each}`),
   ].map(escapeControls)
 }
 
@@ -38,10 +40,16 @@ function subjectOf({ clientId, topic, group }: Finding): string {
   return parts.join(', ') || 'the run'
 }
 
+function occasionsOf({ count, time }: Finding): string {
+  const date = new Date(time)
+  const local = `${date.toTimeString().slice(0, 8)}.${`${date.getMilliseconds()}`.padStart(3, '0')}`
+  return count > 1 ? `${count} times, first at ${local}` : `at ${local}`
+}
+
 function allowanceOf({ kind, topic, group }: Finding): string {
-  const name = group ?? topic
+  const name = patternOf(group ?? topic ?? '')
   // A comma would end the name in a list of allowances.
-  return name && !name.includes(',') ? shellWord(`${kind}:${name}`) : kind
+  return name && name !== '*' && !name.includes(',') ? shellWord(`${kind}:${name}`) : kind
 }
 
 const RESOURCE_OPTIONS: Readonly<Record<string, string>> = { USER: 'user-principal' }

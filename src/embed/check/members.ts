@@ -3,6 +3,7 @@ import { groupBy } from '../../base/group-by.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
 import { readSubscribedTopics } from '../../broker/group/consumer/embedded-protocol.ts'
 import type { ClusterImage } from '../../broker/metadata/image.ts'
+import { MixedAssignments } from './assignments.ts'
 import { type Library, libraryOf } from './remedies.ts'
 import {
   LimitedMap,
@@ -25,12 +26,15 @@ const LEAVE_WITHOUT_POLL = new Set<Library | undefined>([
 ])
 /** The most members of a group that are compared with each other. */
 const MAX_COMPARED = 200
+/** A response that comes this long after the wait that a fetch allows was held back. */
+const HELD_MS = 500
 
 interface Subscription {
   /** The sorted topics, and the regular expression if there is one. */
   readonly names: readonly string[]
   /** The topics that existed when it was made. */
   readonly existing: ClusterImage['topicsByName']
+  readonly atMs: number
   /** The member had it at least between these two values of the rule's counter. */
   readonly from: number
   to: number
@@ -59,11 +63,16 @@ export class MemberRule implements Rule {
   readonly #members: LimitedMap<Member>
   /** The member that has left over each connection without a reason, after a poll interval. */
   readonly #leftLate = new WeakMap<Caller, Member>()
+  /** When each client id last got a response that was held back. kafkajs is silent until then. */
+  readonly #heldUntilMs: LimitedMap<number>
+  readonly #assignments: MixedAssignments
   #counter = 0
 
   constructor(host: RuleHost) {
     this.#host = host
     this.#members = new LimitedMap(host, 'members of groups')
+    this.#heldUntilMs = new LimitedMap(host, 'client ids')
+    this.#assignments = new MixedAssignments(host)
   }
 
   readonly outside: Watches = {
@@ -77,12 +86,24 @@ export class MemberRule implements Rule {
       this.#speaks(context, groupId, request.memberId, onResponse)
       onResponse((response) => {
         if (response?.errorCode !== ErrorCode.NONE) return
+        if (isConsumer) this.#assignments.joined(groupId, response)
         const times = { sessionMs: sessionTimeoutMs, pollMs: rebalanceTimeoutMs }
         const member = this.#joined(context, groupId, response.memberId, times)
         if (member !== undefined) this.#subscribes(context, member, topics, from)
       })
     },
-    SyncGroup: (context, { groupId, memberId }, on) => this.#speaks(context, groupId, memberId, on),
+    SyncGroup: (context, request, onResponse) => {
+      this.#assignments.synced(context, request)
+      this.#speaks(context, request.groupId, request.memberId, onResponse)
+    },
+    Fetch: ({ clientId }, { maxWaitMs }, onResponse) => {
+      const dueMs = this.#host.clock.monotonicMs() + maxWaitMs + HELD_MS
+      onResponse(() => {
+        const [nowMs, key] = [this.#host.clock.monotonicMs(), clientId ?? '']
+        if (nowMs <= dueMs || this.#heldUntilMs.obtain(key, () => nowMs) === undefined) return
+        this.#heldUntilMs.set(key, nowMs)
+      })
+    },
     Heartbeat: (context, { groupId, memberId }, on) => this.#speaks(context, groupId, memberId, on),
     // A commit also restarts the session of a classic member.
     OffsetCommit: (context, { groupId, memberId }) => this.#speaks(context, groupId, memberId),
@@ -131,14 +152,16 @@ export class MemberRule implements Rule {
     const names = [...new Set(topics)].sort()
     const existing = context.broker.metadata.current.topicsByName
     if (member.subscription?.names.join() !== names.join()) {
-      member.subscription = { names, existing, from, to: from }
+      member.subscription = { names, existing, atMs: this.#host.clock.now(), from, to: from }
     }
     member.subscription.to = this.#counter++
     // Only Java's classic consumer says why it leaves. The others show it by coming back unchanged.
     const left = this.#leftLate.get(context.caller)
     this.#leftLate.delete(context.caller)
     if (left?.group !== member.group || left.subscription?.names.join() !== names.join()) return
-    this.#timedOut(left, `It left and rejoined, as after ${left.pollMs} ms without a poll.`)
+    const what = `It left and rejoined, as after ${left.pollMs} ms without a poll.`
+    // A program that unsubscribes and subscribes again looks the same.
+    this.#timedOut(left, what, { isAdvice: true })
   }
 
   /** Judges the silence before a request of a member. The next one begins with the response. */
@@ -154,7 +177,8 @@ export class MemberRule implements Rule {
     const { heard, sessionMs, subscription } = member
     if (subscription !== undefined) subscription.to = this.#counter++
     // On another connection, the member may have been unable to reach its coordinator.
-    const silentMs = heard?.connectionId === connectionId ? clock.monotonicMs() - heard.atMs : 0
+    const sinceMs = Math.max(heard?.atMs ?? 0, this.#heldUntilMs.get(member.clientId ?? '') ?? 0)
+    const silentMs = heard?.connectionId === connectionId ? clock.monotonicMs() - sinceMs : 0
     if (silentMs > sessionMs) {
       const what = `It sent no heartbeat for ${Math.round(silentMs)} ms, and its session lasts ${sessionMs} ms.`
       this.#timedOut(member, what)
@@ -181,8 +205,8 @@ export class MemberRule implements Rule {
     }
   }
 
-  #timedOut({ clientId, group }: Member, what: string): void {
-    this.#host.found({ kind: 'member-timeout', clientId, group, what })
+  #timedOut({ clientId, group }: Member, what: string, { isAdvice = false } = {}): void {
+    this.#host.found({ kind: 'member-timeout', clientId, group, what, isAdvice })
   }
 
   /** Compares the last subscription of each member, since members change theirs one by one. */
@@ -200,7 +224,9 @@ export class MemberRule implements Rule {
         )
         if (other === undefined) continue
         const what = `It subscribed to ${shown(one.names.join(', '))} while another member, ${shown(other.clientId)}, subscribed to ${shown(other.names.join(', '))}.`
-        yield { kind: 'mixed-subscriptions', clientId: one.clientId, group, what }
+        const subject = { clientId: one.clientId, group, atMs: Math.max(one.atMs, other.atMs) }
+        const advice = { kind: 'mixed-subscriptions', what, isAdvice: true, ...subject } as const
+        yield* this.#assignments.verdictOn(group, advice)
         break
       }
     }

@@ -24,6 +24,7 @@ import { Access, Authorizer, type Requester } from '../../security/acls/authoriz
 import { mayManageTopic } from '../../security/acls/topic-rights.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import type { NeededAcl } from './findings.ts'
+import { beforeRandomPart } from './names.ts'
 import { LimitedMap, type OnResponse, type RuleHost } from './rule.ts'
 
 const { TOPIC, CLUSTER } = ResourceType
@@ -198,15 +199,4 @@ function rankOf({
 
 function nameOf(codes: Readonly<Record<string, number>>, code: number): string {
   return Object.keys(codes).find((name) => codes[name] === code) ?? 'UNKNOWN'
-}
-
-/** A UUID, a long number such as a timestamp, or eight mixed digits and letters a to f. */
-const RANDOM = /^(?:[\da-f]{8}-[\da-f]{4}-|\d{10}|(?=\d{0,7}[a-f])(?=[a-f]{0,7}\d)[\da-f]{8})/
-
-/** Returns the name up to the first separator after which it looks random, if there is one. */
-function beforeRandomPart(name: string): string | undefined {
-  for (const { index } of name.matchAll(/[-_.:]/g)) {
-    if (RANDOM.test(name.slice(index + 1, index + 15))) return name.slice(0, index + 1)
-  }
-  return undefined
 }

@@ -3,6 +3,7 @@ import type { Caller, RequestContext } from '../../broker/api/request-context.ts
 import { ACKS_LEADER, ACKS_NONE } from '../../broker/replica/partition.ts'
 import { NO_PRODUCER_ID, producerIdOf, recordCountOf } from '../../records/batch.ts'
 import { type ProducedBatch, producedBatches } from './batches.ts'
+import { withoutCounter } from './names.ts'
 import {
   LimitedMap,
   type Observation,
@@ -10,16 +11,17 @@ import {
   type RuleHost,
   topicOf,
   type Watches,
-  withoutCounter,
 } from './rule.ts'
 
-/** This many producers with one record each are a fault within one test, and advice in all. */
+/** This many producers with one record each are a finding. */
 const MANY_PRODUCERS = 10
 
 /** The producers of one client id and topic that have sent exactly one record. */
 interface Series {
   readonly clientId: string | null
   readonly topic: string
+  /** When the first of them sent its record. */
+  readonly atMs: number
   total: number
   latest: Stretch
   /** The longest of the stretches before `latest`. */
@@ -74,6 +76,11 @@ export class ProducerRule implements Rule {
     DeleteTopics: () => this.noteNewTest(),
   }
 
+  /** A number that changes with each sign that another test has begun. */
+  get test(): number {
+    return this.#test
+  }
+
   noteNewTest(): void {
     this.#test++
   }
@@ -84,6 +91,11 @@ export class ProducerRule implements Rule {
     [first]: readonly ProducedBatch[],
   ): void {
     const isPlain = first !== undefined && producerIdOf(first.batch, 0) === NO_PRODUCER_ID
+    // kafkajs lets overlapping sends wait for each other, so the broker cannot see them.
+    if (first !== undefined && !isPlain && this.#host.libraryOf(clientId) === 'kafkajs') {
+      const what = 'It is an idempotent producer of kafkajs, whose responses chaos never loses.'
+      this.#host.found({ kind: 'unsafe-idempotence', clientId, what, isAdvice: true })
+    }
     if (acks !== ACKS_NONE && acks !== ACKS_LEADER && !isPlain) return
     const kind = acks === ACKS_NONE ? 'acks-zero' : acks === ACKS_LEADER ? 'acks-one' : undefined
     const what = kind ? `It produced with acks=${acks}.` : 'It produced without idempotence.'
@@ -102,7 +114,8 @@ export class ProducerRule implements Rule {
       return
     }
     const [topic, fresh] = [first.topic.name, { test: this.#test, count: 0 }]
-    const make = () => ({ clientId, topic, total: 0, latest: fresh, longest: fresh })
+    const atMs = this.#host.clock.now()
+    const make = () => ({ clientId, topic, atMs, total: 0, latest: fresh, longest: fresh })
     const series = this.#series.obtain(`${topic} ${withoutCounter(clientId)}`, make)
     if (series === undefined) return
     if (series.latest.test !== this.#test) {
@@ -123,14 +136,14 @@ export class ProducerRule implements Rule {
   }
 
   *judge(): Iterable<Observation> {
-    for (const { clientId, topic, total, latest, longest } of this.#series.values()) {
+    for (const { clientId, topic, atMs, total, latest, longest } of this.#series.values()) {
       if (total < MANY_PRODUCERS) continue
       const inOneTest = Math.max(latest.count, longest.count)
-      const isAdvice = inOneTest < MANY_PRODUCERS
-      const what = isAdvice
-        ? `${total} producers sent one record each. That is right if each belongs to another test.`
-        : `${inOneTest} producers in a row sent one record each.`
-      yield { kind: 'producer-per-record', clientId, topic, what, isAdvice }
+      const what =
+        inOneTest < MANY_PRODUCERS
+          ? `${total} producers sent one record each. That is right if each belongs to another test.`
+          : `${inOneTest} producers in a row sent one record each.`
+      yield { kind: 'producer-per-record', clientId, topic, what, atMs, isAdvice: true }
     }
   }
 }

@@ -5,6 +5,7 @@ import type { TopicImage } from '../../broker/metadata/image.ts'
 import type { Partition } from '../../broker/replica/partition.ts'
 import type { CheckKind } from '../../config/check-kinds.ts'
 import type { Clock } from '../../env/env.ts'
+import type { Library } from './remedies.ts'
 
 /** What a rule has found. It becomes a `Finding`. */
 export interface Observation {
@@ -13,7 +14,10 @@ export interface Observation {
   readonly topic?: string | undefined
   readonly group?: string | undefined
   readonly what: string
+  /** True unless the harm is certain. */
   readonly isAdvice?: boolean
+  /** The time of day at which it happened, if that is not now. */
+  readonly atMs?: number
 }
 
 /** Registers a function that gets the response, or undefined if the client is sent none. */
@@ -55,6 +59,8 @@ export interface RuleHost {
   inBackground(work: Promise<unknown>): void
   /** Returns a replica in this process, which is the leader if that is here. */
   replicaOf(topicId: string, partition: number): Partition | undefined
+  /** Returns the library of a client id, if one of its connections has shown it. */
+  libraryOf(clientId: string | null): Library | undefined
   /** Reports whether all brokers are in this process, so that no request goes unseen. */
   seesAll(): boolean
 }
@@ -96,11 +102,11 @@ export function topicOf(broker: BrokerContext, name = '', topicId = ''): TopicIm
   return topicsByName.get(name) ?? topicsById.get(topicId)
 }
 
-/** Removes the number that Java and kafka-python count up in the default id of each producer. */
-export function withoutCounter(clientId: string | null): string {
-  const id = clientId ?? ''
-  const stem = id.slice(0, id.lastIndexOf('-'))
-  return stem.endsWith('producer') && /^-\d+$/.test(id.slice(stem.length)) ? stem : id
+/** Returns the sum of the end offsets of a topic's partitions. */
+export function recordsIn(host: RuleHost, topic: TopicImage | undefined): number {
+  const { topicId = '', partitions = [] } = topic ?? {}
+  const ends = partitions.map((_, index) => host.replicaOf(topicId, index)?.log.logEndOffset ?? 0)
+  return ends.reduce((sum, end) => sum + end, 0)
 }
 
 const MAX_SHOWN = 200

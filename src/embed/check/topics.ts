@@ -1,25 +1,30 @@
-import { didYouMean } from '../../base/nearest.ts'
 import type { BrokerContext } from '../../broker/api/request-context.ts'
 import { isListedAsInternal } from '../../config/internal-topics.ts'
+import { isNearMiss, wordsOf } from './names.ts'
 import {
   LimitedMap,
   type Observation,
   type Rule,
   type RuleHost,
+  recordsIn,
   topicOf,
   type Watches,
 } from './rule.ts'
 
+/** The most topics of one sort with whose names that of a topic is compared. */
+const MAX_COMPARED = 1_000
+
 interface Use {
   /** The client whose Metadata request made the topic. Undefined if it was declared. */
-  maker?: { readonly clientId: string | null } | undefined
+  maker?: { readonly clientId: string | null; readonly atMs: number } | undefined
   wrote?: boolean
   read?: boolean
 }
 
 /**
  * Finds topics that were made on demand, and then only written or only read. It goes by name, and
- * over the whole run, so one test may write what another reads.
+ * over the whole run, so one test may write what another reads. The other side is usually in
+ * another service, so this is a fault only if two such topics have nearly the same name.
  */
 export class TopicRule implements Rule {
   readonly #host: RuleHost
@@ -38,7 +43,7 @@ export class TopicRule implements Rule {
       for (const { name } of topics ?? []) {
         if (!name || topicOf(broker, name) !== undefined || isListedAsInternal(name)) continue
         const use = this.#uses.obtain(name, () => ({}))
-        if (use !== undefined) use.maker ??= { clientId }
+        if (use !== undefined) use.maker ??= { clientId, atMs: this.#host.clock.now() }
       }
     },
   }
@@ -76,23 +81,40 @@ export class TopicRule implements Rule {
 
   *judge(): Iterable<Observation> {
     if (!this.#host.seesAll()) return
-    for (const [topic, { maker, wrote = false, read = false }] of this.#uses) {
-      if (maker === undefined || wrote === read || (read && this.#hasRecords(topic))) continue
-      const others = [...this.#uses].filter(([, use]) => (wrote ? use.read : use.wrote))
-      const existing = [...(this.#broker?.metadata.current.topicsByName.keys() ?? [])]
-      const unused = existing.filter((name) => !this.#uses.has(name))
-      const hint = didYouMean(topic, [...others.map(([name]) => name), ...unused], '.')
+    const [written, read] = [new Set<string>(), new Set<string>()]
+    for (const [topic, use] of this.#uses) {
+      if (use.wrote && !use.read) written.add(topic)
+      else if (use.read && !use.wrote && !this.#hasRecords(topic)) read.add(topic)
+    }
+    const existing = [...(this.#broker?.metadata.current.topicsByName.keys() ?? [])]
+    const unused = this.#nearMissIn(existing.filter((name) => !this.#uses.has(name)))
+    const [onlyWritten, onlyRead] = [this.#nearMissIn([...written]), this.#nearMissIn([...read])]
+    for (const [topic, { maker }] of this.#uses) {
+      const wrote = written.has(topic)
+      if (maker === undefined || !(wrote || read.has(topic))) continue
+      const twin = (wrote ? onlyRead : onlyWritten)(topic)
+      const meant = twin ?? unused(topic)
       const fate = wrote
         ? 'Nobody read what was written to it'
         : 'It was read, but nobody wrote to it'
-      const what = `The topic was created on demand for this client. ${fate}${hint}`
-      yield { kind: wrote ? 'unread-topic' : 'unwritten-topic', topic, what, ...maker }
+      const what = `The topic was created on demand for this client. ${fate}${meant ? `; did you mean ${meant}?` : '.'}`
+      const kind = wrote ? 'unread-topic' : 'unwritten-topic'
+      yield { kind, topic, what, isAdvice: twin === undefined, ...maker }
+    }
+  }
+
+  /** Returns a function that finds among the names one that is nearly that of a topic. */
+  #nearMissIn(names: readonly string[]): (topic: string) => string | undefined {
+    const known = names.slice(0, MAX_COMPARED).map(wordsOf)
+    return (topic) => {
+      if (names.length > MAX_COMPARED) this.#host.reachedLimit('compared topics', MAX_COMPARED)
+      const words = wordsOf(topic)
+      return names[known.findIndex((each) => isNearMiss(words, each))]
     }
   }
 
   /** Reports whether a topic has records, which the broker itself may write, as dead letters. */
   #hasRecords(name: string): boolean {
-    const { topicId = '', partitions = [] } = (this.#broker && topicOf(this.#broker, name)) ?? {}
-    return partitions.some((_, index) => this.#host.replicaOf(topicId, index)?.log.logEndOffset)
+    return recordsIn(this.#host, this.#broker && topicOf(this.#broker, name)) > 0
   }
 }

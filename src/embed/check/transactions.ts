@@ -6,6 +6,7 @@ import type { Partition } from '../../broker/replica/partition.ts'
 import { pause } from '../../env/pause.ts'
 import { baseOffsetOf, isTransactional, producerIdOf } from '../../records/batch.ts'
 import { fetchedBatches, outcomeOf, producedBatches } from './batches.ts'
+import type { Library } from './remedies.ts'
 import {
   LimitedMap,
   type Observation,
@@ -16,6 +17,8 @@ import {
 } from './rule.ts'
 
 const READ_COMMITTED = 1
+/** These libraries read only committed records, unless a program asks for the others. */
+const CAREFUL = new Set<Library | undefined>(['kafkajs', 'librdkafka', 'platformatic'])
 /** Markers are written after the response to EndTxn. They are awaited this often and this long. */
 const MARKER_LOOKS = 100
 const MARKER_LOOK_MS = 10
@@ -25,7 +28,9 @@ interface Producer {
   readonly producerId: number
   /** Counts the requests that end a transaction, so that a late response opens none. */
   endCount: number
-  open?: (Pick<Observation, 'clientId' | 'topic' | 'group'> & { sinceMs: number }) | undefined
+  open?:
+    | (Pick<Observation, 'clientId' | 'topic' | 'group' | 'atMs'> & { sinceMs: number })
+    | undefined
 }
 
 /** A batch that a consumer was sent while its transaction was open. */
@@ -53,7 +58,7 @@ export class TransactionRule implements Rule {
       if (id === null) return
       onResponse((response) => {
         if (response?.errorCode !== ErrorCode.NONE) return
-        this.#end(id)
+        this.#end(id, 'successor')
         this.#producers.delete(id)
         const { producerId = -1 } = response
         this.#producers.obtain(id, () => ({ timeoutMs, producerId, endCount: 0 }))
@@ -79,7 +84,7 @@ export class TransactionRule implements Rule {
       })
     },
     EndTxn: (_, { transactionalId }, onResponse) => {
-      this.#end(transactionalId)
+      this.#end(transactionalId, 'producer')
       if (this.#earlyReads.size > 0) onResponse(() => this.#host.inBackground(this.settle()))
     },
   }
@@ -106,11 +111,12 @@ export class TransactionRule implements Rule {
     const [endCount, sinceMs] = [producer?.endCount, this.#host.clock.monotonicMs()]
     return (where: { topic: string } | { group: string }) => {
       if (producer === undefined || producer.endCount !== endCount) return
-      producer.open ??= { clientId, sinceMs, ...where }
+      producer.open ??= { clientId, sinceMs, atMs: this.#host.clock.now(), ...where }
     }
   }
 
-  #end(id: string): void {
+  /** A producer that has a successor may have been killed, which is no fault of its own. */
+  #end(id: string, by: 'producer' | 'successor'): void {
     const producer = this.#producers.get(id)
     if (producer === undefined) return
     const { open, timeoutMs } = producer
@@ -119,7 +125,7 @@ export class TransactionRule implements Rule {
     if (open === undefined || this.#host.clock.monotonicMs() - open.sinceMs <= timeoutMs) return
     if (!this.#host.seesAll()) return
     const what = `A transaction of ${shown(id)} took longer than its timeout of ${timeoutMs} ms.`
-    this.#host.found({ kind: 'open-transaction', what, ...open })
+    this.#host.found({ kind: 'open-transaction', what, isAdvice: by === 'successor', ...open })
   }
 
   /** Reports the batches if one is aborted, and remembers those whose transaction is open. */
@@ -146,7 +152,8 @@ export class TransactionRule implements Rule {
       if (aborted instanceof KafkaError) return
       if (!aborted.some((each) => each.producerId === producerId)) continue
       const what = `It was sent the record at offset ${offset} of partition ${index}, whose transaction was aborted.`
-      this.#host.found({ kind: 'aborted-read', clientId, topic, what })
+      const isAdvice = CAREFUL.has(this.#host.libraryOf(clientId))
+      this.#host.found({ kind: 'aborted-read', clientId, topic, what, isAdvice })
       return
     }
   }
@@ -168,7 +175,8 @@ export class TransactionRule implements Rule {
     if (!this.#host.seesAll()) return
     for (const [id, { open }] of this.#producers) {
       const what = `It neither committed nor aborted a transaction of ${shown(id)}.`
-      if (open !== undefined) yield { kind: 'open-transaction', what, ...open }
+      // A right program that is ended in the middle of its work looks the same.
+      if (open !== undefined) yield { kind: 'open-transaction', what, isAdvice: true, ...open }
     }
   }
 }

@@ -386,6 +386,13 @@ export const STARTS: readonly Record<string, Option>[] = [
       needs: ['check'],
       ...prints(/besides 1 allowed finding/),
     },
+    'check-fail': {
+      spell: keyed('--check-fail no-idempotence', 'ottla.check.fail', {
+        check: { fail: ['no-idempotence'] },
+      }),
+      needs: ['check'],
+      ...prints(/fault no-idempotence/),
+    },
     'check-json': {
       spell: keyed('--check-json check.json', 'ottla.check.json'),
       needs: ['check'],

@@ -44,15 +44,23 @@ describe('ottla run', () => {
     async (options) => {
       const { code, stderr } = await run(options, '0')
       expect(stderr).toMatch(/acks-zero[\s\S]*shop/)
+      expect(stderr.match(/It produced with acks=0/g)).toHaveLength(1)
       expect(code).toBe(1)
     },
   )
+
+  it('fails for the advice that --check-fail names', async () => {
+    const { code, stderr } = await run('--check --check-fail acks-one:sh*', '1')
+    expect(stderr).toMatch(/^fault acks-one: client "shop", at /m)
+    expect(code).toBe(1)
+  })
 
   it('keeps the exit code of a program that fails, and writes the findings as JSON', async () => {
     expect((await run('--check --check-json out/check.json', '0 7')).code).toBe(7)
     expect(JSON.parse(readFileSync(join(directory, 'out/check.json'), 'utf8'))).toMatchObject({
       hasFailed: true,
       findings: [{ kind: 'acks-zero', clientId: 'shop', topic: 'orders' }],
+      untested: [],
     })
   })
 

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
-import type { EmbeddedKafka } from '../../../../src/embed/contract.ts'
+import type { EmbeddedBroker, EmbeddedKafka } from '../../../../src/embed/contract.ts'
 import { connected } from '../../../connected.ts'
-import { Consumer, checked, faultsOf, kafkajs } from './scene.ts'
+import { adviceOf, Consumer, checked, faultsOf, kafkajs } from './scene.ts'
 
 /** Stores a batch of each size. */
 async function fill(kafka: EmbeddedKafka, sizes: readonly number[], partition = 0): Promise<void> {
@@ -30,6 +30,17 @@ async function transact(kafka: EmbeddedKafka, length: number, end: 'commit' | 'a
   ).transaction()
 }
 
+/** Lets a member take steps such as `fetch 0, commit 2, join`. A fetch gets one batch. */
+async function play(broker: EmbeddedBroker, steps: string, given?: Consumer): Promise<Consumer> {
+  const consumer = given ?? (await (await Consumer.of(broker)).join())
+  for (const [verb, ...offsets] of steps.split(', ').map((step) => step.split(' '))) {
+    if (verb === 'fetch') await consumer.fetch(Number(offsets[0]), { maxBytes: 1 })
+    else if (verb === 'commit') await consumer.commit(offsets.map(Number))
+    else await (verb === 'join' ? consumer.join() : consumer.leave())
+  }
+  return consumer
+}
+
 describe('commit-one-short', () => {
   const SHORT = ['commit-one-short app billing orders']
 
@@ -39,6 +50,7 @@ describe('commit-one-short', () => {
     ['every second record, one short', [1, 3, 5], SHORT],
     ['each record', [1, 2, 3, 4, 5, 6], []],
     ['each record, and is killed before the last', [1, 2, 3, 4, 5], []],
+    ['some records twice, as they come again, and is killed', [2, 1, 2, 3, 4], []],
     ['half, and stops', [3], []],
     ['all but one, and later the rest', [5, 6], []],
   ])('of six records, a consumer commits %s', async (_, offsets, faults) => {
@@ -123,16 +135,81 @@ describe('skipped-records', () => {
     expect(await faultsOf(broker)).toEqual([])
   })
 
-  it('finds a member that begins by moving the group to the end', async () => {
+  it('advises a member that begins by moving the group to the end', async () => {
     const broker = await checked()
     await fill(broker, [4])
     await (await Consumer.of(broker, 'tool')).commit([1])
     const consumer = await (await Consumer.of(broker)).join()
     await consumer.commit([4])
     await consumer.fetch(4)
-    expect(await faultsOf(broker)).toEqual(SKIPPED)
+    expect(await adviceOf(broker, 'skipped-records')).toEqual(SKIPPED)
+  })
+
+  it.each([
+    ['seeks, and then commits', 'fetch 4, commit 6', 'advice'],
+    ['commits, and then seeks', 'commit 4, fetch 4', 'advice'],
+    ['commits ahead, and reads on', 'commit 4, fetch 2, fetch 4', 'fault'],
+  ])('a consumer %s', async (_, steps, severity) => {
+    const broker = await checked()
+    await fill(broker, [2, 2, 2])
+    const consumer = await play(broker, 'fetch 0, commit 2')
+    for (const step of steps.split(', ')) {
+      await play(broker, step, consumer)
+      await broker.findings()
+    }
+    expect(await broker.findings()).toMatchObject([{ kind: 'skipped-records', severity }])
   })
 })
+
+describe('backward-commit', () => {
+  it.each([
+    ['fetch 0, commit 1 3 6 2, fetch 6', 1],
+    ['fetch 0, commit 3 2 6 5, join, fetch 5', 1],
+    ['fetch 0, commit 6, join, fetch 0, commit 1 4 3 6', 1],
+  ])('advises after %s', async (steps, count) => {
+    const broker = await checked()
+    await fill(broker, [6])
+    await play(broker, steps)
+    expect(await broker.findings()).toMatchObject([
+      { kind: 'backward-commit', severity: 'advice', group: 'billing', topic: 'orders', count },
+    ])
+  })
+
+  it.each([
+    ['a retry', 'fetch 0, commit 3 6 3'],
+    ['a seek', 'fetch 0, commit 6, fetch 1, commit 2'],
+    ['a seek that commits first', 'fetch 0, commit 6 2, fetch 2'],
+    ['a reset by a tool', 'fetch 0, commit 6, leave, commit 2'],
+    ['records that come again', 'fetch 0, commit 6, join, fetch 0, commit 1 2 3 4 5 6'],
+    ['a late commit among those', 'fetch 0, join, fetch 0, commit 6 1 2'],
+  ])('finds nothing in %s', async (_, steps) => {
+    const broker = await checked()
+    await fill(broker, [6])
+    await play(broker, steps)
+    expect(await broker.findings()).toEqual([])
+  })
+})
+
+it('advises a group whose member never came back while its lag grew', async () => {
+  const broker = await checked({ topics: ['orders', 'quiet'] })
+  const evicted = async (groupId: string, topics: string[]) => {
+    const consumer = await Consumer.of(broker)
+    consumer.member.groupId = groupId
+    await consumer.join({ topics })
+    broker.faults.add({ api: 'Heartbeat', times: 1, action: { error: 'REBALANCE_IN_PROGRESS' } })
+    expect(await consumer.heartbeat()).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
+    return consumer
+  }
+  await (await evicted('back', ['orders'])).join()
+  await (await evicted('closed', ['quiet'])).leave()
+  await (await evicted('crashed', ['orders'])).leave()
+  await fill(broker, [2])
+  expect(await broker.findings()).toEqual([])
+  await expect
+    .poll(() => adviceOf(broker, 'stopped-consumer'), { timeout: 15_000, interval: 200 })
+    .toEqual(['stopped-consumer app crashed'])
+  expect((await broker.findings())[0]?.what).toMatch(/got REBALANCE_IN_PROGRESS.* by 2 records/)
+}, 20_000)
 
 it('advises a group that reads and never commits', async () => {
   const broker = await checked()
@@ -152,13 +229,31 @@ describe('mixed-subscriptions', () => {
     ['range', topics, ['mixed-subscriptions two billing']],
     ['range', ['orders'], []],
     ['stream', ['refunds'], []],
-  ])('a classic member joins with %s and %j', async (protocol, other, faults) => {
+  ])('a classic member joins with %s and %j', async (protocol, other, advice) => {
     const broker = await checked({ topics })
     const one = await (await Consumer.of(broker, 'one')).join({ protocol })
     const joining = (await Consumer.of(broker, 'two')).join({ protocol, topics: other })
     await vi.waitUntil(async () => (await one.heartbeat()) === ErrorCode.REBALANCE_IN_PROGRESS)
     await Promise.all([one.join({ protocol }), joining])
-    expect(await faultsOf(broker)).toEqual(faults)
+    expect(await adviceOf(broker, 'mixed-subscriptions')).toEqual(advice)
+    expect(await faultsOf(broker)).toEqual([])
+  })
+
+  it.each([
+    ['range', ['refunds'], 'advice', 'It subscribed to'],
+    ['range', ['orders'], 'fault', 'gave partition 0 of "orders" to a member'],
+    ['range', [], 'fault', '"refunds", to which another member has subscribed, to nobody'],
+    ['cooperative-sticky', [], 'advice', 'It subscribed to'],
+  ])('with %s, the reader of refunds is given %j', async (protocol, others, severity, what) => {
+    const broker = await checked({ topics })
+    await broker.produce('refunds', ['x'])
+    const one = await (await Consumer.of(broker, 'one')).join({ protocol })
+    const joining = (await Consumer.of(broker, 'two')).join({ protocol, topics: ['refunds'] })
+    await vi.waitUntil(async () => (await one.heartbeat()) === ErrorCode.REBALANCE_IN_PROGRESS)
+    await Promise.all([one.join({ protocol, gives: { own: ['orders'], others } }), joining])
+    expect(await broker.findings()).toMatchObject([
+      { kind: 'mixed-subscriptions', severity, what: expect.stringContaining(what) },
+    ])
   })
 
   it('spares members that follow each other, and those that come to agree (KIP-848)', async () => {
@@ -178,11 +273,11 @@ describe('mixed-subscriptions', () => {
     }
     let epoch = await beat('one', 0, 'refunds')
     await beat('two', 0, 'orders')
-    expect(await faultsOf(broker)).toEqual([])
+    expect(await broker.findings()).toEqual([])
     epoch = await beat('one', epoch, 'refunds')
-    expect(await faultsOf(broker)).toEqual(['mixed-subscriptions app billing'])
+    expect(await adviceOf(broker, 'mixed-subscriptions')).toHaveLength(1)
     await beat('one', epoch, 'orders')
-    expect(await faultsOf(broker)).toEqual([])
+    expect(await broker.findings()).toEqual([])
   })
 })
 
@@ -200,6 +295,15 @@ describe('member-timeout', () => {
     expect(await faultsOf(broker)).toEqual([])
     expect(await consumer.heartbeat()).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     expect(await faultsOf(broker)).toEqual(TIMEOUT)
+  })
+
+  it('spares a member that is silent while the response to its fetch is held back', async () => {
+    const broker = await checked({ properties: { 'group.min.session.timeout.ms': '1' } })
+    const consumer = await (await Consumer.of(broker)).join({ sessionTimeoutMs: 600 })
+    broker.faults.add({ api: 'Fetch', times: 1, action: { delayMs: 800 } })
+    await consumer.fetch(0)
+    await consumer.heartbeat()
+    expect(await broker.findings()).toEqual([])
   })
 
   it('spares a member that the clock of the test evicts', async () => {
@@ -222,13 +326,13 @@ describe('member-timeout', () => {
     expect(await faultsOf(broker)).toEqual(faults)
   })
 
-  it('finds a member that leaves without a reason after its poll interval, and rejoins', async () => {
+  it('advises a member that leaves without a reason after its poll interval, and rejoins', async () => {
     const broker = await checked()
     const consumer = await (await Consumer.of(broker, 'rdkafka')).join({ pollMs: 200 })
     const overdueMs = performance.now() + 200
     await vi.waitUntil(() => performance.now() > overdueMs)
     await consumer.leave()
     await consumer.join()
-    expect(await faultsOf(broker)).toEqual(['member-timeout rdkafka billing'])
+    expect(await adviceOf(broker, 'member-timeout')).toEqual(['member-timeout rdkafka billing'])
   })
 })

@@ -1,14 +1,17 @@
+import { randomUUID } from 'node:crypto'
 import { CompressionTypes, type Message, Partitioners, type ProducerConfig } from 'kafkajs'
+import { pino } from 'pino'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { Check, checkLines } from '../../../../src/embed/check/check.ts'
 import type { EmbeddedKafka } from '../../../../src/embed/contract.ts'
 import { startCluster } from '../../../../src/embed/index.ts'
+import { RunningKafka } from '../../../../src/embed/running-kafka.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
 import { RawClient, requestFrame } from '../../../raw-client.ts'
-import { Consumer, checked, faultsOf, kafkajs } from './scene.ts'
+import { adviceOf, Consumer, checked, faultsOf, kafkajs } from './scene.ts'
 
 const producerOf = (kafka: EmbeddedKafka, clientId = 'app', config: ProducerConfig = {}) =>
   kafkajs(kafka, clientId).producer({
@@ -68,6 +71,20 @@ describe('split-key', () => {
     expect(await faultsOf(broker)).toEqual([])
   })
 
+  it('is advice within one request and across tests, and a fault within a test', async () => {
+    const broker = await checked()
+    await send(broker, [...to(0, 'filler'), ...to(1, 'filler')])
+    await send(broker, to(0))
+    await broker.records('orders')
+    await send(broker, to(1))
+    expect(await broker.findings()).toContainEqual(
+      expect.objectContaining({ kind: 'split-key', severity: 'advice', count: 2 }),
+    )
+    expect(await faultsOf(broker)).toEqual([])
+    await send(broker, to(2))
+    expect(await faultsOf(broker)).toEqual(['split-key app orders'])
+  })
+
   it('says when it remembers no more keys', async () => {
     const broker = await checked()
     const records = Array.from({ length: 100_001 }, (_, key) => ({
@@ -96,6 +113,7 @@ it('acks=0 is a fault, and weaker settings are advice', async () => {
   expect(await broker.findings()).toMatchObject([
     { kind: 'acks-zero', severity: 'fault', clientId: 'acks0', topic: 'orders', count: 2 },
     { kind: 'single-replica', severity: 'advice', clientId: 'admin', topic: 'lone' },
+    { kind: 'unsafe-idempotence', severity: 'advice', clientId: 'safe' },
     { kind: 'acks-one', severity: 'advice', clientId: 'acks1' },
     { kind: 'no-idempotence', severity: 'advice', clientId: 'acks-1' },
   ])
@@ -107,7 +125,7 @@ it.each([
   ['before', false, [], 3],
 ] as const)(
   'a connection lost %s the append, idempotent %s',
-  async (drop, idempotent, faults, count) => {
+  async (drop, idempotent, advice, count) => {
     const broker = await checked()
     const producer = await connected(producerOf(broker, 'app', { idempotent }))
     const ping = () => producer.send({ topic: 'orders', messages: [{ key: 'k', value: 'ping' }] })
@@ -116,11 +134,45 @@ it.each([
     broker.faults.add({ api: 'Produce', times: 1, action: { drop } })
     await ping()
     expect(await broker.records('orders')).toHaveLength(count)
-    expect(await faultsOf(broker)).toEqual(faults)
+    expect(await adviceOf(broker, 'duplicates')).toEqual(advice)
   },
 )
 
-it('a producer for each record is a fault within one test, and advice across tests', async () => {
+it('advises a client of its duplicates once, however many topics it writes', async () => {
+  const broker = await checked({ topics: ['orders', 'refunds'] })
+  for (const topic of ['orders', 'refunds']) {
+    broker.faults.add({ api: 'Produce', times: 1, action: { drop: 'after' } })
+    await send(broker, [{ value: 'x' }], { topic })
+  }
+  const found = (await broker.findings()).filter(({ kind }) => kind === 'duplicates')
+  expect(found).toMatchObject([{ count: 2, remedy: expect.stringMatching(/only if no two sends/) }])
+})
+
+it.each([
+  [
+    'kafka-go',
+    0,
+    8,
+    'shop',
+    'Let consumers skip duplicates, since kafka-go has no idempotent producer.',
+  ],
+  ['kafka-go', 0, 1, 'shop@host (github.com/segmentio/kafka-go)', 'has no idempotent producer.'],
+  ['platformatic-kafka', 3, 1, 'shop', 'idempotent: idempotent: true.'],
+  ['confluent-kafka-python', 3, 1, 'shop', 'enable.idempotence=true.'],
+  ['unheard-of', 3, 1, 'shop', 'or make the producer idempotent.'],
+])('gives %s a remedy in its own terms', async (name, version, ofMetadata, clientId, remedy) => {
+  const broker = await checked()
+  const first = await Consumer.of(broker, clientId)
+  await first.send('ApiVersions', version, { clientSoftwareName: name, clientSoftwareVersion: '1' })
+  await first.send('Metadata', ofMetadata, { topics: [] })
+  const records = buildBatch({ records: [{ key: null, value: null }], timestampMs: 0 })
+  const topicData = [{ name: 'orders', partitionData: [{ index: 0, records }] }]
+  const second = await Consumer.of(broker, clientId)
+  await second.send('Produce', 7, { acks: -1, timeoutMs: 5_000, topicData })
+  expect(await broker.findings()).toMatchObject([{ remedy: expect.stringContaining(remedy) }])
+})
+
+it('a producer for each record is advice, which tells one test from several', async () => {
   const broker = await checked()
   for (let test = 0; test < 12; test++) {
     await send(broker, [{ value: 'x' }], { clientId: 'tests' })
@@ -135,17 +187,21 @@ it('a producer for each record is a fault within one test, and advice across tes
     await send(broker, [{ value: 'x' }], { clientId: `producer-${record}` })
   const found = (await broker.findings()).filter(({ kind }) => kind === 'producer-per-record')
   expect(found).toMatchObject([
-    { severity: 'fault', clientId: 'producer-0', topic: 'orders' },
-    { severity: 'advice', clientId: 'tests' },
+    { severity: 'advice', clientId: 'tests', what: expect.stringContaining('another test') },
+    {
+      severity: 'advice',
+      clientId: 'producer-0',
+      what: expect.stringContaining('10 producers in a row'),
+    },
   ])
 })
 
 it('finds topics made on demand that have only one side, and suggests the near name', async () => {
   const broker = await checked({ http: true })
   const reader = await Consumer.of(broker, 'reader')
-  for (const topic of ['paymnets', 'both', 'by-library', 'orders'])
+  for (const topic of ['paymnets', 'both', 'by-library', 'orders', 'receipts', 'order'])
     await send(broker, [{ value: 'x' }], { topic })
-  for (const topic of ['payments', 'both', 'by-service']) {
+  for (const topic of ['payments', 'both', 'by-service', 'receipts-dlt']) {
     await reader.send('Metadata', 4, { topics: [{ name: topic }], allowAutoTopicCreation: true })
     await reader.fetch(0, { topic })
   }
@@ -158,6 +214,11 @@ it('finds topics made on demand that have only one side, and suggests the near n
     'unwritten-topic reader payments',
   ])
   expect((await broker.findings())[0]?.what).toContain('did you mean payments?')
+  expect(await adviceOf(broker, 'unread-topic')).toEqual([
+    'unread-topic app receipts',
+    'unread-topic app order',
+  ])
+  expect(await adviceOf(broker, 'unwritten-topic')).toEqual(['unwritten-topic reader receipts-dlt'])
 })
 
 describe('transactions', () => {
@@ -170,7 +231,7 @@ describe('transactions', () => {
     return transaction
   }
 
-  it('finds one that is left open, unless its successor ends it, and keeps it after a reset', async () => {
+  it('advises of one that is left open, unless its successor ends it, and keeps it after a reset', async () => {
     const broker = await checked()
     await (await begin(broker, 'committed')).commit()
     await (await begin(broker, 'aborted')).abort()
@@ -178,7 +239,9 @@ describe('transactions', () => {
     await (await begin(broker, 'restarted')).commit()
     await begin(broker, 'forgotten')
     await broker.reset()
-    expect(await faultsOf(broker)).toEqual(['open-transaction forgotten orders'])
+    expect(await adviceOf(broker, 'open-transaction')).toEqual([
+      'open-transaction forgotten orders',
+    ])
   })
 
   it('finds one that timed out, but not by the clock of the test', async () => {
@@ -210,6 +273,9 @@ describe('transactions', () => {
       'aborted-read early orders',
       'aborted-read late orders',
     ])
+    // librdkafka reads them only if the program asks for it.
+    await read('rdkafka')
+    expect(await adviceOf(broker, 'aborted-read')).toEqual(['aborted-read rdkafka orders'])
   })
 })
 
@@ -225,9 +291,9 @@ it.each([{}, { like: 'kafka-4.4' } as const])(
       requestFrame('CreateTopics', 1, 2, { topics: [], timeoutMs: 0, validateOnly: false }, 'old'),
     )
     await old.responses(2)
-    const count = 'like' in options ? 1 : 2
+    const [count, severity] = 'like' in options ? [1, 'fault'] : [2, 'advice']
     expect(await broker.findings()).toMatchObject([
-      { kind: 'removed-version', clientId: 'old', count },
+      { kind: 'removed-version', clientId: 'old', count, severity },
     ])
   },
 )
@@ -248,9 +314,11 @@ it('allows by kind and name, and notes an allowance that matched nothing', async
   await broker.waitForRecords('orders', { count: 2 })
   const findings = await broker.findings()
   expect(String(await warning)).toContain('"no-idempotence" matched nothing')
-  expect(checkLines({ findings, notes: [] })).toEqual([
+  expect(checkLines({ findings, notes: [], untested: [] })).toEqual([
     'The check found 1 fault, besides 1 allowed finding.',
-    'fault acks-zero: client "shop\\u001b[2J", topic "orders"',
+    expect.stringMatching(
+      /^fault acks-zero: client "shop\\u001b\[2J", topic "orders", at [\d:]{8}\.\d{3}$/,
+    ),
     '  It produced with acks=0.',
     '  In production: Records get lost, and the producer is not told.',
     '  Remedy: Wait for all in-sync replicas: acks: -1 in send().',
@@ -258,12 +326,64 @@ it('allows by kind and name, and notes an allowance that matched nothing', async
   ])
 })
 
-it('serves a request at which the check itself fails, and reports that as a fault', async () => {
-  const check = new Check({ allow: [], clock: new NodeClock() })
+it('merges findings of random names, and suggests an allowance for the next run', async () => {
+  const run = async (allow: string[]) => {
+    const broker = await checked({ check: { allow } })
+    for (const id of [randomUUID(), randomUUID()]) {
+      const [topic, clientId] = [`metrics-${id}`, `agent-${id}`]
+      await broker.createTopics([topic])
+      await send(broker, [{ value: 'x' }], { topic, clientId, acks: 0 })
+      await broker.waitForRecords(topic)
+    }
+    return broker.findings()
+  }
+  const startMs = Date.now()
+  const findings = await run([])
+  expect(findings).toMatchObject([{ kind: 'acks-zero', count: 2, isAllowed: false }])
+  expect(Date.parse(findings[0]!.time)).toBeGreaterThanOrEqual(startMs)
+  const text = checkLines({ findings, notes: [], untested: [] }).join('\n')
+  expect(text).toContain("--check-allow 'acks-zero:metrics-*'")
+  expect(await run(['acks-zero:metrics-*'])).toMatchObject([{ count: 2, isAllowed: true }])
+})
+
+it('fails for the advice that is asked for unless it is allowed, and logs each fault once', async () => {
+  const logged: unknown[] = []
+  const stream = { write: (line: string) => logged.push(JSON.parse(line)) }
+  const check = { fail: ['acks-one:shop-*'], allow: ['acks-one:shop-metrics'] }
+  const broker = await checked({ check, logger: pino({ level: 'warn' }, stream) })
+  for (const clientId of ['shop-web', 'shop-web', 'shop-metrics', 'fixture']) {
+    await send(broker, [{ value: 'x' }], { clientId, acks: 1 })
+  }
+  expect(logged).toMatchObject([{ kind: 'acks-one', clientId: 'shop-web' }])
+  expect(await broker.findings()).toMatchObject([
+    { clientId: 'shop-web', severity: 'fault', isAllowed: false },
+    { clientId: 'shop-metrics', isAllowed: true },
+    { clientId: 'fixture', severity: 'advice' },
+  ])
+})
+
+it('says that keys were not tested on one partition, but does not warn of it', async () => {
+  const topics = ['a', 'b', 'c', 'd', 'keyless']
+  const broker = await checked({ topics, check: { allow: ['no-idempotence'] } })
+  for (const topic of topics) {
+    await send(broker, [{ key: topic === 'keyless' ? null : 'k', value: 'x' }], { topic })
+  }
+  const chaosAndCheck = RunningKafka.chaosAndCheckOf(broker)!
+  expect(await chaosAndCheck.conclude()).toMatchObject({
+    isClean: true,
+    lines: [
+      expect.stringContaining('no fault'),
+      expect.stringMatching(/^not tested: .* "a", "b", "c" and 1 more, .*--topic NAME:3/),
+    ],
+  })
+})
+
+it('serves a request at which the check itself fails, and reports that as advice', async () => {
+  const check = new Check({ allow: [], fail: [], clock: new NodeClock() })
   const served = { throttleTimeMs: 0, errorCode: 0 }
   const { Heartbeat } = check.outside({ Heartbeat: { versions: [0, 4], handle: () => served } })
   // A context without a broker stands for any bug.
   expect(Reflect.apply(Heartbeat!.handle, undefined, [{}, {}])).toBe(served)
   const { findings } = await check.report({ hasServiceHadClient: true })
-  expect(findings).toMatchObject([{ kind: 'internal-error', severity: 'fault' }])
+  expect(findings).toMatchObject([{ kind: 'internal-error', severity: 'advice' }])
 })

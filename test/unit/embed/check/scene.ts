@@ -1,6 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, onTestFinished } from 'vitest'
 import type { ApiName, RequestDrafts, Responses } from '#protocol'
+import type { Finding } from '../../../../src/embed/check/findings.ts'
 import type { EmbeddedKafka, StartBrokerOptions } from '../../../../src/embed/contract.ts'
 import { startBroker } from '../../../../src/embed/index.ts'
 import { HOST } from '../../../host.ts'
@@ -28,10 +29,31 @@ export function kafkajs({ brokers }: EmbeddedKafka, clientId = 'app'): Kafka {
 
 /** Returns each fault as its kind, client, group and topic. */
 export async function faultsOf(kafka: EmbeddedKafka): Promise<string[]> {
-  const faults = (await kafka.findings()).filter(({ severity }) => severity === 'fault')
-  return faults.map(({ kind, clientId, group, topic }) =>
-    [kind, clientId, group, topic].filter(Boolean).join(' '),
-  )
+  return summariesOf(kafka, ({ severity }) => severity === 'fault')
+}
+
+/** Returns the advice of one kind, in the form of `faultsOf`. */
+export async function adviceOf(kafka: EmbeddedKafka, wanted: string): Promise<string[]> {
+  return summariesOf(kafka, ({ severity, kind }) => severity === 'advice' && kind === wanted)
+}
+
+async function summariesOf(kafka: EmbeddedKafka, isWanted: (finding: Finding) => boolean) {
+  return (await kafka.findings())
+    .filter(isWanted)
+    .map(({ kind, clientId, group, topic }) =>
+      [kind, clientId, group, topic].filter(Boolean).join(' '),
+    )
+}
+
+/** Returns an assignment of the first partition of each topic. */
+function assignmentOf(topics: readonly string[]): Buffer {
+  const parts = topics.flatMap((name) => [
+    0,
+    name.length,
+    ...Buffer.from(name),
+    ...[0, 0, 0, 1, 0, 0, 0, 0],
+  ])
+  return Buffer.from([0, 0, 0, 0, 0, topics.length, ...parts, 0, 0, 0, 0])
 }
 
 /** A consumer of `orders` that sends exactly the requests that a test asks for. */
@@ -66,12 +88,14 @@ export class Consumer {
     protocol = 'range',
     sessionTimeoutMs = 30_000,
     pollMs = 30_000,
+    /** The topics that it gives to itself and to each other member, if it is the leader. */
+    gives = { own: [] as string[], others: [] as string[] },
   } = {}) {
     const { groupId } = this.member
     await this.send('FindCoordinator', 1, { key: groupId, keyType: 0 })
     const names = topics.flatMap((name) => [0, name.length, ...Buffer.from(name)])
     const metadata = Buffer.from([0, 0, 0, 0, 0, topics.length, ...names, 0, 0, 0, 0])
-    const { errorCode, memberId, generationId } = await this.send('JoinGroup', 3, {
+    const { errorCode, memberId, generationId, members } = await this.send('JoinGroup', 3, {
       ...{ groupId, memberId: this.member.memberId, protocolType: 'consumer' },
       ...{
         sessionTimeoutMs,
@@ -81,7 +105,11 @@ export class Consumer {
     })
     expect(errorCode).toBe(0)
     this.member = { groupId, memberId, generationId }
-    await this.send('SyncGroup', 2, { ...this.member, assignments: [] })
+    const assignments = members.map((each) => ({
+      memberId: each.memberId,
+      assignment: assignmentOf(each.memberId === memberId ? gives.own : gives.others),
+    }))
+    await this.send('SyncGroup', 2, { ...this.member, assignments })
     return this
   }
 
