@@ -388,7 +388,8 @@ export const STARTS: readonly Record<string, Option>[] = [
     },
     'check-fail': {
       spell: keyed('--check-fail no-idempotence', 'ottla.check.fail', {
-        check: { fail: ['no-idempotence'] },
+        // This replaces the `check` of the option before it.
+        check: { allow: ['acks-zero:meant'], fail: ['no-idempotence'] },
       }),
       needs: ['check'],
       ...prints(/fault no-idempotence/),

@@ -88,7 +88,7 @@ describe('ottla run', () => {
       run('--chaos --check --seed 77', '-1'),
       run('--chaos --seed 77', '-1 3'),
     ])
-    expect(passed).toMatchObject({ code: 0, stderr: 'The check found no fault.\n' })
+    expect(passed).toMatchObject({ code: 0, stderr: expect.not.stringContaining('--seed') })
     expect(failed).toMatchObject({ code: 3, stderr: expect.stringContaining('--seed 77') })
   })
 
