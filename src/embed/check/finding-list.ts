@@ -1,4 +1,5 @@
 import { matchesPattern } from '../../base/name-pattern.ts'
+import { dateAt } from '../../env/node/date-at.ts'
 import type { Finding } from './findings.ts'
 import { patternOf, withoutCounter } from './names.ts'
 import { explain, type Library } from './remedies.ts'
@@ -84,7 +85,7 @@ export class FindingList {
         ...(topic === undefined ? {} : { topic }),
         ...(group === undefined ? {} : { group }),
       }
-      const time = new Date(entry.atMs).toISOString()
+      const time = dateAt(entry.atMs).toISOString()
       const texts = { what, ...explain(kind, libraryOf(clientId)) }
       return { kind, severity, isAllowed, clientId, ...where, count, time, ...texts }
     })

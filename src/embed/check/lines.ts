@@ -2,6 +2,7 @@ import { escapeControls } from '../../base/escape-controls.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { shellWord } from '../../base/shell-word.ts'
+import { dateAt, parseDate } from '../../env/node/date-at.ts'
 import type { CheckReport, Finding, NeededAcl } from './findings.ts'
 import { patternOf } from './names.ts'
 import { shown } from './rule.ts'
@@ -41,7 +42,7 @@ function subjectOf({ clientId, topic, group }: Finding): string {
 }
 
 function occasionsOf({ count, time }: Finding): string {
-  const date = new Date(time)
+  const date = dateAt(parseDate(time))
   const local = `${date.toTimeString().slice(0, 8)}.${`${date.getMilliseconds()}`.padStart(3, '0')}`
   return count > 1 ? `${count} times, first at ${local}` : `at ${local}`
 }
