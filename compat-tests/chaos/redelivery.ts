@@ -53,6 +53,7 @@ async function inScene(
   const options = {
     chaos: { only: [kind], on: ['billing'] },
     check: true,
+    recordedRequests: 10_000,
     seed: brokers + mode.length,
     topics: [{ name: 'orders', partitions: 3 }, 'out'],
   }
@@ -85,13 +86,15 @@ async function inScene(
     await play({ kafka, consumer, until, send })
     await consumer.stop()
     equal(consumer.error, undefined)
-    const expected = /^(no-commits|no-idempotence|acks-one|unread-topic|idempotent-kafkajs)$/
+    const expected = /^(no-commits|no-idempotence|acks-one|unread-topic|unsafe-idempotence)$/
     deepEqual(
       (await kafka.findings()).filter(({ kind }) => !expected.test(kind)),
       [],
     )
   } catch (error) {
     const got = consumer.records.map(({ partition, offset }) => `${partition}@${offset}`)
+    // biome-ignore lint: TRACE
+    if (process.env['TRACE']) (await import('node:fs')).writeFileSync(`/tmp/trace-${kind}-${client.replace(/\W/g, '')}-${mode}-${brokers}`, kafka.recorder.toJsonLines())
     await Promise.race([consumer.stop(), setTimeout(10_000)])
     await kafka.findings()
     throw new Error(`${error}\nIt got ${got.join(' ')}\n${kafka.chaos()?.text}`)
@@ -135,8 +138,8 @@ async function getsAllOnce({ kafka, consumer, until, send }: Scene, mode: Mode, 
   }
   await until('the report had a reason', () => reason.test(kafka.chaos()?.summary ?? ''))
   if (mode !== 'streams') await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
-  equal(consumer.records.length, TESTS.flat().length)
-  if (mode === 'transaction') equal((await kafka.records('out')).length, TESTS.flat().length)
+  const results = mode === 'transaction' ? await kafka.records('out') : consumer.records
+  equal(results.length, TESTS.flat().length)
 }
 
 async function sharesPartitions({ kafka, consumer, until, send }: Scene, mode: Mode) {

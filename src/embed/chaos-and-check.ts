@@ -17,10 +17,11 @@ import type { ChaosReport } from './chaos/chaos-report.ts'
 import { EventFile } from './chaos/event-file.ts'
 import { chaosLines, summaryLines, warningLines } from './chaos/lines.ts'
 import { aclLines, Check, checkLines } from './check/check.ts'
+import { identityOf } from './check/finding-list.ts'
 import type { CheckReport } from './check/findings.ts'
 import type { Reports } from './contract.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
-import { failsRun, identityOf, sumOfReports, type WholeReport } from './whole-report.ts'
+import { failsRun, sumOfReports, type WholeReport } from './whole-report.ts'
 
 /** A seed that is drawn stays below this number, so that it is easy to type. */
 const DRAWN_SEEDS = 1_000_000
@@ -31,6 +32,8 @@ const READING_TURNS = 4
 /** The latest warnings, so that the same advice is not printed for each test of a file. */
 const warned = new Set<string>()
 const REMEMBERED_WARNINGS = 100
+
+const EMPTY_REPORT = { hasFailed: false, findings: [], notes: [], untested: [], acls: [] }
 
 export interface Verdict {
   readonly hasFailed: boolean
@@ -51,7 +54,7 @@ export class ChaosAndCheck {
   /** Those of the brokers that the admin port has added, which count in every report. */
   readonly #further = new Set<ChaosAndCheck>()
   /** What added brokers have reported before they closed. */
-  #ofClosed: WholeReport = { hasFailed: false, findings: [], notes: [], acls: [] }
+  #ofClosed: WholeReport = EMPTY_REPORT
   /** The findings and notes that the test has fetched, and that are therefore its own business. */
   readonly #fetched = new Set<string>()
   #chaosOfClosed: ChaosFacts | undefined
@@ -77,7 +80,7 @@ export class ChaosAndCheck {
       ? new Check({ allow, fail: config.get('ottla.check.fail'), clock })
       : undefined
     // The file of an earlier run must not pass for that of a run that is killed.
-    this.#write({ hasFailed: true, findings: [], notes: ['The run has not ended.'], acls: [] })
+    this.#write({ ...EMPTY_REPORT, hasFailed: true, notes: ['The run has not ended.'] })
   }
 
   /** Must be called when the nodes are ready for clients. */
@@ -127,10 +130,10 @@ export class ChaosAndCheck {
     // A request with acks=0 may still be in its socket, and that may not even be accepted yet.
     for (let turn = 0; turn < READING_TURNS; turn++) await othersTurn(this.#clock)
     const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
-    const { findings = [], notes = [] } = own ?? {}
+    const { findings = [], notes = [], untested = [] } = own ?? {}
     const acls = this.check?.neededAcls() ?? []
     const further = await Promise.all([...this.#further].map((other) => other.#unjudged()))
-    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, acls }
+    const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, untested, acls }
     const chaos = this.#wholeChaos()
     return { ...[ofOwn, this.#ofClosed, ...further].reduce(sumOfReports), ...(chaos && { chaos }) }
   }
@@ -167,13 +170,13 @@ export class ChaosAndCheck {
   }
 
   /** Ends chaos, writes the JSON file, and returns the verdict. The nodes must still run. */
-  async conclude(): Promise<Verdict> {
+  async conclude({ tellsUntested = true } = {}): Promise<Verdict> {
     this.chaos?.close()
     if (this.check === undefined || !this.#hasBegun)
       return { hasFailed: false, lines: [], isClean: true }
     const whole = await this.report()
     this.#write(whole)
-    const report = this.#notFetched(whole)
+    const report = { ...this.#notFetched(whole), untested: tellsUntested ? whole.untested : [] }
     const acls = this.#config.get('ottla.check.acls') ? aclLines(whole.acls) : []
     const { findings, notes } = report
     const isClean = findings.every(({ isAllowed }) => isAllowed) && notes.length + acls.length === 0
@@ -185,7 +188,7 @@ export class ChaosAndCheck {
    * for `close`. All else becomes a warning.
    */
   async concludeInLibrary(): Promise<Error | undefined> {
-    const { hasFailed, lines, isClean } = await this.conclude()
+    const { hasFailed, lines, isClean } = await this.conclude({ tellsUntested: false })
     const isSeedUnknown = this.#hasBegun && this.#isSeedDrawn && !this.#isSeedFetched
     const report = this.#hasBegun ? this.#wholeChaos() : undefined
     const ofPassed = report && (isSeedUnknown ? chaosLines : warningLines)(report)
@@ -197,7 +200,7 @@ export class ChaosAndCheck {
     return undefined
   }
 
-  #notFetched({ findings, notes }: CheckReport): CheckReport {
+  #notFetched({ findings, notes }: CheckReport): Omit<CheckReport, 'untested'> {
     return {
       findings: findings.filter((finding) => !this.#fetched.has(identityOf(finding))),
       notes: notes.filter((note) => !this.#fetched.has(note)),

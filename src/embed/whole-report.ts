@@ -1,5 +1,6 @@
 // Adds up the reports of a broker and of those that its admin port has added.
 import type { ChaosReport } from './chaos/chaos-report.ts'
+import { identityOf } from './check/finding-list.ts'
 import type { CheckReport, Finding, NeededAcl } from './check/findings.ts'
 
 /** The content of `--check-json`, and of the admin port's /findings. */
@@ -13,10 +14,6 @@ export function failsRun({ severity, isAllowed }: Finding): boolean {
   return severity === 'fault' && !isAllowed
 }
 
-export function identityOf({ kind, severity, clientId, topic, group }: Finding): string {
-  return JSON.stringify([kind, severity, clientId, topic, group])
-}
-
 /** Returns both reports as one, which has equal entries once. */
 export function sumOfReports(one: WholeReport, other: WholeReport): WholeReport {
   const findings = [...one.findings]
@@ -24,10 +21,12 @@ export function sumOfReports(one: WholeReport, other: WholeReport): WholeReport 
   for (const finding of other.findings) {
     const index = places.get(identityOf(finding)) ?? findings.length
     const known = findings[index]
-    findings[index] = known ? { ...known, count: known.count + finding.count } : finding
+    const first = known && known.time <= finding.time ? known : finding
+    findings[index] = { ...first, count: (known?.count ?? 0) + finding.count }
   }
   const acls = new Map([...one.acls, ...other.acls].map((acl) => [JSON.stringify(acl), acl]))
   const notes = [...new Set([...one.notes, ...other.notes])]
+  const untested = [...new Set([...one.untested, ...other.untested])]
   const hasFailed = findings.some(failsRun)
-  return { hasFailed, findings, notes, acls: [...acls.values()] }
+  return { hasFailed, findings, notes, untested, acls: [...acls.values()] }
 }

@@ -3,6 +3,7 @@ import { keepNewest } from '../../base/keep-newest.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import type { ChaosKind } from '../../config/chaos-kinds.ts'
 import type { Clock } from '../../env/env.ts'
+import { dateAt } from '../../env/node/date-at.ts'
 import { type ChaosFacts, MAX_EVENTS, named, type Statement } from './chaos-facts.ts'
 import type { ChaosDelivery, ChaosEvent, ChaosSubject } from './chaos-report.ts'
 
@@ -55,7 +56,7 @@ export class ChaosLog {
 
   record(kind: ChaosKind, by: Pick<RequestContext, 'clientId'>, place: Place, text: string): void {
     const atMs = Math.round(this.#clock.monotonicMs() - this.#startMs)
-    const time = new Date(this.#clock.now()).toISOString()
+    const time = dateAt(this.#clock.now()).toISOString()
     const group = place.group === undefined ? undefined : { group: shortened(place.group) }
     const topic = place.topic === undefined ? undefined : { topic: shortened(place.topic) }
     this.#counts[kind] = (this.#counts[kind] ?? 0) + 1

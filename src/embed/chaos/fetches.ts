@@ -85,6 +85,8 @@ export class Fetches {
 
   #delaysRejoin(member: Member): boolean {
     const { rejoins } = this.#parts
+    // kafka-go waits for the fetches of all its partitions before it rejoins.
+    if (member.client === 'kafka-go') return rejoins.concerns(member)
     if (member.client !== 'kafkajs') return rejoins.isNear(member)
     return rejoins.concerns(member) || (member.isAimedAt && this.#disturber.isOn('rebalance'))
   }
@@ -162,7 +164,7 @@ export class Fetches {
     if (member === undefined) return
     groups.noteSent(member)
     redelivery.noteSending(member, name, fetchOffset)
-    rejoins.noteSent(context, member, countDelivery(log, context, member, reading))
+    rejoins.noteSent(context, member, name, countDelivery(log, context, member, reading))
   }
 
   #movesLeader(context: RequestContext, { fetched, topic, name, member }: Reading): boolean {

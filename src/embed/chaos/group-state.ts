@@ -4,6 +4,7 @@ import type { Member } from './members.ts'
 
 /** For how long after an event a group may still be looking for its offsets. */
 const RESUMING_MS = 30_000
+const ASKING_MS = 1_000
 
 /** Where a group is in a partition. */
 export class Position {
@@ -78,6 +79,13 @@ export class GroupState {
   resume(partitions: Iterable<string> = this.#assigned()): void {
     const untilMs = this.#disturber.clock.monotonicMs() + RESUMING_MS
     for (const name of partitions) this.at(name).resumesUntilMs = untilMs
+  }
+
+  /** Notes that the partition's reader has asked for its offset. It may do so twice at once. */
+  noteResumed(position: Position): void {
+    const untilMs = this.#disturber.clock.monotonicMs() + ASKING_MS
+    position.resumesUntilMs = Math.min(position.resumesUntilMs, untilMs)
+    position.isNewlyAssigned = false
   }
 
   isResuming({ resumesUntilMs }: Position): boolean {

@@ -1,6 +1,6 @@
 import { escapeControls } from '../../base/escape-controls.ts'
 import { countWithNoun } from '../../base/plural.ts'
-import { timeOfDay } from '../../base/time-of-day.ts'
+import { timeOfDay } from '../../env/node/date-at.ts'
 import { latestOfEachKind } from './chaos-facts.ts'
 import type { ChaosDelivery, ChaosReport, ChaosSubject } from './chaos-report.ts'
 

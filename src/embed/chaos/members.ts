@@ -47,6 +47,11 @@ export class Member {
     this.caller = context.caller
   }
 
+  /** kafka-go closes the connection to its coordinator in each rebalance. */
+  get isConnected(): boolean {
+    return [this.caller, ...this.fetchers.values()].some(({ closed }) => !closed)
+  }
+
   /** True if it has asked for more after all records that it was sent. */
   get isIdle(): boolean {
     return [...this.busy].every(({ closed }) => closed)

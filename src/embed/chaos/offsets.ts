@@ -71,25 +71,26 @@ export class Offsets {
     const position = group.at(partition)
     position.committed = stored < 0 ? undefined : stored
     const isOwn = caller === owner.caller
-    if (!position.isNewlyAssigned || clientId !== owner.clientId) {
-      // A test that waits until the group has no lag also waits for the records that come again.
-      const offset = isOwn ? stored : (this.#redelivery.offsetOf(owner, partition) ?? stored)
-      return Math.min(offset, stored)
+    const isResuming = clientId === owner.clientId && group.isResuming(position)
+    if (position.isNewlyAssigned && clientId === owner.clientId) {
+      if (isResuming) position.repeatsUpTo = position.sentEnd
+      if (isResuming || stored >= 0) this.#redelivery.rewind(owner, partition)
+      // Another connection may be that of an administrator with the same client id.
+      if (isOwn) group.noteResumed(position)
     }
-    const isResuming = group.isResuming(position)
-    // Another connection may be an administrator's with the same client id.
-    if (isOwn) Object.assign(position, { isNewlyAssigned: false, resumesUntilMs: -Infinity })
-    if (isResuming) position.repeatsUpTo = position.sentEnd
-    if (stored < 0 && !isResuming) return stored
-    this.#redelivery.rewind(owner, partition)
-    return this.#redelivery.offsetOf(owner, partition) ?? position.committed ?? position.start ?? -1
+    // A test that waits until the group has no lag also waits for the records that come again.
+    const passed = isOwn
+      ? this.#redelivery.committedOf(owner, partition)
+      : this.#redelivery.offsetOf(owner, partition)
+    if (stored >= 0) return Math.min(passed ?? stored, stored)
+    return isResuming ? (passed ?? position.start ?? -1) : -1
   }
 
   /** Reports whether a group has committed records that have yet to come again. */
   awaitsRedelivery(groupId: string, topic: string | undefined): boolean {
     return [...this.#ownersIn(groupId)].some(([partition, owner]) => {
       const { committed = -1 } = owner.group.at(partition)
-      const isMeant = !owner.caller.closed && (topic ?? topicIn(partition)) === topicIn(partition)
+      const isMeant = owner.isConnected && (topic ?? topicIn(partition)) === topicIn(partition)
       return isMeant && (this.#redelivery.offsetOf(owner, partition) ?? committed) < committed
     })
   }

@@ -59,10 +59,14 @@ export class Redelivery {
 
   /**
    * Reports whether a member may be made to rejoin before it has committed. One that has a
-   * transaction open might then write its results twice in it.
+   * transaction open might then write its results twice. Platformatic goes on with its handlers
+   * during a rebalance, and shows a transactional producer only with its first transaction.
    */
-  mayPrecedeCommit({ group }: Member): boolean {
-    return group.commitsBy === 'OffsetCommit' || !this.hasTransactionalProducer
+  mayPrecedeCommit({ group, client }: Member): boolean {
+    return (
+      group.commitsBy === 'OffsetCommit' ||
+      !(this.hasTransactionalProducer || client === 'Platformatic')
+    )
   }
 
   /** Notes that records are sent from this offset on. The position does not have them yet. */
@@ -120,6 +124,12 @@ export class Redelivery {
     if (passes === undefined || !this.appliesTo(member, partition)) return undefined
     const isOnlyMarkers = member.group.at(partition).recordsEnd <= passes.repeatedEnd
     return isOnlyMarkers ? passes.committed : Math.min(passes.committed, passes.repeatedEnd)
+  }
+
+  /** Returns the offset that a member would have, if the commits that were taken back were lost. */
+  committedOf(member: Member, partition: string): number | undefined {
+    const passes = this.#passes.get(member.group.at(partition))
+    return passes && this.appliesTo(member, partition) ? passes.committed : undefined
   }
 
   /** Takes back the commits of the first pass, for a member that has got the partition anew. */

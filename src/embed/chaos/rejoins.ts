@@ -29,8 +29,8 @@ interface Timing {
   /** When the first and the last records since the member's last rebalance were sent. */
   firstSentMs?: number | undefined
   lastSentMs: number
-  /** Since when records wait for a heartbeat. */
-  waitingSinceMs?: number | undefined
+  /** Since when the records of each partition wait for a heartbeat. */
+  readonly waitingSinceMs: Map<string, number>
   isHeartbeatHeld: boolean
   /** When a fetch last failed in order to make kafkajs rejoin. */
   failedFetchMs: number
@@ -68,7 +68,12 @@ export class Rejoins {
   }
 
   #timingOf(member: Member): Timing {
-    const make = () => ({ lastSentMs: -Infinity, isHeartbeatHeld: false, failedFetchMs: -Infinity })
+    const make = () => ({
+      lastSentMs: -Infinity,
+      waitingSinceMs: new Map(),
+      isHeartbeatHeld: false,
+      failedFetchMs: -Infinity,
+    })
     return getOrMake(this.#timings, member, make)
   }
 
@@ -170,7 +175,7 @@ export class Rejoins {
   }
 
   /** Reports whether a member may be sent the records of a partition from this offset on. */
-  mayDeliver(member: Member, partition: string, offset: number): boolean {
+  mayDeliver(member: Member, partition: string, fetchOffset: number): boolean {
     if (!this.concerns(member)) return true
     if (this.#rebalances.isRejoining(member)) return false
     const timing = this.#timingOf(member)
@@ -182,22 +187,22 @@ export class Rejoins {
       (this.#redelivery.appliesTo(member, partition) &&
         this.#redelivery.mayPrecedeCommit(member)) ||
       this.#toTake(member).length > 0
-    const isNew = offset >= member.group.at(partition).sentEnd
+    const isNew = fetchOffset >= member.group.at(partition).sentEnd
     if (!causesRebalance || !isNew || timing.isHeartbeatHeld || !mayWaitForAnswer(member))
       return true
-    timing.waitingSinceMs ??= this.#nowMs
-    const waitedMs = this.#nowMs - timing.waitingSinceMs
-    if (waitedMs > LONGEST_HANDLING_MS) this.#disturber.log.note(NOTES.waitForHeartbeat)
-    return waitedMs > HEARTBEAT_WAIT_MS
+    const sinceMs = getOrMake(timing.waitingSinceMs, partition, () => this.#nowMs)
+    if (this.#nowMs - sinceMs > LONGEST_HANDLING_MS)
+      this.#disturber.log.note(NOTES.waitForHeartbeat)
+    // Records wait for one heartbeat only, also if its rebalance has come before them.
+    return sinceMs <= member.assignedMs || this.#nowMs - sinceMs > HEARTBEAT_WAIT_MS
   }
 
-  noteSent({ caller }: RequestContext, member: Member, isNew: boolean): void {
+  noteSent({ caller }: RequestContext, member: Member, partition: string, isNew: boolean): void {
     const timing = this.#timingOf(member)
     member.busy.add(caller)
     timing.lastSentMs = this.#nowMs
-    if (!isNew) return
-    timing.firstSentMs ??= timing.lastSentMs
-    timing.waitingSinceMs = undefined
+    timing.waitingSinceMs.delete(partition)
+    if (isNew) timing.firstSentMs ??= timing.lastSentMs
   }
 
   heartbeat(call: Call<'Heartbeat'>) {
@@ -237,8 +242,7 @@ export class Rejoins {
       if (response.errorCode !== ErrorCode.NONE || call.request.memberEpoch < 0) return response
       const member = this.#rebalances.noteConsumerHeartbeat(call, response)
       if (member === undefined || !this.concerns(member)) return response
-      if (!response.assignment && !this.#rebalances.isRunning(member))
-        this.#begins(call.context, member, false)
+      if (!this.#rebalances.isRunning(member)) this.#begins(call.context, member, false)
       const assignment = this.#rebalances.assignmentFor(member, call) ?? response.assignment
       const intervalMs = member.client === 'Java' ? INTERVAL_OF_JAVA_MS : INTERVAL_MS
       const heartbeatIntervalMs = Math.min(intervalMs, response.heartbeatIntervalMs ?? intervalMs)

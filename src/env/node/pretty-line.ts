@@ -1,5 +1,5 @@
 import { escapeControls } from '../../base/escape-controls.ts'
-import { timeOfDay } from '../../base/time-of-day.ts'
+import { timeOfDay } from './date-at.ts'
 
 const COLOURS: Readonly<Record<string, number>> = {
   trace: 90,

@@ -39,7 +39,11 @@ export const REFUSED: readonly (readonly [string[], string[], string])[] = [
   [ADMIN, ['memory'], 'an added broker is always in memory'],
   [ADMIN, ['tls', 'user', 'with', 'dev', 'rack', 'replication-factor'], 'properties has its keys'],
   [ADMIN, ['like', 'chaos', 'seed', 'chaos-without'], 'it is inherited, or set in properties'],
-  [ADMIN, ['check', 'check-allow'], 'it is inherited, or set in properties'],
+  [
+    ADMIN,
+    ['check', 'check-allow', 'check-fail', 'chaos-on', 'chaos-only'],
+    'it is inherited, or set in properties',
+  ],
   [ADMIN, ['groups'], 'a client commits offsets after the start'],
   [ADMIN, ['log-level', 'recorded-requests'], 'an added broker has no log, and the usual recorder'],
 ]
