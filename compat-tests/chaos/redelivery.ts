@@ -94,7 +94,11 @@ async function inScene(
   } catch (error) {
     const got = consumer.records.map(({ partition, offset }) => `${partition}@${offset}`)
     // biome-ignore lint: TRACE
-    if (process.env['TRACE']) (await import('node:fs')).writeFileSync(`/tmp/trace-${kind}-${client.replace(/\W/g, '')}-${mode}-${brokers}`, kafka.recorder.toJsonLines())
+    if (process.env['TRACE'])
+      (await import('node:fs')).writeFileSync(
+        `/tmp/trace-${kind}-${client.replace(/\W/g, '')}-${mode}-${brokers}`,
+        kafka.recorder.toJsonLines(),
+      )
     await Promise.race([consumer.stop(), setTimeout(10_000)])
     await kafka.findings()
     throw new Error(`${error}\nIt got ${got.join(' ')}\n${kafka.chaos()?.text}`)
@@ -137,12 +141,13 @@ async function getsAllOnce({ kafka, consumer, until, send }: Scene, mode: Mode, 
     await until('each record came', () => records.every((times) => times().length > 0))
   }
   await until('the report had a reason', () => reason.test(kafka.chaos()?.summary ?? ''))
-  if (mode !== 'streams') await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
+  if (mode !== 'streams' && mode !== 'never')
+    await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
   const results = mode === 'transaction' ? await kafka.records('out') : consumer.records
   equal(results.length, TESTS.flat().length)
 }
 
-async function sharesPartitions({ kafka, consumer, until, send }: Scene, mode: Mode) {
+async function sharesPartitions({ kafka, consumer, until, send }: Scene) {
   const sendToAll = async () => {
     const records = await send([0, 1, 2])
     await until('each record came', () => records.every((times) => times().length > 0))
@@ -153,9 +158,6 @@ async function sharesPartitions({ kafka, consumer, until, send }: Scene, mode: M
   const sizes = () => consumer.assignments.map(({ partitions }) => partitions.length).join('')
   const tellsChanges = consumer.assignments.length > 1
   if (tellsChanges) await until('it had all partitions again', () => /3.*[12].*3/.test(sizes()))
-  if (mode !== 'transaction') return
-  await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
-  equal((await kafka.records('out')).length, 6)
 }
 
 print({ client: 'stock consumers under redelivery', version: kafkaVersion })
@@ -163,9 +165,10 @@ const checks: (() => Promise<void>)[] = []
 for (const [client, modes] of Object.entries(CONSUMER_MODES) as [Client, readonly Mode[]][]) {
   const add = (kind: string, mode: Mode, brokers: number) => {
     const name = `${kind}, ${client}, ${mode}, nodes: ${brokers}`
-    const reason = REASONS[mode]
+    const mustCommit = client === '@platformatic/kafka' && mode === 'never'
+    const reason = mustCommit ? /only after they have committed/ : REASONS[mode]
     const play = (scene: Scene) => {
-      if (kind === 'member-join') return sharesPartitions(scene, mode)
+      if (kind === 'member-join' && mode !== 'transaction') return sharesPartitions(scene)
       return reason ? getsAllOnce(scene, mode, reason) : getsAllTwice(name, scene, mode)
     }
     if (name.search(ONLY) === -1) return
@@ -177,7 +180,7 @@ for (const [client, modes] of Object.entries(CONSUMER_MODES) as [Client, readonl
   for (const mode of modes) {
     add('redelivery', mode, 1)
     if (mode === 'auto' || mode === 'manual') add('redelivery', mode, 3)
-    if (!['share', 'streams', 'assign'].includes(mode))
+    if (!['share', 'streams', 'assign', 'never'].includes(mode))
       add('member-join', mode, mode === 'manual' ? 3 : 1)
   }
 }

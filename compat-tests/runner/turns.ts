@@ -64,6 +64,7 @@ export const TURNS: readonly (readonly string[])[] = [
   // 5
   [
     'chaos',
+    'redelivery',
     'bugs',
     'flink',
     'postgres-random',

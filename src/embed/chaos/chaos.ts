@@ -11,6 +11,7 @@ import { Fetches } from './fetches.ts'
 import { Groups } from './groups.ts'
 import { LateTopics } from './late-topics.ts'
 import { Members } from './members.ts'
+import { SPARED } from './notes.ts'
 import { Offsets } from './offsets.ts'
 import { Producers } from './producers.ts'
 import { Redelivery } from './redelivery.ts'
@@ -56,7 +57,7 @@ function newRound(options: ChaosOptions) {
       return rejoins.consumerHeartbeat(call)
     },
     StreamsGroupHeartbeat: (call) => {
-      redelivery.noteStreamsGroup(call)
+      rejoins.spare(call.context, call.request.groupId, SPARED.ownProtocol)
       return run(call)
     },
     InitProducerId: (call) => {
@@ -65,7 +66,10 @@ function newRound(options: ChaosOptions) {
     },
     OffsetFetch: (call) => offsets.offsetFetch(call),
     OffsetCommit: (call) => groups.commit(call),
-    TxnOffsetCommit: (call) => groups.commit(call),
+    TxnOffsetCommit: (call) => {
+      rejoins.spare(call.context, call.request.groupId, SPARED.transactions)
+      return groups.commit(call)
+    },
     ShareFetch: (call) => groups.acknowledge(call),
     ShareAcknowledge: (call) => groups.acknowledge(call),
     EndTxn: (call) => coordinators.endTransaction(call),

@@ -11,6 +11,7 @@ export type Client =
   | 'sarama'
   | 'kafka-go'
   | 'Platformatic'
+  | 'kafka-python'
   | 'Ottla'
   | 'unnamed'
   | 'other'
@@ -20,6 +21,7 @@ const CLIENTS_BY_SOFTWARE: ReadonlyMap<string, Client> = new Map([
   ['ottla', 'Ottla'],
   ['kgo', 'franz-go'],
   ['sarama', 'sarama'],
+  ['kafka-python', 'kafka-python'],
   ['platformatic-kafka', 'Platformatic'],
 ])
 

@@ -96,6 +96,11 @@ export class Disturber {
     return kinds.includes(kind) && (kinds.length === 1 || LEFT_OUT[this.seed % 3] !== kind)
   }
 
+  /** True if a kind is on for which members rejoin without an error. */
+  get feignsRebalances(): boolean {
+    return this.isOn('redelivery') || this.isOn('member-join')
+  }
+
   /**
    * Returns a whole number that depends only on the seed, the kind and the count. Names are left
    * out, since tests often make up new ones in each run.

@@ -5,6 +5,7 @@ import {
   type JoinGroupResponseDraft,
   type SyncGroupResponseDraft,
 } from '#protocol'
+import { leaveOnDisconnect } from '../../broker/api/leave-on-disconnect.ts'
 import type { BrokerContext } from '../../broker/api/request-context.ts'
 import { orKafkaError } from '../../broker/api/responses.ts'
 import {
@@ -13,7 +14,7 @@ import {
   withPartitions,
 } from '../../broker/group/consumer/embedded-protocol.ts'
 import { type Call, type Disturber, runThen, topicNameOf } from './disturber.ts'
-import type { Member, Members, Protocol } from './members.ts'
+import { type Member, type Members, type Protocol, protocolOf } from './members.ts'
 
 type TopicPartitions = NonNullable<
   ConsumerGroupHeartbeatResponseDraft['assignment']
@@ -98,6 +99,7 @@ export class FeignedRebalances {
     const { latest } = this.#generationOf(`${memberId} ${groupId}`)
     if (rebalance !== undefined && latest?.sync !== undefined && (await isCurrent(call, latest))) {
       rebalance.awaits = 'sync'
+      if (request.groupInstanceId === null) leaveOnDisconnect(context, groupId, memberId)
       return { ...latest.join, skipAssignment: false }
     }
     if (member !== undefined && this.#running.delete(member)) this.#members.noteGain(member, [])
@@ -105,7 +107,7 @@ export class FeignedRebalances {
     return runThen(call, (join) => {
       if (join.errorCode !== ErrorCode.NONE) return join
       const [protocol, topics] = [
-        protocolOf(request, join),
+        protocolOf(request.protocolType, join.protocolName),
         topicsOf(context.broker, request, join),
       ]
       this.#generationOf(`${join.memberId} ${groupId}`).latest = {
@@ -227,14 +229,6 @@ function topicsOf(
     }),
   )
   return JSON.stringify(subscriptions)
-}
-
-function protocolOf(
-  { protocolType }: JoinGroupRequest,
-  { protocolName }: JoinGroupResponseDraft,
-): Protocol {
-  if (protocolType !== 'consumer' || protocolName === 'stream') return 'own'
-  return protocolName?.includes('cooperative') ? 'cooperative' : 'eager'
 }
 
 function exists({ metadata }: BrokerContext, topic: string, index: number): boolean {

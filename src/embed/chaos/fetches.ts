@@ -17,7 +17,7 @@ import { NOTES, UNTESTED } from './notes.ts'
 import type { Redelivery } from './redelivery.ts'
 import type { Rejoins } from './rejoins.ts'
 
-/** The longest wait of a fetch that would delay a rejoin. kafkajs sends no heartbeat meanwhile. */
+/** The longest wait of a fetch if its member may have to rejoin. Several clients first await it. */
 const SHORT_WAIT_MS = 100
 /** The most fetches of a partition that are cut on one connection. The size doubles at every third. */
 const MAX_CUTS = 24
@@ -78,17 +78,14 @@ export class Fetches {
       member.failsNextFetch = false
       return this.#disturber.apply({ error: 'NOT_LEADER_OR_FOLLOWER' }, call)
     }
-    const isShort = member !== undefined && this.#delaysRejoin(member)
+    const isShort = member !== undefined && this.#mayHaveToRejoin(member)
     const waitMs = Math.min(request.maxWaitMs, isShort ? SHORT_WAIT_MS : Infinity)
     return this.#answer(call, member, this.#disturber.clock.monotonicMs() + waitMs)
   }
 
-  #delaysRejoin(member: Member): boolean {
-    const { rejoins } = this.#parts
-    // kafka-go waits for the fetches of all its partitions before it rejoins.
-    if (member.client === 'kafka-go') return rejoins.concerns(member)
-    if (member.client !== 'kafkajs') return rejoins.isNear(member)
-    return rejoins.concerns(member) || (member.isAimedAt && this.#disturber.isOn('rebalance'))
+  #mayHaveToRejoin(member: Member): boolean {
+    const mayBeEvicted = member.isAimedAt && this.#disturber.isOn('rebalance')
+    return this.#parts.rejoins.concerns(member) || (member.client === 'kafkajs' && mayBeEvicted)
   }
 
   #answer(
@@ -118,6 +115,7 @@ export class Fetches {
         goesOn && leftMs() > 0 && !context.caller.closed && !context.caller.isRequestWaiting
       // kafka-go takes an early answer without records for a broken one.
       if (mayRepeat && mustWait) return this.#answer(call, member, untilMs)
+      if (clientOf(context) === 'kafka-go') for (const it of filled) endAtFetchOffset(it)
       // Only a throttled response may have no records at all although there are some (KIP-74).
       return { ...response, throttleTimeMs: 1 }
     })
@@ -208,6 +206,12 @@ export class Fetches {
 
 function partitionsOf({ responses = [] }: FetchResponseDraft) {
   return responses.flatMap(({ partitions }) => partitions)
+}
+
+/** Makes a partition look as if its records were not replicated yet. */
+function endAtFetchOffset(fetched: PartitionFetched): void {
+  const { fetchOffset } = fetched.target
+  Object.assign(fetched, { highWatermark: fetchOffset, lastStableOffset: fetchOffset })
 }
 
 function replaceRecords(fetched: PartitionFetched, records: readonly Buffer[]): void {

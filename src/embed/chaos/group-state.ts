@@ -39,6 +39,8 @@ export class GroupState {
   changes = 0
   /** How the group has stored its progress, if it has. One transaction outweighs other commits. */
   commitsBy: 'OffsetCommit' | 'TxnOffsetCommit' | undefined
+  /** When a member was first sent records. */
+  firstSentMs: number | undefined
   /** The time of the last eviction that chaos has caused. */
   rebalancedMs = -Infinity
   /** True if a member has got records since the last commit or heartbeat. */

@@ -61,6 +61,7 @@ export class Groups {
   noteSent({ group, client }: Member): void {
     const { clock, seed } = this.#disturber
     group.hasNews = true
+    group.firstSentMs ??= clock.monotonicMs()
     if (!this.#disturber.isOn('rebalance') || seed % 3 !== 1 || client === 'kafkajs') return
     group.stallsUntilMs ??= clock.monotonicMs() + HEARTBEAT_WAIT_MS
   }
@@ -109,7 +110,7 @@ export class Groups {
     const { groupId } = request
     const group = this.#members.groupOf(groupId)
     watchAgain(context, group, request)
-    if (api === 'TxnOffsetCommit') group.commitsBy = api
+    if (api === 'TxnOffsetCommit') this.#redelivery.noteTransaction(groupId, group)
     else this.#members.heardFrom(context, request)
     const offsets = request.topics.flatMap(({ name, topicId, partitions }) =>
       partitions.map(({ partitionIndex, committedOffset }): [string, number] => [

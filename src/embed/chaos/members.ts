@@ -14,6 +14,12 @@ const MAX_MEMBERS = 1_000
  */
 export type Protocol = 'eager' | 'cooperative' | 'consumer' | 'own'
 
+/** Tells the protocol of a classic member from the name of its assignor. */
+export function protocolOf(type: string, assignor: string | null | undefined): Protocol {
+  if (type !== 'consumer' || assignor === 'stream') return 'own'
+  return assignor?.includes('cooperative') ? 'cooperative' : 'eager'
+}
+
 /** A member of a group that has been given an assignment. */
 export class Member {
   readonly groupId: string
@@ -47,9 +53,9 @@ export class Member {
     this.caller = context.caller
   }
 
-  /** kafka-go closes the connection to its coordinator in each rebalance. */
-  get isConnected(): boolean {
-    return [this.caller, ...this.fetchers.values()].some(({ closed }) => !closed)
+  /** False if it has gone without a word. kafka-go closes all connections in each rebalance. */
+  get isPresent(): boolean {
+    return !this.caller.closed || this.client === 'kafka-go'
   }
 
   /** True if it has asked for more after all records that it was sent. */

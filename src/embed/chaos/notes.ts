@@ -51,8 +51,10 @@ export const SPARED = {
     'commits lost no response, since aiokafka and kafka-go do not repeat them safely.',
   evictionOfPlatformatic:
     'no member was evicted, since Platformatic does not come back with the consumer protocol.',
-  transactions: 'it commits its offsets in transactions, so no record came again.',
-  ownProtocol: 'Kafka Streams and Connect assign their work themselves, so no record came again.',
+  transactions:
+    'it commits its offsets in transactions, so redelivery and member-join leave it alone.',
+  ownProtocol:
+    'Kafka Streams and Connect assign their work themselves, so redelivery and member-join leave them alone.',
   withoutMember:
     'offsets were committed from outside the group. A consumer that assigns its own partitions has no rebalance, so it gets no record again.',
   onlyPartitionOfKafkajs:
@@ -69,6 +71,8 @@ export const WARNINGS = {
   notReread:
     'it did not read from its committed offsets after a rebalance, so it got no record again. It may keep its offsets itself.',
   notRepeated:
-    'not every record came again. Let each test wait until the group has no lag, and only then check its results and close the consumer.',
+    'not every record came again. Let each test wait until the group has no lag, and only then check its results and close the consumer. Some consumers get a record again only after they have committed it.',
+  lateTransaction:
+    'records came again before it showed that it uses transactions, so it may have written their results twice.',
   noDelivery: 'No member of a chosen group was sent a record, so none came again.',
 } as const

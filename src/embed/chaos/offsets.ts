@@ -90,7 +90,7 @@ export class Offsets {
   awaitsRedelivery(groupId: string, topic: string | undefined): boolean {
     return [...this.#ownersIn(groupId)].some(([partition, owner]) => {
       const { committed = -1 } = owner.group.at(partition)
-      const isMeant = owner.isConnected && (topic ?? topicIn(partition)) === topicIn(partition)
+      const isMeant = owner.isPresent && (topic ?? topicIn(partition)) === topicIn(partition)
       return isMeant && (this.#redelivery.offsetOf(owner, partition) ?? committed) < committed
     })
   }

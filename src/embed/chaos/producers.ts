@@ -57,7 +57,7 @@ export class Producers {
       return run(call)
     }
     // librdkafka hangs if it aborts a transaction while a batch waits for its retry.
-    if (request.transactionalId !== null && clientOf(context) === 'other') {
+    if (request.transactionalId !== null && ['other', 'kafka-python'].includes(clientOf(context))) {
       spare(SPARED.transactionalRecords)
       return run(call)
     }

@@ -1,13 +1,15 @@
 import type { ShareAcknowledgeRequest } from '#protocol'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
-import { type Call, type Disturber, topicNameOf } from './disturber.ts'
-import { type Position, topicIn } from './group-state.ts'
+import { type Disturber, topicNameOf } from './disturber.ts'
+import { type GroupState, type Position, topicIn } from './group-state.ts'
 import type { Member } from './members.ts'
-import { SPARED, WARNINGS } from './notes.ts'
+import { WARNINGS } from './notes.ts'
 
 /** The time in which a member that has its partition back must read the records again. */
 const REREAD_MS = 5_000
+/** The time in which a handler is expected to produce its first record. */
+const FIRST_RECORD_MS = 1_500
 /** The most records of a share group that are remembered as released. */
 const MAX_RELEASED = 100_000
 const ACCEPT = 1
@@ -25,6 +27,7 @@ interface Passes {
   hasCommitted: boolean
   /** True from a rebalance until the member reads records again. */
   isRereadDue: boolean
+  wasRewound?: boolean
 }
 
 /**
@@ -47,26 +50,21 @@ export class Redelivery {
   /** Reports whether a member is to get the records of this partition twice. */
   appliesTo(member: Member, partition: string): boolean {
     const { clientId, groupId, group, protocol } = member
-    const { aim, log } = this.#disturber
-    if (!this.#disturber.isOn('redelivery')) return false
-    if (!aim.includes(clientId, groupId, topicIn(partition))) return false
-    if (protocol === 'own') log.spared.add('group', groupId, SPARED.ownProtocol)
-    else if (group.commitsBy === 'TxnOffsetCommit')
-      log.spared.add('group', groupId, SPARED.transactions)
-    else return true
-    return false
+    if (!this.#disturber.isOn('redelivery') || protocol === 'own') return false
+    const isAimedAt = this.#disturber.aim.includes(clientId, groupId, topicIn(partition))
+    return isAimedAt && group.commitsBy !== 'TxnOffsetCommit'
   }
 
   /**
-   * Reports whether a member may be made to rejoin before it has committed. One that has a
-   * transaction open might then write its results twice. Platformatic goes on with its handlers
-   * during a rebalance, and shows a transactional producer only with its first transaction.
+   * Reports whether a member may be made to rejoin before it has committed. One that uses
+   * transactions might then write its results twice. franz-go and Platformatic go on with their
+   * handlers during a rebalance, and show a transactional producer only with its first record.
    */
   mayPrecedeCommit({ group, client }: Member): boolean {
-    return (
-      group.commitsBy === 'OffsetCommit' ||
-      !(this.hasTransactionalProducer || client === 'Platformatic')
-    )
+    if (group.commitsBy !== undefined) return group.commitsBy === 'OffsetCommit'
+    if (this.hasTransactionalProducer || client === 'Platformatic') return false
+    const sinceMs = this.#disturber.clock.monotonicMs() - (group.firstSentMs ?? Infinity)
+    return client !== 'franz-go' || sinceMs > FIRST_RECORD_MS
   }
 
   /** Notes that records are sent from this offset on. The position does not have them yet. */
@@ -142,14 +140,17 @@ export class Redelivery {
     // Clients fetch ahead. Without a commit, another rebalance would bring them no further.
     passes.rebalancedEnd = passes.hasCommitted ? passes.repeatedEnd : position.sentEnd
     passes.hasCommitted = false
+    passes.wasRewound ||= passes.isRereadDue
     position.repeatsUpTo =
       member.group.commitsBy === undefined ? position.sentEnd : passes.repeatedEnd
   }
 
-  noteStreamsGroup({ context, request: { groupId } }: Call<'StreamsGroupHeartbeat'>): void {
-    const { aim, log } = this.#disturber
-    if (!aim.includes(context.clientId, groupId) || !this.#disturber.isOn('redelivery')) return
-    log.spared.add('group', groupId, SPARED.ownProtocol)
+  /** Notes that a group commits in transactions, and warns if that has shown too late. */
+  noteTransaction(groupId: string, group: GroupState): void {
+    const hasRewound = [...group.positions.values()].some((it) => this.#passes.get(it)?.wasRewound)
+    if (group.commitsBy === undefined && hasRewound)
+      this.#disturber.log.warnings.add('group', groupId, WARNINGS.lateTransaction)
+    group.commitsBy = 'TxnOffsetCommit'
   }
 
   /** Turns the first acceptance of each record of a share group into a release. */

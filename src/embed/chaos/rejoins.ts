@@ -1,12 +1,13 @@
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
+import { hasLeft } from '../../broker/api/leave-on-disconnect.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { isCluster } from './clients.ts'
 import { type Call, type Disturber, runThen } from './disturber.ts'
 import type { FeignedRebalances } from './feigned-rebalances.ts'
 import { type GroupState, topicIn } from './group-state.ts'
-import type { Member, Members } from './members.ts'
+import { type Member, type Members, protocolOf } from './members.ts'
 import { NOTES, SPARED } from './notes.ts'
 import type { Redelivery } from './redelivery.ts'
 
@@ -77,15 +78,19 @@ export class Rejoins {
     return getOrMake(this.#timings, member, make)
   }
 
-  /** Reports whether a member may have to rejoin for one of the two kinds. */
-  concerns({ isAimedAt, protocol, isEvicted }: Member): boolean {
-    const isOn = this.#disturber.isOn('redelivery') || this.#disturber.isOn('member-join')
-    return isOn && isAimedAt && protocol !== 'own' && !isEvicted
+  /** Tells the report of a group that neither kind can be applied to. */
+  spare({ clientId }: RequestContext, groupId: string, reason: string): void {
+    const { aim, log, feignsRebalances } = this.#disturber
+    const isAimedAt = [...this.#members.groupOf(groupId).members.values()].some(
+      (it) => it.isAimedAt,
+    )
+    if (feignsRebalances && (isAimedAt || aim.includes(clientId, groupId)))
+      log.spared.add('group', groupId, reason)
   }
 
-  /** Reports whether a member is about to rejoin, so that its fetches should not wait for long. */
-  isNear(member: Member): boolean {
-    return this.#rebalances.isRunning(member) || this.#isDue(member)
+  /** Reports whether a member may have to rejoin for one of the two kinds. */
+  concerns({ isAimedAt, protocol, isEvicted }: Member): boolean {
+    return this.#disturber.feignsRebalances && isAimedAt && protocol !== 'own' && !isEvicted
   }
 
   #isDue(member: Member): boolean {
@@ -100,7 +105,9 @@ export class Rejoins {
   /** Returns the partitions that a new member would take now. */
   #toTake(member: Member): string[] {
     const { assigned, client, group, groupId } = member
-    if (!this.#disturber.isOn('member-join')) return []
+    // A transaction counts on a new generation to fail it, which a feigned rebalance does not have.
+    if (!this.#disturber.isOn('member-join') || !this.#redelivery.mayPrecedeCommit(member))
+      return []
     if (this.#nowMs - (this.#visitedMs.get(group) ?? -Infinity) < BETWEEN_VISITS_MS) return []
     if (assigned.size === 1 && client === 'kafkajs') {
       this.#disturber.log.spared.add('group', groupId, SPARED.onlyPartitionOfKafkajs)
@@ -127,7 +134,9 @@ export class Rejoins {
       this.#redelivery.dueOf(member),
       timing.firstSentMs === undefined ? [] : this.#toTake(member),
     ]
-    const handedOver = protocol === 'eager' ? taken : [...taken, ...due]
+    // kafka-python keeps its position in a partition that it gets back at once.
+    const handedOver =
+      protocol === 'eager' && client !== 'kafka-python' ? taken : [...taken, ...due]
     this.#rebalances.begin(member, new Set(handedOver), taken.length > 0 ? VISIT_MS : 0)
     this.#redelivery.noteRebalance(member, due)
     timing.firstSentMs = undefined
@@ -153,8 +162,10 @@ export class Rejoins {
     this.#timingOf(member).failedFetchMs = this.#nowMs
   }
 
-  /** Mends a wrong guess of whose fetch has failed, which shows when another member rejoins. */
+  /** Notes a JoinGroup, which shows whether the fetch that has failed was that of another member. */
   noteJoin({ context, request }: Call<'JoinGroup'>): void {
+    const protocol = protocolOf(request.protocolType, request.protocols[0]?.name)
+    if (protocol === 'own') this.spare(context, request.groupId, SPARED.ownProtocol)
     const member = this.#members.heardFrom(context, request)
     if (member?.client !== 'kafkajs' || this.#rebalances.isRunning(member)) return
     const meant = this.#members
@@ -214,6 +225,8 @@ export class Rejoins {
       if (this.#hasJustFailed(member)) return response
       const { changes } = member.group
       const mustRejoin = this.#rebalances.isRejoining(member) || (await this.#held(context, member))
+      // The connection that kafka-go now closes must not count as its leave.
+      if (mustRejoin && member.client === 'kafka-go') hasLeft(context, member.id)
       if (mustRejoin) return { ...response, errorCode: ErrorCode.REBALANCE_IN_PROGRESS }
       return member.group.changes === changes ? response : call.handle(context, request)
     })
@@ -255,7 +268,9 @@ export class Rejoins {
  * Reports whether a member goes on reading while its heartbeat waits for an answer. kafkajs and
  * sarama do not, nor does a client that has one connection for both.
  */
-function mayWaitForAnswer({ client, protocol, caller, fetchers }: Member): boolean {
+function mayWaitForAnswer({ client, protocol, caller, fetchers, group }: Member): boolean {
+  // franz-go waits for a heartbeat before it ends a transaction.
+  if (group.commitsBy === 'TxnOffsetCommit') return false
   if (protocol === 'consumer' || client === 'kafkajs' || client === 'sarama') return false
   const connections = [...fetchers.values()]
   return !connections.includes(caller) && (connections.length > 0 || client !== 'unnamed')
