@@ -235,6 +235,10 @@ export class Rejoins {
   /** Holds a heartbeat until a rebalance begins, or something else needs the answer. */
   async #held(context: RequestContext, member: Member): Promise<boolean> {
     const [{ caller }, { changes }, timing] = [context, member.group, this.#timingOf(member)]
+    // The next fetch of kafkajs shows when it is done. None comes while it has paused its partitions.
+    const isHandling =
+      member.client === 'kafkajs' && !member.isIdle && !this.#rebalances.isRunning(member)
+    if (isHandling && this.#nowMs - timing.lastSentMs < HEARTBEAT_WAIT_MS) return false
     const holdMs = Math.min(HOLD_MS, this.#rebalances.sessionMsOf(member) / 3)
     const untilMs = this.#nowMs + (mayWaitForAnswer(member) ? holdMs : 0)
     timing.isHeartbeatHeld = true

@@ -408,6 +408,20 @@ export const STARTS: readonly Record<string, Option>[] = [
     },
   },
   {
+    'chaos-only': {
+      spell: keyed('--chaos-only lost-produce-response', 'ottla.chaos.only', {
+        chaos: { only: ['lost-produce-response'] },
+      }),
+      ...prints(/chaos with --seed \d+: \d+ lost-produce-response\n/),
+    },
+  },
+  {
+    'chaos-on': {
+      spell: keyed('--chaos-on kep*', 'ottla.chaos.on', { chaos: { on: ['kep*'] } }),
+      ...prints(/chaos with --seed \d+: (?![\s\S]*(topic "careless",|has matched no))/),
+    },
+  },
+  {
     'ssl.keystore.location': {
       spell(place, { name }) {
         const stores = {

@@ -83,13 +83,22 @@ describe('ottla run', () => {
     expect(code).toBe(1)
   })
 
-  it('prints the seed of chaos only if the program fails', async () => {
-    const [passed, failed] = await Promise.all([
-      run('--chaos --check --seed 77', '-1'),
-      run('--chaos --seed 77', '-1 3'),
-    ])
-    expect(passed).toMatchObject({ code: 0, stderr: expect.not.stringContaining('--seed') })
-    expect(failed).toMatchObject({ code: 3, stderr: expect.stringContaining('--seed 77') })
+  it('says after a program has passed which seed it had, and whom chaos has spared', async () => {
+    const { code, stderr } = await run('--chaos --seed 77', '-1')
+    expect(stderr).toMatch(/--seed 77.*spared: client "shop": an idempotent producer of kafkajs/s)
+    expect(code).toBe(0)
+  })
+
+  it('names a file with all events after a program has failed', async () => {
+    const line = 'run -t orders --chaos-only lost-produce-response --seed 1 -- node send.mjs 1 3'
+    const { code, stderr } = await started(line, { OTTLA_RECORDINGS: 'recordings' }).end()
+    const [, file] = /All events are in (.*recordings.*)/.exec(stderr)
+    expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({
+      kind: 'lost-produce-response',
+      clientId: 'shop',
+      topic: 'orders',
+    })
+    expect(code).toBe(3)
   })
 
   it.each([
@@ -98,6 +107,8 @@ describe('ottla run', () => {
     ['--check-acls', 'needs --check'],
     ['--check --check-allow acks-zeros', 'did you mean acks-zero?'],
     ['--chaos --chaos-without rebalances', 'rebalance'],
+    ['--chaos-only redeliver', 'redelivery'],
+    ['--check-fail duplicates', 'needs --check'],
     ['--check --check-json send.mjs/report.json', 'cannot be written'],
   ])('refuses %s before the program starts', async (options, message) => {
     const { code, stdout, stderr } = await started(`run ${options} -- node -p 1`).end()

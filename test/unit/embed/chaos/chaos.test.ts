@@ -1,57 +1,21 @@
-import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs'
+import { CompressionTypes } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { alterConfigs, ResourceType } from '../../../../src/client/configs.ts'
-import { CHAOS_KINDS, type ChaosKind } from '../../../../src/config/chaos-kinds.ts'
-import { type EmbeddedKafka, startBroker, startCluster } from '../../../../src/embed/index.ts'
+import { USUAL_CHAOS_KINDS } from '../../../../src/config/chaos-kinds.ts'
+import { type EmbeddedKafka, startBroker } from '../../../../src/embed/index.ts'
 import { scan } from '../../../../src/services/console/record-scan.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
 import { ShareConsumer } from '../../../share-consumer.ts'
 import { clientOf as ownClientOf, take } from '../../client/with-client.ts'
+import { Consumer } from '../check/scene.ts'
 import { COUNT, copyNumbers } from './copy-numbers.ts'
+import { clientOf, consuming, producerOf, started, valuesIn, WAIT } from './scene.ts'
 
-const WAIT = { timeout: 20_000, interval: 10 }
 const NUMBERS = Array.from({ length: COUNT }, (_, number) => `${number}`)
 
-/** Starts nodes whose chaos has only these kinds. */
-async function started(kinds: readonly ChaosKind[], seed: number, brokers = 1) {
-  const without = CHAOS_KINDS.filter((kind) => !kinds.includes(kind))
-  const options = { host: HOST, chaos: { without }, seed }
-  const kafka = await (brokers === 1 ? startBroker(options) : startCluster({ brokers, ...options }))
-  onTestFinished(() => kafka.close())
-  return kafka
-}
-
-function clientOf({ brokers }: EmbeddedKafka, clientId = 'tests'): Kafka {
-  return new Kafka({
-    clientId,
-    brokers,
-    logLevel: logLevel.NOTHING,
-    retry: { initialRetryTime: 10 },
-  })
-}
-
-function producerOf(kafka: EmbeddedKafka, clientId?: string) {
-  const options = { createPartitioner: Partitioners.DefaultPartitioner }
-  return connected(clientOf(kafka, clientId).producer(options))
-}
-
-/** Consumes in a group, and returns the list that the values of each batch are added to. */
 async function batchesOf(kafka: EmbeddedKafka, topics: string[], fromBeginning = true) {
-  const consumer = await connected(clientOf(kafka).consumer({ groupId: 'g', maxWaitTimeInMs: 50 }))
-  const batches: string[][] = []
-  const fetched = new Promise((resolve) => consumer.on('consumer.fetch', resolve))
-  await consumer.subscribe({ topics, fromBeginning })
-  await consumer.run({
-    eachBatch: async ({ batch }) =>
-      void batches.push(batch.messages.map(({ value }) => `${value}`)),
-  })
-  await fetched
-  return batches
-}
-
-async function valuesIn(kafka: EmbeddedKafka, topic: string) {
-  return (await kafka.records(topic)).map((record) => record.text())
+  return (await consuming(kafka, topics, { fromBeginning })).batches
 }
 
 describe('chaos', { timeout: 60_000 }, () => {
@@ -60,7 +24,7 @@ describe('chaos', { timeout: 60_000 }, () => {
     ['manual', 1, 1],
     ['transaction', 3, 2],
   ])('lets a right program pass that commits by %s, on %i nodes', async (mode, brokers, seed) => {
-    const kafka = await started(CHAOS_KINDS, seed, brokers)
+    const kafka = await started(USUAL_CHAOS_KINDS, seed, brokers)
     await copyNumbers(kafka.brokers, mode)
     const copies = (await kafka.waitForRecords('out', { count: COUNT })).map((each) => each.text())
     expect((mode === 'transaction' ? copies : [...new Set(copies)]).sort()).toEqual(
@@ -70,9 +34,13 @@ describe('chaos', { timeout: 60_000 }, () => {
   })
 
   it('does nothing of a kind that is switched off', async () => {
-    const kafka = await started([], 1)
+    await using kafka = await startBroker({
+      host: HOST,
+      chaos: { without: USUAL_CHAOS_KINDS },
+      seed: 1,
+    })
     await copyNumbers(kafka.brokers, 'auto')
-    expect(kafka.chaos()?.text).toBe('chaos with --seed 1 has disturbed nothing')
+    expect(kafka.chaos()?.text).toMatch(/^chaos with --seed 1 has disturbed nothing\n.*got 0 of 12/)
     expect(await valuesIn(kafka, 'out')).toHaveLength(COUNT)
   })
 
@@ -86,6 +54,66 @@ describe('chaos', { timeout: 60_000 }, () => {
     await kafka.caughtUp('g')
     expect(batches.flat()).toEqual(['a', 'a', 'b'])
     expect(kafka.chaos()?.text).toContain('group g lost its partitions before its commit of t-0')
+  })
+
+  it('helps no later consumer with the offset at which its group began', async () => {
+    const kafka = await started(['rebalance'], 2)
+    await kafka.createTopics(['t'])
+    const options = { fromBeginning: false, autoCommit: false, heartbeatInterval: 50 }
+    const first = await consuming(kafka, ['t'], options)
+    await kafka.produce('t', ['before'])
+    await vi.waitFor(() => expect(first.batches).toHaveLength(2), WAIT)
+    await first.consumer.disconnect()
+    await kafka.produce('t', ['while down'])
+    const { batches } = await consuming(kafka, ['t'], options)
+    await kafka.produce('t', ['after'])
+    await vi.waitFor(() => expect(batches[0]).toEqual(['after']), WAIT)
+  })
+
+  it('disturbs only the clients and topics that it is aimed at', async () => {
+    const kafka = await started(['lost-produce-response'], 1, 1, ['shop-*', 'orders'])
+    await kafka.createTopics(['orders', 'of-shop', 'of-fixture'])
+    const [shop, fixture] = [await producerOf(kafka, 'shop-1'), await producerOf(kafka, 'fixture')]
+    const sends = [
+      [shop, 'of-shop'],
+      [fixture, 'of-fixture'],
+      [fixture, 'orders'],
+    ] as const
+    for (const [producer, topic] of sends)
+      await producer.send({ topic, messages: [{ value: 'a' }] })
+    const stored = await Promise.all(sends.map(([, topic]) => valuesIn(kafka, topic)))
+    expect(stored).toEqual([['a', 'a'], ['a'], ['a', 'a']])
+    expect(kafka.chaos()?.text).toMatch(
+      /^ {2}topic "of-shop", [\d:.]{12}: 1 lost-produce-response$/m,
+    )
+  })
+
+  it('cuts no batch with one seed in three', async () => {
+    const kafka = await started(['small-fetch', 'lost-produce-response'], 3)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', NUMBERS)
+    const batches = await batchesOf(kafka, ['t'])
+    await kafka.caughtUp('g')
+    expect(batches).toEqual([NUMBERS])
+  })
+
+  it('lets a partition lag once for a reader that keeps making new connections', async () => {
+    const kafka = await started(['partition-lag'], 1)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', ['a'])
+    const topics = [
+      { topic: 't', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1e6 }] },
+    ]
+    await vi.waitFor(async () => {
+      const answer = await (await Consumer.of(kafka)).send('Fetch', 4, {
+        maxWaitMs: 0,
+        minBytes: 1,
+        topics,
+      })
+      expect(Buffer.concat(answer.responses[0].partitions[0].records).length).toBeGreaterThan(0)
+    }, WAIT)
+    expect(kafka.chaos()?.counts).toEqual({ 'partition-lag': 1 })
+    expect(kafka.chaos()?.summary).toContain('not tested: topic "t": order among partitions')
   })
 
   it('delivers a record of a share group again although it was accepted', async () => {
@@ -211,7 +239,7 @@ describe('chaos', { timeout: 60_000 }, () => {
   it.each([1, 3])(
     'lets no lagging partition pass for a compacted one, on %i nodes',
     async (brokers) => {
-      const kafka = await started(CHAOS_KINDS, 2, brokers)
+      const kafka = await started(USUAL_CHAOS_KINDS, 2, brokers)
       await kafka.createTopics(['t'])
       await kafka.produce('t', NUMBERS)
       const client = await ownClientOf(kafka)
