@@ -12,7 +12,6 @@ import { type Language, type Variant, Worker } from './workers.ts'
 const ottla: typeof Ottla = createRequire(import.meta.url)(join(dirname(ottlaMain), 'index.js'))
 
 const SEEDS_TO_CATCH = 3
-const MAY_BE_MISSED = 2
 /** Tests mostly wait, so many fit on two cores. */
 const AT_ONCE = 8
 const THROUGH_THE_COMMAND = ['commit-one-short', 'AbortedRecords', 'two_partitioners']
@@ -49,11 +48,11 @@ async function inLane<T>(work: () => Promise<T>): Promise<T> {
 }
 
 async function runOnce(application: Application, variant: Variant, seed?: number): Promise<Run> {
-  const { language, name, topics, like } = application
+  const { language, name, topics, like, fails = [] } = application
   const broker = await ottla.startBroker({
     topics: topics.map((topic) => ({ name: topic, partitions: 3 })),
     dev: true,
-    ...(seed !== undefined && { chaos: true, check: true, seed, ...(like && { like }) }),
+    ...(seed !== undefined && { chaos: true, check: { fail: fails }, seed, ...(like && { like }) }),
   })
   try {
     const start = performance.now()
@@ -170,8 +169,8 @@ const missed = results.filter(({ catches }) => catches.length === 0).map(({ name
 const caught = `${results.length - missed.length} of ${results.length} caught`
 say(`${'all'.padEnd(20)}${time(sum('calm'), sum('rough'))}  ${caught}`)
 
-await check('consume', `at most ${MAY_BE_MISSED} bugs are missed in three seeds`, async () => {
-  assert(missed.length <= MAY_BE_MISSED, `missed: ${missed.join(', ')}`)
+await check('consume', 'each bug is caught within three seeds', async () => {
+  assert(missed.length === 0, `missed: ${missed.join(', ')}`)
 })
 // This also ends the workers.
 process.exit()

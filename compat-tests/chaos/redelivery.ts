@@ -2,6 +2,7 @@
 // error. CHAOS_ONLY is a pattern for the names of the checks.
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
+import { CHAOS_KINDS } from '../../src/config/chaos-kinds.ts'
 import {
   type EmbeddedKafka,
   type Reports,
@@ -24,6 +25,9 @@ const ONLY = process.env['CHAOS_ONLY'] ?? ''
 const LIMIT_MS = 40_000
 /** The checks mostly wait, so this many run at once. */
 const SIDE_BY_SIDE = 16
+/** Several libraries hand an eviction to their application as an error. */
+const MOST = 'all kinds but rebalance'
+const MOST_KINDS = CHAOS_KINDS.filter((kind) => kind !== 'rebalance')
 /** The partitions of the records that each test of an imagined suite sends. */
 const TESTS = [[0], [1], [0, 1, 2, 0, 1, 2], [2]]
 
@@ -51,9 +55,8 @@ async function inScene(
   play: (scene: Scene) => Promise<void>,
 ) {
   const options = {
-    chaos: { only: [kind], on: ['billing'] },
+    chaos: { only: kind === MOST ? MOST_KINDS : [kind], on: ['billing'] },
     check: true,
-    recordedRequests: 10_000,
     seed: brokers + mode.length,
     topics: [{ name: 'orders', partitions: 3 }, 'out'],
   }
@@ -93,12 +96,6 @@ async function inScene(
     )
   } catch (error) {
     const got = consumer.records.map(({ partition, offset }) => `${partition}@${offset}`)
-    // biome-ignore lint: TRACE
-    if (process.env['TRACE'])
-      (await import('node:fs')).writeFileSync(
-        `/tmp/trace-${kind}-${client.replace(/\W/g, '')}-${mode}-${brokers}`,
-        kafka.recorder.toJsonLines(),
-      )
     await Promise.race([consumer.stop(), setTimeout(10_000)])
     await kafka.findings()
     throw new Error(`${error}\nIt got ${got.join(' ')}\n${kafka.chaos()?.text}`)
@@ -135,11 +132,16 @@ async function getsAllTwice(name: string, { kafka, until, send }: Scene, mode: M
   console.log(`${name}: first after ${waits} ms, again after ${gaps} ms, at most ${most} times`)
 }
 
-async function getsAllOnce({ kafka, consumer, until, send }: Scene, mode: Mode, reason: RegExp) {
+async function getsAll({ until, send }: Scene) {
   for (const partitions of TESTS) {
     const records = await send(partitions)
     await until('each record came', () => records.every((times) => times().length > 0))
   }
+}
+
+async function getsAllOnce(scene: Scene, mode: Mode, reason: RegExp) {
+  const { kafka, consumer, until } = scene
+  await getsAll(scene)
   await until('the report had a reason', () => reason.test(kafka.chaos()?.summary ?? ''))
   if (mode !== 'streams' && mode !== 'never')
     await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
@@ -168,6 +170,7 @@ for (const [client, modes] of Object.entries(CONSUMER_MODES) as [Client, readonl
     const mustCommit = client === '@platformatic/kafka' && mode === 'never'
     const reason = mustCommit ? /only after they have committed/ : REASONS[mode]
     const play = (scene: Scene) => {
+      if (kind === MOST) return getsAll(scene)
       if (kind === 'member-join' && mode !== 'transaction') return sharesPartitions(scene)
       return reason ? getsAllOnce(scene, mode, reason) : getsAllTwice(name, scene, mode)
     }
@@ -177,6 +180,7 @@ for (const [client, modes] of Object.entries(CONSUMER_MODES) as [Client, readonl
     const area = mode === 'transaction' ? 'transactions' : 'groups'
     checks.push(() => check(area, name, () => inScene(kind, client, mode, brokers, play)))
   }
+  for (const brokers of [1, 2, 3]) add(MOST, 'auto', brokers)
   for (const mode of modes) {
     add('redelivery', mode, 1)
     if (mode === 'auto' || mode === 'manual') add('redelivery', mode, 3)

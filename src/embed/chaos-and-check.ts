@@ -86,7 +86,7 @@ export class ChaosAndCheck {
   /** Must be called when the nodes are ready for clients. */
   begin({ hasAllNodes = false } = {}): void {
     this.#hasBegun = true
-    this.chaos?.begin()
+    this.chaos?.begin(hasAllNodes)
     const mayBeAlone = hasRole(this.#config, 'broker') && isOnlyVoter(this.#config)
     this.check?.begin({ hasAllNodes, mayBeAlone })
   }

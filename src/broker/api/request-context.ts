@@ -136,8 +136,8 @@ export interface Caller {
    * be refused.
    */
   isEnding?: boolean
-  /** True while the connection's next request has arrived, and waits for a response. */
-  isRequestWaiting?: boolean
+  /** The API of the connection's next request, while that waits for an earlier response. */
+  waitingApi?: ApiName | undefined
   /** The monotonic time before which the connection's next fetch does not read. */
   nextFetchAtMs?: number
   /** The queue of the connection's batches, which its first Produce request creates. */

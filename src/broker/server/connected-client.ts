@@ -31,7 +31,7 @@ export class ConnectedClient implements Caller {
   metadataVersion?: number
   endsBetweenRequests?: boolean
   isEnding?: boolean
-  isRequestWaiting = false
+  waitingApi: Caller['waitingApi']
   nextFetchAtMs?: number
   appendQueue?: NonNullable<Caller['appendQueue']>
   /** The reason why the connection must close after its next response, if it must. */

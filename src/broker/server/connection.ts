@@ -276,8 +276,9 @@ export class Connection implements SocketReceiver {
     const header = host.header
     header.readFixed(decoder.bytes, decoder.start, decoder.end)
     const entry = this.#dispatcher.entryOf(header.apiKey)
-    this.client.isRequestWaiting = !this.#mayOverlap(entry)
-    if (this.client.isRequestWaiting) return false
+    const mustWait = !this.#mayOverlap(entry)
+    this.client.waitingApi = mustWait ? entry?.name : undefined
+    if (mustWait) return false
     if (this.#turnAway(header.apiKey)) return true
     if (entry === undefined || !this.#dispatcher.serves(entry, decoder)) {
       this.#refuse(entry)

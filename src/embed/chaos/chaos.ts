@@ -20,8 +20,8 @@ import { Rejoins } from './rejoins.ts'
 type Disturbances = { readonly [Name in ApiName]?: (call: Call<Name>) => Outcome<Name> }
 
 /** Returns new state for all kinds of events, and the function that disturbs each API. */
-function newRound(options: ChaosOptions) {
-  const disturber = new Disturber(options)
+function newRound(options: ChaosOptions, hasAllNodes: boolean) {
+  const disturber = new Disturber(options, hasAllNodes)
   const coordinators = new Coordinators(disturber)
   const members = new Members(disturber)
   const redelivery = new Redelivery(disturber)
@@ -86,10 +86,11 @@ export class Chaos {
   readonly #options: ChaosOptions
   #round: ReturnType<typeof newRound>
   #isActive = false
+  #hasAllNodes = false
 
   constructor(options: ChaosOptions) {
     this.#options = options
-    this.#round = newRound(options)
+    this.#round = newRound(options, false)
   }
 
   /** Returns the same APIs with chaos around their handlers. */
@@ -122,7 +123,8 @@ export class Chaos {
   }
 
   /** Must be called when the nodes are in service. Until then nothing is disturbed. */
-  begin(): void {
+  begin(hasAllNodes: boolean): void {
+    this.#hasAllNodes = hasAllNodes
     this.#isActive = true
     this.reset()
   }
@@ -144,7 +146,7 @@ export class Chaos {
 
   /** Forgets all events, so that the next test meets what the first one did. */
   reset(): void {
-    this.#round = newRound(this.#options)
+    this.#round = newRound(this.#options, this.#hasAllNodes)
   }
 
   close(): void {

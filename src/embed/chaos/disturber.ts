@@ -76,11 +76,14 @@ export class Schedule {
 /** What all kinds of events share until the next reset: decisions, the means to act, and the log. */
 export class Disturber {
   readonly clock: Clock
+  /** False if brokers of the cluster may run in other processes. */
+  readonly hasAllNodes: boolean
   readonly aim: Aim
   readonly log: ChaosLog
   readonly #options: ChaosOptions
 
-  constructor(options: ChaosOptions) {
+  constructor(options: ChaosOptions, hasAllNodes: boolean) {
+    this.hasAllNodes = hasAllNodes
     this.#options = options
     this.clock = options.clock
     this.aim = new Aim(options.patterns)

@@ -112,7 +112,7 @@ export class Fetches {
       const goesOn = await this.#disturber.pause(context, HELD_WAIT_MS)
       const mayRepeat = request.sessionEpoch === WITHOUT_SESSION && !hasError && !isOutdated
       const mustWait =
-        goesOn && leftMs() > 0 && !context.caller.closed && !context.caller.isRequestWaiting
+        goesOn && leftMs() > 0 && !context.caller.closed && !context.caller.waitingApi
       // kafka-go takes an early answer without records for a broken one.
       if (mayRepeat && mustWait) return this.#answer(call, member, untilMs)
       if (clientOf(context) === 'kafka-go') for (const it of filled) endAtFetchOffset(it)

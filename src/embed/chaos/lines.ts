@@ -1,6 +1,8 @@
 import { escapeControls } from '../../base/escape-controls.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { timeOfDay } from '../../env/node/date-at.ts'
+import { patternOf } from '../check/names.ts'
 import { latestOfEachKind } from './chaos-facts.ts'
 import type { ChaosDelivery, ChaosReport, ChaosSubject } from './chaos-report.ts'
 
@@ -12,7 +14,11 @@ const REPORT_LINES = 200
 
 /** Returns what a run that has passed says about itself. */
 export function summaryLines(report: ChaosReport): string[] {
-  const lines = [headline(report), ...deliveryLines(report, SUMMARY_LINES), ...limitLines(report)]
+  const lines = [
+    headline(report),
+    ...deliveryLines(merged(report.deliveries), SUMMARY_LINES),
+    ...limitLines(report),
+  ]
   return lines.map(escapeControls)
 }
 
@@ -31,7 +37,7 @@ export function chaosLines(report: ChaosReport): string[] {
       ({ time, kind, clientId, text }) =>
         `    ${timeOfDay(time)}  ${kind}: ${text} (client ${JSON.stringify(clientId)})`,
     ),
-    ...deliveryLines(report, REPORT_LINES),
+    ...deliveryLines(report.deliveries, REPORT_LINES),
     ...limitLines(report),
     ...report.notes.map((note) => `  note: ${note}`),
   ]
@@ -63,7 +69,20 @@ function subjectLine({ group, topic, counts, firstTime, lastTime }: ChaosSubject
   return `  ${subject}, ${times}: ${listed(counts)}`
 }
 
-function deliveryLines({ deliveries }: ChaosReport, limit: number): string[] {
+/** Adds up the deliveries whose names differ only in a random part. */
+function merged(deliveries: readonly ChaosDelivery[]): ChaosDelivery[] {
+  const equal = groupBy(deliveries, ({ group, topic }) => `${patternOf(topic)} ${patternOf(group)}`)
+  return [...equal.values()].map((all) =>
+    all.reduce((sum, { group, topic, records, repeated }) => ({
+      group: group === sum.group ? group : patternOf(group),
+      topic: topic === sum.topic ? topic : patternOf(topic),
+      records: sum.records + records,
+      repeated: sum.repeated + repeated,
+    })),
+  )
+}
+
+function deliveryLines(deliveries: readonly ChaosDelivery[], limit: number): string[] {
   const isWhole = ({ records, repeated }: ChaosDelivery) => Number(repeated >= records)
   const lines = deliveries
     .toSorted((one, other) => isWhole(one) - isWhole(other))

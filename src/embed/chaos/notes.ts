@@ -16,6 +16,8 @@ export const NOTES = {
     'kafkajs pauses for maxWaitTimeInMs (5 s) at a rebalance or a move if a node leads none of its partitions. Lower it if a test timed out.',
   waitForHeartbeat:
     'Records waited up to 3 s for a heartbeat of their consumer, so that a rebalance could follow at once. If a test timed out, set the heartbeat interval to 100 ms.',
+  lateRepeat:
+    'A record that comes again after its test has cleaned up can fail the next test. Wait until the group has no lag first.',
   repeatedBatch: noteOf(
     'lost-produce-response',
     'A producer without idempotence lost a response, so its retry stores the records twice. Let consumers skip duplicates.',
@@ -55,6 +57,8 @@ export const SPARED = {
     'it commits its offsets in transactions, so redelivery and member-join leave it alone.',
   ownProtocol:
     'Kafka Streams and Connect assign their work themselves, so redelivery and member-join leave them alone.',
+  otherProcesses:
+    'redelivery and member-join do not see the records that brokers in other processes send.',
   withoutMember:
     'offsets were committed from outside the group. A consumer that assigns its own partitions has no rebalance, so it gets no record again.',
   onlyPartitionOfKafkajs:

@@ -60,11 +60,16 @@ export class Redelivery {
    * transactions might then write its results twice. franz-go and Platformatic go on with their
    * handlers during a rebalance, and show a transactional producer only with its first record.
    */
-  mayPrecedeCommit({ group, client }: Member): boolean {
-    if (group.commitsBy !== undefined) return group.commitsBy === 'OffsetCommit'
-    if (this.hasTransactionalProducer || client === 'Platformatic') return false
+  mayPrecedeCommit(member: Member): boolean {
+    const { group, client } = member
+    if (this.mayUseTransactions(member)) return false
+    if (group.commitsBy === 'OffsetCommit') return true
     const sinceMs = this.#disturber.clock.monotonicMs() - (group.firstSentMs ?? Infinity)
-    return client !== 'franz-go' || sinceMs > FIRST_RECORD_MS
+    return client === 'franz-go' ? sinceMs > FIRST_RECORD_MS : client !== 'Platformatic'
+  }
+
+  mayUseTransactions({ group: { commitsBy } }: Member): boolean {
+    return commitsBy === undefined ? this.hasTransactionalProducer : commitsBy !== 'OffsetCommit'
   }
 
   /** Notes that records are sent from this offset on. The position does not have them yet. */

@@ -11,8 +11,11 @@ import { type Member, type Members, protocolOf } from './members.ts'
 import { NOTES, SPARED } from './notes.ts'
 import type { Redelivery } from './redelivery.ts'
 
-/** The longest wait for a heartbeat. Most clients send one every three seconds. */
-export const HEARTBEAT_WAIT_MS = 3_500
+const USUAL_INTERVAL_MS = 3_000
+/** The longest wait for a heartbeat. */
+export const HEARTBEAT_WAIT_MS = USUAL_INTERVAL_MS + 500
+/** If a heartbeat cannot be held, records are sent this long before it is expected. */
+const BEFORE_HEARTBEAT_MS = 400
 /** How long the answer to a heartbeat is held. Members are patient for at least five seconds. */
 const HOLD_MS = 2_900
 const LOOK_MS = 10
@@ -33,6 +36,9 @@ interface Timing {
   /** Since when the records of each partition wait for a heartbeat. */
   readonly waitingSinceMs: Map<string, number>
   isHeartbeatHeld: boolean
+  /** When its last heartbeat came, and the time between the last two. */
+  heartbeatMs: number
+  intervalMs: number
   /** When a fetch last failed in order to make kafkajs rejoin. */
   failedFetchMs: number
 }
@@ -73,6 +79,8 @@ export class Rejoins {
       lastSentMs: -Infinity,
       waitingSinceMs: new Map(),
       isHeartbeatHeld: false,
+      heartbeatMs: -Infinity,
+      intervalMs: USUAL_INTERVAL_MS,
       failedFetchMs: -Infinity,
     })
     return getOrMake(this.#timings, member, make)
@@ -148,6 +156,7 @@ export class Rejoins {
     }
     for (const topic of new Set(due.map(topicIn))) {
       const text = `group ${groupId} rebalanced, to get its latest records of ${topic} again`
+      log.note(NOTES.lateRepeat)
       log.record('redelivery', context, { group: groupId, topic }, text)
     }
     return true
@@ -165,6 +174,8 @@ export class Rejoins {
   /** Notes a JoinGroup, which shows whether the fetch that has failed was that of another member. */
   noteJoin({ context, request }: Call<'JoinGroup'>): void {
     const protocol = protocolOf(request.protocolType, request.protocols[0]?.name)
+    if (!this.#disturber.hasAllNodes && isCluster(context))
+      this.spare(context, request.groupId, SPARED.otherProcesses)
     if (protocol === 'own') this.spare(context, request.groupId, SPARED.ownProtocol)
     const member = this.#members.heardFrom(context, request)
     if (member?.client !== 'kafkajs' || this.#rebalances.isRunning(member)) return
@@ -195,17 +206,23 @@ export class Rejoins {
       member.client === 'kafkajs' || (member.protocol === 'cooperative' && timing.isHeartbeatHeld)
     if (this.#isDue(member)) return !mustIdle
     const causesRebalance =
-      (this.#redelivery.appliesTo(member, partition) &&
-        this.#redelivery.mayPrecedeCommit(member)) ||
-      this.#toTake(member).length > 0
+      this.#redelivery.appliesTo(member, partition) || this.#toTake(member).length > 0
     const isNew = fetchOffset >= member.group.at(partition).sentEnd
-    if (!causesRebalance || !isNew || timing.isHeartbeatHeld || !mayWaitForAnswer(member))
-      return true
+    if (!causesRebalance || !isNew || this.#redelivery.mayUseTransactions(member)) return true
+    if (this.#mayRejoinSoon(member)) return true
     const sinceMs = getOrMake(timing.waitingSinceMs, partition, () => this.#nowMs)
     if (this.#nowMs - sinceMs > LONGEST_HANDLING_MS)
       this.#disturber.log.note(NOTES.waitForHeartbeat)
     // Records wait for one heartbeat only, also if its rebalance has come before them.
     return sinceMs <= member.assignedMs || this.#nowMs - sinceMs > HEARTBEAT_WAIT_MS
+  }
+
+  /** Reports whether a member could learn of a rebalance within a moment. */
+  #mayRejoinSoon(member: Member): boolean {
+    const { isHeartbeatHeld, heartbeatMs, intervalMs } = this.#timingOf(member)
+    if (member.client === 'kafkajs' || member.protocol === 'consumer') return true
+    if (mayWaitForAnswer(member)) return isHeartbeatHeld
+    return this.#nowMs > Math.max(heartbeatMs, member.assignedMs) + intervalMs - BEFORE_HEARTBEAT_MS
   }
 
   noteSent({ caller }: RequestContext, member: Member, partition: string, isNew: boolean): void {
@@ -235,6 +252,9 @@ export class Rejoins {
   /** Holds a heartbeat until a rebalance begins, or something else needs the answer. */
   async #held(context: RequestContext, member: Member): Promise<boolean> {
     const [{ caller }, { changes }, timing] = [context, member.group, this.#timingOf(member)]
+    if (timing.heartbeatMs >= member.assignedMs)
+      timing.intervalMs = this.#nowMs - timing.heartbeatMs
+    timing.heartbeatMs = this.#nowMs
     // The next fetch of kafkajs shows when it is done. None comes while it has paused its partitions.
     const isHandling =
       member.client === 'kafkajs' && !member.isIdle && !this.#rebalances.isRunning(member)
@@ -244,7 +264,9 @@ export class Rejoins {
     timing.isHeartbeatHeld = true
     try {
       while (member.group.changes === changes && !caller.closed) {
-        const isLast = caller.isRequestWaiting === true || this.#nowMs >= untilMs
+        if (caller.waitingApi === 'OffsetCommit' && timing.firstSentMs !== undefined)
+          member.group.commitsBy ??= 'OffsetCommit'
+        const isLast = caller.waitingApi !== undefined || this.#nowMs >= untilMs
         if (this.#begins(context, member, isLast)) return true
         if (isLast || !(await this.#disturber.pause(context, LOOK_MS))) break
       }
@@ -272,10 +294,10 @@ export class Rejoins {
  * Reports whether a member goes on reading while its heartbeat waits for an answer. kafkajs and
  * sarama do not, nor does a client that has one connection for both.
  */
-function mayWaitForAnswer({ client, protocol, caller, fetchers, group }: Member): boolean {
+function mayWaitForAnswer({ client, caller, fetchers, group }: Member): boolean {
   // franz-go waits for a heartbeat before it ends a transaction.
   if (group.commitsBy === 'TxnOffsetCommit') return false
-  if (protocol === 'consumer' || client === 'kafkajs' || client === 'sarama') return false
+  if (client === 'kafkajs' || client === 'sarama') return false
   const connections = [...fetchers.values()]
   return !connections.includes(caller) && (connections.length > 0 || client !== 'unnamed')
 }
