@@ -14,8 +14,8 @@ Old versions are those of clients from before Kafka 0.11, which Kafka 4 no longe
 \`ottla.old.clients.enable=false\` turns them off. Produce is still advertised from version 0, because
 librdkafka before 2.12 compresses only then (KAFKA-18659).
 
-| key | API | versions |
-| ---: | --- | --- |
+Each line has the name of an API, its key in parentheses, and its versions.
+
 `
 
 const range = (lowest: number, highest: number): string =>
@@ -31,7 +31,7 @@ function line(name: ApiName): string {
     row.isUnadvertised && 'for the command `ottla`, not advertised',
     enabledBy && `only with \`${enabledBy}\``,
   ].filter(Boolean)
-  return `| ${[ApiKey[name], name, [range(...versions), ...notes].join('; ')].join(' | ')} |\n`
+  return `- ${name} (${ApiKey[name]}): ${[range(...versions), ...notes].join('; ')}\n`
 }
 
 /** Returns the text of docs/reference/apis.md. */

@@ -122,10 +122,10 @@ function optionList(options: readonly Row[], command: string, explained: Explain
 /** Leaves the examples to `--help`, and the ways to set a key to configuration.md. */
 function sectionParts(section: Section): string[] {
   const { heading } = section
+  if (heading === 'Examples' || heading === 'Settings') return []
   if ('usage' in section) return [shell(section.usage)]
   const title = heading === undefined ? [] : [`**${heading}**`]
   if ('text' in section) return [...title, prose(section.text)]
-  if (heading === 'Examples' || heading === 'Settings') return []
   return [...title, termList(section.rows)]
 }
 

@@ -37,6 +37,11 @@ If it is unset, that is the first listener that is not reserved for other broker
     shared: /^Name of the listener whose address, TLS settings, users, ACLs and quotas .*/,
   },
   {
+    heading: 'Chaos and check',
+    introduction: 'Each key does the same as an option of [`ottla serve`](cli.md#ottla-serve).',
+    shared: /^.*, like (?=`--(chaos|check|seed))/,
+  },
+  {
     heading: 'Windows of quotas',
     introduction: 'A quota is measured over a number of samples, each of which has a duration.',
     shared: /^(Number of samples kept for|Duration of one sample of) .*quota.*/,
@@ -64,8 +69,9 @@ Written by \`npm run docs\` from \`src/config/keys\`; do not edit.
 
 Set a broker key in a properties file (\`--config\`), by a variable (\`KAFKA_NUM_PARTITIONS\` for
 \`num.partitions\`) or with \`--set num.partitions=3\`. The last of these wins. \`ottla config set\`
-changes dynamic keys while the broker runs. A key without a default is unset or empty.
+changes dynamic keys while the broker runs.
 
+Each key is shown with its default, as \`KEY=DEFAULT\`. A key without a default is unset or empty.
 A key takes a whole number, unless its type, its values or its default say otherwise.
 \`ottla config keys NAME\` shows the exact type and range.
 
@@ -141,6 +147,8 @@ function overridingLine(facts: KeyFacts, rows: ReadonlyMap<string, OverridingRow
 
 function line({ name, type, valid, dynamic, doc, ...facts }: KeyFacts, more: string[]) {
   const isUnset = facts.default === 'none' && !valid.split(', ').includes('none')
+  // A default with a space describes the value, such as "as log.dir".
+  const isLiteral = !isUnset && !facts.default.includes(' ')
   const isTypePlain =
     ['int', 'long'].includes(type) ||
     (type === 'boolean' && !isUnset) ||
@@ -148,11 +156,12 @@ function line({ name, type, valid, dynamic, doc, ...facts }: KeyFacts, more: str
   const remarks = [
     ...(isTypePlain ? [] : [type]),
     ...(valid === '' || PLAIN_RANGES.includes(valid) ? [] : [`\`${valid}\``]),
-    ...(isUnset ? [] : [`default \`${facts.default}\``]),
+    ...(isUnset || isLiteral ? [] : [`default \`${facts.default}\``]),
     ...(dynamic === '' ? [] : [dynamic === 'yes' ? 'dynamic' : `dynamic ${dynamic}`]),
     ...(facts.scope === 'cluster' ? ['cluster-wide'] : []),
     ...more,
   ]
-  const head = `- \`${name}\`${remarks.length === 0 ? '' : ` (${remarks.join('; ')})`}`
+  const setting = isLiteral ? `${name}=${facts.default}` : name
+  const head = `- \`${setting}\`${remarks.length === 0 ? '' : ` (${remarks.join('; ')})`}`
   return doc === '' ? head : `${head}: ${doc.replace(/__\w+/g, '`$&`')}`
 }

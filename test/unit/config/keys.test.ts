@@ -85,7 +85,8 @@ describe('the table of keys', () => {
 
   it('is on that page with every key', () => {
     const page = keysPage()
-    expect(rows.map(([name]) => name).filter((name) => !page.includes(`\`${name}\``))).toEqual([])
+    const isListed = (name: string) => page.includes(`\`${name}\``) || page.includes(`- \`${name}=`)
+    expect(rows.map(([name]) => name).filter((name) => !isListed(name))).toEqual([])
   })
 
   it('has the inherited broker keys as that page describes them', () => {
