@@ -37,11 +37,7 @@ function line(name: ApiName): string {
 /** Returns the text of docs/reference/apis.md. */
 export function apisPage(): string {
   const names = (Object.keys(apis) as ApiName[]).sort((one, other) => ApiKey[one] - ApiKey[other])
-  const forwarded = names.filter((name) => apis[name]?.forwarding)
   const ofControllers = names.filter((name) => name in controllerApis)
-  const sentences = [
-    `The active controller handles these requests, whichever broker gets them (KIP-590): ${forwarded.join(', ')}.`,
-    `A controller listener serves these APIs too (KIP-919): ${ofControllers.join(', ')}.`,
-  ].map((text) => wrapText(text, 100).join('\n'))
-  return `${INTRODUCTION}${names.map(line).join('')}\n${sentences.join('\n\n')}\n`
+  const sentence = `A controller listener serves these APIs too (KIP-919): ${ofControllers.join(', ')}.`
+  return `${INTRODUCTION}${names.map(line).join('')}\n${wrapText(sentence, 100).join('\n')}\n`
 }
