@@ -14,8 +14,6 @@ export interface Application {
    * own test. A failure for any other reason does not count.
    */
   readonly caughtBy: readonly (string | RegExp)[]
-  /** The advice that must fail the run, as with `--check-fail`. */
-  readonly fails?: readonly string[]
   readonly like?: StartOptions['like']
 }
 
@@ -27,20 +25,15 @@ function of(language: Language) {
 
 const [kafkajs, java, python] = [of('kafkajs'), of('java'), of('python')]
 
-/** Returns an application whose bug the check finds, but cannot tell from a right program. */
-function byAdvice(application: Application): Application {
-  return { ...application, fails: application.caughtBy.filter((it) => typeof it === 'string') }
-}
-
 export const applications: readonly Application[] = [
   kafkajs('double-charge', 'groups', ['payments'], /charged \d+ cents/),
   kafkajs('commit-one-short', 'offsets', ['signups'], 'commit-one-short'),
   kafkajs('no-key', 'consume', ['calls'], /out of order/),
   kafkajs('slow-handler', 'groups', ['jobs'], 'member-timeout'),
-  byAdvice(kafkajs('misspelt-topic', 'metadata', ['ad_clicks'], 'unread-topic')),
+  kafkajs('misspelt-topic', 'metadata', ['ad_clicks'], 'unread-topic'),
   kafkajs('no-acks', 'produce', ['audit'], 'acks-zero'),
-  byAdvice(kafkajs('producer-per-record', 'produce', ['orders'], 'producer-per-record')),
-  byAdvice(kafkajs('open-transaction', 'transactions', ['bookings'], 'open-transaction')),
+  kafkajs('producer-per-record', 'produce', ['orders'], 'producer-per-record'),
+  kafkajs('open-transaction', 'transactions', ['bookings'], 'open-transaction'),
   java('OnePoll', 'consume', ['prices'], /prices loaded of 20/),
   java('FreshTopic', 'admin', [], /UnknownTopicOrPartitionException/),
   { ...java('RemovedConfig', 'admin', [], /message\.format\.version/), like: 'kafka-4.4' },
@@ -50,7 +43,7 @@ export const applications: readonly Application[] = [
   python('two_partitioners', 'produce', ['customers'], 'split-key'),
   python('retried_send', 'idempotence', ['invoices'], 'duplicates', /stored twice/),
   python('early_commit', 'offsets', ['mails'], /all mails are sent/),
-  byAdvice(python('shared_group', 'groups', ['orders', 'refunds'], 'mixed-subscriptions')),
-  byAdvice(python('pinned_version', 'produce', ['logs'], 'removed-version')),
+  python('shared_group', 'groups', ['orders', 'refunds'], 'mixed-subscriptions'),
+  python('pinned_version', 'produce', ['logs'], 'removed-version'),
   python('commit_the_end', 'offsets', ['rows'], 'skipped-records', /never imported/),
 ]

@@ -12,6 +12,14 @@ import { type Language, type Variant, Worker } from './workers.ts'
 const ottla: typeof Ottla = createRequire(import.meta.url)(join(dirname(ottlaMain), 'index.js'))
 
 const SEEDS_TO_CATCH = 3
+/** What the guide gives to `--check-fail`. */
+const ADVICE = [
+  'unread-topic',
+  'producer-per-record',
+  'open-transaction',
+  'mixed-subscriptions',
+  'removed-version',
+]
 /** Tests mostly wait, so many fit on two cores. */
 const AT_ONCE = 8
 const THROUGH_THE_COMMAND = ['commit-one-short', 'AbortedRecords', 'two_partitioners']
@@ -48,11 +56,16 @@ async function inLane<T>(work: () => Promise<T>): Promise<T> {
 }
 
 async function runOnce(application: Application, variant: Variant, seed?: number): Promise<Run> {
-  const { language, name, topics, like, fails = [] } = application
+  const { language, name, topics, like } = application
   const broker = await ottla.startBroker({
     topics: topics.map((topic) => ({ name: topic, partitions: 3 })),
     dev: true,
-    ...(seed !== undefined && { chaos: true, check: { fail: fails }, seed, ...(like && { like }) }),
+    ...(seed !== undefined && {
+      chaos: true,
+      check: { fail: ADVICE },
+      seed,
+      ...(like && { like }),
+    }),
   })
   try {
     const start = performance.now()

@@ -1,7 +1,7 @@
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { isListedAsInternal } from '../../config/internal-topics.ts'
 import type { Disturber } from './disturber.ts'
-import type { Reading } from './fetches.ts'
+import type { Reading } from './reading.ts'
 
 /** Topics lag by up to two of the first steps, and their partitions by up to two of the second. */
 const TOPIC_LAG_MS = 90

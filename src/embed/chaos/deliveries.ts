@@ -9,8 +9,8 @@ import {
 } from '../../records/batch.ts'
 import { visibleBatches } from '../check/batches.ts'
 import type { ChaosLog } from './chaos-log.ts'
-import type { Reading } from './fetches.ts'
-import type { Member } from './members.ts'
+import type { Member } from './group-state.ts'
+import type { Reading } from './reading.ts'
 
 /** The first version of Fetch whose records are in batches. */
 export const FIRST_VERSION_WITH_BATCHES = 4

@@ -14,7 +14,8 @@ import {
   withPartitions,
 } from '../../broker/group/consumer/embedded-protocol.ts'
 import { type Call, type Disturber, runThen, topicNameOf } from './disturber.ts'
-import { type Member, type Members, type Protocol, protocolOf } from './members.ts'
+import { type Member, type Protocol, protocolOf } from './group-state.ts'
+import type { Members } from './members.ts'
 
 type TopicPartitions = NonNullable<
   ConsumerGroupHeartbeatResponseDraft['assignment']

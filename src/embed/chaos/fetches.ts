@@ -11,11 +11,13 @@ import { Delays } from './delays.ts'
 import { countDelivery, FIRST_VERSION_WITH_BATCHES } from './deliveries.ts'
 import { type Call, type Disturber, type Outcome, runThen, topicNameOf } from './disturber.ts'
 import { firstRecords } from './first-records.ts'
+import type { Member } from './group-state.ts'
 import type { Groups } from './groups.ts'
-import type { Member, Members } from './members.ts'
+import type { Members } from './members.ts'
 import { NOTES, UNTESTED } from './notes.ts'
+import type { Reading } from './reading.ts'
 import type { Redelivery } from './redelivery.ts'
-import type { Rejoins } from './rejoins.ts'
+import type { DeliveryRule, Rejoins } from './rejoins.ts'
 
 /** The longest wait of a fetch if its member may have to rejoin. Several clients first await it. */
 const SHORT_WAIT_MS = 100
@@ -24,18 +26,6 @@ const MAX_CUTS = 24
 /** How long a fetch waits if all its records are held. Those of other partitions can then overtake. */
 const HELD_WAIT_MS = 15
 const WITHOUT_SESSION = -1
-
-/** The records of one partition in a response. */
-export interface Reading {
-  readonly fetched: PartitionFetched
-  readonly topic: string
-  readonly index: number
-  /** The topic with the partition, such as `orders-0`. */
-  readonly name: string
-  readonly member: Member | undefined
-  /** Tells this consumer from others, also over a new connection. */
-  readonly reader: string
-}
 
 interface Parts {
   readonly members: Members
@@ -68,8 +58,9 @@ export class Fetches {
       for (const { partition, fetchOffset } of partitions) {
         const name = `${topicNameOf(context, topic, topicId)}-${partition}`
         const position = members.readerOf(context, name, fetchOffset)?.group.at(name)
-        if (position !== undefined)
-          position.start = Math.min(position.start ?? fetchOffset, fetchOffset)
+        if (position === undefined) continue
+        position.start = Math.min(position.start ?? fetchOffset, fetchOffset)
+        position.fetchOffset = fetchOffset
       }
     }
     const member = members.fetchingOver(context.caller)
@@ -102,9 +93,10 @@ export class Fetches {
       // kafkajs would take the answer to a fetch from before its rejoin, and so skip records.
       const isOutdated =
         member?.client === 'kafkajs' && member.isAimedAt && member.assignedMs !== assignedMs
+      const rules = new Map<Member, DeliveryRule>()
       for (const fetched of filled) {
         if (isOutdated) replaceRecords(fetched, [])
-        else this.#disturb(context, fetched)
+        else this.#disturb(context, fetched, rules)
       }
       const hasError = partitionsOf(response).some(({ errorCode }) => errorCode !== ErrorCode.NONE)
       if (hasError && member?.client === 'kafkajs') this.#noteRejoin(context, member)
@@ -128,7 +120,11 @@ export class Fetches {
     if (isCluster(context)) this.#disturber.log.note(NOTES.sleepingKafkajs)
   }
 
-  #disturb(context: RequestContext, fetched: PartitionFetched): void {
+  #disturb(
+    context: RequestContext,
+    fetched: PartitionFetched,
+    rules: Map<Member, DeliveryRule>,
+  ): void {
     const { members, groups, rejoins, redelivery } = this.#parts
     const { aim, log } = this.#disturber
     const { topic: nameOrId, byId, index, fetchOffset } = fetched.target
@@ -141,10 +137,10 @@ export class Fetches {
     // A topic that has been created again begins anew.
     if (member && fetched.highWatermark < member.group.at(name).sentEnd)
       member.group.positions.delete(name)
+    const ruleOf = (it: Member) => getOrMake(rules, it, () => rejoins.deliveryRule(it))
     const isHeld =
       this.#delays.isBacklogHeld(context, reading) ||
-      (member !== undefined &&
-        (groups.isStalled(member) || !rejoins.mayDeliver(member, name, fetchOffset))) ||
+      (member !== undefined && (groups.isStalled(member) || !ruleOf(member)(name, fetchOffset))) ||
       this.#delays.lags(context, reading)
     if (isHeld || this.#movesLeader(context, reading)) {
       replaceRecords(fetched, [])

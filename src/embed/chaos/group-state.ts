@@ -1,6 +1,7 @@
 import { getOrMake } from '../../base/get-or-make.ts'
+import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
+import { type Client, clientOf } from './clients.ts'
 import type { Disturber } from './disturber.ts'
-import type { Member } from './members.ts'
 
 /** For how long after an event a group may still be looking for its offsets. */
 const RESUMING_MS = 30_000
@@ -12,6 +13,8 @@ export class Position {
   committed: number | undefined
   /** The offset from which a member began to read. */
   start: number | undefined
+  /** The offset that was last asked for. */
+  fetchOffset = -1
   /** The time until which the partition's next reader resumes after an event. */
   resumesUntilMs = -Infinity
   /** True from an assignment of the partition until the group's offset in it is asked for. */
@@ -98,6 +101,63 @@ export class GroupState {
   isProgress(partition: string, offset: number): boolean {
     const position = this.positions.get(partition)
     return offset > (position?.committed ?? position?.start ?? 0)
+  }
+}
+
+/**
+ * How a member hands over partitions: all at each rebalance, only those that move, or by the
+ * heartbeats of KIP-848. Kafka Streams and Connect have a way of their own.
+ */
+export type Protocol = 'eager' | 'cooperative' | 'consumer' | 'own'
+
+/** Tells the protocol of a classic member from the name of its assignor. */
+export function protocolOf(type: string, assignor: string | null | undefined): Protocol {
+  if (type !== 'consumer' || assignor === 'stream') return 'own'
+  return assignor?.includes('cooperative') ? 'cooperative' : 'eager'
+}
+
+/** A member of a group that has been given an assignment. */
+export class Member {
+  readonly groupId: string
+  readonly group: GroupState
+  readonly id: string
+  readonly clientId: string | null
+  readonly client: Client
+  protocol: Protocol = 'eager'
+  /** The connection over which it last spoke to its coordinator. */
+  caller: Caller
+  /** Its partitions, as the coordinator has them. */
+  assigned: ReadonlySet<string> = new Set()
+  /** When it last received an assignment. */
+  assignedMs = -Infinity
+  fetchedMs = -Infinity
+  isAimedAt = false
+  /** True once chaos has removed it from its group. */
+  isEvicted = false
+  /** True if its next fetch must fail, which makes kafkajs rejoin. */
+  failsNextFetch = false
+  /** The connection that fetches each partition. */
+  readonly fetchers = new Map<string, Caller>()
+  /** The connections that have been sent records, and have not fetched again. */
+  readonly busy = new Set<Caller>()
+
+  constructor(context: RequestContext, groupId: string, group: GroupState, id: string) {
+    this.groupId = groupId
+    this.group = group
+    this.id = id
+    this.clientId = context.clientId
+    this.client = clientOf(context)
+    this.caller = context.caller
+  }
+
+  /** False if it has gone without a word. kafka-go closes all connections in each rebalance. */
+  get isPresent(): boolean {
+    return !this.caller.closed || this.client === 'kafka-go'
+  }
+
+  /** True if it has asked for more after all records that it was sent. */
+  get isIdle(): boolean {
+    return [...this.busy].every(({ closed }) => closed)
   }
 }
 

@@ -1,68 +1,11 @@
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { Caller, RequestContext } from '../../broker/api/request-context.ts'
-import { type Client, clientOf } from './clients.ts'
 import type { Disturber } from './disturber.ts'
-import { GroupState, topicIn } from './group-state.ts'
+import { GroupState, Member, type Protocol, topicIn } from './group-state.ts'
 import { SPARED } from './notes.ts'
 
 /** The most members that are remembered for one client id, and for one group. */
 const MAX_MEMBERS = 1_000
-
-/**
- * How a member hands over partitions: all at each rebalance, only those that move, or by the
- * heartbeats of KIP-848. Kafka Streams and Connect have a way of their own.
- */
-export type Protocol = 'eager' | 'cooperative' | 'consumer' | 'own'
-
-/** Tells the protocol of a classic member from the name of its assignor. */
-export function protocolOf(type: string, assignor: string | null | undefined): Protocol {
-  if (type !== 'consumer' || assignor === 'stream') return 'own'
-  return assignor?.includes('cooperative') ? 'cooperative' : 'eager'
-}
-
-/** A member of a group that has been given an assignment. */
-export class Member {
-  readonly groupId: string
-  readonly group: GroupState
-  readonly id: string
-  readonly clientId: string | null
-  readonly client: Client
-  protocol: Protocol = 'eager'
-  /** The connection over which it last spoke to its coordinator. */
-  caller: Caller
-  /** Its partitions, as the coordinator has them. */
-  assigned: ReadonlySet<string> = new Set()
-  /** When it last received an assignment. */
-  assignedMs = -Infinity
-  isAimedAt = false
-  /** True once chaos has removed it from its group. */
-  isEvicted = false
-  /** True if its next fetch must fail, which makes kafkajs rejoin. */
-  failsNextFetch = false
-  /** The connection that fetches each partition. */
-  readonly fetchers = new Map<string, Caller>()
-  /** The connections that have been sent records, and have not fetched again. */
-  readonly busy = new Set<Caller>()
-
-  constructor(context: RequestContext, groupId: string, group: GroupState, id: string) {
-    this.groupId = groupId
-    this.group = group
-    this.id = id
-    this.clientId = context.clientId
-    this.client = clientOf(context)
-    this.caller = context.caller
-  }
-
-  /** False if it has gone without a word. kafka-go closes all connections in each rebalance. */
-  get isPresent(): boolean {
-    return !this.caller.closed || this.client === 'kafka-go'
-  }
-
-  /** True if it has asked for more after all records that it was sent. */
-  get isIdle(): boolean {
-    return [...this.busy].every(({ closed }) => closed)
-  }
-}
 
 /** Knows the members of all groups, also of calm ones, and finds the member behind a fetch. */
 export class Members {

@@ -4,8 +4,8 @@ import { orKafkaError } from '../../broker/api/responses.ts'
 import { UNSTABLE_OFFSET } from '../../broker/group/offsets/pending-offsets.ts'
 import { clientOf } from './clients.ts'
 import { type Call, type Disturber, runThen, topicNameOf } from './disturber.ts'
-import { topicIn } from './group-state.ts'
-import type { Member, Members } from './members.ts'
+import { type Member, topicIn } from './group-state.ts'
+import type { Members } from './members.ts'
 import type { Redelivery } from './redelivery.ts'
 
 type Answer = Pick<OffsetFetchResponseGroupDraft, 'groupId' | 'topics'>

@@ -2,11 +2,10 @@ import type { ShareAcknowledgeRequest } from '#protocol'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { type Disturber, topicNameOf } from './disturber.ts'
-import { type GroupState, type Position, topicIn } from './group-state.ts'
-import type { Member } from './members.ts'
+import { type GroupState, type Member, type Position, topicIn } from './group-state.ts'
 import { WARNINGS } from './notes.ts'
 
-/** The time in which a member that has its partition back must read the records again. */
+/** The time in which a member that has its partition back must ask for the records again. */
 const REREAD_MS = 5_000
 /** The time in which a handler is expected to produce its first record. */
 const FIRST_RECORD_MS = 1_500
@@ -93,12 +92,13 @@ export class Redelivery {
 
   /** Returns the partitions in which a member has had records only once. */
   dueOf(member: Member): string[] {
-    const isLate = this.#disturber.clock.monotonicMs() - member.assignedMs > REREAD_MS
+    const isLate = member.fetchedMs - member.assignedMs > REREAD_MS
     return [...member.assigned].filter((partition) => {
       const position = member.group.at(partition)
       const passes = this.#passes.get(position)
       if (passes === undefined || !this.appliesTo(member, partition)) return false
-      if (passes.isRereadDue && isLate) this.#giveUp(member, position, passes)
+      const isPast = position.fetchOffset > Math.min(passes.repeatedEnd, passes.committed)
+      if (passes.isRereadDue && isLate && isPast) this.#giveUp(member, position, passes)
       if (passes.isRereadDue) return false
       const isSentOnce = position.recordsEnd > Math.max(passes.repeatedEnd, passes.rebalancedEnd)
       const isCommittedOnce = Math.min(passes.committed, position.recordsEnd) > passes.repeatedEnd

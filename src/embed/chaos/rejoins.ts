@@ -6,8 +6,8 @@ import type { RequestContext } from '../../broker/api/request-context.ts'
 import { isCluster } from './clients.ts'
 import { type Call, type Disturber, runThen } from './disturber.ts'
 import type { FeignedRebalances } from './feigned-rebalances.ts'
-import { type GroupState, topicIn } from './group-state.ts'
-import { type Member, type Members, protocolOf } from './members.ts'
+import { type GroupState, type Member, protocolOf, topicIn } from './group-state.ts'
+import type { Members } from './members.ts'
 import { NOTES, SPARED } from './notes.ts'
 import type { Redelivery } from './redelivery.ts'
 
@@ -28,6 +28,8 @@ const BETWEEN_VISITS_MS = 5_000
 /** The intervals of heartbeats by KIP-848. librdkafka takes its interval for a timeout too. */
 const INTERVAL_OF_JAVA_MS = 100
 const INTERVAL_MS = 1_000
+
+export type DeliveryRule = (partition: string, fetchOffset: number) => boolean
 
 interface Timing {
   /** When the first and the last records since the member's last rebalance were sent. */
@@ -165,6 +167,7 @@ export class Rejoins {
   /** Notes a fetch of a member. For kafkajs, which has then handled all records, it may fail. */
   noteFetch(context: RequestContext, member: Member): void {
     member.busy.delete(context.caller)
+    member.fetchedMs = this.#nowMs
     if (member.client !== 'kafkajs' || !member.isIdle || !this.#begins(context, member, true))
       return
     member.failsNextFetch = true
@@ -196,25 +199,27 @@ export class Rejoins {
     return isRecent && this.#rebalances.isRejoining(member)
   }
 
-  /** Reports whether a member may be sent the records of a partition from this offset on. */
-  mayDeliver(member: Member, partition: string, fetchOffset: number): boolean {
-    if (!this.concerns(member)) return true
-    if (this.#rebalances.isRejoining(member)) return false
+  /** Returns a function that tells for one response which records a member may be sent. */
+  deliveryRule(member: Member): DeliveryRule {
+    if (!this.concerns(member)) return () => true
+    if (this.#rebalances.isRejoining(member)) return () => false
+    const { client, protocol, group, assignedMs } = member
     const timing = this.#timingOf(member)
     // A member that gets records all the time would never be idle.
-    const mustIdle =
-      member.client === 'kafkajs' || (member.protocol === 'cooperative' && timing.isHeartbeatHeld)
-    if (this.#isDue(member)) return !mustIdle
-    const causesRebalance =
-      this.#redelivery.appliesTo(member, partition) || this.#toTake(member).length > 0
-    const isNew = fetchOffset >= member.group.at(partition).sentEnd
-    if (!causesRebalance || !isNew || this.#redelivery.mayUseTransactions(member)) return true
-    if (this.#mayRejoinSoon(member)) return true
-    const sinceMs = getOrMake(timing.waitingSinceMs, partition, () => this.#nowMs)
-    if (this.#nowMs - sinceMs > LONGEST_HANDLING_MS)
-      this.#disturber.log.note(NOTES.waitForHeartbeat)
-    // Records wait for one heartbeat only, also if its rebalance has come before them.
-    return sinceMs <= member.assignedMs || this.#nowMs - sinceMs > HEARTBEAT_WAIT_MS
+    const mustIdle = client === 'kafkajs' || (protocol === 'cooperative' && timing.isHeartbeatHeld)
+    if (this.#isDue(member)) return () => !mustIdle
+    if (this.#redelivery.mayUseTransactions(member) || this.#mayRejoinSoon(member))
+      return () => true
+    const awaitsVisit = this.#toTake(member).length > 0
+    return (partition, fetchOffset) => {
+      const causesRebalance = awaitsVisit || this.#redelivery.appliesTo(member, partition)
+      if (!causesRebalance || fetchOffset < group.at(partition).sentEnd) return true
+      const sinceMs = getOrMake(timing.waitingSinceMs, partition, () => this.#nowMs)
+      const waitedMs = this.#nowMs - sinceMs
+      if (waitedMs > LONGEST_HANDLING_MS) this.#disturber.log.note(NOTES.waitForHeartbeat)
+      // Records wait for one heartbeat only, also if its rebalance has come before them.
+      return sinceMs < assignedMs || waitedMs > HEARTBEAT_WAIT_MS
+    }
   }
 
   /** Reports whether a member could learn of a rebalance within a moment. */

@@ -28,6 +28,18 @@ describe('redelivery', { timeout: 60_000 }, () => {
     )
   })
 
+  it('repeats the records of many partitions with one rebalance', async () => {
+    const kafka = await started(['redelivery'], 1)
+    await kafka.createTopics([{ name: 't', partitions: 30 }])
+    await kafka.produce(
+      't',
+      Array.from({ length: 30 }, (_, partition) => ({ partition, value: 'a' })),
+    )
+    const { batches } = await consuming(kafka, ['t'])
+    await kafka.caughtUp('g')
+    expect([batches.length, kafka.chaos()?.counts]).toEqual([60, { redelivery: 1 }])
+  })
+
   it('leaves a fixture alone that has the same client id and topic, and starts at the same time', async () => {
     const kafka = await started(['redelivery'], 1, 1, ['bill*'])
     await kafka.createTopics(['t'])
