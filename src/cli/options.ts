@@ -37,6 +37,8 @@ export interface StartFlags {
   readonly nodeCount: number | undefined
   /** The Compose files that define the nodes, in place of their number, ports and racks. */
   readonly composeFiles: readonly string[]
+  readonly envFiles: readonly string[]
+  readonly profiles: readonly string[]
   readonly inProcess: boolean
   readonly host: string | undefined
   readonly port: number | undefined

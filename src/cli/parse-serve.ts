@@ -133,6 +133,8 @@ function flagsOf(command: StartCommand, parsed: ParsedOptions): StartFlags {
     command,
     nodeCount,
     composeFiles: parsed.all('compose'),
+    envFiles: parsed.all('env-file'),
+    profiles: parsed.all('profile'),
     inProcess: parsed.has('in-process'),
     host: one('host'),
     port: parsed.numberBetween(portOption ?? 'port', 0, lastPort),
@@ -162,6 +164,10 @@ function flagsOf(command: StartCommand, parsed: ParsedOptions): StartFlags {
     readyLines: parsed.choice('ready-lines', ['kafka', 'redpanda']),
     addressNames: parsed.all('env').map(variableName),
     detach: parsed.has('detach'),
+  }
+  for (const name of ['env-file', 'profile'].filter((each) => parsed.has(each))) {
+    if (!parsed.has('compose')) throw new UsageError(`--${name} needs --compose`)
+    if (parsed.all(name).includes('')) throw new UsageError(`--${name} needs a value`)
   }
   if (flags.voter && flags.join.length === 0) throw new UsageError('--voter needs --join')
   if (flags.voter && flags.port === 0) {

@@ -45,6 +45,16 @@ export const OPTIONS = {
     doc: 'start the brokers and registries of this Compose file, without Docker; repeatable',
     refused: ONE_NODE,
   },
+  'env-file': {
+    argument: 'FILE',
+    doc: 'with --compose: read its variables from FILE, in place of .env; repeatable',
+    refused: ONE_NODE,
+  },
+  profile: {
+    argument: 'NAME',
+    doc: 'with --compose: also use the services of this profile; repeatable',
+    refused: ONE_NODE,
+  },
   env: {
     short: 'e',
     argument: 'NAME',

@@ -1,11 +1,11 @@
-import { join, posix } from 'node:path'
+import { isAbsolute, join, posix } from 'node:path'
 import { UsageError } from '../usage-error.ts'
-import { type BuiltImage, builtImage, type Mount } from './dockerfile.ts'
+import { commandWords } from './command-words.ts'
+import { type BuiltImage, builtCommand, builtImage, type Mount } from './dockerfile.ts'
 import { parseEnvFile, type Variable } from './interpolation.ts'
 import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from './project.ts'
 import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
 import { type Command, ShellReader } from './shell-script.ts'
-import { commandWords } from './shell-words.ts'
 import { elementsOf, type ReadFile, readText, refusal, type Value } from './values.ts'
 
 /** What a service of a Compose file gives its container. */
@@ -19,12 +19,16 @@ export class Container {
   /** The image and the one that its Dockerfile starts from, without tags and digests. */
   readonly images: readonly string[]
   readonly isBuilt: boolean
+  /** The folder that relative paths in the container start from. */
+  readonly workingFolder: string
   /** The names and addresses under which other containers reach this one, in lower case. */
   readonly hostNames: ReadonlySet<string>
   readonly variables: Map<string, Variable>
   readonly ports: readonly PublishedPort[]
-  /** The words of `entrypoint` and `command`. */
+  /** The words of `entrypoint` and `command`, or else of ENTRYPOINT and CMD in the Dockerfile. */
   readonly commandLine: readonly string[]
+  /** Whether the Dockerfile gives the command line, or its beginning. */
+  readonly hasBuiltCommand: boolean
   /** The commands that `commandLine` stands for. */
   readonly commands: readonly Command[]
   /** The commands of the health check and of `post_start`. */
@@ -44,6 +48,7 @@ export class Container {
     this.isBuilt = this.#last('build') !== undefined
     const built = this.#builtImage()
     this.images = [this.field('image') ?? [], built?.base ?? []].flat().map(repositoryOf)
+    this.workingFolder = this.field('working_dir') ?? built?.workingFolder ?? '/'
     this.variables = new Map(built?.variables)
     this.#copies = built?.copies ?? []
     this.hostNames = new Set(this.#hostNames().map((each) => each.toLowerCase()))
@@ -56,8 +61,10 @@ export class Container {
     const values = [...this.variables].map(([key, { value }]) => [key, value] as const)
     this.shell = new ShellReader(new Map(values), (path) => this.#scriptAt(path))
     const [entrypoint, command] = [this.#last('entrypoint'), this.#last('command')]
-    this.commandLine = [...this.#words(entrypoint), ...this.#words(command)]
-    this.shell.add(this.commandLine, (command ?? entrypoint)?.place ?? this.place)
+    const inherited = builtCommand(built, entrypoint, command)
+    this.hasBuiltCommand = inherited.words.length > 0
+    this.commandLine = [...inherited.words, ...this.#words(entrypoint), ...this.#words(command)]
+    this.shell.add(this.commandLine, (command ?? entrypoint ?? inherited).place ?? this.place)
     this.commands = [...this.shell.commands]
     this.#readLaterCommands()
     this.laterCommands = this.shell.commands.slice(this.commands.length)
@@ -65,8 +72,7 @@ export class Container {
 
   /** Returns the text of a key of the service, or of a key below it. */
   field(key: string, below?: string): string | undefined {
-    const value = this.#last(key)
-    return this.#text(below === undefined ? value : value?.map?.get(below))
+    return this.#text(this.#last(key, below))
   }
 
   get profiles(): string[] {
@@ -103,13 +109,13 @@ export class Container {
     mayBeCopy = true,
   ): { readonly mount: Mount | undefined; readonly rest: string } {
     const original = mayBeCopy ? this.shell.copied.get(path) : undefined
-    const whole = posix.resolve(this.field('working_dir') ?? '/', original ?? path)
+    const whole = posix.resolve(this.workingFolder, original ?? path)
     const covering = (mounts: readonly Mount[]) =>
       mounts
-        .filter(({ target }) => whole === target || whole.startsWith(`${target}/`))
+        .filter(({ target }) => `${whole}/`.startsWith(posix.join(target, '/')))
         .sort((one, other) => one.target.length - other.target.length)
-    const hasFile = ({ path = '', target }: Mount) =>
-      isFile(this.#readFile, join(path, whole.slice(target.length)))
+    const hasFile = ({ path = '', target, text }: Mount) =>
+      text !== undefined || isFile(this.#readFile, join(path, whole.slice(target.length)))
     const mount = covering(this.#mounts).at(-1) ?? covering(this.#copies).findLast(hasFile)
     // Bitnami's image copies the mounted files to its own folder.
     if (mount === undefined && whole.startsWith('/opt/bitnami/kafka/config/')) {
@@ -138,8 +144,12 @@ export class Container {
     return this.#attempt(() => textOf(value, (name) => this.unset.add(name)))
   }
 
-  #last(key: string): Value | undefined {
-    return valuesOf(this.#definitions, key).at(-1)
+  #last(key: string, below?: string): Value | undefined {
+    const values = valuesOf(this.#definitions, key)
+    if (below !== undefined) return valuesOf(values, below).at(-1)
+    // A key without a value changes nothing, except that it brings back the command of the image.
+    const given = /^(command|entrypoint)$/.test(key) ? values.slice(-1) : values
+    return given.findLast(({ text, list, map }) => (text ?? list ?? map) !== undefined)
   }
 
   #elements(key: string): Value[] {
@@ -153,52 +163,70 @@ export class Container {
   }
 
   #builtImage(): BuiltImage | undefined {
+    const builds = valuesOf(this.#definitions, 'build')
     const build = this.#last('build')
     if (build === undefined) return undefined
-    const context = pathIn(build, this.field('build') ?? this.field('build', 'context') ?? '.')
+    const given = builds.flatMap((it) => (it.map ? valuesOf([it], 'context') : elementsOf(it)))
+    const context = pathIn(given.at(-1) ?? builds[0]!, this.#text(given.at(-1)) ?? '.')
     const name = this.field('build', 'dockerfile') ?? this.field('dockerfile') ?? 'Dockerfile'
-    const path = join(context, name)
-    if (!isFile(this.#readFile, path)) return undefined
-    return this.#attempt(() =>
-      builtImage(readText(this.#readFile, path, build.place), path, context),
-    )
+    const path = isAbsolute(name) ? name : join(context, name)
+    const inline = this.#last('build', 'dockerfile_inline')
+    if (inline === undefined && !isFile(this.#readFile, path)) return undefined
+    const args = new Map<string, Variable>()
+    this.#assign(args, valuesOf(builds, 'args'))
+    return this.#attempt(() => {
+      const text = this.#text(inline) ?? readText(this.#readFile, path, build.place)
+      const placeAt = (line: number) => inline?.place ?? `${path} line ${line}`
+      return builtImage(text, { placeAt, context, args, target: this.field('build', 'target') })
+    })
   }
 
   #hostNames(): string[] {
-    const networks = valuesOf(this.#definitions, 'networks').flatMap(({ map }) => [...(map ?? [])])
-    const inNetworks = networks.flatMap(([, { map }]) => [
-      ...elementsOf(map?.get('aliases')),
-      map?.get('ipv4_address'),
+    const networks = valuesOf(this.#definitions, 'networks')
+    const names = new Set(networks.flatMap(({ map }) => [...(map?.keys() ?? [])]))
+    const inNetworks = [...names].flatMap((name) => [
+      ...valuesOf(valuesOf(networks, name), 'aliases').flatMap(elementsOf),
+      valuesOf(valuesOf(networks, name), 'ipv4_address').at(-1),
     ])
     const values = [this.#last('hostname'), this.#last('container_name'), ...inNetworks]
     return [this.name, ...values.flatMap((value) => this.#text(value) ?? [])]
   }
 
   #readVariables(): void {
-    for (const entry of this.#elements('env_file')) {
+    const own = new Map<string, Variable>()
+    const removed = this.#assign(own, valuesOf(this.#definitions, 'environment'))
+    const ofFiles = new Map<string, Variable>()
+    const entries = this.#elements('env_file').map(
+      (entry) => [pathIn(entry, this.#text(entry.map?.get('path') ?? entry) ?? ''), entry] as const,
+    )
+    for (const [path, entry] of new Map(entries)) {
       const field = (key: string) => this.#text(entry.map?.get(key))
-      const path = pathIn(entry, field('path') ?? this.#text(entry) ?? '')
       if (field('required') === 'false' && !isFile(this.#readFile, path)) continue
-      const lookup = (name: string) =>
-        entry.source.variables.get(name) ?? this.variables.get(name)?.value
+      const lookup = (name: string) => entry.source.variables.get(name) ?? own.get(name)?.value
       const text = () => readText(this.#readFile, path, entry.place)
-      const read = this.#attempt(() =>
-        parseEnvFile(text(), path, lookup, field('format') === 'raw'),
-      )
-      for (const [name, variable] of read ?? []) this.variables.set(name, variable)
+      this.#attempt(() => parseEnvFile(text(), path, lookup, ofFiles, field('format') === 'raw'))
     }
+    for (const [name, variable] of ofFiles) this.variables.set(name, variable)
+    for (const name of removed) this.variables.delete(name)
+    for (const [name, variable] of own) this.variables.set(name, variable)
+  }
+
+  /** Adds the variables of `environment` or of `args`. Returns the names that found no value. */
+  #assign(variables: Map<string, Variable>, definitions: Definitions): Set<string> {
+    const removed = new Set<string>()
     // A variable without a value has that of the environment, or of `.env`.
     const set = (name: string, given: string | undefined, { place, source, tag }: Value) => {
       const value = given ?? source.variables.get(name)
-      if (value === undefined || tag === '!reset') this.variables.delete(name)
-      else this.variables.set(name, { value, place })
+      if (value === undefined || tag === '!reset') variables.delete(name)
+      else variables.set(name, { value, place })
+      if (value === undefined && tag !== '!reset') removed.add(name)
     }
     const refuse = ({ place }: Value) =>
       this.problems.push(refusal(place, 'expected NAME: VALUE, or - NAME=VALUE'))
-    for (const environment of valuesOf(this.#definitions, 'environment')) {
+    for (const environment of definitions) {
       if (environment.text !== undefined) refuse(environment)
       for (const [name, value] of environment.map ?? []) {
-        if (value.map ?? value.list) refuse(value)
+        if ((value.map ?? value.list) && value.tag !== '!reset') refuse(value)
         else set(name, this.#text(value), value)
       }
       for (const entry of environment.list ?? []) {
@@ -208,6 +236,7 @@ export class Container {
         set(name.trim().split(/\s/, 1)[0]!, rest.length === 0 ? undefined : rest.join('='), entry)
       }
     }
+    return removed
   }
 
   #portsOf(entry: Value): PublishedPort[] {
@@ -231,8 +260,9 @@ export class Container {
   #filesOf(kind: string, { files }: Project): Mount[] {
     return this.#elements(kind).map((entry) => {
       const name = this.#text(entry.map?.get('source') ?? entry) ?? ''
-      const file = files.get(`${kind}.${name}`)
-      const field = (key: string) => this.#text(file?.map?.get(key))
+      const definitions = files.get(`${kind}.${name}`) ?? []
+      const file = valuesOf(definitions, 'file').at(-1) ?? definitions.at(-1)
+      const field = (key: string) => this.#text(valuesOf(definitions, key).at(-1))
       const folder = kind === 'secrets' ? '/run/secrets' : '/'
       const path = field('file')
       return {
@@ -244,7 +274,7 @@ export class Container {
   }
 
   #readLaterCommands(): void {
-    const test = this.#last('healthcheck')?.map?.get('test')
+    const test = this.#last('healthcheck', 'test')
     if (test !== undefined) {
       const [form, ...words] = test.list ? this.#words(test) : ['', this.#text(test) ?? '']
       this.shell.add(form === 'CMD' ? words : ['sh', '-c', ...words], test.place)

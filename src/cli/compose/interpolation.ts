@@ -45,7 +45,7 @@ export function interpolate(
     result += text.slice(end, found.index)
     end = references.lastIndex
     if (found[0] === '${') {
-      const closing = closingBrace(text, end)
+      const closing = endOfReference(text, end)
       if (closing === -1) throw refusal(place, INVALID)
       result += resolve(text.slice(end, closing))
       end = closing + 1
@@ -58,6 +58,25 @@ export function interpolate(
   return result + text.slice(end)
 }
 
+/**
+ * Returns the index of the `}` that ends a reference, or -1. Compose overlooks the character after
+ * each `{`, and takes the last `}` of the line if the braces do not pair up.
+ */
+function endOfReference(text: string, start: number): number {
+  let last = -1
+  let depth = 1
+  for (let index = start; index < text.length && text[index] !== '\n'; index++) {
+    if (text[index] === '}') {
+      last = index
+      if (--depth === 0) break
+    } else if (text[index] === '{') {
+      depth++
+      if (text[++index] === '}') last = index
+    }
+  }
+  return last === -1 ? closingBrace(text, start) : last
+}
+
 /** Returns the index of the `}` that closes the brace before `start`, or -1. */
 export function closingBrace(text: string, start: number, [open, close] = '{}'): number {
   let depth = 1
@@ -68,25 +87,26 @@ export function closingBrace(text: string, start: number, [open, close] = '{}'):
   return -1
 }
 
-const ASSIGNMENT = /^(?:export[ \t]+)?([\w.[\]-]+)[ \t]*(?:([=:])[ \t]*|$)/
-const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $: '$$' }
+const ASSIGNMENT = /^(?:export[ \t]+)?([\p{L}\p{N}_.[\]-]+)[ \t]*(?:([=:])[ \t]*|$)/u
+const ESCAPE = /\\(?:[abfnrtv$"\\]|0[0-3][0-7]{2})/g
+const ESCAPES = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v', $: '$$' }
 
 /**
- * Parses `.env` or an `env_file`. References are looked up with `lookup`, and then among the lines
- * above. With `isRaw`, values stay as they are written. Throws `UsageError`.
+ * Adds `.env` or an `env_file` to `variables`. References are looked up with `lookup`, and then
+ * among `variables`. With `isRaw`, values stay as they are written. Throws `UsageError`.
  */
 export function parseEnvFile(
   text: string,
   path: string,
   lookup: Lookup,
+  variables: Map<string, Variable>,
   isRaw = false,
-): Map<string, Variable> {
-  const variables = new Map<string, Variable>()
+): void {
   const known: Lookup = (name) => lookup(name) ?? variables.get(name)?.value
   const lines = text.split('\n')
   for (let index = 0; index < lines.length; index++) {
     const place = `${path} line ${index + 1}`
-    const line = lines[index]!.trim()
+    const line = lines[index]!.trimStart()
     if (line === '' || line.startsWith('#')) continue
     const [head, name = '', sign] = ASSIGNMENT.exec(line) ?? []
     if (head === undefined) throw refusal(place, 'expected NAME=VALUE')
@@ -94,7 +114,7 @@ export function parseEnvFile(
     const quote = written[0]
     let value: string | undefined
     if (sign === undefined) value = lookup(name)
-    else if (isRaw) value = written
+    else if (isRaw) value = line.slice(head.trimEnd().length)
     else if (quote === '"' || quote === "'") {
       const parts = [written.slice(1)]
       while (closingQuote(parts.at(-1)!, quote) === -1) {
@@ -102,13 +122,24 @@ export function parseEnvFile(
         parts.push(lines[index]!)
       }
       const whole = parts.join('\n')
-      const inner = whole.slice(0, closingQuote(whole, quote))
-      const unescaped = inner.replace(/\\(["\\nrt$])/g, (_, one: string) => ESCAPES[one] ?? one)
-      value = quote === '"' ? interpolate(unescaped, known, place) : inner.replaceAll("\\'", "'")
-    } else value = interpolate(written.split(/[ \t]#/, 1)[0]!.trimEnd(), known, place)
+      const end = closingQuote(whole, quote)
+      const inner = whole.slice(0, end)
+      value =
+        quote === '"'
+          ? interpolate(inner.replace(ESCAPE, unescaped), known, place)
+          : inner.replaceAll("\\'", "'")
+      // Another assignment may follow on the same line.
+      const rest = whole.slice(end + 1).trimStart()
+      if (ASSIGNMENT.test(rest)) lines[index--] = rest
+    } else value = interpolate(written.split(' #', 1)[0]!.trimEnd(), known, place)
     if (value !== undefined) variables.set(name, { value, place })
   }
-  return variables
+}
+
+function unescaped(sequence: string): string {
+  const code = sequence.slice(1)
+  if (code.length > 1) return String.fromCharCode(Number.parseInt(code, 8))
+  return Object(ESCAPES)[code] ?? code
 }
 
 function closingQuote(text: string, quote: string): number {

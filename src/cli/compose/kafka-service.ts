@@ -8,45 +8,14 @@ import { parseServe } from '../parse-serve.ts'
 import { UsageError } from '../usage-error.ts'
 import type { BrokerService } from './broker-service.ts'
 import type { Container } from './container.ts'
+import { ALIASES, type Image, ignoredNames, imageOf, type Variables } from './images.ts'
 import { type Notes, variableOf } from './notes.ts'
 import { serverStart } from './service-kinds.ts'
 import { valuesAfter } from './setup-commands.ts'
 import { UNKNOWN } from './shell-words.ts'
 import { refusal } from './values.ts'
 
-type Variables = Record<string, string>
-
-interface ImageDefaults {
-  readonly variables?: Variables
-  readonly registryPorts?: readonly number[]
-  readonly proxyPorts?: readonly number[]
-}
-
-/** What images have without being told, where Ottla's image has something else. */
-const DEFAULTS: ReadonlyMap<string, ImageDefaults> = new Map<string, ImageDefaults>([
-  [
-    'confluent-local',
-    {
-      variables: {
-        KAFKA_LISTENERS: 'PLAINTEXT://:29092,CONTROLLER://:29093,PLAINTEXT_HOST://:9092',
-        KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: '0',
-      },
-      proxyPorts: [8082],
-    },
-  ],
-  ['fast-data-dev', { registryPorts: [8081], proxyPorts: [8082] }],
-])
-/** The variables of Debezium's image and of similar ones, and the usual names for them. */
-const ALIASES: ReadonlyMap<string, string> = new Map([
-  ['NODE_ID', 'KAFKA_NODE_ID'],
-  ['BROKER_ID', 'KAFKA_BROKER_ID'],
-  ['NODE_ROLE', 'KAFKA_PROCESS_ROLES'],
-  ['ZOOKEEPER_CONNECT', 'KAFKA_ZOOKEEPER_CONNECT'],
-  ['ADVERTISED_HOST_NAME', 'KAFKA_ADVERTISED_HOST_NAME'],
-  ['ADVERTISED_PORT', 'KAFKA_ADVERTISED_PORT'],
-  ['CREATE_TOPICS', 'KAFKA_CREATE_TOPICS'],
-])
-/** The files that the images read their settings from. A later one overrides an earlier one. */
+/** The files that an unknown image may read its settings from. A later one overrides an earlier one. */
 const CONFIG_FILES = [
   ...['/etc/kafka/kafka.properties', '/kafka/config/server.properties'],
   ...['/opt/kafka/config/server.properties', '/opt/kafka/config/kraft/server.properties'],
@@ -54,17 +23,29 @@ const CONFIG_FILES = [
   '/bitnami/kafka/config/server.properties',
 ]
 const ZOOKEEPER = /^KAFKA_(CFG_)?ZOOKEEPER_CONNECT$/
+const MODE = /^KAFKA_(CFG_)?(PROCESS_ROLES|ZOOKEEPER_CONNECT)$/
 /** Kafka's sample files for KRaft name the controller's listener like this. */
 const SAMPLE = [{ key: 'controller.listener.names', value: 'CONTROLLER', source: 'default' }]
 /** ZooKeeper numbers the brokers without an id from this one on. */
 const FIRST_GENERATED_ID = 1001
 
-/** Throws `ConfigError` and `UsageError`. */
-export function kafkaService(container: Container, notes: Notes): BrokerService {
-  const defaults = container.images
-    .map((image) => DEFAULTS.get(posix.basename(image)))
-    .find(Boolean)
-  const variables = { ...defaults?.variables, ...variablesOf(container, notes) }
+/**
+ * With `isLenient`, the variables and files that the image ignores count too. Throws `ConfigError`
+ * and `UsageError`.
+ */
+export function kafkaService(
+  container: Container,
+  notes: Notes,
+  isLenient: boolean,
+): BrokerService {
+  const image = imageOf(container)
+  const given = variablesOf(container, notes)
+  const { kept, files } = keptBy(image, given, container, notes, isLenient)
+  const defaults = image.defaults?.(kept, container) ?? {}
+  if ('KAFKA_CLIENT_PASSWORDS' in defaults) {
+    notes.list('with the default login of their image', container.name)
+  }
+  const variables = { ...defaults, ...withUsualNames(kept) }
   const read = (path: string) => {
     try {
       return container.read(path, '')
@@ -72,14 +53,16 @@ export function kafkaService(container: Container, notes: Notes): BrokerService 
       throw new Error(errorText(error).replace(/^: (cannot read )?/, ''))
     }
   }
-  const options = optionsOf(container)
+  const options = optionsOf(container, files, notes)
   const loaded = loadConfig(options, variables, read, SAMPLE)
   const { config } = loaded
-  notes.leaveOut('settings', ...unusedNames(container, loaded))
+  const isKept = (name: string) => name in kept || !(name in given || name in defaults)
+  notes.leaveOut('settings', ...unusedNames(container, loaded).filter(isKept))
   const zooKeeper = config.isSet('process.roles')
     ? undefined
     : (Object.entries(variables).find(([name]) => ZOOKEEPER.test(name))?.[1] ??
-      config.notices.unknown.find(({ key }) => key === 'zookeeper.connect')?.value)
+      config.notices.unknown.find(({ key }) => key === 'zookeeper.connect')?.value ??
+      (config.isSet('node.id') ? image.zooKeeper?.(given) : undefined))
   const { KAFKA_CREATE_TOPICS: list = '', KAFKA_CREATE_TOPICS_SEPARATOR: separator } = variables
   return {
     container,
@@ -87,8 +70,8 @@ export function kafkaService(container: Container, notes: Notes): BrokerService 
     firstId: zooKeeper === undefined ? 1 : FIRST_GENERATED_ID,
     seeds: [],
     zooKeeper,
-    registryPorts: defaults?.registryPorts ?? [],
-    proxyPorts: defaults?.proxyPorts ?? [],
+    registryPorts: image.registryPorts ?? [],
+    proxyPorts: image.proxyPorts ?? [],
     topics: [
       ...topicsWithReplicas(list, separator),
       ...loaded.spec.topics.map((topic) => ({ replicationFactor: -1, ...topic })),
@@ -104,22 +87,56 @@ function initFileOf(container: Container, path: string | undefined): string | un
   throw refusal(container.place, `${container.name}: ${path} is not mounted from this machine`)
 }
 
-/** Returns the variables as the image's scripts would pass them to the broker. */
+/** Returns the variables that the entry script of the image gets. */
 function variablesOf(container: Container, notes: Notes): Variables {
   const given = [...container.variables].map(([name, { value }]) => [name, value] as const)
-  const aliased = given.flatMap(([name, value]) => {
-    const usual = ALIASES.get(name)
-    const isCombined = name === 'NODE_ROLE' && value === 'combined'
-    return usual === undefined ? [] : [[usual, isCombined ? 'broker,controller' : value] as const]
-  })
   const exported = [...container.shell.assigned].filter(([name]) => name.startsWith('KAFKA_'))
-  const variables: Variables = {}
-  for (const [name, written] of [...aliased, ...given, ...exported]) {
+  const variables: Record<string, string> = {}
+  for (const [name, written] of [...given, ...exported]) {
     const value = withLocalHosts(written)
     if (value.includes(UNKNOWN)) notes.leaveOut('settings', name)
     else if (value !== '' || name.endsWith('_ALGORITHM')) variables[name] = value
   }
   return variables
+}
+
+/** Returns the variables and the files of settings that count, and names the others. */
+function keptBy(
+  image: Image,
+  given: Variables,
+  container: Container,
+  notes: Notes,
+  isLenient: boolean,
+): { readonly kept: Variables; readonly files: readonly string[] } {
+  const { name, place, commandLine } = container
+  const present = (paths: readonly string[]) => paths.filter((path) => container.has(path))
+  // A command of the service may copy or write any of the files.
+  const usual = present(commandLine.length > 0 ? CONFIG_FILES : [])
+  const files = [...usual, ...present(image.configFiles ?? CONFIG_FILES)]
+  const unread = present(CONFIG_FILES).filter((path) => !files.includes(path))
+  const ignored = new Set(ignoredNames(image, given, container))
+  const kept = Object.fromEntries(Object.entries(given).filter(([it]) => !ignored.has(it)))
+  const line = commandLine.join(' ')
+  const named = [...[...ignored].filter((it) => !line.includes(it)), ...unread]
+  const hasMode = (names: readonly string[]) => names.some((it) => MODE.test(it))
+  const wouldStop =
+    image.needsMode && files.length === 0 && hasMode([...ignored]) && !hasMode(Object.keys(kept))
+  if (named.length === 0 || !(isLenient || wouldStop)) {
+    notes.list('without effect, as in their images', ...named)
+    return { kept, files }
+  }
+  const cause = 'the file cannot start as it is written'
+  notes.warn(place, `${cause}, so ${name} gets what its image ignores: ${named.join(', ')}`)
+  return { kept: given, files: [...unread, ...files] }
+}
+
+function withUsualNames(variables: Variables): Variables {
+  const aliased = Object.entries(variables).flatMap(([name, value]) => {
+    const usual = ALIASES.get(name)
+    const isCombined = name === 'NODE_ROLE' && value === 'combined'
+    return usual === undefined ? [] : [[usual, isCombined ? 'broker,controller' : value] as const]
+  })
+  return { ...Object.fromEntries(aliased), ...variables }
 }
 
 /** Puts localhost, and any port, in place of those that only a command would find. */
@@ -131,19 +148,23 @@ function withLocalHosts(text: string): string {
 }
 
 /** Returns the files and the options that the command of the service gives the broker. */
-function optionsOf(container: Container): StartFlags {
+function optionsOf(container: Container, files: readonly string[], notes: Notes): StartFlags {
   const start = serverStart(container)
   if (start === undefined) {
-    const configFiles = CONFIG_FILES.filter((path) => container.has(path))
     const own = ownOptions(container)
-    return { ...own, configFiles: [...configFiles, ...own.configFiles] }
+    return { ...own, configFiles: [...files, ...own.configFiles] }
   }
-  const overrides = valuesAfter(start.words, '--override').map(withLocalHosts)
-  const unknown = overrides.find((text) => text.includes(UNKNOWN) || !text.includes('='))
-  if (unknown !== undefined) {
-    const [key = ''] = unknown.replaceAll(UNKNOWN, '…').split('=')
-    throw refusal(start.place, `${container.name}: cannot read the value of --override ${key}`)
-  }
+  const overrides = valuesAfter(start.words, '--override')
+    .map(withLocalHosts)
+    .filter((text) => {
+      if (!text.includes(UNKNOWN) && text.includes('=')) return true
+      const [key = ''] = text.replaceAll(UNKNOWN, '…').split('=')
+      const cause = `${container.name}: cannot read the value of --override ${key}`
+      // The command of a Dockerfile may rely on anything in its image.
+      if (!container.hasBuiltCommand) throw refusal(start.place, cause)
+      notes.warn(start.place, cause)
+      return false
+    })
   const file = start.words.slice(1).find((word) => word !== '-daemon') ?? ''
   const paths = [file, posix.resolve('/opt/kafka', file)].filter((path) => container.has(path))
   return { ...parseServe([]), configFiles: paths.slice(0, 1), overrides }

@@ -1,6 +1,6 @@
 // Chooses the settings of a service that apply on this machine, and secures its listeners with
 // the files that it mounts.
-import { resolve } from 'node:path'
+import { posix, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { BrokerConfig, keyOfListenerKey } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
@@ -18,6 +18,7 @@ export const OF_THE_PLAN =
 const OUTSIDE =
   /^((metadata\.|cordoned\.)?log\.dirs?|remote\..+|ottla\.(storage|rehearsal|secrets\.keys\.file|schema\.registry\.properties|(remote|webhooks|connect)\.(?!port$|listener$).+|pubsub\.subscriptions|http\.advertised\.url))$/
 const STORES = ['ssl.keystore.location', 'ssl.truststore.location'] as const
+const CLIENT_AUTH = 'ssl.client.auth'
 const JAAS_FILE = 'ottla.sasl.jaas.file'
 const KEY_SET = 'sasl.oauthbearer.jwks.endpoint.url'
 const HANDLER = 'sasl.server.callback.handler.class'
@@ -80,6 +81,15 @@ export function securityOf(
   }
   const values = new Map<string, string>()
   if (!usesSasl(securityProtocol)) return values
+  // With SASL, Kafka asks for certificates only by the key of the listener itself.
+  const hasOwnRule =
+    config.listenerValues.has(`listener.name.${name.toLowerCase()}.${CLIENT_AUTH}`) ||
+    isGiven(CLIENT_AUTH) ||
+    container.images.some((image) => posix.basename(image) === 'ottla')
+  if (usesTls(securityProtocol) && !hasOwnRule && config.get(CLIENT_AUTH) !== 'none') {
+    notes.list(`listeners with SASL, on which Kafka ignores ${CLIENT_AUTH}`, name)
+    values.set(CLIENT_AUTH, 'none')
+  }
   const wanted = config.getFor(name, 'sasl.enabled.mechanisms').map((it) => it.toUpperCase())
   const keySet = config.getFor(name, KEY_SET, 'oauthbearer.')
   const handler = config.getFor(name, HANDLER, 'oauthbearer.')

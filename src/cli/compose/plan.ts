@@ -14,6 +14,7 @@ import { serviceSettings, servicesNamed } from '../../launch/service-settings.ts
 import type { Service } from '../../launch/table.ts'
 import { ListenerTls } from '../../security/listener-tls.ts'
 import { ListenerSasl } from '../../security/sasl/listener-sasl.ts'
+import { UsageError } from '../usage-error.ts'
 import type { Topic } from './broker-service.ts'
 import { clusterIdOf, clustersOf, isAt, type Member } from './clusters.ts'
 import { hostListeners, type Unusable } from './host-listeners.ts'
@@ -21,7 +22,7 @@ import { HostPorts } from './host-ports.ts'
 import { isPortKey, keptSettings, nameOf, OF_THE_PLAN } from './local-settings.ts'
 import { clientPropertiesOf, nodeSettings, type PlacedCluster } from './node-settings.ts'
 import { located, Notes } from './notes.ts'
-import { readProject } from './project.ts'
+import { type ProjectChoice, readProject } from './project.ts'
 import { type Registry, registryOf, registryService, storeHostsOf } from './registry-service.ts'
 import { type Services, servicesOf } from './services.ts'
 import { type Setup, setupsOf } from './setup-commands.ts'
@@ -37,8 +38,7 @@ export interface ComposeWorld {
   readonly clock: Clock
 }
 
-export interface ComposeRequest {
-  readonly composeFiles: readonly string[]
+export interface ComposeRequest extends ProjectChoice {
   /** The values of --set, for all nodes. The ports of services go to the first broker alone. */
   readonly set: readonly string[]
   /** The names after --with, for the first broker. */
@@ -88,10 +88,18 @@ export async function planCompose(
   request: ComposeRequest,
   world: ComposeWorld,
 ): Promise<ComposePlan> {
+  return planProject(request, world, false).catch((error: unknown) => {
+    if (!(error instanceof UsageError)) throw error
+    // The file may need variables that its images ignore.
+    return planProject(request, world, true).catch(() => Promise.reject(error))
+  })
+}
+
+async function planProject(request: ComposeRequest, world: ComposeWorld, isLenient: boolean) {
   const { composeFiles } = request
   const notes = new Notes()
-  const project = readProject(composeFiles, world.variables, world.readFile)
-  const services = servicesOf(project, composeFiles[0] ?? '', world.readFile, notes)
+  const project = readProject(request, world.variables, world.readFile)
+  const services = servicesOf(project, composeFiles[0] ?? '', world.readFile, notes, isLenient)
   const groups = clustersOf(services.brokers)
   const planning: Planning = {
     ...services,

@@ -1,8 +1,10 @@
 // Finds the services of Compose files, through `include` and `extends`.
-import { dirname, isAbsolute, join } from 'node:path'
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { splitList } from '../../config/value.ts'
 import type { Variables } from '../../config/variable-reader.ts'
-import { interpolate, parseEnvFile } from './interpolation.ts'
+import { interpolate, parseEnvFile, type Variable } from './interpolation.ts'
+import { scalarText } from './scalars.ts'
 import {
   elementsOf,
   parseValues,
@@ -16,22 +18,32 @@ import {
 const MAX_FILES = 100
 const MAX_SERVICES = 500
 const MAX_EXTENDS = 20
+const NAME = 'COMPOSE_PROJECT_NAME'
 
-/** The definitions of a service. A later one overrides an earlier one. */
+/** The definitions of a service, or of a part of one. A later one overrides an earlier one. */
 export type Definitions = readonly Value[]
+
+/** The options that choose a project, as `docker compose` has them. */
+export interface ProjectChoice {
+  readonly composeFiles: readonly string[]
+  /** The files that take the place of `.env`. */
+  readonly envFiles?: readonly string[]
+  readonly profiles?: readonly string[]
+}
 
 export interface Project {
   readonly services: ReadonlyMap<string, Definitions>
   /** The entries of the top-level `configs` and `secrets`, by keys such as `secrets.NAME`. */
-  readonly files: ReadonlyMap<string, Value>
-  /** The variables of the environment and of `.env`. */
-  readonly variables: ReadonlyMap<string, string>
+  readonly files: ReadonlyMap<string, Definitions>
+  /** The profiles that are asked for. */
+  readonly profiles: readonly string[]
 }
 
 /** Returns the interpolated text of a value, or undefined if it is none. Throws `UsageError`. */
 export function textOf(value: Value | undefined, unset?: (name: string) => void) {
   if (value?.text === undefined) return undefined
-  return interpolate(value.text, (name) => value.source.variables.get(name), value.place, unset)
+  const text = value.isPlain ? scalarText(value.text) : value.text
+  return interpolate(text, (name) => value.source.variables.get(name), value.place, unset)
 }
 
 /** Returns the path that a text in `value` names, as seen from the working directory. */
@@ -42,7 +54,10 @@ export function pathIn({ source }: Value, path: string): string {
 
 /** Returns what the definitions give for a key, after the last `!reset` or `!override`. */
 export function valuesOf(definitions: Definitions, key: string): Value[] {
-  const all = definitions.flatMap(({ map }) => map?.get(key) ?? [])
+  return inEffect(definitions.flatMap(({ map }) => map?.get(key) ?? []))
+}
+
+function inEffect(all: Definitions): Value[] {
   const last = all.findLastIndex(({ tag }) => tag === '!reset' || tag === '!override')
   return all.slice(Math.max(0, last)).filter(({ tag }) => tag !== '!reset')
 }
@@ -59,85 +74,115 @@ export function isFile(readFile: ReadFile, path: string): boolean {
 
 /** Reads Compose files, of which a later one overrides an earlier one. Throws `UsageError`. */
 export function readProject(
-  paths: readonly string[],
+  { composeFiles, envFiles = [], profiles = [] }: ProjectChoice,
   environment: Variables,
   readFile: ReadFile,
 ): Project {
   const inherited = Object.entries(environment).flatMap(([name, value]) =>
     value === undefined ? [] : [[name, value] as const],
   )
+  const folder = dirname(composeFiles[0] ?? '')
+  const named = envFiles.length > 0 ? envFiles : splitList(environment['COMPOSE_ENV_FILES'] ?? '')
+  const isDisabled = /^(1|t|true)$/i.test(environment['COMPOSE_DISABLE_ENV_FILE'] ?? '')
   const reader = new ProjectReader(readFile)
-  const variables = reader.add(paths, '--compose', new Map(inherited), {})
-  return { services: reader.services, files: reader.files, variables }
+  const variables = reader.variablesOf(
+    named.length > 0 || isDisabled ? named : reader.usualEnvFiles(folder),
+    envFiles.length > 0 ? '--env-file' : named.length > 0 ? 'COMPOSE_ENV_FILES' : '--compose',
+    new Map(inherited),
+  )
+  const roots = composeFiles.flatMap((path) =>
+    reader.parse({ path, folder, variables }, '--compose'),
+  )
+  if (!variables.get(NAME)) variables.set(NAME, projectName(roots, folder))
+  for (const root of roots) reader.add(root)
+  const wanted = profiles.length > 0 ? profiles : splitList(variables.get('COMPOSE_PROFILES') ?? '')
+  return { services: reader.services, files: reader.files, profiles: wanted }
+}
+
+/** Returns the last `name` of the files, or else the name of their folder. */
+function projectName(roots: Definitions, folder: string): string {
+  const written = textOf(valuesOf(roots, 'name').findLast(({ text }) => text))
+  return (written || basename(resolve(folder)))
+    .toLowerCase()
+    .replace(/[^\w-]/g, '')
+    .replace(/^[_-]+/, '')
 }
 
 class ProjectReader {
   readonly services = new Map<string, Definitions>()
-  readonly files = new Map<string, Value>()
+  readonly files = new Map<string, Definitions>()
   readonly #readFile: ReadFile
-  readonly #extended = new Map<string, Value>()
+  /** The files that `extends` names. Included projects read them with their own variables. */
+  readonly #extended = new Map<Source['variables'], Map<string, Definitions>>()
   #fileCount = 0
 
   constructor(readFile: ReadFile) {
     this.#readFile = readFile
   }
 
-  /** Adds the services of the files that `place` names. Returns their variables. */
-  add(
-    paths: readonly string[],
-    place: string,
-    inherited: Source['variables'],
-    given: { readonly folder?: string | undefined; readonly envFiles?: readonly string[] },
-  ): Source['variables'] {
-    const folder = given.folder ?? dirname(paths[0] ?? '')
-    const variables = new Map<string, string>()
-    const lookup = (name: string) => inherited.get(name) ?? variables.get(name)
+  usualEnvFiles(folder: string): string[] {
     // A folder `.env` is usually a virtual environment of Python.
-    const usual = [join(folder, '.env')].filter((path) => isFile(this.#readFile, path))
-    for (const path of given.envFiles?.length ? given.envFiles : usual) {
-      const text = readText(this.#readFile, path, place)
-      for (const [name, { value }] of parseEnvFile(text, path, lookup)) variables.set(name, value)
-    }
-    for (const [name, value] of inherited) variables.set(name, value)
-    for (const path of paths) this.#addFile(this.#parse({ path, folder, variables }, place))
-    return variables
+    return [join(folder, '.env')].filter((path) => isFile(this.#readFile, path))
   }
 
-  #parse(source: Source, place: string): Value {
-    if (++this.#fileCount > MAX_FILES) {
+  /** Returns the variables of the files that `place` names. The inherited ones override them. */
+  variablesOf(paths: readonly string[], place: string, inherited: Source['variables']) {
+    const read = new Map<string, Variable>()
+    const lookup = (name: string) => inherited.get(name) ?? read.get(name)?.value
+    for (const path of paths)
+      parseEnvFile(readText(this.#readFile, path, place), path, lookup, read)
+    return new Map([...[...read].map(([name, { value }]) => [name, value] as const), ...inherited])
+  }
+
+  /** Returns the documents of a file, each of which counts like a file of its own. */
+  parse(source: Source, place: string): Definitions {
+    const documents = parseValues(readText(this.#readFile, source.path, place), source)
+    const roots = documents.filter((document) => elementsOf(document).length > 0)
+    this.#fileCount += roots.length
+    if (this.#fileCount > MAX_FILES) {
       throw refusal(place, `more than ${MAX_FILES} files are read; do some include each other?`)
     }
-    const root = parseValues(readText(this.#readFile, source.path, place), source)
-    if (root.map === undefined) throw refusal(root.place, 'expected a map with the key services')
-    return root
+    const other = roots.find(({ map }) => map === undefined)
+    if (roots.length > 0 && other === undefined) return roots
+    throw refusal(other?.place ?? `${source.path} line 1`, 'expected a map with the key services')
   }
 
-  #addFile(root: Value): void {
-    for (const entry of elementsOf(root.map?.get('include'))) {
-      const pathsOf = (value: Value | undefined) =>
-        elementsOf(value).map((each) => pathIn(each, textOf(each) ?? ''))
-      this.add(pathsOf(entry.map?.get('path') ?? entry), entry.place, root.source.variables, {
-        folder: pathsOf(entry.map?.get('project_directory'))[0],
-        envFiles: pathsOf(entry.map?.get('env_file')),
-      })
-    }
+  add(root: Value): void {
+    const isReplaced = (key: string) => /^!(reset|override)$/.test(root.map?.get(key)?.tag ?? '')
+    if (isReplaced('services')) this.services.clear()
+    for (const entry of valuesOf([root], 'include').flatMap(elementsOf)) this.#include(entry)
     for (const kind of ['configs', 'secrets']) {
       for (const [name, file] of root.map?.get(kind)?.map ?? []) {
-        this.files.set(`${kind}.${name}`, file)
+        const earlier = isReplaced(kind) ? undefined : this.files.get(`${kind}.${name}`)
+        this.files.set(`${kind}.${name}`, inEffect([...(earlier ?? []), file]))
       }
     }
     for (const [name, service] of servicesIn(root)) {
-      const earlier = this.services.get(name) ?? []
-      this.services.set(name, [...earlier, ...this.#withBases(service, root, 0)])
+      const earlier = service.tag === '!override' ? [] : (this.services.get(name) ?? [])
+      if (service.tag === '!reset') this.services.delete(name)
+      else this.services.set(name, [...earlier, ...this.#withBases(service, [root], 0)])
       if (this.services.size > MAX_SERVICES) {
         throw refusal(service.place, `there are more than ${MAX_SERVICES} services`)
       }
     }
   }
 
-  /** Returns a service after those that it extends. */
-  #withBases(service: Value, root: Value, depth: number): Definitions {
-    const base = service.map?.get('extends')
+  #include(entry: Value): void {
+    const pathsOf = (value: Value | undefined) =>
+      elementsOf(value).map((each) => pathIn(each, textOf(each) ?? ''))
+    const paths = pathsOf(entry.map?.get('path') ?? entry)
+    const folder = pathsOf(entry.map?.get('project_directory'))[0] ?? dirname(paths[0] ?? '')
+    const named = pathsOf(entry.map?.get('env_file'))
+    const envFiles = named.length > 0 ? named : this.usualEnvFiles(folder)
+    const variables = this.variablesOf(envFiles, entry.place, entry.source.variables)
+    for (const path of paths) {
+      for (const root of this.parse({ path, folder, variables }, entry.place)) this.add(root)
+    }
+  }
+
+  /** Returns a service of the documents `roots` after those that it extends. */
+  #withBases(service: Value, roots: Definitions, depth: number): Definitions {
+    const [base] = valuesOf([service], 'extends')
     if (base === undefined) return [service]
     if (depth === MAX_EXTENDS) {
       throw refusal(base.place, `extends leads in a circle, or over ${MAX_EXTENDS} services`)
@@ -145,23 +190,27 @@ class ProjectReader {
     const name = textOf(base.map?.get('service') ?? base) ?? ''
     const file = textOf(base.map?.get('file'))
     const path = file === undefined ? undefined : pathIn(base, file)
-    const { variables } = root.source
-    const other =
+    const { variables } = service.source
+    const known = getOrMake(this.#extended, variables, () => new Map<string, Definitions>())
+    const others =
       path === undefined
-        ? root
-        : getOrMake(this.#extended, path, () =>
-            this.#parse({ path, folder: dirname(path), variables }, base.place),
+        ? roots
+        : getOrMake(known, path, () =>
+            this.parse({ path, folder: dirname(path), variables }, base.place),
           )
-    const found = servicesIn(other).get(name)
-    if (found === undefined)
-      throw refusal(base.place, `${other.source.path} has no service ${name}`)
-    return [...this.#withBases(found, other, depth + 1), service]
+    const found = others.flatMap((root) => servicesIn(root).get(name) ?? [])
+    const last = found.pop()
+    if (last !== undefined) return [...found, ...this.#withBases(last, others, depth + 1), service]
+    const included = path === undefined ? this.services.get(name) : undefined
+    if (included !== undefined && included.length <= MAX_FILES) return [...included, service]
+    throw refusal(base.place, `${path ?? service.source.path} has no service ${name}`)
   }
 }
 
 /** Returns the services of a file. Version 1 of the format has them at the top. */
 function servicesIn({ map }: Value): ReadonlyMap<string, Value> {
   const services = map?.get('services')
+  if (services?.tag === '!reset') return new Map()
   if (services?.list !== undefined || services?.text !== undefined) {
     throw refusal(services.place, 'services must be a map')
   }

@@ -131,11 +131,11 @@ class Given {
     })
   }
 
-  #add(path: string, value: Value, place?: string): void {
-    const below = value.map ?? value.list?.entries() ?? []
+  #add(path: string, value: Value | undefined, place?: string): void {
+    const below = value?.map ?? value?.list?.entries() ?? []
     for (const [key, each] of below)
       this.#add(path === '' ? `${key}` : `${path}.${key}`, each, place)
-    if (value.text === undefined) return
+    if (value?.text === undefined) return
     this.#values.set(path.replace(/^redpanda\./, ''), {
       value: value.text,
       place: place ?? value.place,
@@ -143,8 +143,8 @@ class Given {
   }
 }
 
-function parsed(text: string, path: string): Value {
-  return parseValues(text, { path, folder: '', variables: new Map() })
+function parsed(text: string, path: string): Value | undefined {
+  return parseValues(text, { path, folder: '', variables: new Map() })[0]
 }
 
 /** Throws `ConfigError` and `UsageError`. */

@@ -19,24 +19,52 @@ const OF_OTHERS =
 const STARTER =
   /^(kafka-server-start(\.sh)?|start-kafka\.sh|(docker-)?entrypoint\.sh|__cacert_entrypoint\.sh|run(\.sh)?|launch|start|serve)$/
 
-export function kindOf(container: Container): ServiceKind | undefined {
+/** Returns the kind of each service, or undefined for those that are not started. */
+export function kindsOf(all: readonly Container[]): Map<Container, ServiceKind | undefined> {
+  const kinds = new Map(all.map((container) => [container, kindOf(container, false)]))
+  if ([...kinds.values()].some((kind) => kind === 'kafka' || kind === 'redpanda')) return kinds
+  return new Map(all.map((container) => [container, kindOf(container, true)]))
+}
+
+/** Reports whether a service has a command, and may have Kafka's tools or rpk for it. */
+export function usesKafkasTools(container: Container): boolean {
+  const { commandLine } = container
+  return commandLine.length > 0 && (hasKnownImage(container) || callsTools(container))
+}
+
+function callsTools({ commandLine, commands }: Container): boolean {
+  return [commandLine, ...commands.map(({ words }) => words)].some((words) =>
+    /kafka-(topics|configs|acls|console-)|rpk (topic|acl|security)/.test(words.join(' ')),
+  )
+}
+
+/** `lacksBroker` says that the file has no broker, unless a Dockerfile's command starts one. */
+function kindOf(container: Container, lacksBroker: boolean): ServiceKind | undefined {
   const { name, images, variables, commands, ports } = container
   const hasImage = (pattern: RegExp) => images.some((image) => pattern.test(posix.basename(image)))
   const hasVariable = (pattern: RegExp) => [...variables.keys()].some((key) => pattern.test(key))
+  const isConfigured = hasVariable(BROKER_VARIABLE)
+  // The command of a Dockerfile may start the server in a way that cannot be read.
+  const isBuiltServer =
+    container.hasBuiltCommand &&
+    (ports.some(({ target }) => target === KAFKA_PORT) ||
+      ((isConfigured || lacksBroker) && !callsTools(container)))
   // A command that begins with an option is for the image's own entry point.
   const hasCommand =
     container.commandLine.length > 0 &&
+    !isBuiltServer &&
     !(hasImage(/^ottla$/) && commands[0]?.program.startsWith('-'))
   if (redpandaStart(container) !== undefined) return 'redpanda'
   if (hasImage(REDPANDA_IMAGE)) return hasCommand ? undefined : 'redpanda'
   if (serverStart(container) !== undefined) return 'kafka'
   const labels = [name.toLowerCase(), ...images.map((image) => posix.basename(image))]
   const isStore = hasVariable(/^SCHEMA_REGISTRY_KAFKASTORE_/)
-  const isConfigured = hasVariable(BROKER_VARIABLE)
   const mayBeRegistry =
     labels.some((label) => label.includes('registry')) || (hasImage(/^ottla$/) && !isConfigured)
   if (hasImage(REGISTRY_IMAGE) || (isStore && mayBeRegistry)) {
-    return !hasCommand || (isStore && ports.length > 0) ? 'registry' : undefined
+    return !hasCommand || (isStore && (ports.length > 0 || container.hasBuiltCommand))
+      ? 'registry'
+      : undefined
   }
   const isNamed =
     labels.some((label) => /kafka|broker|controller/.test(label)) &&
@@ -65,7 +93,12 @@ export function hasKnownImage({ images }: Container): boolean {
 }
 
 /** Returns the command that starts Kafka with its own script, from the script's name on. */
-export function serverStart({ commands }: Container): Command | undefined {
+export function serverStart({ commands, images }: Container): Command | undefined {
+  // Ubuntu's image passes its command to that script.
+  const [first] = images.some((image) => image.endsWith('ubuntu/kafka')) ? commands : []
+  if (first?.program.endsWith('.properties')) {
+    return { ...first, words: ['kafka-server-start.sh', ...first.words] }
+  }
   for (const command of commands) {
     const at = command.words.findIndex((word) => /(^|\/)kafka-server-start(\.sh)?$/.test(word))
     if (at !== -1 && at < 3 && command.program !== 'chmod') {

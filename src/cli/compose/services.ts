@@ -1,6 +1,5 @@
 // Chooses the services of a project that stand for brokers and registries.
 import { listenersOf } from '../../config/listeners.ts'
-import { splitList } from '../../config/value.ts'
 import { MAX_NODES } from '../../launch/options.ts'
 import type { BrokerService } from './broker-service.ts'
 import { Container } from './container.ts'
@@ -8,9 +7,10 @@ import { kafkaService } from './kafka-service.ts'
 import { located, type Notes } from './notes.ts'
 import type { Project } from './project.ts'
 import { redpandaService } from './redpanda-service.ts'
-import { hasKnownImage, kindOf } from './service-kinds.ts'
+import { hasKnownImage, kindsOf, usesKafkasTools } from './service-kinds.ts'
 import { type ReadFile, refusal } from './values.ts'
 
+const UNSET = 'variables that are not set, and count as empty'
 const EDITOR = /^(sed|awk|envsubst|tee|yq|cat)$/
 
 export interface Services {
@@ -22,15 +22,19 @@ export interface Services {
   readonly others: readonly Container[]
 }
 
-/** Reads the services of a project, whose first file is `path`. Throws `UsageError`. */
+/**
+ * Reads the services of a project, whose first file is `path`. With `isLenient`, brokers also get
+ * what their images ignore. Throws `UsageError`.
+ */
 export function servicesOf(
   project: Project,
   path: string,
   readFile: ReadFile,
   notes: Notes,
+  isLenient: boolean,
 ): Services {
   const all = [...project.services.keys()].map((name) => new Container(name, project, readFile))
-  const kinds = new Map(all.map((container) => [container, kindOf(container)]))
+  const kinds = kindsOf(all)
   const isBroker = (it: Container) => kinds.get(it) === 'kafka' || kinds.get(it) === 'redpanda'
   const firstBroker = all.find(isBroker)
   if (firstBroker === undefined) {
@@ -43,26 +47,30 @@ export function servicesOf(
       : 'it has no services'
     throw problem ?? refusal(all[0]?.place ?? `${path} line 1`, cause)
   }
-  const wanted = [...splitList(project.variables.get('COMPOSE_PROFILES') ?? '')]
-  const isActive = ({ profiles }: Container) =>
-    profiles.length === 0 || wanted.some((name) => name === '*' || profiles.includes(name))
-  if (!all.filter(isBroker).some(isActive)) {
+  const wanted = [...project.profiles]
+  if (!all.filter(isBroker).some((it) => isActive(it, wanted))) {
     wanted.push(...firstBroker.profiles.slice(0, 1))
-    notes.list('profile in use, since COMPOSE_PROFILES names none with a broker', wanted.at(-1)!)
+    notes.list('profile in use, since none with a broker is named', wanted.at(-1)!)
   }
-  const active = all.filter(isActive)
+  const active = all.filter((it) => isActive(it, wanted))
   const started = active.filter((container) => kinds.get(container) !== undefined)
   notes.leaveOut('services', ...all.filter((it) => !started.includes(it)).map(({ name }) => name))
   const tooMany = started[MAX_NODES]
   if (tooMany)
     throw refusal(tooMany.place, `there are more than ${MAX_NODES} brokers and registries`)
   for (const container of started) requireUsable(container, notes)
+  const others = active.filter((container) => !started.includes(container))
+  // The commands of these services may create topics.
+  for (const { unset, problems } of others.filter(usesKafkasTools)) {
+    notes.list(UNSET, ...unset)
+    for (const { message } of problems) notes.warn(message, 'topics may differ')
+  }
   const brokers = started.filter(isBroker).map((container) => {
     try {
-      const service = (kinds.get(container) === 'kafka' ? kafkaService : redpandaService)(
-        container,
-        notes,
-      )
+      const service =
+        kinds.get(container) === 'kafka'
+          ? kafkaService(container, notes, isLenient)
+          : redpandaService(container, notes)
       listenersOf(service.config)
       return service
     } catch (error) {
@@ -73,8 +81,13 @@ export function servicesOf(
     active,
     brokers,
     registries: started.filter((container) => !isBroker(container)),
-    others: active.filter((container) => !started.includes(container)),
+    others,
   }
+}
+
+/** Reports whether a service runs when these profiles are asked for. */
+export function isActive({ profiles }: Container, wanted: readonly string[]): boolean {
+  return profiles.length === 0 || wanted.some((name) => name === '*' || profiles.includes(name))
 }
 
 function requireUsable(container: Container, notes: Notes): void {
@@ -82,11 +95,11 @@ function requireUsable(container: Container, notes: Notes): void {
   if (problems[0] !== undefined) throw problems[0]
   // The name becomes that of a folder.
   if (!/^\w[\w.-]*$/.test(name)) throw refusal(place, `"${name}" is not a valid name of a service`)
-  notes.list('variables that are not set, and count as empty', ...unset)
+  notes.list(UNSET, ...unset)
   if (!isBuilt && !hasKnownImage(container)) {
     notes.list('started without the settings inside their unknown images', name)
   }
-  if (isBuilt) notes.list('not built; only FROM, ENV and COPY are read', name)
+  if (isBuilt) notes.list('not built, so RUN has no effect', name)
   const isPlain =
     commands.length === 1 && /^(redpanda|rpk|kafka-server-start)/.test(commands[0]!.program)
   if (commands.length > 0 && !isPlain) notes.list('commands are read, but not run', name)

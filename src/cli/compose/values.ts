@@ -1,5 +1,5 @@
 // Reads a YAML file as values that know their line. Every scalar stays a text, as it is written.
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
+import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml'
 import { errorText } from '../../base/error-text.ts'
 import { fileText } from '../../config/file-text.ts'
 import { MIB } from '../../config/keys/row.ts'
@@ -10,6 +10,7 @@ export const MAX_FILE_BYTES = MIB
 const MAX_VALUES = 200_000
 const MAX_REPAIRS = 30
 const INDENT = ' '.repeat(40)
+const STRING_TAG = 'tag:yaml.org,2002:str'
 const NULL = /^(|~|null|Null|NULL)$/
 
 export type ReadFile = (path: string) => Buffer
@@ -32,6 +33,8 @@ export interface Value {
   readonly list?: readonly Value[]
   readonly map?: ReadonlyMap<string, Value>
   readonly tag?: string | undefined
+  /** Whether the text has no quotes, so that it may stand for a number. */
+  readonly isPlain?: boolean
   /** The number of values in this one, itself included. */
   readonly size: number
 }
@@ -68,10 +71,11 @@ function parseLeniently(text: string, path: string) {
     const lineCounter = new LineCounter()
     // A pretty error quotes the line, which may have a password.
     const how = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, lineCounter } as const
-    const { contents, errors } = parseDocument(lines.join('\n'), how)
+    const documents = parseAllDocuments(lines.join('\n'), how)
+    const errors = documents.flatMap((document) => document.errors)
     const placeAt = (offset = 0) => `${path} line ${lineCounter.linePos(offset).line}`
     const [error] = errors
-    if (error === undefined) return { contents, placeAt }
+    if (error === undefined) return { documents, placeAt }
     const [cause] = error.message.split(/[:;]/, 1)
     first ??= refusal(placeAt(error.pos[0]), `this is not valid YAML: ${cause}`)
     const cut = errors.find(({ message }) => /closing .quote|sufficiently indented/.test(message))
@@ -83,9 +87,9 @@ function parseLeniently(text: string, path: string) {
   }
 }
 
-/** Parses YAML, with its aliases and merge keys. Throws `UsageError`. */
-export function parseValues(text: string, source: Source): Value {
-  const { contents, placeAt } = parseLeniently(text, source.path)
+/** Parses the documents of a YAML text, with their aliases and merge keys. Throws `UsageError`. */
+export function parseValues(text: string, source: Source): Value[] {
+  const { documents, placeAt } = parseLeniently(text, source.path)
   const anchors = new Map<string, Value>()
   let count = 0
   const counted = (value: Value, size: number) => {
@@ -107,8 +111,10 @@ export function parseValues(text: string, source: Source): Value {
     if (anchor !== undefined) anchors.set(anchor, value)
     return value
   }
-  const contentOf = (node: unknown): Pick<Value, 'text' | 'list' | 'map'> => {
-    if (isSeq(node)) return { list: node.items.map((item) => convert(item)) }
+  const contentOf = (node: unknown): Pick<Value, 'text' | 'list' | 'map' | 'isPlain'> => {
+    if (isSeq(node)) {
+      return { list: node.items.map((item) => convert(item)).filter(({ tag }) => tag !== '!reset') }
+    }
     if (isMap(node)) {
       const entries = node.items.map(({ key, value }) => {
         const { text = '', place } = convert(key)
@@ -118,9 +124,10 @@ export function parseValues(text: string, source: Source): Value {
     }
     if (!isScalar(node)) return {}
     const written = String(node.value ?? '')
-    return node.type === 'PLAIN' && NULL.test(written) ? {} : { text: written }
+    const isPlain = node.type === 'PLAIN' && node.tag !== STRING_TAG
+    return isPlain && NULL.test(written) ? {} : { text: written, isPlain }
   }
-  return convert(contents)
+  return documents.map(({ contents }) => convert(contents))
 }
 
 /** Builds a map. Its own entries override those of `<<`, and an earlier merged map a later one. */

@@ -99,7 +99,12 @@ function composeFile({ composed }: Place): string {
       KAFKA_CONTROLLER_QUORUM_VOTERS: 0@kafka-0:9093,1@kafka-1:9093,2@kafka-2:9093
       KAFKA_NUM_PARTITIONS: \${KAFKA_NUM_PARTITIONS:-1}`,
   )
-  return `services:${services.join('')}\n`
+  const seed = `
+  seed:
+    image: apache/kafka:4.0.0
+    profiles: [seeded]
+    command: /opt/kafka/bin/kafka-topics.sh --bootstrap-server kafka-0:9094 --create --topic of-profile`
+  return `services:${services.join('')}${seed}\n`
 }
 
 function command(words: string, nodes: number): Entry {

@@ -487,6 +487,20 @@ export const STARTS: readonly Record<string, Option>[] = [
     },
   },
   {
+    'env-file': {
+      spell: (place) => spelled(`--env-file ${place.write('ci.env', 'KAFKA_NUM_PARTITIONS=6')}`),
+      async probe(trial) {
+        expect(await trial.valuesOf('num.partitions')).toEqual(trial.each('6'))
+      },
+    },
+    profile: {
+      spell: spelled('--profile seeded'),
+      async probe(trial) {
+        expect(await (await trial.admin()).listTopics()).toContain('of-profile')
+      },
+    },
+  },
+  {
     join: {
       async spell(place, { kind, nodes }) {
         const [address, quorum] = [`${HOST}:${place.port + 25}`, `${HOST}:${place.port + 26}`]

@@ -151,7 +151,7 @@ it(
         image: apache/kafka
         environment: [KAFKA_NODE_ID=7, KAFKA_PROCESS_ROLES=controller, "KAFKA_LISTENERS=CONTROLLER://:1"]
       broker:
-        image: apache/kafka
+        image: ottla
         ports: ["%P0:9092"]
         environment:
           KAFKA_NODE_ID: 3

@@ -51,6 +51,31 @@ describe('variables', () => {
     expect(keys.map((key) => config.get(key))).toEqual(['shell', 2, 7, 'producer'])
   })
 
+  it('come from --env-file before COMPOSE_ENV_FILES, and from that before .env', async () => {
+    const lines = ['environment: [KAFKA_BROKER_RACK=%A%B]']
+    const files = { '/app/.env': 'A=1\nB=1', '/a.env': 'A=a', '/b.env': 'B=b%A' }
+    const variables = { COMPOSE_ENV_FILES: '/a.env,/b.env' }
+    expect(await rackOf(lines, { files, variables })).toBe('aba')
+    expect(await rackOf(lines, { files, variables, envFiles: ['/b.env'] })).toBe('b')
+    await expect(rackOf(lines, { envFiles: ['/no'] })).rejects.toThrow(
+      '--env-file: cannot read /no',
+    )
+  })
+
+  it('include the name of the project', async () => {
+    const lines = ['environment: [KAFKA_BROKER_RACK=%COMPOSE_PROJECT_NAME]']
+    expect(await rackOf(lines)).toBe('app')
+    expect((await planned(`name: shop\n${kafka(...lines)}`)).config.get('broker.rack')).toBe('shop')
+  })
+
+  it('are named if a service that creates topics lacks them', async () => {
+    const init =
+      '  init: {image: apache/kafka, env_file: no.env, command: "kafka-topics --create --topic a%B"}'
+    const { notes } = await planned(kafka() + init)
+    expect(notes).toContain('variables that are not set, and count as empty: B')
+    expect(notes).toMatch(/warning: .* cannot read .app.no.env.*: topics may differ/)
+  })
+
   it('and files that only other services lack do not stop the start', async () => {
     const app = '  app: {image: app, env_file: none.env, environment: ["A=%{SECRET:?}"]}'
     expect((await planned(kafka() + app)).notes).toContain('services left out: app')
@@ -58,13 +83,38 @@ describe('variables', () => {
 })
 
 describe('the format', () => {
-  it('has anchors and merge keys, and keeps numbers as they are written', async () => {
+  it('has anchors and merge keys', async () => {
     const { config } = await planned(`
 x-one: &one {KAFKA_BROKER_RACK: 010, KAFKA_NUM_PARTITIONS: 1}
 x-two: &two {KAFKA_BROKER_RACK: two, KAFKA_NODE_ID: 2}
 ${kafka('environment:', '  KAFKA_NUM_PARTITIONS: 3', '  <<: [*one, *two]')}`)
     const keys = ['broker.rack', 'num.partitions', 'node.id'] as const
-    expect(keys.map((key) => config.get(key))).toEqual(['010', 3, 2])
+    expect(keys.map((key) => config.get(key))).toEqual(['8', 3, 2])
+  })
+
+  it.each([
+    ['10_485_760', '10485760'],
+    ['0x10', '16'],
+    ['1.50', '1.5'],
+    ['True', 'true'],
+    ['"010"', '010'],
+  ])('gives a container %s as %s', async (written, expected) => {
+    expect(await rackOf([`environment: {KAFKA_BROKER_RACK: ${written}}`])).toBe(expected)
+  })
+
+  it('ends a command in one text where Compose does', async () => {
+    const create = (name: string) => `kafka-topics --create --topic ${name}`
+    const init = `  init: {image: apache/kafka, command: "${create('a')}; ${create('b')}"}`
+    expect((await planned(kafka() + init)).topics).toMatchObject([{ name: 'a' }])
+  })
+
+  it('has several documents, which can replace and remove services', async () => {
+    const { ids, config } = await planned(`${kafka('environment: [KAFKA_BROKER_RACK=a]')}
+  b: {image: apache/kafka}
+---
+services: {b: !reset null, kafka: !override {image: apache/kafka, environment: [KAFKA_NODE_ID=2]}}
+---`)
+    expect([ids, config.get('broker.rack')]).toEqual([[[2]], null])
   })
 
   it('has include and extends, each with paths from its own folder', async () => {
@@ -97,6 +147,8 @@ ${kafka('environment:', '  KAFKA_NUM_PARTITIONS: 3', '  <<: [*one, *two]')}`)
       b: {image: apache/kafka, profiles: [two], environment: [KAFKA_NODE_ID=2]}`
     expect((await planned(text)).ids).toEqual([[1]])
     expect((await planned(text, { variables: { COMPOSE_PROFILES: 'x,two' } })).ids).toEqual([[2]])
+    const both = { variables: { COMPOSE_PROFILES: 'one' }, profiles: ['two'] }
+    expect((await planned(text, both)).ids).toEqual([[2]])
   })
 
   it('may be version 1, in UTF-16', async () => {

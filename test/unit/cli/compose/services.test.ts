@@ -72,7 +72,7 @@ describe('a broker', () => {
   it('has the variables and files of its Dockerfile', async () => {
     const files = {
       '/app/k/Dockerfile':
-        'FROM confluentinc/cp-kafka:7\nENV KAFKA_NODE_ID=3 \\\n  A=b\nCOPY server.properties /mnt/shared/config/',
+        'FROM apache/kafka:4\nENV KAFKA_NODE_ID=3 \\\n  A=b\nCOPY server.properties /mnt/shared/config/',
       '/app/k/server.properties': 'num.partitions=5',
     }
     const { config } = await planned(kafka('build: {context: k}'), { files })
@@ -105,7 +105,9 @@ describe('a broker', () => {
       ],
       ...['OTTLA_CONNECT_ALLOWED_FOLDERS=/app/data', 'KAFKA_NO_SUCH_KEY=hunter2'],
     ]
-    const { nodes, notes } = await planned(kafka(`environment: ${JSON.stringify(outside)}`))
+    const { nodes, notes } = await planned(
+      kafka('image: ottla', `environment: ${JSON.stringify(outside)}`),
+    )
     expect(JSON.stringify(nodes)).not.toMatch(/app\/data|metrics|"ottla.storage"/)
     for (const pair of outside) expect(notes).toContain(pair.split('=')[0])
     expect(notes).not.toContain('hunter2')
@@ -355,7 +357,7 @@ rpk security user create cy -p d`)
 
 describe('other options', () => {
   it('override the file, and only the first broker has the services', async () => {
-    const text = `${kafka(...environment('NUM_PARTITIONS=2', 'ZOOKEEPER_CONNECT=z', 'CREATE_TOPICS=a:1:2,b:1:2'))}  b: {extends: kafka}`
+    const text = `${kafka(...environment('NUM_PARTITIONS=2', 'ZOOKEEPER_CONNECT=z', 'CREATE_TOPICS=a:1:2,b:1:2'), 'image: wurstmeister/kafka')}  b: {extends: kafka}`
     const topics = [{ name: 'a', partitionCount: 9, configs: [] }]
     const plan = await planned(text, { set: ['num.partitions=3'], services: ['http'], topics })
     expect(plan.configs.map((it) => [it.get('num.partitions'), it.get('ottla.http.port')])).toEqual(
@@ -371,6 +373,7 @@ describe('other options', () => {
     const refusal = 'cannot be combined with --compose'
     expect(() => parseRun('--compose f --port 1 -- x'.split(' '))).toThrow(`--port ${refusal}`)
     expect(() => parseCluster('--compose f -n 2'.split(' '))).toThrow(`--nodes ${refusal}`)
+    expect(() => parseCluster(['--profile', 'a'])).toThrow('--profile needs --compose')
     await expect(planned(kafka(), { set: ['listeners=A://:1'] })).rejects.toThrow('cannot be set')
   })
 })
