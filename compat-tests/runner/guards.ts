@@ -125,6 +125,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   browser: ['src/services/console/', 'src/services/analysis/', ...own('browser/')],
   'schema-registry': ['src/services/registry/', 'src/services/schemas/', ...own('python/schema')],
   avro: ['src/services/schemas/formats/avro', ...own('avro/')],
+  'compose-config': ['src/cli/compose/', ...own('compose-config/')],
   protoc: ['src/services/schemas/formats/proto', ...own('protoc/')],
   flink: QUERIES,
   'flink-seeds': QUERIES,

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { dockerCompose } from '../compose-config/toolchain.ts'
 import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
 import { eventHubsGo, eventHubsJava, eventHubsPython } from '../event-hubs/toolchain.ts'
@@ -1060,6 +1061,18 @@ export const suites: readonly Suite[] = [
       requireOttla()
       protoc()
       return typescript('protoc/protoc.ts')
+    },
+  },
+  {
+    name: 'compose-config',
+    what: 'what --compose reads from a project, beside docker-compose config',
+    limitMs: minutes(5),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      dockerCompose()
+      return typescript('compose-config/compose-config.ts')
     },
   },
   {

@@ -115,6 +115,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'schema-registry',
     'avro',
     'protoc',
+    'compose-config',
     'pubsub-node',
     'pubsub-python',
     'pubsub-go',
