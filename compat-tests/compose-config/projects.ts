@@ -47,6 +47,7 @@ export const PROJECTS: Readonly<Record<string, Sample>> = {
   },
   'a name': one(`name: shop\n${NAMED}`),
   'a name with variables': one(`name: %{N:-Big}_shop\n${NAMED}`),
+  'a name with accents': one(`name: Café Nord\n${NAMED}`),
   'the name of the last file': two(`name: one\n${NAMED}`, 'name: two'),
   'a name in .env': one(`name: shop\n${NAMED}`, { '.env': 'COMPOSE_PROJECT_NAME=file' }),
   'a name in the environment': { ...one(NAMED), variables: { COMPOSE_PROJECT_NAME: 'shell' } },

@@ -3,7 +3,7 @@ import { dirname, join, posix } from 'node:path'
 import { parsedJson } from '../../base/json/json.ts'
 import { UsageError } from '../usage-error.ts'
 import { interpolate, type Lookup, type Variable } from './interpolation.ts'
-import type { Value } from './values.ts'
+import { refusal, type Value } from './values.ts'
 
 /** A file or folder of this machine, or a text, that a container has at `target`. */
 export interface Mount {
@@ -44,17 +44,22 @@ interface Instruction {
   readonly document: string | undefined
 }
 
-const MAX_INSTRUCTIONS = 1_000
+/** The most steps of a Dockerfile. An instruction is one, and so is each word of a COPY. */
+const MAX_STEPS = 2_000
 
+/** Throws `UsageError`. */
 export function builtImage(text: string, build: Build): BuiltImage {
   const stages = new Map<string, BuiltImage>()
   let image: BuiltImage = { base: '', variables: new Map(), copies: [] }
   let inherited: BuiltCommand | undefined
   const args = new Map<string, string>()
   const lookup: Lookup = (name) => image.variables.get(name)?.value ?? args.get(name)
-  for (const instruction of instructionsOf(text).slice(0, MAX_INSTRUCTIONS)) {
+  let steps = 0
+  for (const instruction of instructionsOf(text)) {
     const { name, rest } = instruction
     const place = build.placeAt(instruction.line)
+    steps += /^(COPY|ADD)$/.test(name) ? rest.split(/[\s,]+/).length : 1
+    if (steps > MAX_STEPS) throw refusal(place, `there are more than ${MAX_STEPS} steps`)
     const words = () => wordsOf(rest, lookup).filter((word) => !word?.startsWith('--'))
     if (name === 'FROM') {
       const [base = '', , stage = ''] = words().map((word) => word?.toLowerCase())

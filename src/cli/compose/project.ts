@@ -101,11 +101,13 @@ export function readProject(
 
 /** Returns the last `name` of the files, or else the name of their folder. */
 function projectName(roots: Definitions, folder: string): string {
-  const written = textOf(valuesOf(roots, 'name').findLast(({ text }) => text))
-  return (written || basename(resolve(folder)))
-    .toLowerCase()
-    .replace(/[^\w-]/g, '')
-    .replace(/^[_-]+/, '')
+  const written = textOf(valuesOf(roots, 'name').findLast(({ text }) => text)) ?? ''
+  const usable = (name: string) =>
+    name
+      .toLowerCase()
+      .replace(/[^\w-]/g, '')
+      .replace(/^[_-]+/, '')
+  return usable(written) || usable(basename(resolve(folder)))
 }
 
 class ProjectReader {

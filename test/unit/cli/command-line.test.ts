@@ -31,6 +31,8 @@ const nothing: StartFlags = {
   command: 'serve',
   nodeCount: undefined,
   composeFiles: [],
+  envFiles: [],
+  profiles: [],
   inProcess: false,
   racks: [],
   addressNames: [],

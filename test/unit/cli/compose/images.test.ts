@@ -150,6 +150,13 @@ describe('a Dockerfile', () => {
     expect(topics.map(({ name }) => name)).toEqual(['orders'])
   })
 
+  it('has a limited number of steps', async () => {
+    const files = { '/app/Dockerfile': `FROM apache/kafka\nCOPY ${'a '.repeat(400_000)}/` }
+    await expect(planned(kafka('build: .'), { files })).rejects.toThrow(
+      'line 2: there are more than',
+    )
+  })
+
   it('may start a broker with a command that cannot be read', async () => {
     const dockerfile = 'FROM apache/kafka\nCMD ["/in-image"]'
     expect((await built(dockerfile, 'ports: ["1:9092"]')).ids).toEqual([[1], [1]])
