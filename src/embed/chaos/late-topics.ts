@@ -133,6 +133,7 @@ export class LateTopics {
       { topic: first.name ?? '' },
       `the new topic ${first.name} was not listed yet`,
     )
+    if (clientOf(context) === 'kafka-go') this.#disturber.log.note(NOTES.lateTopicOfKafkaGo)
     if (!areNamed) return topics.filter((topic) => !late.has(topic))
     this.#disturber.log.note(
       clientOf(context) === 'kafkajs' ? NOTES.lateTopicOfKafkajs : NOTES.lateTopic,

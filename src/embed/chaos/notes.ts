@@ -34,6 +34,10 @@ export const NOTES = {
     'late-topic',
     'kafkajs itself throws UNKNOWN_TOPIC_OR_PARTITION if it subscribes to a topic that is not listed yet. Try again, or create the topic with waitForLeaders.',
   ),
+  lateTopicOfKafkaGo: noteOf(
+    'late-topic',
+    'A Writer of kafka-go fails with UnknownTopicOrPartition if its topic is not listed yet. Write again.',
+  ),
   lateTopic: noteOf(
     'late-topic',
     'A client asked for a topic that was not listed yet. Consumers of librdkafka and of Python may not ask again for minutes. Wait until a new topic is listed.',
