@@ -36,12 +36,13 @@ const external = Object.keys(optionalDependencies)
 /**
  * Without the package `long`, protobufjs uses numbers for int64, as the sources expect. `long`
  * would also compile a WebAssembly module at every start. pg needs neither its native binding nor
- * the sockets of Cloudflare.
+ * the sockets of Cloudflare. Scripts do not get the commands for which just-bash has `turndown` and
+ * `diff`.
  */
 const withoutExtras = {
   name: 'without extras',
   setup: ({ onResolve, onLoad }) => {
-    onResolve({ filter: /^(long|pg-native|pg-cloudflare)$/ }, ({ path }) => ({
+    onResolve({ filter: /^(long|pg-native|pg-cloudflare|turndown|diff)$/ }, ({ path }) => ({
       path,
       namespace: 'absent',
     }))
@@ -68,11 +69,18 @@ const withoutPinoStreams = {
  * and WebSocket, kept out of the main bundle so that they are loaded only when needed.
  */
 const APART = ['node-forge', 'jose', 're2js', 'snappyjs', 'fzstd', 'csv-parse', 'ws', 'yaml']
+/** The shell for the scripts of Compose files. Its entry for browsers cannot reach the machine. */
+const SHELL = 'just-bash/browser'
+/** The packages that this entry has inside itself, where the bundler cannot see them. */
+const IN_SHELL = [
+  ...['just-bash/node_modules/re2js', 'file-type', 'strtok3', 'token-types', 'uint8array-extras'],
+  ...['@tokenizer/inflate', '@borewit/text-codec', 'ieee754', 'debug', 'ms'],
+]
 const librariesApart = {
   name: 'libraries beside this file',
   setup: ({ onResolve }) =>
-    onResolve({ filter: new RegExp(`^(${APART.join('|')})$`) }, ({ path }) => ({
-      path: `./${path}.js`,
+    onResolve({ filter: new RegExp(`^(${[...APART, SHELL].join('|')})$`) }, ({ path }) => ({
+      path: `./${path.split('/')[0]}.js`,
       external: true,
     })),
 }
@@ -274,6 +282,13 @@ const bundles = await Promise.all([
   ),
   build({
     ...options,
+    plugins: [withoutExtras],
+    entryPoints: [SHELL],
+    outfile: 'dist/just-bash.js',
+    logOverride: { ...options.logOverride, 'import-is-undefined': 'silent' },
+  }),
+  build({
+    ...options,
     entryPoints: ['src/cli/commands/first-port.ts'],
     outfile: 'dist/first-port.js',
   }),
@@ -367,6 +382,7 @@ writeFileSync(`${root}/dist/zstd.wasm`, readFileSync(zstdWasm))
 const inputs = new Set([
   ...bundles.flatMap(({ metafile }) => Object.keys(metafile.inputs)),
   ...pageSources,
+  ...IN_SHELL.map((name) => `node_modules/${name}/package.json`),
   relative(root, zstdWasm).replaceAll('\\', '/'),
 ])
 const packages = packagesOf(root, [...inputs])

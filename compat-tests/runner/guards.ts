@@ -75,6 +75,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   security: ['src/security/', ...broker('server/', 'api/authorization/'), ...own('security/')],
   console: [...broker('api/'), ...own('java/console.ts', 'java/java-tool.ts', 'java/Tools.java')],
   tools: ['src/cli/tools/kafka/', ...own('java/same-output.ts', 'java/java-tool.ts')],
+  'compose-scripts': ['src/cli/compose/', ...own('compose-scripts/')],
   shells: ['src/cli/tools/completion/', 'src/cli/command-table.ts', ...own('shells/')],
 
   cluster: [...REPLICATION, 'src/cli/tools/moves/', ...own('cluster/')],

@@ -682,6 +682,17 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'compose-scripts',
+    what: 'the setup scripts of Compose files, compared with bash',
+    limitMs: minutes(4),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      return typescript('compose-scripts/compose-scripts.ts')
+    },
+  },
+  {
     name: 'shells',
     what: 'completion in bash, zsh and fish',
     limitMs: minutes(4),

@@ -11,6 +11,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'tools',
     'console',
     'shells',
+    'compose-scripts',
     'java-3.9.1',
     'java-3.0.2',
     'share',

@@ -1,10 +1,12 @@
 // The description of a cluster. Flags, variables, Compose files and the library all become one.
+import type { QuotaEntityType } from '../client/quotas.ts'
 import type { ScramPassword } from '../client/users.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { ClusterNode } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
 import type { TopicToCreate } from '../config/create-topics.ts'
 import type { UserPassword } from '../config/users.ts'
+import type { Acl } from '../security/acls/acl.ts'
 import type { Service } from './table.ts'
 
 export interface ClusterSpec {
@@ -33,6 +35,7 @@ export interface ClusterSpec {
   readonly settings: readonly Setting[]
   readonly topics: readonly DeclaredTopic[]
   readonly scramUsers?: readonly ScramUser[]
+  readonly rules?: AccessRules | undefined
   readonly init: InitAccess | undefined
 }
 
@@ -57,6 +60,19 @@ export interface DeclaredTopic extends TopicToCreate {
 
 export interface ScramUser extends ScramPassword {
   readonly name: string
+}
+
+/** One limit of an entity. A null name stands for the default of the type. */
+export interface DeclaredQuota {
+  readonly entity: readonly { readonly type: QuotaEntityType; readonly name: string | null }[]
+  readonly key: string
+  readonly value: number
+}
+
+/** The ACLs and quotas that a cluster gets at its start. */
+export interface AccessRules {
+  readonly acls: readonly Acl[]
+  readonly quotas: readonly DeclaredQuota[]
 }
 
 /** What an init file says about who may use the cluster, which decides about the listeners. */

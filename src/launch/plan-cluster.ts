@@ -23,6 +23,7 @@ import { configuredAuthorizer } from '../security/acls/configured-authorizer.ts'
 import { checkAccessRule } from './access-rule.ts'
 import { checkPorts, checkServicePorts } from './check-ports.ts'
 import {
+  type AccessRules,
   type ClusterSpec,
   type DeclaredTopic,
   isSingle,
@@ -51,6 +52,7 @@ export interface NodePlan {
   readonly dataDirs: readonly string[]
   readonly topics: readonly DeclaredTopic[]
   readonly scramUsers: readonly ScramUser[]
+  readonly rules?: AccessRules | undefined
   /** The number of brokers that start together, unless the node may be part of any cluster. */
   readonly brokerCount: number | undefined
 }
@@ -148,6 +150,7 @@ function nodePlanOf(
     dataDirs,
     topics: isBroker || isSingle(spec) ? spec.topics : [],
     scramUsers: isBroker ? (spec.scramUsers ?? []) : [],
+    rules: isBroker ? spec.rules : undefined,
     brokerCount: undefined,
   }
 }

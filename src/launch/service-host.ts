@@ -18,11 +18,14 @@ import type {
 import { StateReview } from '../services/state/review.ts'
 import { listenerOf } from './access-rule.ts'
 import { BrokerSecurity } from './broker-security.ts'
+import type {
+  storeRules as StoreRules,
+  storeScramUsers as StoreScramUsers,
+} from './declared-access.ts'
 import type { LocalBroker } from './local-broker.ts'
 import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
 import type { registryOfVariables as RegistryOfVariables } from './registry-variables.ts'
-import type { storeScramUsers as StoreScramUsers } from './scram-users.ts'
 import { addAuditing } from './service-audit.ts'
 import type { Standalone } from './standalone.ts'
 import { SERVICES, type Service, type ServiceRow, type ServiceUrls, serviceNamed } from './table.ts'
@@ -37,7 +40,10 @@ export const registryOfVariables: typeof RegistryOfVariables = async (...given) 
 
 /** This is exported here because the bundle of the broker's commands has no client. */
 export const storeScramUsers: typeof StoreScramUsers = async (...given) =>
-  (await import('./scram-users.ts')).storeScramUsers(...given)
+  (await import('./declared-access.ts')).storeScramUsers(...given)
+
+export const storeRules: typeof StoreRules = async (...given) =>
+  (await import('./declared-access.ts')).storeRules(...given)
 
 export interface RunningServices {
   readonly urls: ServiceUrls

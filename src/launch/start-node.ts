@@ -183,6 +183,10 @@ async function declare(plan: NodePlan, host: NodeHost, broker: Broker): Promise<
     const { storeScramUsers } = await import('./service-host.ts')
     await keptAlive(storeScramUsers(access, plan.scramUsers))
   }
+  if (plan.rules !== undefined) {
+    const { storeRules } = await import('./service-host.ts')
+    await keptAlive(storeRules(access, plan.rules, () => metadata.current.acls.values()))
+  }
   if (init !== undefined) readiness.starting('loading its init file')
   await init?.fill(node, access)
 }

@@ -72,7 +72,7 @@ export function decideAlterClientQuotas(
   return { records: validateOnly ? [] : records, response }
 }
 
-function limitsOf(entity: readonly QuotaEntityPart[]): typeof CLIENT_LIMITS {
+export function limitsOf(entity: readonly QuotaEntityPart[]): typeof CLIENT_LIMITS {
   if (entity.length === 0) throw invalid('the entity is empty')
   const types = new Set<string>()
   for (const { type, name } of entity) {
@@ -92,7 +92,7 @@ function limitsOf(entity: readonly QuotaEntityPart[]): typeof CLIENT_LIMITS {
   return ADDRESS_LIMITS
 }
 
-function refuseLimit(limits: typeof CLIENT_LIMITS, key: string, value: number | null): void {
+export function refuseLimit(limits: typeof CLIENT_LIMITS, key: string, value: number | null): void {
   const limit = limits.get(key)
   if (limit === undefined) throw invalid(`${key} is not a quota for this entity type`)
   if (value === null) return

@@ -1,4 +1,5 @@
 // Plans what Compose files offer to the host, and starts their registries.
+import { readdirSync } from 'node:fs'
 import { errorText } from '../../base/error-text.ts'
 import { brokerKeyRows } from '../../config/keys.ts'
 import { brokerVariablesIn } from '../../config/variable-kinds.ts'
@@ -30,6 +31,7 @@ export async function planComposed(
     { ...flags, portOf, isOneCluster },
     {
       readFile: readConfigFile,
+      listFolder,
       variables: process.env,
       network: new NodeNetwork({ logger: quietLogger }),
       random: new NodeRandom(),
@@ -42,12 +44,21 @@ export async function planComposed(
   // The nodes have the settings, the services and the topics of the flags already.
   const bare = await configure({ ...flags, set: [], services: [], topics: [] }, {})
   const planned: Planned[] = []
-  for (const { nodes, topics, users: scramUsers, initFile, registries } of clusters) {
+  for (const { nodes, topics, users: scramUsers, rules, initFile, registries } of clusters) {
     const placed = nodes.map((node) => (isOneCluster ? node : { ...node, folder: node.service }))
-    const spec = { ...bare.spec, nodes: placed, topics, scramUsers }
+    const spec = { ...bare.spec, nodes: placed, topics, scramUsers, rules }
     planned.push({ ...(await planOf({ ...bare, spec, initFile }, audience)), registries })
   }
   return planned
+}
+
+function listFolder(path: string): string[] | undefined {
+  try {
+    return readdirSync(path)
+  } catch {
+    // It is a file, or it is missing or unreadable.
+    return undefined
+  }
 }
 
 /** Returns the names of the variables that would change a node without --compose. */

@@ -4,9 +4,17 @@ import { type BuiltImage, builtImage, type Mount } from './dockerfile.ts'
 import { parseEnvFile, type Variable } from './interpolation.ts'
 import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from './project.ts'
 import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
-import { type Command, ShellReader } from './shell-script.ts'
-import { commandWords } from './shell-words.ts'
+import { type CommandLine, runCommands } from './scripts/run-commands.ts'
+import { type Command, type GivenFiles, ScriptRun, type ScriptWorld } from './scripts/script.ts'
+import { commandWords, UNKNOWN } from './shell-words.ts'
 import { elementsOf, type ReadFile, readText, refusal, type Value } from './values.ts'
+
+/** Returns the names in a folder of this machine, or undefined if it is none. */
+export type ListFolder = (path: string) => readonly string[] | undefined
+
+export interface CommandWorld extends ScriptWorld {
+  readonly listFolder: ListFolder
+}
 
 /** What a service of a Compose file gives its container. */
 export class Container {
@@ -25,11 +33,9 @@ export class Container {
   readonly ports: readonly PublishedPort[]
   /** The words of `entrypoint` and `command`. */
   readonly commandLine: readonly string[]
-  /** The commands that `commandLine` stands for. */
-  readonly commands: readonly Command[]
-  /** The commands of the health check and of `post_start`. */
-  readonly laterCommands: readonly Command[]
-  readonly shell: ShellReader
+  /** What `commandLine` has done, once `readCommands` has ended. */
+  shell = new ScriptRun()
+  readonly #commandPlace: string
   readonly #definitions: Definitions
   readonly #readFile: ReadFile
   readonly #mounts: readonly Mount[]
@@ -53,14 +59,43 @@ export class Container {
       ...this.#elements('volumes').flatMap((entry) => this.#volumeOf(entry)),
       ...['configs', 'secrets'].flatMap((kind) => this.#filesOf(kind, project)),
     ]
-    const values = [...this.variables].map(([key, { value }]) => [key, value] as const)
-    this.shell = new ShellReader(new Map(values), (path) => this.#scriptAt(path))
     const [entrypoint, command] = [this.#last('entrypoint'), this.#last('command')]
     this.commandLine = [...this.#words(entrypoint), ...this.#words(command)]
-    this.shell.add(this.commandLine, (command ?? entrypoint)?.place ?? this.place)
-    this.commands = [...this.shell.commands]
-    this.#readLaterCommands()
-    this.laterCommands = this.shell.commands.slice(this.commands.length)
+    this.#commandPlace = (command ?? entrypoint)?.place ?? this.place
+  }
+
+  /** The programs that `commandLine` calls. */
+  get commands(): readonly Command[] {
+    return this.shell.commands
+  }
+
+  /** The names of the services that start before this one. */
+  get dependencies(): string[] {
+    return valuesOf(this.#definitions, 'depends_on').flatMap(({ map, list = [] }) => [
+      ...(map?.keys() ?? []),
+      ...list.flatMap((each) => this.#text(each) ?? []),
+    ])
+  }
+
+  /** Finds out what `commandLine` does to the container itself. */
+  async readCommands(world: CommandWorld): Promise<void> {
+    this.shell = await this.#run([], world)
+  }
+
+  /** Follows all commands of the service, also those of its health check and of `post_start`. */
+  async runAll(world: CommandWorld): Promise<ScriptRun> {
+    const later = this.#laterLines()
+    const usesTools = this.commands.some(({ words }) =>
+      /kafka|rpk|topic|acl|quota/.test(words.join()),
+    )
+    return usesTools || later.length > 0 ? this.#run(later, world) : this.shell
+  }
+
+  #run(later: readonly CommandLine[], world: CommandWorld): Promise<ScriptRun> {
+    const variables = Object.fromEntries([...this.variables].map(([key, it]) => [key, it.value]))
+    const cwd = posix.resolve('/', this.field('working_dir') ?? '/')
+    const lines = [{ words: this.commandLine, place: this.#commandPlace }, ...later]
+    return runCommands(lines, { files: this.#givenFiles(world.listFolder), variables, cwd }, world)
   }
 
   /** Returns the text of a key of the service, or of a key below it. */
@@ -116,12 +151,6 @@ export class Container {
       return this.#mountOf(whole.slice('/opt'.length), false)
     }
     return { mount, rest: whole.slice(mount?.target.length) }
-  }
-
-  #scriptAt(path: string): string | undefined {
-    if (!/\/|\.sh$/.test(path) || !this.has(path)) return undefined
-    const text = this.#attempt(() => this.read(path, this.place))
-    return path.endsWith('.sh') || /^#!.*sh\b/.test(text?.slice(0, 100) ?? '') ? text : undefined
   }
 
   #attempt<Result>(read: () => Result): Result | undefined {
@@ -243,15 +272,53 @@ export class Container {
     })
   }
 
-  #readLaterCommands(): void {
+  /** Returns the commands of the health check and of `post_start`. */
+  #laterLines(): CommandLine[] {
+    const hooks = this.#elements('post_start').map(({ map, place }) => {
+      return { words: this.#words(map?.get('command')), place }
+    })
     const test = this.#last('healthcheck')?.map?.get('test')
-    if (test !== undefined) {
-      const [form, ...words] = test.list ? this.#words(test) : ['', this.#text(test) ?? '']
-      this.shell.add(form === 'CMD' ? words : ['sh', '-c', ...words], test.place)
+    if (test === undefined) return hooks
+    const [form, ...words] = test.list ? this.#words(test) : ['', this.#text(test) ?? '']
+    const line = form === 'CMD' ? words : ['sh', '-c', ...words]
+    return [...hooks, { words: line, place: test.place, isCheck: true }]
+  }
+
+  /** Returns the files that scripts can read, which are those that are mounted or copied. */
+  #givenFiles(listFolder: ListFolder): GivenFiles {
+    const below = (folder: string, { target }: Mount) =>
+      target.startsWith(posix.join(folder, '/')) ? posix.relative(folder, target).split('/', 1) : []
+    const isWithin = (path: string, { target }: Mount) => `${path}/`.startsWith(`${target}/`)
+    return {
+      file: (path) => {
+        const { mount, rest } = this.#mountOf(path, false)
+        if (mount?.text !== undefined) return { text: mount.text, source: path }
+        const source = mount?.path === undefined ? undefined : join(mount.path, rest)
+        if (source === undefined || !isFile(this.#readFile, source)) return undefined
+        return { text: textOrUnknown(this.#readFile, source), source }
+      },
+      namesIn: (folder) => {
+        const all = [...this.#mounts, ...this.#copies]
+        const lists = all.flatMap((mount) => {
+          if (!isWithin(folder, mount)) return below(folder, mount).map((name) => [name])
+          if (mount.path === undefined) return folder === mount.target ? [[]] : []
+          const names = listFolder(join(mount.path, folder.slice(mount.target.length)))
+          return names === undefined ? [] : [names]
+        })
+        return lists.length === 0 ? undefined : [...new Set(lists.flat())]
+      },
+      isMounted: (path) => this.#mounts.some((mount) => isWithin(path, mount)),
     }
-    for (const hook of this.#elements('post_start')) {
-      this.shell.add(this.#words(hook.map?.get('command')), hook.place)
-    }
+  }
+}
+
+/** A file that is too large, or that cannot be read, has unknown contents. */
+function textOrUnknown(readFile: ReadFile, path: string): string {
+  try {
+    return readText(readFile, path, '')
+  } catch (error) {
+    if (error instanceof UsageError) return `${UNKNOWN}\n`
+    throw error
   }
 }
 

@@ -1,5 +1,6 @@
 // Turns Compose files into the settings of nodes and registries on this machine.
 import { randomUuid } from '#protocol'
+import { groupBy } from '../../base/group-by.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError, type Setting } from '../../config/config-error.ts'
@@ -9,13 +10,15 @@ import { flagSetting } from '../../config/settings.ts'
 import type { Variables } from '../../config/variable-reader.ts'
 import type { Clock, Network, Random } from '../../env/env.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
-import type { PlacedNode, ScramUser } from '../../launch/cluster-spec.ts'
+import type { AccessRules, PlacedNode, ScramUser } from '../../launch/cluster-spec.ts'
 import { serviceSettings, servicesNamed } from '../../launch/service-settings.ts'
 import type { Service } from '../../launch/table.ts'
 import { ListenerTls } from '../../security/listener-tls.ts'
 import { ListenerSasl } from '../../security/sasl/listener-sasl.ts'
 import type { Topic } from './broker-service.ts'
+import { ClusterSetup } from './cluster-setup.ts'
 import { clusterIdOf, clustersOf, isAt, type Member } from './clusters.ts'
+import type { ListFolder } from './container.ts'
 import { hostListeners, type Unusable } from './host-listeners.ts'
 import { HostPorts } from './host-ports.ts'
 import { isPortKey, keptSettings, nameOf, OF_THE_PLAN } from './local-settings.ts'
@@ -24,13 +27,18 @@ import { located, Notes } from './notes.ts'
 import { readProject } from './project.ts'
 import { type Registry, registryOf, registryService, storeHostsOf } from './registry-service.ts'
 import { type Services, servicesOf } from './services.ts'
-import { type Setup, setupsOf } from './setup-commands.ts'
+import { type ClusterAt, readCommands, runSetups, type SetupWorld } from './setup-commands.ts'
 import { type ReadFile, refusal } from './values.ts'
 
 const REGISTRY_PORT = 'ottla.schema.registry.port'
+/** The time for all scripts. They run twice: to find the brokers, and then against their clusters. */
+const MAX_SCRIPT_MS = 20_000
+/** The most topics of one service that the start names. */
+const MAX_LISTED = 50
 
 export interface ComposeWorld {
   readonly readFile: ReadFile
+  readonly listFolder: ListFolder
   readonly variables: Variables
   readonly network: Network
   readonly random: Random
@@ -63,6 +71,7 @@ export interface PlannedCluster {
   readonly nodes: readonly PlannedNode[]
   readonly topics: readonly Topic[]
   readonly users: readonly ScramUser[]
+  readonly rules: AccessRules | undefined
   readonly initFile: string | undefined
   readonly registries: readonly Registry[]
 }
@@ -80,7 +89,7 @@ interface Planning extends Services {
   readonly given: readonly Setting[]
   /** Returns the cluster that a client reaches at these hosts, or else the usual one. */
   readonly clusterAt: (hosts: readonly string[], service: string) => readonly Member[] | undefined
-  readonly setups: readonly (Setup & { readonly service: string })[]
+  readonly setups: ReadonlyMap<readonly Member[], ClusterSetup>
 }
 
 /** Rejects with `UsageError` for a file that cannot be used, and `ConfigError` for --set. */
@@ -91,7 +100,10 @@ export async function planCompose(
   const { composeFiles } = request
   const notes = new Notes()
   const project = readProject(composeFiles, world.variables, world.readFile)
-  const services = servicesOf(project, composeFiles[0] ?? '', world.readFile, notes)
+  const ofReading = scriptWorld(world)
+  const services = await servicesOf(project, composeFiles[0] ?? '', world.readFile, notes, (it) =>
+    readCommands(it, ofReading),
+  )
   const groups = clustersOf(services.brokers)
   const planning: Planning = {
     ...services,
@@ -103,10 +115,10 @@ export async function planCompose(
       groups.find((members) => isAt(members, hosts)) ??
       groups.find((members) => members.some(({ container }) => container.name === service)) ??
       groups[0],
-    setups: services.active.flatMap((container) =>
-      setupsOf(container, notes).map((setup) => ({ service: container.name, ...setup })),
-    ),
+    setups: new Map(groups.map((members) => [members, firstSetup(members)])),
   }
+  const setupAt: ClusterAt = (...at) => planning.setups.get(planning.clusterAt(...at)!)!
+  await runSetups(services.active, setupAt, scriptWorld(world), notes)
   const clusters: PlannedCluster[] = []
   const unusable: Unusable[] = []
   for (const members of groups) {
@@ -124,6 +136,10 @@ export async function planCompose(
   if (clusters.length === 0) throw refusal(unusable[0]!.place, unusable[0]!.cause)
   for (const { place, cause } of unusable) notes.warn(place, cause)
   return { clusters, notes: [...clusters.map(summaryOf), ...notes.lines] }
+}
+
+function scriptWorld({ clock, listFolder }: ComposeWorld): SetupWorld {
+  return { clock, listFolder, deadline: clock.monotonicMs() + MAX_SCRIPT_MS }
 }
 
 function givenSettings({ set, services, portOf }: ComposeRequest): Setting[] {
@@ -164,7 +180,7 @@ async function planCluster(
   planning: Planning,
   request: ComposeRequest | undefined,
 ): Promise<PlannedCluster> {
-  const { notes, ports, world, clusterAt } = planning
+  const { notes, ports, world } = planning
   const client = clientPropertiesOf(placed)
   const registries = await registriesOf(members, client, planning)
   const brokers = placed.nodes.filter(({ listeners }) => listeners.length > 0)
@@ -201,31 +217,71 @@ async function planCluster(
     const left = ports.leftOf(container).map(({ port, target }) => String(port || target))
     notes.leaveOut('ports', ...left)
   }
-  const setups = planning.setups.filter(
-    ({ hosts, service }) => clusterAt(hosts, service) === members,
-  )
-  const wanted = [
-    ...(request?.topics ?? []).map((topic) => ({ replicationFactor: -1, ...topic })),
-    ...[...members, ...setups].flatMap(({ topics = [] }) => topics),
-  ]
+  const setup = planning.setups.get(members)!
   return {
     clusterId: placed.id,
     nodes,
-    topics: fitting(wanted, nodes.filter(({ isBroker }) => isBroker).length, notes),
-    users: [...members, ...setups].flatMap(({ users = [] }) => users),
+    topics: topicsOf(
+      request?.topics ?? [],
+      setup,
+      nodes.filter(({ isBroker }) => isBroker).length,
+      notes,
+    ),
+    users: setup.users,
+    rules: rulesOf(setup, nodes, notes),
     initFile: request?.initFile ?? members.find(({ initFile }) => initFile)?.initFile,
     registries,
   }
 }
 
-/** Returns the first topic of each name, with no more replicas than there are brokers. */
-function fitting(topics: readonly Topic[], brokerCount: number, notes: Notes): Topic[] {
-  const firsts = new Map(topics.toReversed().map((topic) => [topic.name, topic]))
-  return [...firsts.values()].reverse().map((topic) => {
+/** Returns what a cluster has before any script runs. Of two topics of one name, the first counts. */
+function firstSetup(members: readonly Member[]): ClusterSetup {
+  const setup = new ClusterSetup()
+  for (const { container, topics, users } of members) {
+    for (const topic of topics) setup.addTopic({ origin: container.name, ...topic })
+    setup.users.push(...users)
+  }
+  return setup
+}
+
+/** Returns and lists the topics, with no more replicas than there are brokers. */
+function topicsOf(
+  given: readonly TopicToCreate[],
+  setup: ClusterSetup,
+  brokerCount: number,
+  notes: Notes,
+): Topic[] {
+  const names = new Set(given.map(({ name }) => name))
+  const ofFile = [...setup.topics.values()].filter(({ name }) => !names.has(name))
+  for (const [origin, topics] of groupBy(ofFile, (topic) => topic.origin)) {
+    const shown = topics
+      .slice(0, MAX_LISTED)
+      .map(({ name, partitionCount: count }) =>
+        count > 1 ? `${name} (${count} partitions)` : name,
+      )
+    const more = topics.length > MAX_LISTED ? [`and ${topics.length - MAX_LISTED} more`] : []
+    notes.list(`topics from ${origin}`, ...shown, ...more)
+  }
+  const fitting = ofFile.map(({ origin: _, ...topic }) => {
     if (topic.replicationFactor <= brokerCount) return topic
     notes.list('topics with fewer replicas than asked for, one on each broker', topic.name)
     return { ...topic, replicationFactor: brokerCount }
   })
+  const firsts = given.filter(({ name }) => names.delete(name))
+  return [...firsts.map((topic) => ({ replicationFactor: -1, ...topic })), ...fitting]
+}
+
+function rulesOf(
+  { acls, quotas, aclPlace = '' }: ClusterSetup,
+  nodes: readonly PlannedNode[],
+  notes: Notes,
+): AccessRules | undefined {
+  const lacksAuthorizer = ({ settings }: PlannedNode) =>
+    new BrokerConfig(settings).get('authorizer.class.name') === ''
+  const isMoot = acls.length > 0 && nodes.filter(({ isBroker }) => isBroker).some(lacksAuthorizer)
+  if (isMoot) notes.warn(aclPlace, 'the ACLs are left out, since a broker has no authorizer')
+  const rules = { acls: isMoot ? [] : acls, quotas }
+  return rules.acls.length + quotas.length > 0 ? rules : undefined
 }
 
 function registriesAt(members: readonly Member[], { registries, clusterAt }: Planning) {

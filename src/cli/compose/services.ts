@@ -23,13 +23,15 @@ export interface Services {
 }
 
 /** Reads the services of a project, whose first file is `path`. Throws `UsageError`. */
-export function servicesOf(
+export async function servicesOf(
   project: Project,
   path: string,
   readFile: ReadFile,
   notes: Notes,
-): Services {
+  readCommands: (container: Container) => Promise<void>,
+): Promise<Services> {
   const all = [...project.services.keys()].map((name) => new Container(name, project, readFile))
+  for (const container of all) await readCommands(container)
   const kinds = new Map(all.map((container) => [container, kindOf(container)]))
   const isBroker = (it: Container) => kinds.get(it) === 'kafka' || kinds.get(it) === 'redpanda'
   const firstBroker = all.find(isBroker)

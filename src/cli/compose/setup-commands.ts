@@ -1,30 +1,55 @@
-// Reads the topics and users that the commands of a service would create.
-import { posix } from 'node:path'
-import { topicKeyRows } from '../../config/keys.ts'
-import { parseValue } from '../../config/value.ts'
-import type { ScramUser } from '../../launch/cluster-spec.ts'
-import { hostsIn, type Topic } from './broker-service.ts'
-import type { Container } from './container.ts'
-import type { Notes } from './notes.ts'
-import type { Command } from './shell-script.ts'
+// Follows the commands of all services, with stand-ins for Kafka's tools and for rpk.
+import { KafkaError } from '#protocol'
+import { parseOptions } from '../parse-options.ts'
+import { UsageError } from '../usage-error.ts'
+import {
+  addScramUsers,
+  kafkaAcls,
+  kafkaConfigs,
+  rpkAlterQuotas,
+  rpkCreateAcls,
+  rpkCreateUser,
+} from './access-commands.ts'
+import { hostsIn } from './broker-service.ts'
+import { ClusterSetup } from './cluster-setup.ts'
+import type { CommandWorld, Container } from './container.ts'
+import { Notes } from './notes.ts'
+import { isKafkaTool } from './scripts/programs.ts'
+import type { Answer, Command } from './scripts/script.ts'
 import { UNKNOWN } from './shell-words.ts'
-import { refusal } from './values.ts'
+import {
+  FAILED,
+  kafkaTopics,
+  OPAQUE,
+  optionTable,
+  rpkTopic,
+  type Target,
+} from './topic-commands.ts'
 
-const TOPIC_NAME = /^[\w.-]{1,249}$/
+/** The most doubts about one service that are shown. */
+const MAX_DOUBTS = 5
 const SERVERS = ['--bootstrap-server', '--zookeeper', '--brokers', '-X']
-const OF_CONNECTION = [...SERVERS, '--command-config', '--user', '--password']
+const OF_CONNECTION = [
+  ...SERVERS,
+  '--command-config',
+  '--user',
+  '--password',
+  '--authorizer-properties',
+]
 /** Matches the commands of Kafka's tools and of rpk that change a cluster. */
 const CHANGES =
-  / --(create|alter|add|add-scram)[ =]|console-producer| (topic (create|produce|alter-config|add-partitions)|(acl|user) create|config (set|import)) /
-/** The flags of rpk that have no value. */
-const SWITCH = /^(--(if-not-exists|dry|verbose|tls-enabled)|-[dv])$/
+  / --(create|alter|add|add-scram|delete|remove|execute)[ =]|-producer| (topic (create|delete|produce|alter-config|add-partitions)|(acl|user|role) (create|delete)|config (set|import)|quotas (alter|import)) /
+/** Redpanda's image gives a command that begins like this to rpk. */
+const OF_RPK = /^(topic|acl|security|cluster)$/
+const RPK_OPTIONS = optionTable(
+  'X|config-opt= brokers= config= profile= user= password= sasl-mechanism= api-urls= tls-enabled tls-cert= tls-key= tls-truststore= v|verbose d|dry if-not-exists no-confirm regex ' +
+    'p|partitions= r|replicas= c|topic-config= s|set= delete= n|num= new-username= new-password= mechanism= add= name= default= ' +
+    'allow-principal= deny-principal= allow-host= deny-host= operation= topic= group= cluster transactional-id= resource-pattern-type=',
+)
 
-/** What one command creates, and the hosts that it connects to. */
-export interface Setup {
-  readonly hosts: readonly string[]
-  readonly topics?: readonly Topic[]
-  readonly users?: readonly ScramUser[]
-}
+export type SetupWorld = Omit<CommandWorld, 'tool'>
+/** Returns the cluster that a service reaches at these hosts. */
+export type ClusterAt = (hosts: readonly string[], service: string) => ClusterSetup
 
 /** Returns the values of an option, written as `--name value` or `--name=value`. */
 export function valuesAfter(words: readonly string[], ...names: readonly string[]): string[] {
@@ -35,125 +60,113 @@ export function valuesAfter(words: readonly string[], ...names: readonly string[
   })
 }
 
-/** Returns what the commands of a service create, and warns of those that it cannot read. */
-export function setupsOf(container: Container, notes: Notes): Setup[] {
-  const { name, commands, laterCommands, commandLine, shell } = container
-  const changes = [...commands, ...laterCommands]
-    .map((command) => {
-      return { ...command, words: command.words.map((it) => it.trim()).filter((it) => it !== '') }
-    })
-    .filter(({ program, words }) => {
-      const isOfKafka = /kafka-|rpk|^topic|--topic/.test(words.join(' '))
-      return isOfKafka && !/^(echo|printf)$/.test(program) && CHANGES.test(` ${words.join(' ')} `)
-    })
-  const line = commandLine.join(' ')
-  const isHidden =
-    changes.length === 0 && /kafka-topics|rpk/.test(line) && /--create|topic create/.test(line)
-  const lacksScript = commands.some(
-    ({ program }) =>
-      program.endsWith('.sh') && program !== 'kafka-topics.sh' && /topic/i.test(program),
-  )
-  if (shell.isCutShort || isHidden || lacksScript) {
-    notes.warn(container.place, `cannot read all commands of ${name}; topics may be missing`)
-  }
-  return changes.flatMap((command) => {
-    const { words, place } = command
-    const created = topicsOf(command, notes) ?? usersOf(words)
-    if (created === undefined) {
-      notes.warn(place, `a command of ${name} is left out: ${summaryOf(words)}`)
-      return []
+/** Finds out what a service does to its own container. No cluster is known yet, or changed. */
+export function readCommands(container: Container, world: SetupWorld): Promise<void> {
+  const cluster = new ClusterSetup()
+  const tool = (command: Command) => answerTo(command, container.name, () => cluster, new Notes())
+  return container.readCommands({ ...world, tool })
+}
+
+/** Lets the services change their clusters, each after those that it depends on. */
+export async function runSetups(
+  containers: readonly Container[],
+  clusterAt: ClusterAt,
+  world: SetupWorld,
+  notes: Notes,
+): Promise<void> {
+  const waiting = new Map(containers.map((container) => [container.name, container]))
+  const run = async (name: string) => {
+    const container = waiting.get(name)
+    if (container === undefined) return
+    waiting.delete(name)
+    for (const other of container.dependencies) await run(other)
+    const tool = (command: Command) => answerTo(command, name, clusterAt, notes)
+    const { doubts, isSetup } = await container.runAll({ ...world, tool })
+    // The tools of a broker's image suggest that its unknown script uses them.
+    const mayBeSetup =
+      isSetup ||
+      (/init|setup|topic/i.test(name) &&
+        /kafka|redpanda|cp-server/.test(`${name} ${container.images}`))
+    for (const [place, cause] of mayBeSetup ? [...doubts].slice(0, MAX_DOUBTS) : []) {
+      notes.warn(
+        place,
+        `${name}: ${cause}; topics may be missing or differ, so check them or use --topic`,
+      )
     }
-    const servers = valuesAfter(words, ...SERVERS).map((it) => it.replace('brokers=', ''))
-    return { hosts: hostsIn(servers.join(',')), ...created }
+  }
+  for (const { name } of containers) await run(name)
+}
+
+/** Returns what a tool would answer, or undefined if the command is not one of a tool. */
+function answerTo(command: Command, service: string, clusterAt: ClusterAt, notes: Notes) {
+  const { place } = command
+  const given = command.words.map((it) => it.trim()).filter((it) => it !== '')
+  const words = OF_RPK.test(given[0] ?? '') ? ['rpk', ...given] : given
+  const [first = '', ...args] = words
+  if (!isKafkaTool(first)) return undefined
+  const program = first.slice(first.lastIndexOf('/') + 1).replace(/\.sh$/, '')
+  const servers = valuesAfter(words, ...SERVERS).map((it) => it.replace('brokers=', ''))
+  const target = { cluster: clusterAt(hostsIn(servers.join(',')), service), service, place, notes }
+  const isChange = CHANGES.test(` ${words.join(' ')} `)
+  const leaveOut = (cause: string) =>
+    notes.warn(place, `a command of ${service} is left out${cause}: ${summaryOf(program, args)}`)
+  const isUnknown = args.some((word, index) => {
+    const option = word.startsWith('--') ? word.split('=', 1)[0] : args[index - 1]
+    return word.includes(UNKNOWN) && !OF_CONNECTION.includes(option ?? '')
   })
+  try {
+    if (program === 'kafka-storage') return storage(args, target)
+    const answer = isUnknown ? undefined : answerOf(program, args, isChange, target)
+    if (
+      answer === undefined &&
+      (isChange ||
+        (isUnknown &&
+          args.at(-1) === UNKNOWN &&
+          program === 'kafka-topics' &&
+          !args.includes('--topic') &&
+          !args.includes('--list')))
+    ) {
+      leaveOut(isUnknown ? ', since only a container knows one of its values' : '')
+    }
+    return answer ?? OPAQUE
+  } catch (error) {
+    if (!(error instanceof UsageError || error instanceof KafkaError)) throw error
+    if (!isChange && program !== 'kafka-topics') return OPAQUE
+    // The messages about other commands might quote a password.
+    const isOfTopics =
+      program === 'kafka-topics' || args.includes('topic') || args.includes('topics')
+    leaveOut(`, since it would fail${isOfTopics ? ` (${error.message.replace(/\.$/, '')})` : ''}`)
+    return FAILED
+  }
+}
+
+function storage(args: readonly string[], target: Target): Answer {
+  const users = valuesAfter(args, '--add-scram', '-S')
+  if (users.join().includes(UNKNOWN)) throw new UsageError('a user is unknown')
+  return addScramUsers(users, target)
+}
+
+function answerOf(program: string, args: readonly string[], isChange: boolean, target: Target) {
+  if (program === 'kafka-topics') return kafkaTopics(args, target)
+  if (program === 'kafka-configs') return kafkaConfigs(args, target)
+  if (program === 'kafka-acls') return kafkaAcls(args, target)
+  if (program !== 'rpk' || args.includes('produce')) return undefined
+  if (!isChange && !args.includes('topic')) return undefined
+  if (/ config (set|import) /.test(` ${args.join(' ')} `)) return undefined
+  const options = parseOptions(RPK_OPTIONS, args)
+  const verbs = options.words.join(' ')
+  if (verbs.startsWith('topic ')) return rpkTopic(options, target)
+  if (/^(acl|security) user create/.test(verbs)) return rpkCreateUser(options, target)
+  if (/^(security )?acl create/.test(verbs)) return rpkCreateAcls(options, target)
+  return verbs === 'cluster quotas alter' ? rpkAlterQuotas(options, target) : undefined
 }
 
 /** Names a command without its values, which may be passwords. */
-function summaryOf(words: readonly string[]): string {
-  const verbs = words
-    .slice(1)
-    .filter((word) =>
-      /^(--(create|alter|add)|topic|acl|user|cluster|config|create|set|produce|alter-config)$/.test(
-        word,
-      ),
-    )
-  return [posix.basename(words[0] ?? '').replaceAll(UNKNOWN, '…'), ...verbs].join(' ')
-}
-
-/** Returns the words after two that follow each other, unless they are options or their values. */
-function operandsAfter(words: readonly string[], noun: string, verb: string): string[] | undefined {
-  const at = words.findIndex((word, index) => word === noun && words[index + 1] === verb)
-  const rest = words.slice(at + 2)
-  const takesValue = (word = '') =>
-    word.startsWith('-') && /^(-.|--[^=]+)$/.test(word) && !SWITCH.test(word)
-  if (at === -1) return undefined
-  return rest.filter((word, index) => !word.startsWith('-') && !takesValue(rest[index - 1]))
-}
-
-function topicsOf({ words, place }: Command, notes: Notes): Pick<Setup, 'topics'> | undefined {
-  const names = words.includes('--create')
-    ? valuesAfter(words, '--topic')
-    : (operandsAfter(words, 'topic', 'create') ?? [])
-  const [partitionCount = -1, replicationFactor = -1] = [
-    valuesAfter(words, '--partitions', '-p'),
-    valuesAfter(words, '--replication-factor', '--replicas', '-r'),
-  ].map((values) => Number(values.at(-1) ?? -1))
-  const isOfRpk = !words.includes('--create')
-  const pairs = valuesAfter(words, ...(isOfRpk ? ['-c', '--topic-config'] : ['--config']))
-  const isPlain =
-    names.length > 0 &&
-    names.every((name) => TOPIC_NAME.test(name)) &&
-    [partitionCount, replicationFactor].every(
-      (it) => Number.isInteger(it) && (it > 0 || it === -1),
-    ) &&
-    !pairs.some((pair) => pair.includes(UNKNOWN)) &&
-    !words
-      .slice(1)
-      .some((word, index) => word === UNKNOWN && !OF_CONNECTION.includes(words[index]!)) &&
-    valuesAfter(words, '--replica-assignment').length === 0
-  if (!isPlain) return undefined
-  const configs = pairs.flatMap((pair) => {
-    const [name = ''] = pair.split(/[=:]/, 1)
-    const value = pair.slice(name.length + 1)
-    const row = name === 'remote.storage.enable' ? undefined : topicKeyRows.get(name)
-    const parsed = row && parseValue(row, value)
-    if (parsed === undefined) notes.leaveOut('settings', name)
-    else if ('reason' in parsed) throw refusal(place, `topic ${names[0]}: ${pair} ${parsed.reason}`)
-    return parsed === undefined ? [] : { name, value }
-  })
-  return { topics: names.map((name) => ({ name, partitionCount, replicationFactor, configs })) }
-}
-
-/** Reads `kafka-storage --add-scram`, `kafka-configs --add-config` and `rpk … user create`. */
-function usersOf(words: readonly string[]): Pick<Setup, 'users'> | undefined {
-  const [ofRpk] = operandsAfter(words, 'user', 'create') ?? valuesAfter(words, '--new-username')
-  const lists = valuesAfter(words, '--add-scram', '-S', '--add-config').join(',').split(']')
-  const users = lists.flatMap((text) => {
-    const [, bits] = /SCRAM-SHA-(256|512)=\[/.exec(text) ?? []
-    const fields = text.slice(text.indexOf('[') + 1).split(',')
-    const field = (key: string) =>
-      valuesAfter(
-        fields.map((it) => it.trim()),
-        key,
-      )[0]?.replace(/^"(.*)"$/, '$1')
-    const [entity] = valuesAfter(words, '--entity-name', '--user')
-    return bits === undefined
-      ? []
-      : { name: field('name') ?? entity, password: field('password'), bits }
-  })
-  if (ofRpk !== undefined) {
-    const [password] = [['--new-password'], ['-p', '--password']].flatMap((it) =>
-      valuesAfter(words, ...it),
-    )
-    users.push({
-      name: ofRpk,
-      password,
-      bits: valuesAfter(words, '--mechanism')[0]?.slice(-3) ?? '',
-    })
-  }
-  const known = users.flatMap(({ name, password, bits }): ScramUser[] => {
-    if (!name || !password || `${name}${password}`.includes(UNKNOWN)) return []
-    return [{ name, password, mechanism: bits === '512' ? 'SCRAM-SHA-512' : 'SCRAM-SHA-256' }]
-  })
-  return known.length > 0 && known.length === users.length ? { users: known } : undefined
+function summaryOf(program: string, args: readonly string[]): string {
+  const verbs = args.filter((word) =>
+    /^(--(create|alter|add|delete|remove)|topic|acl|user|cluster|config|create|set|produce|alter-config)$/.test(
+      word,
+    ),
+  )
+  return [program, ...verbs].join(' ')
 }

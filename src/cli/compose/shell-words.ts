@@ -1,45 +1,18 @@
-// Splits shell text into words, and removes their quotes. Nothing is run.
+// Splits commands and the lines of Dockerfiles into words, and removes their quotes.
 import { closingBrace, type Lookup } from './interpolation.ts'
 
 /** Stands for a part of a word that only a running shell would know, such as `$(hostname)`. */
-export const UNKNOWN = '\u0000'
-/** The word that ends a command. It stands for a new line, `;`, `&&`, `|` and the like. */
-export const END = ';'
+export const UNKNOWN = '\u001a'
 const MAX_WORD_LENGTH = 65_536
 
-/**
- * Splits a script into words that still have their quotes. `END`, `>`, `>>` and `<<` are words of
- * their own. The text of a here-document becomes the word after `<<`, in quotes. `<` stands for any
- * other redirection.
- */
-export function rawWords(script: string): string[] {
+/** Splits a line of a Dockerfile into words that still have their quotes. */
+export function rawWords(line: string): string[] {
   const words: string[] = []
-  /** The indexes of the words that name the ends of here-documents that start on the next line. */
-  const documents: number[] = []
-  let index = 0
-  while (index < script.length) {
-    const character = script[index]!
-    const operator = /^(<<-?|\d?(>[>&]?|<))/.exec(script.slice(index, index + 3))?.[0]
-    if (character === ' ' || character === '\t') index++
-    else if (script.startsWith('\\\n', index)) index += 2
-    else if (character === '#') index = endOfLine(script, index)
-    else if (operator !== undefined) {
-      index += operator.length
-      if (operator.startsWith('<<') && script[index] !== '<') documents.push(words.length + 1)
-      words.push(/^(>>?|<<-?)$/.test(operator) ? operator.replace('-', '') : '<')
-    } else if ('\n;&|'.includes(character)) {
-      words.push(END)
-      index++
-      if (character !== '\n') continue
-      for (const at of documents.splice(0)) index = takeDocument(script, index, words, at)
-    } else {
-      const end = endOfWord(script, index, ' \t\n;&|<>')
-      const word = script.slice(index, end)
-      // The parentheses of a subshell are dropped.
-      const isWhole = word === '()' || word.includes('(', 1)
-      words.push(isWhole ? word : word.replace(/^\(|\)$/g, ''))
-      index = end
-    }
+  for (let index = 0; index < line.length && line[index] !== '#'; index++) {
+    const isBreak = line.startsWith('\\\n', index)
+    const end = isBreak ? index + 1 : endOfWord(line, index, ' \t\n')
+    if (end > index && !isBreak) words.push(line.slice(index, end))
+    index = end
   }
   return words
 }
@@ -109,22 +82,4 @@ function endOfWord(text: string, start: number, separators: string): number {
     index++
   }
   return index
-}
-
-function endOfLine(text: string, start: number): number {
-  const end = text.indexOf('\n', start)
-  return end === -1 ? text.length : end
-}
-
-/** Puts the here-document at `start` in place of the word that names its end. Returns its end. */
-function takeDocument(script: string, start: number, words: string[], at: number): number {
-  const mark = words[at] ?? ''
-  const lastLine = expand(mark)
-  let end = start
-  while (end < script.length && script.slice(end, endOfLine(script, end)).trim() !== lastLine) {
-    end = endOfLine(script, end) + 1
-  }
-  const special = mark === lastLine ? /"/g : /["\\$`]/g
-  words[at] = `"${script.slice(start, end).replace(special, '\\$&')}"`
-  return endOfLine(script, end)
 }

@@ -51,6 +51,7 @@ export class NodesHere {
     this.#declares =
       surroundings.declares ||
       init !== undefined ||
+      plan.nodes.some(({ rules }) => rules !== undefined) ||
       plan.nodes.some(({ topics, scramUsers }) => topics.length + scramUsers.length > 0)
     const watched = firstClient?.around(instruments?.apis) ?? instruments?.apis
     const apis = this.#declares ? this.hold.around(watched) : watched

@@ -128,7 +128,11 @@ export class RunningNode implements EmbeddedNode, ControlledNode {
       // What was declared is not created again, since a test may have deleted it on purpose. A node
       // that has lost its data gets it again.
       const keeps = this.#parts.diskFor(this.#disk) === this.#disk
-      this.#plan = { ...this.#plan, settings, ...(keeps && { topics: [], scramUsers: [] }) }
+      this.#plan = {
+        ...this.#plan,
+        settings,
+        ...(keeps && { topics: [], scramUsers: [], rules: undefined }),
+      }
       const [first] = listeners
       if (first !== undefined) this.bootstrapServers ||= reachableHostPort(first.host, first.port)
       Object.assign(this, addressesOf(services.urls, context.config))

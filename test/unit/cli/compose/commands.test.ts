@@ -61,7 +61,11 @@ services:
     image: confluentinc/cp-kafka:7.6.1
     command: >
       sh -c "touch ran; kafka-topics --create --topic orders --partitions 2 --replication-factor 2;
-      kafka-configs --alter --add-config SCRAM-SHA-512=[password=of-bob] --user bob"
+      kafka-configs --alter --add-config SCRAM-SHA-512=[password=of-bob] --user bob;
+      kafka-acls --add --allow-principal User:ANONYMOUS --operation Describe --topic open;
+      kafka-acls --add --allow-principal User:ANONYMOUS --operation DescribeConfigs --cluster;
+      kafka-topics --create --topic open;
+      kafka-configs --alter --add-config producer_byte_rate=1000000 --client slow"
 `
 /** A program that prints its variables, and ends with its input. */
 const WAITING = [
@@ -105,7 +109,10 @@ it(
     })
     await expect(asPlain.admin().connect()).rejects.toThrow(/authentication failed/i)
     const stranger = await connected(clientAt(addresses[0]).admin())
-    expect(await stranger.listTopics()).toEqual([])
+    expect(await stranger.listTopics()).toEqual(['open'])
+    const describing = `kafka-configs --describe --client slow --bootstrap-server ${addresses[0]}`
+    const { stdout } = await ottla(...describing.split(' ')).end()
+    expect(stdout).toContain('producer_byte_rate=1000000')
     const post = { method: 'POST', headers: { 'content-type': 'application/json' } }
     const body = JSON.stringify({ schema: '"int"' })
     const response = await fetch(`${registry}/subjects/s/versions`, { ...post, body })
@@ -115,6 +122,7 @@ it(
     const { code, stderr } = await run.end()
     expect(code).toBe(0)
     expect(stderr).toContain('ottla: services left out: init\n')
+    expect(stderr).toContain('ottla: topics from init: orders (2 partitions), open\n')
     expect(stderr).not.toMatch(/of-ann|of-bob|warning/)
     expect(readdirSync(folder).sort()).toEqual(Object.keys(files))
   },

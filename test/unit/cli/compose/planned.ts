@@ -37,11 +37,19 @@ export async function planned(text: string | Buffer, surroundings: Surroundings 
     if (content === undefined) throw Object.assign(new Error('no file'), { code: 'ENOENT' })
     return typeof content === 'string' ? Buffer.from(content.replaceAll('%', '$')) : content
   }
+  const listFolder = (path: string) => {
+    const folder = normalize(`${path}/`)
+    const below = [...all.keys()].filter((it) => it.startsWith(folder))
+    return below.length === 0
+      ? undefined
+      : below.map((it) => it.slice(folder.length).split('/')[0]!)
+  }
   const usual = { set: [], services: [], topics: [], portOf: () => 0, isOneCluster: false }
   const { clusters, notes } = await planCompose(
     { composeFiles: ['/app/compose.yaml'], ...usual, ...request },
     {
       readFile,
+      listFolder,
       variables,
       network: paperNetwork(),
       random: new NodeRandom(),

@@ -341,15 +341,17 @@ rpk security user create cy -p d`)
 
   it.each([
     ['for t in %%(cat list); do kafka-topics --create --topic %%t; done', 'kafka-topics --create'],
+    ['kafka-topics --create --topic a --config retention.ms=soon', 'kafka-topics --create'],
     ['kafka-topics --create --topic a %%(more)', 'kafka-topics --create'],
-    ['kafka-acls --add --allow-principal User:hunter2 --topic a', 'kafka-acls --add'],
+    ['kafka-acls --add --allow-principal hunter2 --topic a', 'kafka-acls --add'],
     ['kafka-topics --create\n  --topic a', 'kafka-topics --create'],
-    ['/in-image/create-topics.sh', 'topics may be missing'],
-    ['f() { f; f; }; f', 'topics may be missing'],
+    ['/in-image/create-topics.sh', 'create-topics.sh is not run; topics may be missing.*'],
+    ['f() { f; f; }; f', 'topics may be missing.*'],
   ])('are named if they cannot be read: %s', async (script, named) => {
     const { ids, topics, notes } = await helper(script)
     expect([ids, topics]).toEqual([[[1]], []])
     expect(notes).toMatch(new RegExp(`^warning: .* line \\d+: .*init.*${named}$`, 'm'))
+    expect(notes).not.toContain('hunter2')
   })
 })
 

@@ -1,0 +1,60 @@
+// Follows the results that only a running container would know, and notes where they matter.
+import { UNKNOWN } from '../shell-words.ts'
+import type { Loop } from './rewrite.ts'
+
+/** A loop that sleeps this often without changing a cluster is taken to wait for good. */
+const MAX_IDLE_ROUNDS = 30
+
+export class Guesses {
+  /** What the last status rests on, if that is a guess. */
+  current: string | undefined
+  /** The number of sleeps so far. */
+  sleeps = 0
+  #changes = 0
+  /** A loop that was left early, which matters if a change follows. */
+  #left: string | undefined
+  readonly #doubts: Map<string, string>
+
+  constructor(doubts: Map<string, string>) {
+    this.#doubts = doubts
+  }
+
+  doubt(place: string, cause: string): void {
+    if (!this.#doubts.has(place)) this.#doubts.set(place, cause)
+  }
+
+  /** Notes that a command was meant to change a cluster. */
+  noteChange(): void {
+    this.#changes++
+    if (this.#left !== undefined) this.doubt(this.#left, 'this loop waits for something unknown')
+  }
+
+  beginDecision(names: readonly string[], variables: ReadonlyMap<string, string>): void {
+    if (!names.includes('?')) this.current = undefined
+    const name = names.find((each) => variables.get(each)?.includes(UNKNOWN))
+    if (name !== undefined) this.current = `the value of ${name}`
+  }
+
+  endDecision(place: string): void {
+    if (this.current === undefined) return
+    this.doubt(place, `this depends on ${this.current}, which only a container knows`)
+  }
+
+  enterLoop({ place, isQuiet, isEndless }: Loop): (goesOn: boolean) => boolean {
+    let idleRounds = 0
+    let [sleeps, changes] = [this.sleeps, this.#changes]
+    return (goesOn) => {
+      if (this.current !== undefined) {
+        if (!isQuiet) this.endDecision(place)
+        return true
+      }
+      if (changes !== this.#changes && !isEndless) idleRounds = 0
+      else if (sleeps !== this.sleeps) idleRounds++
+      ;[sleeps, changes] = [this.sleeps, this.#changes]
+      if (!goesOn || idleRounds < MAX_IDLE_ROUNDS) return false
+      if (isQuiet || isEndless) this.#left = place
+      else this.doubt(place, `this loop was left after ${MAX_IDLE_ROUNDS} rounds of waiting`)
+      return true
+    }
+  }
+}

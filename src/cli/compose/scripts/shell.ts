@@ -1,0 +1,414 @@
+// Follows the commands of one container. Shells and text tools are interpreted on files in memory,
+// Kafka's tools have stand-ins, and any other program is taken to succeed with unknown output.
+import { posix } from 'node:path'
+import type { SimpleCommandNode, StatementNode } from 'just-bash'
+import { UNKNOWN } from '../shell-words.ts'
+import { ScriptFiles } from './files.ts'
+import { Guesses } from './guesses.ts'
+import { type Context, Interpreter, type Process, type Result, result } from './interpreter.ts'
+import {
+  BUILTIN,
+  innerCommand,
+  isKafkaTool,
+  lacksOption,
+  mayMakeTopics,
+  runsForever,
+  SUCCEEDS,
+  shellArguments,
+  TEXT_TOOLS,
+  WRAPPER,
+  withoutTrace,
+  wrappedBy,
+} from './programs.ts'
+import { type Call, type Origin, Rewriter, type Watcher } from './rewrite.ts'
+import {
+  CHANGES,
+  type GivenFiles,
+  type ScriptRun,
+  type ScriptWorld,
+  SHELL,
+  speaksOfChanges,
+} from './script.ts'
+import { group, isCommand, literalOf, nodesIn, simple, statement } from './syntax.ts'
+import { cutFields, envsubst, textOf, xargsCalls } from './text-tools.ts'
+
+const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const ASSIGNMENT = /^[A-Za-z_][\w.-]*=/
+const STARTS_BROKER = /kafka-server-start|redpanda start|\/(docker\/run|kafka\/run\.sh)\b/
+
+export class Shell {
+  readonly #run: ScriptRun
+  readonly #world: ScriptWorld
+  readonly #variables: Readonly<Record<string, string>>
+  readonly #files: ScriptFiles
+  readonly #guesses: Guesses
+  readonly #interpreter: Interpreter
+  readonly #watcher: Watcher
+  /** A command that ends with the status of the one before. */
+  readonly #keep: SimpleCommandNode
+  readonly #exported: string[] = []
+  /** The place of the last command. */
+  #place = ''
+  /** The program with which the text of a script starts a broker, if it has one. */
+  #starter: string | undefined
+
+  constructor(
+    run: ScriptRun,
+    given: GivenFiles,
+    variables: Readonly<Record<string, string>>,
+    world: ScriptWorld,
+  ) {
+    this.#run = run
+    this.#world = world
+    this.#variables = { PATH, HOSTNAME: UNKNOWN, HOME: '/root', ...variables }
+    this.#files = new ScriptFiles(given)
+    this.#guesses = new Guesses(run.doubts)
+    this.#interpreter = new Interpreter(this.#files, world, (script) => {
+      const place = this.#place
+      return new Rewriter(this.#watcher, { path: '', placeAt: () => place }).rewriteInner(script)
+    })
+    this.#watcher = this.#newWatcher()
+    this.#keep = this.#watcher.hook(() => undefined)
+  }
+
+  /** Runs a command of the service. With `isCheck`, a failure is no cause for doubt. */
+  async run(words: readonly string[], place: string, cwd: string, isCheck: boolean): Promise<void> {
+    this.#place = place
+    await this.#files.assumeFolder(cwd)
+    const process = { variables: this.#variables, cwd, input: '' }
+    const { exitCode } = await this.#program(words, place, process).catch((error: unknown) => {
+      this.#interpreter.limit ??= error instanceof RangeError ? 'size' : 'what can be interpreted'
+      return result(1)
+    })
+    const { limit } = this.#interpreter
+    if (limit !== undefined) {
+      this.#run.isSetup ||= this.#starter !== undefined
+      this.#guesses.doubt(this.#place, `the script was stopped here, at the limit of ${limit}`)
+    } else if (exitCode !== 0 && !isCheck) {
+      this.#guesses.doubt(this.#place, `the script ends here, with the status ${exitCode}`)
+    }
+    this.#assumeBroker(place)
+    for (const path of this.#files.written) {
+      const { text = UNKNOWN } = (await this.#files.read(path)) ?? {}
+      if (text.trim() !== UNKNOWN) this.#run.written.set(path, text)
+    }
+  }
+
+  /** A wrong guess must not make a broker vanish, if its script would have started one. */
+  #assumeBroker(place: string): void {
+    const { commands, doubts } = this.#run
+    const hasStarted = commands.some(({ words }) => STARTS_BROKER.test(words.join(' ')))
+    if (this.#starter === undefined || hasStarted || doubts.size === 0) return
+    const words = this.#starter.split(' ')
+    commands.push({ program: posix.basename(words[0]!), words, place })
+    this.#run.isSetup = true
+  }
+
+  #newWatcher(): Watcher {
+    const [guesses, files, interpreter] = [this.#guesses, this.#files, this.#interpreter]
+    const withFiles = () => {
+      if (files.missed !== undefined) guesses.current = `the file ${files.missed}`
+      files.missed = undefined
+      return guesses
+    }
+    return {
+      functions: new Map(),
+      definitions: new Map(),
+      exportFunctions: (names) => this.#exported.push(...names),
+      doubt: (place, cause) =>
+        interpreter.command(([status = '']) => {
+          guesses.doubt(place, cause)
+          return result(Number(status))
+        }),
+      hook: (hook) =>
+        interpreter.command(([status = ''], { env }) =>
+          result(hook(env, Number(status)) ?? Number(status)),
+        ),
+      input: (word) =>
+        interpreter.command(async ([status = '', path = ''], { cwd }) => {
+          await files.assumeFile(posix.resolve(cwd, path))
+          return result(Number(status))
+        }, word),
+      resolver: (call, words, slot) => {
+        let called: readonly string[] = []
+        const program = interpreter.command((_, context) =>
+          this.#program(called, call.place, processOf(context)),
+        )
+        const resolve = async ([status = '', ...given]: readonly string[], context: Context) => {
+          this.#place = call.place
+          slot.body = await this.#statementsFor({ words: given, ...call }, context, (inner) => {
+            called = inner
+            return program
+          })
+          return result(Number(status))
+        }
+        return interpreter.command(resolve, ...words)
+      },
+      beginDecision: (names, variables, place) => {
+        this.#place = place
+        files.missed = undefined
+        guesses.beginDecision(names, variables)
+      },
+      endDecision: (place) => withFiles().endDecision(place),
+      enterLoop: (loop) => {
+        const mustLeave = guesses.enterLoop(loop)
+        return (goesOn) => withFiles() && mustLeave(goesOn)
+      },
+    }
+  }
+
+  /** Returns what the shell runs for a call. `asProgram` returns the command for a program. */
+  async #statementsFor(
+    call: Call,
+    context: Context,
+    asProgram: (words: readonly string[]) => SimpleCommandNode,
+    mayBeFunction = true,
+  ): Promise<StatementNode[]> {
+    const { words, place, node } = call
+    const [name = ':', ...args] = words
+    const { assignments } = node
+    const inner = (rest: readonly string[]) =>
+      this.#statementsFor({ ...call, words: rest }, context, asProgram, false)
+    if (mayBeFunction && this.#watcher.functions.has(name)) {
+      // The second statement fails as the function did, which just-bash does not always notice.
+      return [statement({ ...simple(...words), assignments }), statement(this.#keep)]
+    }
+    if (name === 'exec') return [...(await inner(args)), statement(simple('exit'))]
+    if (/^(command|builtin)$/.test(name) && !/^-[vV]$/.test(args[0] ?? '')) return inner(args)
+    if (name === 'eval' || name === 'source' || name === '.') {
+      const before = assignments.length > 0 ? [statement({ ...simple(), assignments })] : []
+      const body = await (name === 'eval' ? this.#eval(args, place) : this.#source(call, context))
+      return [...before, ...body, ...(body.length === 0 ? [statement(simple(':'))] : [])]
+    }
+    if (runsForever(words) && !call.isInBackground) return [statement(simple('exit', '0'))]
+    if (!BUILTIN.test(name)) return [statement({ ...asProgram(words), assignments })]
+    if (name === 'cd' || name === 'pushd') {
+      await this.#files.assumeFolder(posix.resolve(context.cwd, args.at(-1) ?? ''))
+    }
+    if (name !== '[' && name !== 'test') this.#guesses.current = undefined
+    else if (args.some(isUnknown)) this.#guesses.current ??= 'a value'
+    const given = name === 'set' ? withoutTrace(args) : args
+    return [statement({ ...simple(name, ...given), assignments })]
+  }
+
+  #eval(args: readonly string[], place: string): Promise<StatementNode[]> {
+    return this.#load(args.join(' '), { path: '', placeAt: () => place })
+  }
+
+  async #source({ words, place }: Call, context: Context): Promise<StatementNode[]> {
+    const [, path = '', ...args] = words
+    const file = await this.#find(path, processOf(context))
+    if (file === undefined) {
+      this.#guesses.doubt(place, `${shown(path)} is not mounted from this machine`)
+      return []
+    }
+    const body = await this.#load(file.text, originOf(path, file.source))
+    const outside = nodesIn(body, (it) => Reflect.get(it, 'type') !== 'FunctionDef')
+    const returns = [...outside].some((it) => isCommand(it) && literalOf(it.name) === 'return')
+    if (!returns && args.length === 0) return body
+    // Only a function can return, and have arguments of its own.
+    const name = '__sourced'
+    const definition = { type: 'FunctionDef', name, body: group(...body) } as const
+    return [statement({ ...definition, redirections: [] }), statement(simple(name, ...args))]
+  }
+
+  async #load(text: string, origin: Origin): Promise<StatementNode[]> {
+    this.#run.isSetup ||= speaksOfChanges(text)
+    const code = text.split('\n').filter((line) => !line.trimStart().startsWith('#'))
+    this.#starter ??= STARTS_BROKER.exec(code.join('\n'))?.[0]
+    const { script, badLine } = await this.#interpreter.parse(text)
+    if (badLine !== undefined) {
+      this.#guesses.doubt(origin.placeAt(badLine), 'the script has a syntax error here')
+    }
+    return new Rewriter(this.#watcher, origin).rewrite(script)
+  }
+
+  /** Finds a file as a shell finds a program, and then also in the working folder. */
+  async #find(name: string, { variables, cwd }: Process) {
+    const folders = name.includes('/') ? [] : (variables['PATH'] ?? '').split(':')
+    for (const folder of [...folders, '.']) {
+      const path = posix.resolve(cwd, folder, name)
+      const file = await this.#files.read(path)
+      if (file !== undefined) return { ...file, path }
+    }
+    return undefined
+  }
+
+  async #program(words: readonly string[], place: string, process: Process): Promise<Result> {
+    const [first, ...args] = words
+    if (first === undefined) return result(0)
+    const program = posix.basename(first)
+    this.#guesses.current = undefined
+    if (ASSIGNMENT.test(first)) {
+      const [name = ''] = first.split('=', 1)
+      const variables = { ...process.variables, [name]: first.slice(name.length + 1) }
+      return this.#program(args, place, { ...process, variables })
+    }
+    if (SHELL.test(program)) return this.#shell(words, place, process)
+    if (WRAPPER.test(program) && words.join() !== 'env') {
+      return this.#program(wrappedBy(program, args), place, process)
+    }
+    if (/^(command|which|type)$/.test(program)) {
+      const name = args.at(-1) ?? ''
+      const isKnown = isKafkaTool(name) || isTextTool(name) || this.#watcher.functions.has(name)
+      if (!isKnown && !SUCCEEDS.test(name)) this.#guesses.current = `whether ${shown(name)} exists`
+      return result(0, `${name}\n`)
+    }
+    if (program === 'xargs') return this.#xargs(args, place, process)
+    if (isTextTool(program) || program === 'envsubst') return this.#textTool(words, place, process)
+    const file = /\/|\.sh$/.test(first) ? await this.#find(first, process) : undefined
+    if (file !== undefined && isScript(first, file.text)) {
+      if (this.#files.partial.has(file.path)) this.#record(words, place, process)
+      const [, ...options] = /^#!(.*)/.exec(file.text)?.[1]?.trim().split(/\s+/) ?? []
+      const given = options.filter((word) => word.startsWith('-'))
+      return this.#shell(['sh', ...given, first, ...args], place, process)
+    }
+    return this.#other(words, place, process)
+  }
+
+  async #xargs(args: readonly string[], place: string, process: Process): Promise<Result> {
+    const calls = xargsCalls(args, textOf(process.input))
+    if (calls === undefined) this.#guesses.doubt(place, 'this use of xargs cannot be interpreted')
+    const all = result(0)
+    for (const words of calls ?? []) {
+      if (!this.#interpreter.mayStep()) break
+      const { stdout, exitCode } = await this.#program(words, place, { ...process, input: '' })
+      all.stdout += stdout
+      if (exitCode !== 0) all.exitCode = 123
+    }
+    return all
+  }
+
+  /** Stands in for a program that is not interpreted. */
+  async #other(words: readonly string[], place: string, process: Process): Promise<Result> {
+    const command = this.#record(words, place, process)
+    const { program } = command
+    const answer = this.#world.tool(command)
+    if (answer !== undefined) {
+      if (CHANGES.test(words.join(' '))) this.#guesses.noteChange()
+      return result(answer.status, answer.output)
+    }
+    if (program === 'sleep') this.#guesses.sleeps++
+    if (SUCCEEDS.test(program) && !speaksOfChanges(words.join(' '))) return result(0)
+    const inner = innerCommand(words.slice(1))
+    if (inner.length > 0) return this.#program(inner, place, process)
+    if (mayMakeTopics(words) || (isUnknown(program) && CHANGES.test(words.join(' ')))) {
+      this.#run.isSetup = true
+      this.#guesses.doubt(place, `${shown(program)} is not run`)
+    } else if (program.endsWith('.sh') && !isKafkaTool(program) && program !== 'run.sh') {
+      this.#guesses.doubt(place, `${shown(program)} is not mounted from this machine`)
+    }
+    this.#guesses.current = `the result of ${shown(program)}`
+    return result(0, `${UNKNOWN}\n`)
+  }
+
+  #record(words: readonly string[], place: string, { variables }: Process) {
+    const command = { program: posix.basename(words[0] ?? ''), words, place }
+    this.#run.commands.push(command)
+    for (const [name, value] of Object.entries(variables)) {
+      if (value !== this.#variables[name]) this.#run.assigned.set(name, value)
+    }
+    return command
+  }
+
+  async #shell(words: readonly string[], place: string, process: Process): Promise<Result> {
+    const { options, isInline, operands } = shellArguments(words.slice(1))
+    const [first, ...rest] = operands
+    let text = isInline ? (first ?? '') : textOf(process.input)
+    const isOneLine = !text.trim().includes('\n') || place.includes(', script line ')
+    const placeAt = (line: number) => (isOneLine ? place : `${place}, script line ${line}`)
+    let origin: Origin = { path: '', placeAt }
+    if (!isInline && first !== undefined) {
+      const file = await this.#find(first, process)
+      if (file === undefined || file.text === '') return this.#other(operands, place, process)
+      text = file.text
+      origin = originOf(first, file.source)
+    }
+    const [name = 'sh', ...args] = isInline ? rest : operands
+    const start = [['set', '--', ...args], ...(options.length > 0 ? [['set', ...options]] : [])]
+    const body = await this.#load(text, origin)
+    const { functions, definitions } = this.#watcher
+    const inherited = this.#exported.flatMap((each) => definitions.get(each) ?? [])
+    const before = [...inherited, ...start.map((it) => simple(...it))].map((it) => statement(it))
+    // A name that is a function in one script may be a program in another.
+    const programs = [...functions.keys()].map((name) => ({
+      name,
+      execute: (given: string[], context: Context) =>
+        this.#program([name, ...given], this.#place, processOf(context)),
+    }))
+    const variables = { ...process.variables, 0: name }
+    const input = first === undefined ? '' : process.input
+    return this.#interpreter.spawn([...before, ...body], { ...process, variables, input }, programs)
+  }
+
+  async #textTool(words: readonly string[], place: string, process: Process): Promise<Result> {
+    const [first = '', ...args] = words
+    const program = posix.basename(first)
+    const operands = args.filter((word) => !word.startsWith('-'))
+    const paths = operands.map((word) => posix.resolve(process.cwd, word))
+    if (program === 'cp' && paths.length === 2) {
+      this.#run.copied.set(paths[1]!, paths[0]!)
+      this.#run.copied.set(posix.join(paths[1]!, posix.basename(paths[0]!)), paths[0]!)
+    }
+    const redirected = this.#files.missed
+    this.#files.missed = undefined
+    const done = await this.#textResult(program, args, process)
+    if (/^(mkdir|touch|tee|env|printenv|echo|printf)$/.test(program)) return done
+    const missed = this.#files.missed
+    const texts = [...args, process.input]
+    for (const path of paths) texts.push((await this.#files.read(path))?.text ?? '')
+    // The tools of just-bash lack some options.
+    const isLacking =
+      lacksOption(program, args) ||
+      /(invalid|unrecognized|unknown) option|not supported/.test(done.stderr)
+    if (missed === undefined && !isLacking && !texts.some(isUnknown)) return done
+    if (isLacking) this.#guesses.doubt(place, `this use of ${program} cannot be interpreted`)
+    const isCopy = /^(cat|envsubst)$/.test(program) && missed === undefined
+    if (!isCopy || process.input.trim() === UNKNOWN) {
+      this.#record([...words, ...(redirected ? [redirected] : [])], place, process)
+    }
+    this.#guesses.current = missed ? `the file ${shown(missed)}` : `the input of ${program}`
+    if (isCopy) return done
+    return result(0, /^(cp|mv|rm|ln)$/.test(program) ? '' : `${UNKNOWN}\n`)
+  }
+
+  async #textResult(program: string, args: readonly string[], process: Process): Promise<Result> {
+    const { variables, input } = process
+    if (program === 'envsubst') return result(0, envsubst(textOf(input), variables, args[0]))
+    const cut = program === 'cut' ? cutFields(args) : undefined
+    if (cut !== undefined) {
+      const read = await this.#interpreter.textTool(['cat', ...cut.files], process)
+      return { ...read, stdout: cut.apply(read.stdout) }
+    }
+    // Its unknown value would make all that `env` prints unknown.
+    const { HOSTNAME: _, ...others } = variables
+    return this.#interpreter.textTool([program, ...args], { ...process, variables: others })
+  }
+}
+
+function processOf({ exportedEnv = {}, cwd, stdin }: Context): Process {
+  const { 0: _, IFS: __, PWD: ___, ...variables } = exportedEnv
+  return { variables, cwd, input: String(stdin) }
+}
+
+function originOf(path: string, source: string): Origin {
+  return { path, placeAt: (line) => `${source} line ${line}` }
+}
+
+function isUnknown(text: string): boolean {
+  return text.includes(UNKNOWN)
+}
+
+function isTextTool(name: string): boolean {
+  return TEXT_TOOLS.some((each) => each === name)
+}
+
+function isScript(path: string, text: string): boolean {
+  if (text.startsWith('#!')) return /^#!.*sh\b/.test(text.slice(0, 100))
+  return text !== '' && (path.endsWith('.sh') || !text.includes('\0'))
+}
+
+/** Returns the name of a program or a file, without any arguments, which may be passwords. */
+function shown(name: string): string {
+  return name.trim().split(/\s/, 1)[0]!.replaceAll(UNKNOWN, '…').slice(0, 100)
+}
