@@ -4,6 +4,7 @@ import { type BuiltImage, builtImage, type Mount } from './dockerfile.ts'
 import { parseEnvFile, type Variable } from './interpolation.ts'
 import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from './project.ts'
 import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
+import { isToolCall } from './scripts/programs.ts'
 import { type CommandLine, runCommands } from './scripts/run-commands.ts'
 import { type Command, type GivenFiles, ScriptRun, type ScriptWorld } from './scripts/script.ts'
 import { commandWords, UNKNOWN } from './shell-words.ts'
@@ -85,9 +86,7 @@ export class Container {
   /** Follows all commands of the service, also those of its health check and of `post_start`. */
   async runAll(world: CommandWorld): Promise<ScriptRun> {
     const later = this.#laterLines()
-    const usesTools = this.commands.some(({ words }) =>
-      /kafka|rpk|topic|acl|quota/.test(words.join()),
-    )
+    const usesTools = this.shell.isSetup || this.commands.some(({ words }) => isToolCall(words))
     return usesTools || later.length > 0 ? this.#run(later, world) : this.shell
   }
 

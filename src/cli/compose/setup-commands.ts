@@ -14,7 +14,7 @@ import { hostsIn } from './broker-service.ts'
 import { ClusterSetup } from './cluster-setup.ts'
 import type { CommandWorld, Container } from './container.ts'
 import { Notes } from './notes.ts'
-import { isKafkaTool } from './scripts/programs.ts'
+import { isKafkaTool, isToolCall } from './scripts/programs.ts'
 import type { Answer, Command } from './scripts/script.ts'
 import { UNKNOWN } from './shell-words.ts'
 import {
@@ -39,8 +39,6 @@ const OF_CONNECTION = [
 /** Matches the commands of Kafka's tools and of rpk that change a cluster. */
 const CHANGES =
   / --(create|alter|add|add-scram|delete|remove|execute)[ =]|-producer| (topic (create|delete|produce|alter-config|add-partitions)|(acl|user|role) (create|delete)|config (set|import)|quotas (alter|import)) /
-/** Redpanda's image gives a command that begins like this to rpk. */
-const OF_RPK = /^(topic|acl|security|cluster)$/
 const RPK_OPTIONS = optionTable(
   'X|config-opt= brokers= config= profile= user= password= sasl-mechanism= api-urls= tls-enabled tls-cert= tls-key= tls-truststore= v|verbose d|dry if-not-exists no-confirm regex ' +
     'p|partitions= r|replicas= c|topic-config= s|set= delete= n|num= new-username= new-password= mechanism= add= name= default= ' +
@@ -101,9 +99,9 @@ export async function runSetups(
 function answerTo(command: Command, service: string, clusterAt: ClusterAt, notes: Notes) {
   const { place } = command
   const given = command.words.map((it) => it.trim()).filter((it) => it !== '')
-  const words = OF_RPK.test(given[0] ?? '') ? ['rpk', ...given] : given
+  if (!isToolCall(given)) return undefined
+  const words = isKafkaTool(given[0]!) ? given : ['rpk', ...given]
   const [first = '', ...args] = words
-  if (!isKafkaTool(first)) return undefined
   const program = first.slice(first.lastIndexOf('/') + 1).replace(/\.sh$/, '')
   const servers = valuesAfter(words, ...SERVERS).map((it) => it.replace('brokers=', ''))
   const target = { cluster: clusterAt(hostsIn(servers.join(',')), service), service, place, notes }
@@ -117,15 +115,9 @@ function answerTo(command: Command, service: string, clusterAt: ClusterAt, notes
   try {
     if (program === 'kafka-storage') return storage(args, target)
     const answer = isUnknown ? undefined : answerOf(program, args, isChange, target)
-    if (
-      answer === undefined &&
-      (isChange ||
-        (isUnknown &&
-          args.at(-1) === UNKNOWN &&
-          program === 'kafka-topics' &&
-          !args.includes('--topic') &&
-          !args.includes('--list')))
-    ) {
+    const hidesAction =
+      args.includes(UNKNOWN) && program === 'kafka-topics' && !/--(list|describe)/.test(args.join())
+    if (answer === undefined && (isChange || hidesAction)) {
       leaveOut(isUnknown ? ', since only a container knows one of its values' : '')
     }
     return answer ?? OPAQUE

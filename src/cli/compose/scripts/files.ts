@@ -49,6 +49,11 @@ export class ScriptFiles {
     await this.#memory.writeFile(path, `${UNKNOWN}\n`)
   }
 
+  /** Reports whether a word is a pattern that has matched nothing, but might in the image. */
+  isPatternInImage(word: string): boolean {
+    return /^\/[\w./-]*\*[\w.*-]*$/.test(word) && this.#mayBeInImage(word)
+  }
+
   /** Returns the view that the interpreter gets. */
   view(): IFileSystem {
     const memory = this.#memory

@@ -1,9 +1,12 @@
 // Follows the results that only a running container would know, and notes where they matter.
 import { UNKNOWN } from '../shell-words.ts'
 import type { Loop } from './rewrite.ts'
+import type { ScriptRun } from './script.ts'
 
 /** A loop that sleeps this often without changing a cluster is taken to wait for good. */
 const MAX_IDLE_ROUNDS = 30
+/** The same for a script that does not speak of topics, such as a watchdog. */
+const MAX_OTHER_ROUNDS = 2
 
 export class Guesses {
   /** What the last status rests on, if that is a guess. */
@@ -13,14 +16,14 @@ export class Guesses {
   #changes = 0
   /** A loop that was left early, which matters if a change follows. */
   #left: string | undefined
-  readonly #doubts: Map<string, string>
+  readonly #run: ScriptRun
 
-  constructor(doubts: Map<string, string>) {
-    this.#doubts = doubts
+  constructor(run: ScriptRun) {
+    this.#run = run
   }
 
   doubt(place: string, cause: string): void {
-    if (!this.#doubts.has(place)) this.#doubts.set(place, cause)
+    if (!this.#run.doubts.has(place)) this.#run.doubts.set(place, cause)
   }
 
   /** Notes that a command was meant to change a cluster. */
@@ -31,7 +34,7 @@ export class Guesses {
 
   beginDecision(names: readonly string[], variables: ReadonlyMap<string, string>): void {
     if (!names.includes('?')) this.current = undefined
-    const name = names.find((each) => variables.get(each)?.includes(UNKNOWN))
+    const name = names.find((each) => each === 'RANDOM' || variables.get(each)?.includes(UNKNOWN))
     if (name !== undefined) this.current = `the value of ${name}`
   }
 
@@ -51,9 +54,10 @@ export class Guesses {
       if (changes !== this.#changes && !isEndless) idleRounds = 0
       else if (sleeps !== this.sleeps) idleRounds++
       ;[sleeps, changes] = [this.sleeps, this.#changes]
-      if (!goesOn || idleRounds < MAX_IDLE_ROUNDS) return false
+      const most = this.#run.isSetup ? MAX_IDLE_ROUNDS : MAX_OTHER_ROUNDS
+      if (!goesOn || idleRounds < most) return false
       if (isQuiet || isEndless) this.#left = place
-      else this.doubt(place, `this loop was left after ${MAX_IDLE_ROUNDS} rounds of waiting`)
+      else this.doubt(place, `this loop was left after ${most} rounds of waiting`)
       return true
     }
   }

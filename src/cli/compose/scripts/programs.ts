@@ -26,6 +26,11 @@ export function isKafkaTool(word: string): boolean {
   return KAFKA_TOOL.test(posix.basename(word))
 }
 
+/** Redpanda's image gives a command that begins with one of rpk's nouns to rpk. */
+export function isToolCall([first = '']: readonly string[]): boolean {
+  return isKafkaTool(first.trim()) || /^(topic|acl|security|cluster)$/.test(first.trim())
+}
+
 /** Reports whether a call needs something that a text tool of just-bash silently ignores. */
 export function lacksOption(program: string, args: readonly string[]): boolean {
   if (program === 'seq') return args.some((word) => /^--?f/.test(word))

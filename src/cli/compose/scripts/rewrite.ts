@@ -33,6 +33,8 @@ export interface Call {
   readonly place: string
   readonly node: SimpleCommandNode
   readonly isInBackground: boolean
+  /** Whether the command is in a substitution, which uses its output. */
+  readonly isCaptured: boolean
 }
 
 /** What a loop knows of its rounds. */
@@ -45,8 +47,9 @@ export interface Loop {
 
 /** The interpreter's side of the hooks. */
 export interface Watcher {
-  /** Returns a command that calls `hook`, and that keeps `$?` unless that returns a status. */
-  hook(hook: Hook): SimpleCommandNode
+  /** Returns a command that calls `hook`, and that keeps `$?` unless that returns a status.
+   * The elements of `arrays` are among the variables that it gets. */
+  hook(hook: Hook, arrays?: readonly string[]): SimpleCommandNode
   /** Returns a command that provides a file for `<`, if only the image could have it. */
   input(path: WordNode): SimpleCommandNode
   /** Returns a command that fills `slot` with the statements for a call. */
@@ -174,7 +177,7 @@ export class Rewriter {
       case 'For':
       case 'CStyleFor': {
         const { body, ...head } = node
-        const check = this.#checkOf(node.type === 'For' ? arithmeticIn(head) : head)
+        const check = this.#checkOf(node.type === 'For' ? lossyIn(head) : head)
         this.#substitute(head)
         const loop = { ...node, body: this.#inLoop(body, () => this.#block(body)) }
         return check.length === 0 ? loop : group(...check, statement(loop))
@@ -200,7 +203,7 @@ export class Rewriter {
     const { name, args, assignments, redirections } = node
     const place = this.#origin.placeAt(this.#line)
     const keepsStatus = name === null && variablesIn(assignments).includes('?')
-    const check = this.#checkOf(keepsStatus ? assignments : arithmeticIn(node))
+    const check = this.#checkOf(keepsStatus ? assignments : lossyIn(node))
     this.#substitute(node)
     const literal = literalOf(name) ?? ''
     const [option = '', ...names] = args.map((word) => literalOf(word) ?? '')
@@ -214,11 +217,22 @@ export class Rewriter {
         ({ fd, operator }) => (fd ?? 1) > 2 || operator[0] === '<',
       )
     }
+    const fields = [option, ...names].filter((word) => /^[A-Za-z_]\w*$/.test(word))
+    if (literal === 'read' && fields.length > 1) {
+      // An unknown line fills only the first field.
+      const after = this.#checkOf(fields.map((parameter) => ({ parameter })))
+      return group(harmless(node), ...after, statement(this.#watcher.hook(() => undefined)))
+    }
     if (name === null || UNTOUCHED.test(literal) || (literal === 'exec' && args.length === 0)) {
       return check.length === 0 ? node : group(...check, statement(node))
     }
     const slot = group()
-    const call = { place, node, isInBackground: this.#backgrounds > 0 }
+    const call = {
+      place,
+      node,
+      isInBackground: this.#backgrounds > 0,
+      isCaptured: this.#substitutions > 0,
+    }
     const resolver = this.#watcher.resolver(call, [name, ...args], slot)
     return { ...group(...check, harmless(resolver), statement(slot)), redirections }
   }
@@ -290,7 +304,10 @@ export class Rewriter {
     const names = variablesIn(tree)
     const place = this.#origin.placeAt(this.#line)
     const begin: Hook = (variables) => void this.#watcher.beginDecision(names, variables, place)
-    return harmless(this.#watcher.hook(begin))
+    const arrays = [...nodesIn(tree)].flatMap(
+      (node) => /^(\w+)\[/.exec(fieldOf(node, 'parameter'))?.[1] ?? [],
+    )
+    return harmless(this.#watcher.hook(begin, arrays))
   }
 
   #end(actions: readonly string[]): SimpleCommandNode {
@@ -301,7 +318,7 @@ export class Rewriter {
     })
   }
 
-  /** Returns hooks for arithmetic, which would silently take an unknown value for a number. */
+  /** Returns hooks that note a doubt if a variable in the tree is unknown. */
   #checkOf(tree: unknown): StatementNode[] {
     const calls = [...nodesIn(tree)].some((node) => fieldOf(node, 'type') === 'ArithCommandSubst')
     if (!calls && variablesIn(tree).length === 0) return []
@@ -353,9 +370,16 @@ function lineOf(node: CommandNode): number | undefined {
   return undefined
 }
 
-function arithmeticIn(tree: unknown): object[] {
-  const nodes = nodesIn(tree, (node) => !isScript(node))
-  return [...nodes].filter((node) => fieldOf(node, 'type') === 'ArithmeticExpression')
+/** Returns the expansions whose result no longer shows that a value in them was unknown. */
+function lossyIn(tree: unknown): object[] {
+  return [...nodesIn(tree, (node) => !isScript(node))].filter((node) => {
+    const operation = fieldOf(Object(Reflect.get(node, 'operation')), 'type')
+    return (
+      fieldOf(node, 'type') === 'ArithmeticExpression' ||
+      fieldOf(node, 'parameter') === 'RANDOM' ||
+      /^(UseAlternative|Length|Substring|Pattern\w+)$/.test(operation)
+    )
+  })
 }
 
 function statusIn(tree: unknown): WordNode[] {

@@ -1,7 +1,7 @@
 // Follows the commands of one container. Shells and text tools are interpreted on files in memory,
 // Kafka's tools have stand-ins, and any other program is taken to succeed with unknown output.
 import { posix } from 'node:path'
-import type { SimpleCommandNode, StatementNode } from 'just-bash'
+import type { SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
 import { UNKNOWN } from '../shell-words.ts'
 import { ScriptFiles } from './files.ts'
 import { Guesses } from './guesses.ts'
@@ -29,7 +29,16 @@ import {
   SHELL,
   speaksOfChanges,
 } from './script.ts'
-import { group, isCommand, literalOf, nodesIn, simple, statement } from './syntax.ts'
+import {
+  expansion,
+  group,
+  isCommand,
+  literalOf,
+  type NodeOf,
+  nodesIn,
+  simple,
+  statement,
+} from './syntax.ts'
 import { cutFields, envsubst, textOf, xargsCalls } from './text-tools.ts'
 
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -62,7 +71,7 @@ export class Shell {
     this.#world = world
     this.#variables = { PATH, HOSTNAME: UNKNOWN, HOME: '/root', ...variables }
     this.#files = new ScriptFiles(given)
-    this.#guesses = new Guesses(run.doubts)
+    this.#guesses = new Guesses(run)
     this.#interpreter = new Interpreter(this.#files, world, (script) => {
       const place = this.#place
       return new Rewriter(this.#watcher, { path: '', placeAt: () => place }).rewriteInner(script)
@@ -120,30 +129,23 @@ export class Shell {
           guesses.doubt(place, cause)
           return result(Number(status))
         }),
-      hook: (hook) =>
-        interpreter.command(([status = ''], { env }) =>
-          result(hook(env, Number(status)) ?? Number(status)),
+      hook: (hook, arrays = []) =>
+        interpreter.command(
+          ([status = '', ...values], { env }) => {
+            const all =
+              arrays.length === 0
+                ? env
+                : new Map([...env, ...arrays.map((name, at) => [name, values[at] ?? ''] as const)])
+            return result(hook(all, Number(status)) ?? Number(status))
+          },
+          ...arrays.map((name) => expansion(`${name}[*]`)),
         ),
       input: (word) =>
         interpreter.command(async ([status = '', path = ''], { cwd }) => {
           await files.assumeFile(posix.resolve(cwd, path))
           return result(Number(status))
         }, word),
-      resolver: (call, words, slot) => {
-        let called: readonly string[] = []
-        const program = interpreter.command((_, context) =>
-          this.#program(called, call.place, processOf(context)),
-        )
-        const resolve = async ([status = '', ...given]: readonly string[], context: Context) => {
-          this.#place = call.place
-          slot.body = await this.#statementsFor({ words: given, ...call }, context, (inner) => {
-            called = inner
-            return program
-          })
-          return result(Number(status))
-        }
-        return interpreter.command(resolve, ...words)
-      },
+      resolver: (call, words, slot) => this.#resolver(call, words, slot),
       beginDecision: (names, variables, place) => {
         this.#place = place
         files.missed = undefined
@@ -155,6 +157,31 @@ export class Shell {
         return (goesOn) => withFiles() && mustLeave(goesOn)
       },
     }
+  }
+
+  #resolver(
+    call: Omit<Call, 'words'>,
+    words: WordNode[],
+    slot: NodeOf<'Group'>,
+  ): SimpleCommandNode {
+    let called: readonly string[] = []
+    const program = this.#interpreter.command(async (_, context) => {
+      const done = await this.#program(called, call.place, processOf(context))
+      if (call.isCaptured && isUnknown(done.stdout)) this.#guesses.current ??= 'unknown output'
+      return done
+    })
+    const resolve = async ([status = '', ...given]: readonly string[], context: Context) => {
+      this.#place = call.place
+      const pattern = given.find((word) => this.#files.isPatternInImage(word))
+      if (pattern)
+        this.#guesses.doubt(call.place, `${shown(pattern)} is not mounted from this machine`)
+      slot.body = await this.#statementsFor({ words: given, ...call }, context, (inner) => {
+        called = inner
+        return program
+      })
+      return result(Number(status))
+    }
+    return this.#interpreter.command(resolve, ...words)
   }
 
   /** Returns what the shell runs for a call. `asProgram` returns the command for a program. */
@@ -295,7 +322,8 @@ export class Shell {
     if (mayMakeTopics(words) || (isUnknown(program) && CHANGES.test(words.join(' ')))) {
       this.#run.isSetup = true
       this.#guesses.doubt(place, `${shown(program)} is not run`)
-    } else if (program.endsWith('.sh') && !isKafkaTool(program) && program !== 'run.sh') {
+    } else if (isUnknown(program)) this.#guesses.doubt(place, 'only a container knows this command')
+    else if (program.endsWith('.sh') && !isKafkaTool(program) && program !== 'run.sh') {
       this.#guesses.doubt(place, `${shown(program)} is not mounted from this machine`)
     }
     this.#guesses.current = `the result of ${shown(program)}`

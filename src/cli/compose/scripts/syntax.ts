@@ -3,6 +3,14 @@ import type { CommandNode, SimpleCommandNode, StatementNode, WordNode } from 'ju
 
 export type NodeOf<Type extends CommandNode['type']> = Extract<CommandNode, { type: Type }>
 
+/** Returns the word `"${PARAMETER-}"`. */
+export function expansion(parameter: string): WordNode {
+  const word: WordNode = { type: 'Word', parts: [] }
+  const operation = { type: 'DefaultValue', word, checkEmpty: false } as const
+  const parts: WordNode['parts'] = [{ type: 'ParameterExpansion', parameter, operation }]
+  return { type: 'Word', parts: [{ type: 'DoubleQuoted', parts }] }
+}
+
 /** The word `"$?"`. */
 export const STATUS: WordNode = {
   type: 'Word',

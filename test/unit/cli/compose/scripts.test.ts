@@ -46,6 +46,14 @@ describe('a script', () => {
     expect(notes).not.toContain('warning')
   })
 
+  it('that only watches something is left after two rounds', async () => {
+    const script = 'while true; do echo >> /rounds; sleep 5; done; sh /s/later.sh'
+    const files = { '/app/s/later.sh': `${CREATE} a%(wc -l < /rounds)` }
+    const { names, notes } = await withScript(script, files)
+    expect(names).toEqual(['a2'])
+    expect(notes).toContain('line 1: init: this loop waits for something unknown')
+  })
+
   it('sees the topics of the broker, and of the services that it depends on', async () => {
     const { topics, notes } = await planned(`${kafka('environment: [KAFKA_CREATE_TOPICS=a:2:1]')}
   second:
