@@ -287,7 +287,8 @@ export class Container {
   #givenFiles(listFolder: ListFolder): GivenFiles {
     const below = (folder: string, { target }: Mount) =>
       target.startsWith(posix.join(folder, '/')) ? posix.relative(folder, target).split('/', 1) : []
-    const isWithin = (path: string, { target }: Mount) => `${path}/`.startsWith(`${target}/`)
+    const isWithin = (path: string, { target }: Mount) =>
+      `${path}/`.startsWith(posix.join(target, '/'))
     return {
       file: (path) => {
         const { mount, rest } = this.#mountOf(path, false)

@@ -38,7 +38,9 @@ export class ScriptFiles {
 
   /** Makes a folder that the image may have, so that a script can change to it. */
   async assumeFolder(path: string): Promise<void> {
-    if ((await this.#load(path)) || !this.#mayBeInImage(path)) return
+    if (!this.#mayBeInImage(path)) return
+    // The target of COPY may be the copy itself or its folder, and now it is known which.
+    if (await this.read(path)) await this.#memory.rm(path)
     await this.#memory.mkdir(path, { recursive: true })
   }
 
@@ -130,14 +132,14 @@ export class ScriptFiles {
   /** Resolves to whether the path exists. */
   async #load(written: string): Promise<boolean> {
     const path = posix.resolve('/', written)
-    if (!this.#loaded.has(path)) {
-      this.#loaded.add(path)
+    if (!this.#loaded.has(path) && !(await this.#memory.exists(path))) {
       const file = this.#given.file(path)
       if (file !== undefined) this.#sources.set(path, file.source)
       if (file !== undefined || ALWAYS_THERE.test(path)) {
         this.#memory.writeFileSync(path, file?.text ?? '', undefined, { mode: 0o755 })
       } else if (this.#given.namesIn(path)) this.#memory.mkdirSync(path, { recursive: true })
     }
+    this.#loaded.add(path)
     return this.#memory.exists(path)
   }
 

@@ -41,6 +41,16 @@ describe('a script', () => {
     expect(notes).toContain(`line 2: init: the script was stopped here, at the limit of ${limit}`)
   })
 
+  it('reads what the Dockerfile copies into a folder', async () => {
+    const files = {
+      '/app/Dockerfile': 'FROM alpine\nCOPY setup.sh /s/\nCOPY name /s/',
+      '/app/setup.sh': `${CREATE} %(cat name)`,
+      '/app/name': 'a',
+    }
+    const init = '  init: {build: ., working_dir: /s, command: sh setup.sh}'
+    expect((await planned(kafka() + init, { files })).topics).toMatchObject([{ name: 'a' }])
+  })
+
   it('may keep its container alive', async () => {
     const { notes } = await withScript(`${CREATE} a\nwhile true; do sleep 60; done`)
     expect(notes).not.toContain('warning')
