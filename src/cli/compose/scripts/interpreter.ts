@@ -157,8 +157,8 @@ export class Interpreter {
   }
 
   /** Runs one of the text tools. */
-  textTool(words: readonly string[], process: Process): Promise<Result> {
-    return this.spawn([statement(simple(...words))], process)
+  textTool(words: readonly string[], child: Process): Promise<Result> {
+    return this.spawn([statement(simple(...words))], child)
   }
 
   #takeParsed(): ScriptNode | undefined {

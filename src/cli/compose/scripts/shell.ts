@@ -84,8 +84,8 @@ export class Shell {
   async run(words: readonly string[], place: string, cwd: string, isCheck: boolean): Promise<void> {
     this.#place = place
     await this.#files.assumeFolder(cwd)
-    const process = { variables: this.#variables, cwd, input: '' }
-    const { exitCode } = await this.#program(words, place, process).catch((error: unknown) => {
+    const child = { variables: this.#variables, cwd, input: '' }
+    const { exitCode } = await this.#program(words, place, child).catch((error: unknown) => {
       this.#interpreter.limit ??= error instanceof RangeError ? 'size' : 'what can be interpreted'
       return result(1)
     })
@@ -261,19 +261,19 @@ export class Shell {
     return undefined
   }
 
-  async #program(words: readonly string[], place: string, process: Process): Promise<Result> {
+  async #program(words: readonly string[], place: string, child: Process): Promise<Result> {
     const [first, ...args] = words
     if (first === undefined) return result(0)
     const program = posix.basename(first)
     this.#guesses.current = undefined
     if (ASSIGNMENT.test(first)) {
       const [name = ''] = first.split('=', 1)
-      const variables = { ...process.variables, [name]: first.slice(name.length + 1) }
-      return this.#program(args, place, { ...process, variables })
+      const variables = { ...child.variables, [name]: first.slice(name.length + 1) }
+      return this.#program(args, place, { ...child, variables })
     }
-    if (SHELL.test(program)) return this.#shell(words, place, process)
+    if (SHELL.test(program)) return this.#shell(words, place, child)
     if (WRAPPER.test(program) && words.join() !== 'env') {
-      return this.#program(wrappedBy(program, args), place, process)
+      return this.#program(wrappedBy(program, args), place, child)
     }
     if (/^(command|which|type)$/.test(program)) {
       const name = args.at(-1) ?? ''
@@ -281,25 +281,25 @@ export class Shell {
       if (!isKnown && !SUCCEEDS.test(name)) this.#guesses.current = `whether ${shown(name)} exists`
       return result(0, `${name}\n`)
     }
-    if (program === 'xargs') return this.#xargs(args, place, process)
-    if (isTextTool(program) || program === 'envsubst') return this.#textTool(words, place, process)
-    const file = /\/|\.sh$/.test(first) ? await this.#find(first, process) : undefined
+    if (program === 'xargs') return this.#xargs(args, place, child)
+    if (isTextTool(program) || program === 'envsubst') return this.#textTool(words, place, child)
+    const file = /\/|\.sh$/.test(first) ? await this.#find(first, child) : undefined
     if (file !== undefined && isScript(first, file.text)) {
-      if (this.#files.partial.has(file.path)) this.#record(words, place, process)
+      if (this.#files.partial.has(file.path)) this.#record(words, place, child)
       const [, ...options] = /^#!(.*)/.exec(file.text)?.[1]?.trim().split(/\s+/) ?? []
       const given = options.filter((word) => word.startsWith('-'))
-      return this.#shell(['sh', ...given, first, ...args], place, process)
+      return this.#shell(['sh', ...given, first, ...args], place, child)
     }
-    return this.#other(words, place, process)
+    return this.#other(words, place, child)
   }
 
-  async #xargs(args: readonly string[], place: string, process: Process): Promise<Result> {
-    const calls = xargsCalls(args, textOf(process.input))
+  async #xargs(args: readonly string[], place: string, child: Process): Promise<Result> {
+    const calls = xargsCalls(args, textOf(child.input))
     if (calls === undefined) this.#guesses.doubt(place, 'this use of xargs cannot be interpreted')
     const all = result(0)
     for (const words of calls ?? []) {
       if (!this.#interpreter.mayStep()) break
-      const { stdout, exitCode } = await this.#program(words, place, { ...process, input: '' })
+      const { stdout, exitCode } = await this.#program(words, place, { ...child, input: '' })
       all.stdout += stdout
       if (exitCode !== 0) all.exitCode = 123
     }
@@ -307,8 +307,8 @@ export class Shell {
   }
 
   /** Stands in for a program that is not interpreted. */
-  async #other(words: readonly string[], place: string, process: Process): Promise<Result> {
-    const command = this.#record(words, place, process)
+  async #other(words: readonly string[], place: string, child: Process): Promise<Result> {
+    const command = this.#record(words, place, child)
     const { program } = command
     const answer = this.#world.tool(command)
     if (answer !== undefined) {
@@ -318,7 +318,7 @@ export class Shell {
     if (program === 'sleep') this.#guesses.sleeps++
     if (SUCCEEDS.test(program) && !speaksOfChanges(words.join(' '))) return result(0)
     const inner = innerCommand(words.slice(1))
-    if (inner.length > 0) return this.#program(inner, place, process)
+    if (inner.length > 0) return this.#program(inner, place, child)
     if (mayMakeTopics(words) || (isUnknown(program) && CHANGES.test(words.join(' ')))) {
       this.#run.isSetup = true
       this.#guesses.doubt(place, `${shown(program)} is not run`)
@@ -339,16 +339,16 @@ export class Shell {
     return command
   }
 
-  async #shell(words: readonly string[], place: string, process: Process): Promise<Result> {
+  async #shell(words: readonly string[], place: string, child: Process): Promise<Result> {
     const { options, isInline, operands } = shellArguments(words.slice(1))
     const [first, ...rest] = operands
-    let text = isInline ? (first ?? '') : textOf(process.input)
+    let text = isInline ? (first ?? '') : textOf(child.input)
     const isOneLine = !text.trim().includes('\n') || place.includes(', script line ')
     const placeAt = (line: number) => (isOneLine ? place : `${place}, script line ${line}`)
     let origin: Origin = { path: '', placeAt }
     if (!isInline && first !== undefined) {
-      const file = await this.#find(first, process)
-      if (file === undefined || file.text === '') return this.#other(operands, place, process)
+      const file = await this.#find(first, child)
+      if (file === undefined || file.text === '') return this.#other(operands, place, child)
       text = file.text
       origin = originOf(first, file.source)
     }
@@ -364,26 +364,26 @@ export class Shell {
       execute: (given: string[], context: Context) =>
         this.#program([name, ...given], this.#place, processOf(context)),
     }))
-    const variables = { ...process.variables, 0: name }
-    const input = first === undefined ? '' : process.input
-    return this.#interpreter.spawn([...before, ...body], { ...process, variables, input }, programs)
+    const variables = { ...child.variables, 0: name }
+    const input = first === undefined ? '' : child.input
+    return this.#interpreter.spawn([...before, ...body], { ...child, variables, input }, programs)
   }
 
-  async #textTool(words: readonly string[], place: string, process: Process): Promise<Result> {
+  async #textTool(words: readonly string[], place: string, child: Process): Promise<Result> {
     const [first = '', ...args] = words
     const program = posix.basename(first)
     const operands = args.filter((word) => !word.startsWith('-'))
-    const paths = operands.map((word) => posix.resolve(process.cwd, word))
+    const paths = operands.map((word) => posix.resolve(child.cwd, word))
     if (program === 'cp' && paths.length === 2) {
       this.#run.copied.set(paths[1]!, paths[0]!)
       this.#run.copied.set(posix.join(paths[1]!, posix.basename(paths[0]!)), paths[0]!)
     }
     const redirected = this.#files.missed
     this.#files.missed = undefined
-    const done = await this.#textResult(program, args, process)
+    const done = await this.#textResult(program, args, child)
     if (/^(mkdir|touch|tee|env|printenv|echo|printf)$/.test(program)) return done
     const missed = this.#files.missed
-    const texts = [...args, process.input]
+    const texts = [...args, child.input]
     for (const path of paths) texts.push((await this.#files.read(path))?.text ?? '')
     // The tools of just-bash lack some options.
     const isLacking =
@@ -392,25 +392,25 @@ export class Shell {
     if (missed === undefined && !isLacking && !texts.some(isUnknown)) return done
     if (isLacking) this.#guesses.doubt(place, `this use of ${program} cannot be interpreted`)
     const isCopy = /^(cat|envsubst)$/.test(program) && missed === undefined
-    if (!isCopy || process.input.trim() === UNKNOWN) {
-      this.#record([...words, ...(redirected ? [redirected] : [])], place, process)
+    if (!isCopy || child.input.trim() === UNKNOWN) {
+      this.#record([...words, ...(redirected ? [redirected] : [])], place, child)
     }
     this.#guesses.current = missed ? `the file ${shown(missed)}` : `the input of ${program}`
     if (isCopy) return done
     return result(0, /^(cp|mv|rm|ln)$/.test(program) ? '' : `${UNKNOWN}\n`)
   }
 
-  async #textResult(program: string, args: readonly string[], process: Process): Promise<Result> {
-    const { variables, input } = process
+  async #textResult(program: string, args: readonly string[], child: Process): Promise<Result> {
+    const { variables, input } = child
     if (program === 'envsubst') return result(0, envsubst(textOf(input), variables, args[0]))
     const cut = program === 'cut' ? cutFields(args) : undefined
     if (cut !== undefined) {
-      const read = await this.#interpreter.textTool(['cat', ...cut.files], process)
+      const read = await this.#interpreter.textTool(['cat', ...cut.files], child)
       return { ...read, stdout: cut.apply(read.stdout) }
     }
     // Its unknown value would make all that `env` prints unknown.
     const { HOSTNAME: _, ...others } = variables
-    return this.#interpreter.textTool([program, ...args], { ...process, variables: others })
+    return this.#interpreter.textTool([program, ...args], { ...child, variables: others })
   }
 }
 
