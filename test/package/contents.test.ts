@@ -334,7 +334,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const names: string[] = []
     for (const { name, version, purl } of components) {
       names.push(name)
-      expect(version).toBe(packages[`node_modules/${name}`].version)
+      const paths = Object.keys(packages).filter((it) => it.endsWith(`node_modules/${name}`))
+      expect(paths.map((it) => packages[it].version)).toContain(version)
       expect(decodeURIComponent(purl)).toBe(`pkg:npm/${name}@${version}`)
       expect(licenses).toContain(`${name} ${version}\n`)
     }

@@ -223,6 +223,10 @@ export class Rewriter {
       const after = this.#checkOf(fields.map((parameter) => ({ parameter })))
       return group(harmless(node), ...after, statement(this.#watcher.hook(() => undefined)))
     }
+    if (name === null && [...nodesIn(assignments)].some(isScript)) {
+      // The last statement fails as the substitution did, so that `set -e` notices.
+      return group(...check, statement(node), statement(this.#watcher.hook(() => undefined)))
+    }
     if (name === null || UNTOUCHED.test(literal) || (literal === 'exec' && args.length === 0)) {
       return check.length === 0 ? node : group(...check, statement(node))
     }
