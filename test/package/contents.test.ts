@@ -212,6 +212,14 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       expect((await project.start(...run).end()).code).toBe(0)
     },
 
+    async 'just-bash.js'() {
+      const init = '{image: alpine, command: [sh, -c, "rpk topic create t$$((1 + 1))"]}'
+      const services = `services: {kafka: {image: apache/kafka}, init: ${init}}`
+      writeFileSync(project.path('compose.yaml'), services)
+      const run = ['run', '--compose', 'compose.yaml', '--', process.execPath, '-e', '']
+      expect((await project.start(...run).end()).stderr).toContain('topics from init: t2\n')
+    },
+
     async 'ws.js'() {
       const { http } = await serve('--with=http')
       const socket = new WebSocket(`${http}/v1/websocket`)
@@ -326,7 +334,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const names: string[] = []
     for (const { name, version, purl } of components) {
       names.push(name)
-      expect(version).toBe(packages[`node_modules/${name}`].version)
+      const paths = Object.keys(packages).filter((it) => it.endsWith(`node_modules/${name}`))
+      expect(paths.map((it) => packages[it].version)).toContain(version)
       expect(decodeURIComponent(purl)).toBe(`pkg:npm/${name}@${version}`)
       expect(licenses).toContain(`${name} ${version}\n`)
     }

@@ -26,14 +26,16 @@ export interface Services {
  * Reads the services of a project, whose first file is `path`. With `isLenient`, brokers also get
  * what their images ignore. Throws `UsageError`.
  */
-export function servicesOf(
+export async function servicesOf(
   project: Project,
   path: string,
   readFile: ReadFile,
   notes: Notes,
   isLenient: boolean,
-): Services {
+  readCommands: (container: Container) => Promise<void>,
+): Promise<Services> {
   const all = [...project.services.keys()].map((name) => new Container(name, project, readFile))
+  for (const container of all) await readCommands(container)
   const kinds = kindsOf(all)
   const isBroker = (it: Container) => kinds.get(it) === 'kafka' || kinds.get(it) === 'redpanda'
   const firstBroker = all.find(isBroker)
