@@ -7,8 +7,13 @@ import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from
 import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
 import { isToolCall } from './scripts/programs.ts'
 import { type CommandLine, runCommands } from './scripts/run-commands.ts'
-import { type Command, type GivenFiles, ScriptRun, type ScriptWorld } from './scripts/script.ts'
-import { UNKNOWN } from './shell-words.ts'
+import {
+  type Command,
+  type GivenFiles,
+  ScriptRun,
+  type ScriptWorld,
+  UNKNOWN,
+} from './scripts/script.ts'
 import { elementsOf, type ReadFile, readText, refusal, type Value } from './values.ts'
 
 /** Returns the names in a folder of this machine, or undefined if it is none. */

@@ -78,11 +78,11 @@ function endOfReference(text: string, start: number): number {
 }
 
 /** Returns the index of the `}` that closes the brace before `start`, or -1. */
-export function closingBrace(text: string, start: number, [open, close] = '{}'): number {
+function closingBrace(text: string, start: number): number {
   let depth = 1
   for (let index = start; index < text.length; index++) {
-    if (text[index] === open) depth++
-    else if (text[index] === close && --depth === 0) return index
+    if (text[index] === '{') depth++
+    else if (text[index] === '}' && --depth === 0) return index
   }
   return -1
 }

@@ -16,7 +16,7 @@ import type { CommandWorld, Container } from './container.ts'
 import { Notes } from './notes.ts'
 import { isKafkaTool, isToolCall } from './scripts/programs.ts'
 import type { Answer, Command } from './scripts/script.ts'
-import { UNKNOWN } from './shell-words.ts'
+import { UNKNOWN } from './scripts/script.ts'
 import {
   FAILED,
   kafkaTopics,

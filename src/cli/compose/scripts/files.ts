@@ -2,8 +2,8 @@
 import { posix } from 'node:path'
 import { type IFileSystem, InMemoryFs } from 'just-bash/browser'
 import { MIB } from '../../../config/keys/row.ts'
-import { UNKNOWN } from '../shell-words.ts'
 import type { GivenFiles } from './script.ts'
+import { UNKNOWN } from './script.ts'
 
 const MAX_BYTES = 16 * MIB
 /** The interpreter looks for its own commands only while this folder does not exist. */

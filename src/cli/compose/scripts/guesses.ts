@@ -1,7 +1,8 @@
 // Follows the results that only a running container would know, and notes where they matter.
-import { UNKNOWN } from '../shell-words.ts'
+
 import type { Loop } from './rewrite.ts'
 import type { ScriptRun } from './script.ts'
+import { UNKNOWN } from './script.ts'
 
 /** A loop that sleeps this often without changing a cluster is taken to wait for good. */
 const MAX_IDLE_ROUNDS = 30

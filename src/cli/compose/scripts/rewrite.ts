@@ -238,7 +238,16 @@ export class Rewriter {
       isCaptured: this.#substitutions > 0,
     }
     const resolver = this.#watcher.resolver(call, [name, ...args], slot)
-    return { ...group(...check, harmless(resolver), statement(slot)), redirections }
+    // If a word cannot be expanded, as under `set -u`, the resolver does not run, and bash ends.
+    const reset = this.#watcher.hook(() => {
+      slot.body = [
+        harmless(this.#watcher.doubt(place, 'a value cannot be expanded')),
+        statement(simple('exit', '1')),
+      ]
+      return undefined
+    })
+    const before = variablesIn([name, args]).length > 0 ? [...check, harmless(reset)] : check
+    return { ...group(...before, harmless(resolver), statement(slot)), redirections }
   }
 
   #if(node: NodeOf<'If'>): CommandNode {

@@ -1,6 +1,9 @@
 // What the interpreter of scripts needs of a service, and what it finds out.
 import type { Clock } from '../../../env/env.ts'
 
+/** Stands for text that only a running container would know, such as `$(hostname)`. */
+export const UNKNOWN = '\u001a'
+
 export interface Command {
   /** The name of the program, without its folder. */
   readonly program: string

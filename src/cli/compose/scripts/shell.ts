@@ -2,7 +2,6 @@
 // Kafka's tools have stand-ins, and any other program is taken to succeed with unknown output.
 import { posix } from 'node:path'
 import type { SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
-import { UNKNOWN } from '../shell-words.ts'
 import { ScriptFiles } from './files.ts'
 import { Guesses } from './guesses.ts'
 import { type Context, Interpreter, type Process, type Result, result } from './interpreter.ts'
@@ -28,6 +27,7 @@ import {
   type ScriptWorld,
   SHELL,
   speaksOfChanges,
+  UNKNOWN,
 } from './script.ts'
 import {
   expansion,

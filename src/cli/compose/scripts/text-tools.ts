@@ -1,5 +1,4 @@
 // The text tools that just-bash lacks, or of which it gets a common use wrong.
-import { commandWords } from '../shell-words.ts'
 
 /** Returns the commands that xargs would run, or undefined if it has an unknown option. */
 export function xargsCalls(args: readonly string[], input: string): string[][] | undefined {
@@ -16,7 +15,7 @@ export function xargsCalls(args: readonly string[], input: string): string[][] |
   const pieces = input.split(separator ?? '\n')
   if (pieces.at(-1) === '') pieces.pop()
   const lines = pieces
-    .map((piece) => (separator === undefined ? commandWords(piece) : [piece]))
+    .map((piece) => (separator === undefined ? itemsIn(piece) : [piece]))
     .filter((words) => words.length > 0)
   const mark = options.get('I')
   if (mark !== undefined) {
@@ -30,6 +29,12 @@ export function xargsCalls(args: readonly string[], input: string): string[][] |
     ...command,
     ...items.slice(index * size, (index + 1) * size).flat(),
   ])
+}
+
+/** Splits a line of the input of xargs at blanks, and removes quotes and backslashes. */
+function itemsIn(line: string): string[] {
+  const items = line.match(/(?:"[^"]*"|'[^']*'|\\.|[^ \t"'\\])+/g) ?? []
+  return items.map((item) => item.replace(/"([^"]*)"|'([^']*)'|\\(.)/g, '$1$2$3'))
 }
 
 /** Decodes the input of a command, which has one character for each byte. */
