@@ -54,6 +54,8 @@ export interface Watcher {
   input(path: WordNode): SimpleCommandNode
   /** Returns a command that fills `slot` with the statements for a call. */
   resolver(call: Omit<Call, 'words'>, words: WordNode[], slot: NodeOf<'Group'>): SimpleCommandNode
+  /** Returns a command that notes that the words for `slot` are about to be expanded. */
+  expanding(slot: NodeOf<'Group'>, place: string): SimpleCommandNode
   /** The functions that any script has defined, with the names of the commands in them. */
   readonly functions: Map<string, readonly string[]>
   readonly definitions: Map<string, CommandNode>
@@ -238,15 +240,10 @@ export class Rewriter {
       isCaptured: this.#substitutions > 0,
     }
     const resolver = this.#watcher.resolver(call, [name, ...args], slot)
-    // If a word cannot be expanded, as under `set -u`, the resolver does not run, and bash ends.
-    const reset = this.#watcher.hook(() => {
-      slot.body = [
-        harmless(this.#watcher.doubt(place, 'a value cannot be expanded')),
-        statement(simple('exit', '1')),
-      ]
-      return undefined
-    })
-    const before = variablesIn([name, args]).length > 0 ? [...check, harmless(reset)] : check
+    const before =
+      variablesIn([name, args]).length > 0
+        ? [...check, harmless(this.#watcher.expanding(slot, place))]
+        : check
     return { ...group(...before, harmless(resolver), statement(slot)), redirections }
   }
 

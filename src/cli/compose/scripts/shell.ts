@@ -2,6 +2,7 @@
 // Kafka's tools have stand-ins, and any other program is taken to succeed with unknown output.
 import { posix } from 'node:path'
 import type { SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
+import { getOrMake } from '../../../base/get-or-make.ts'
 import { ScriptFiles } from './files.ts'
 import { Guesses } from './guesses.ts'
 import { type Context, Interpreter, type Process, type Result, result } from './interpreter.ts'
@@ -56,6 +57,8 @@ export class Shell {
   /** A command that ends with the status of the one before. */
   readonly #keep: SimpleCommandNode
   readonly #exported: string[] = []
+  /** The places of the commands whose words are being expanded, or could not be. */
+  readonly #expanding = new Map<object, string[]>()
   /** The place of the last command. */
   #place = ''
   /** The program with which the text of a script starts a broker, if it has one. */
@@ -90,6 +93,10 @@ export class Shell {
       return result(1)
     })
     const { limit } = this.#interpreter
+    // Bash ends at an unset variable under `set -u`, but just-bash may go on.
+    for (const failed of limit === undefined ? [...this.#expanding.values()].flat() : []) {
+      this.#guesses.doubt(failed, 'a value cannot be expanded')
+    }
     if (limit !== undefined) {
       this.#run.isSetup ||= this.#starter !== undefined
       this.#guesses.doubt(this.#place, `the script was stopped here, at the limit of ${limit}`)
@@ -145,6 +152,11 @@ export class Shell {
           await files.assumeFile(posix.resolve(cwd, path))
           return result(Number(status))
         }, word),
+      expanding: (slot, place) =>
+        interpreter.command(([status = '']) => {
+          getOrMake(this.#expanding, slot, () => []).push(place)
+          return result(Number(status))
+        }),
       resolver: (call, words, slot) => this.#resolver(call, words, slot),
       beginDecision: (names, variables, place) => {
         this.#place = place
@@ -172,6 +184,7 @@ export class Shell {
     })
     const resolve = async ([status = '', ...given]: readonly string[], context: Context) => {
       this.#place = call.place
+      this.#expanding.get(slot)?.pop()
       const pattern = given.find((word) => this.#files.isPatternInImage(word))
       if (pattern)
         this.#guesses.doubt(call.place, `${shown(pattern)} is not mounted from this machine`)

@@ -65,7 +65,8 @@ describe('a script', () => {
   })
 
   it('sees the topics of the broker, and of the services that it depends on', async () => {
-    const { topics, notes } = await planned(`${kafka('environment: [KAFKA_CREATE_TOPICS=a:2:1]')}
+    const { topics, notes } = await planned(`services:
+  kafka: {image: ottla, environment: [KAFKA_CREATE_TOPICS=a:2:1]}
   second:
     image: apache/kafka
     depends_on: [first]
