@@ -59,6 +59,12 @@ describe('launch', () => {
     expect(stdout).not.toContain('_COMMAND')
   })
 
+  it('opens an admin port for a number, but not for the URL that Kubernetes sets', () => {
+    const launch = (port: string) => run('kafka/launch', [], { OTTLA_ADMIN_PORT: port }).stdout
+    expect(launch('8090')).toContain(' --admin-port 8090')
+    expect(launch('tcp://10.0.0.1:8090')).toMatch(/^ottla serve .* --ready-lines kafka\n/)
+  })
+
   it('names a command that fails', () => {
     expect(run('kafka/launch', [], { RACK_COMMAND: 'false' })).toMatchObject({
       status: 1,
