@@ -1,5 +1,6 @@
 // Runs the unmodified Kafka modules of Testcontainers for Java with the name of our image: each starts a broker, writes a record
-// and reads it.
+// and reads it. The class Manual has the code of docs/containers.md; manual.ts writes it.
+import io.strimzi.test.container.StrimziKafkaCluster;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -12,13 +13,18 @@ import org.apache.kafka.common.serialization.StringSerializer;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.kafka.ConfluentKafkaContainer;
 import org.testcontainers.kafka.KafkaContainer;
+import org.testcontainers.lifecycle.Startable;
 import org.testcontainers.redpanda.RedpandaContainer;
 import org.testcontainers.utility.DockerImageName;
 
 public class StockModules {
   interface Module {
-    GenericContainer<?> start() throws Exception;
+    Startable start() throws Exception;
   }
+
+  @SuppressWarnings("deprecation")
+  static final List<Class<?>> CLASSES =
+      List.of(KafkaContainer.class, ConfluentKafkaContainer.class, org.testcontainers.containers.KafkaContainer.class);
 
   static int failures = 0;
 
@@ -26,18 +32,15 @@ public class StockModules {
     String image = arguments[0];
     String olderImage = arguments[1];
     System.out.println("{\"client\":\"Testcontainers for Java\",\"version\":\"1.21.4\"}");
-    check("org.testcontainers.kafka.KafkaContainer", () -> {
-      KafkaContainer kafka = new KafkaContainer(as(image, "apache/kafka"));
-      kafka.start();
-      writeAndRead(kafka.getBootstrapServers());
-      return kafka;
-    });
-    check("org.testcontainers.kafka.ConfluentKafkaContainer", () -> {
-      ConfluentKafkaContainer kafka = new ConfluentKafkaContainer(as(image, "confluentinc/cp-kafka"));
-      kafka.start();
-      writeAndRead(kafka.getBootstrapServers());
-      return kafka;
-    });
+    for (Class<?> type : CLASSES) {
+      check(type.getName() + " as in the manual", () -> {
+        GenericContainer<?> kafka = ofManual(type);
+        kafka.start();
+        writeAndRead(serversOf(kafka));
+        return kafka;
+      });
+      check(type.getName() + " fails on a fault, as in the manual", () -> withCheck(ofManual(type)));
+    }
     check("org.testcontainers.containers.KafkaContainer with KRaft", () -> older(as(image, "confluentinc/cp-kafka"), true));
     check("org.testcontainers.containers.KafkaContainer with ZooKeeper", () -> older(as(olderImage, "confluentinc/cp-kafka"), false));
     check("org.testcontainers.redpanda.RedpandaContainer", () -> {
@@ -46,7 +49,47 @@ public class StockModules {
       writeAndRead(redpanda.getBootstrapServers());
       return redpanda;
     });
+    check("StrimziKafkaCluster with one node", () -> strimzi(1));
+    check("StrimziKafkaCluster with three nodes", () -> strimzi(3));
     System.exit(failures);
+  }
+
+  static GenericContainer<?> ofManual(Class<?> type) {
+    return Manual.containers().stream().filter(type::isInstance).findFirst().orElseThrow();
+  }
+
+  /** The three classes have this method, but no common type with it. */
+  static String serversOf(GenericContainer<?> kafka) throws Exception {
+    return (String) kafka.getClass().getMethod("getBootstrapServers").invoke(kafka);
+  }
+
+  static GenericContainer<?> withCheck(GenericContainer<?> kafka) throws Exception {
+    Manual.startWithCheck(kafka);
+    // This fault is in no log, because only the end of a run shows it.
+    expectFault(kafka, "no-client");
+    writeAndRead(serversOf(kafka));
+    Manual.failOnFault(kafka);
+    write(serversOf(kafka), "0");
+    expectFault(kafka, "acks-zero");
+    return kafka;
+  }
+
+  static void expectFault(GenericContainer<?> kafka, String kind) throws Exception {
+    try {
+      Manual.failOnFault(kafka);
+    } catch (AssertionError error) {
+      if (error.getMessage().contains(kind)) return;
+      throw error;
+    }
+    throw new IllegalStateException("the suite has passed despite " + kind);
+  }
+
+  /** The image is named by the manual's system property. */
+  static Startable strimzi(int nodes) throws Exception {
+    StrimziKafkaCluster cluster = new StrimziKafkaCluster.StrimziKafkaClusterBuilder().withNumberOfBrokers(nodes).build();
+    cluster.start();
+    writeAndRead(cluster.getBootstrapServers());
+    return cluster;
   }
 
   @SuppressWarnings("deprecation")
@@ -62,11 +105,15 @@ public class StockModules {
     return DockerImageName.parse(image).asCompatibleSubstituteFor(other);
   }
 
-  static void writeAndRead(String servers) throws Exception {
-    Map<String, Object> producing = Map.of("bootstrap.servers", servers);
+  static void write(String servers, String acks) throws Exception {
+    Map<String, Object> producing = Map.of("bootstrap.servers", servers, "acks", acks);
     try (var producer = new KafkaProducer<>(producing, new StringSerializer(), new StringSerializer())) {
       producer.send(new ProducerRecord<>("orders", "hello")).get();
     }
+  }
+
+  static void writeAndRead(String servers) throws Exception {
+    write(servers, "all");
     Map<String, Object> consuming =
         Map.of("bootstrap.servers", servers, "group.id", "billing", "auto.offset.reset", "earliest");
     try (var consumer = new KafkaConsumer<>(consuming, new StringDeserializer(), new StringDeserializer())) {

@@ -75,28 +75,6 @@ export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://${address},BROKER://localhost:9093
 /etc/kafka/docker/run`,
     says: 'Kafka Server started',
   },
-  {
-    module: 'Strimzi',
-    shell: ['sh', '-c'],
-    script: '/opt/kafka/start.sh',
-    variables: [],
-    commands: (address) => `#!/bin/bash
-cd /opt/kafka
-cat > config/server.properties <<EOF
-node.id=0
-process.roles=broker,controller
-listeners=PLAINTEXT://0.0.0.0:9092,BROKER1://0.0.0.0:9091,CONTROLLER://0.0.0.0:9094
-advertised.listeners=PLAINTEXT://${address},BROKER1://localhost:9091
-inter.broker.listener.name=BROKER1
-controller.listener.names=CONTROLLER
-controller.quorum.voters=0@localhost:9094
-listener.security.protocol.map=PLAINTEXT:PLAINTEXT,BROKER1:PLAINTEXT,CONTROLLER:PLAINTEXT
-log.dirs=/tmp/default-log-dir
-EOF
-bin/kafka-storage.sh format -t=$(bin/kafka-storage.sh random-uuid) -c config/server.properties
-bin/kafka-server-start.sh config/server.properties`,
-    says: 'Transitioning from RECOVERY to RUNNING',
-  },
 ]
 
 async function startAs(starter: Starter): Promise<void> {

@@ -2,13 +2,22 @@ import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
 import { OttlaContainer } from 'ottla/testcontainers'
 import { Network } from 'testcontainers'
+import { root } from '../../test/repository/sources.ts'
 import { THROUGH_GATEWAYS, throughGateways } from '../../test/through-gateways.ts'
 import { check } from '../runner/check.ts'
+import { run } from '../runner/command.ts'
 import { read, registerSchema, writeAndRead } from './docker.ts'
 import { image } from './images.ts'
+import { nodeProgram } from './manual.ts'
 
 /** Tests `OttlaContainer`, the package's own Testcontainers module. */
 export async function ottlaContainer(): Promise<void> {
+  await check('network', 'OttlaContainer works as docs/containers.md shows it', async () => {
+    const parameters = ['--input-type=module', '--eval', nodeProgram()]
+    const options = { folder: root, environment: { KAFKAJS_NO_PARTITIONER_WARNING: '1' } }
+    equal((await run(process.execPath, parameters, options)).stdout.toString(), '1')
+  })
+
   await check(
     'network',
     'OttlaContainer starts with its topics, users and schema registry',

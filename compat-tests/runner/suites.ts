@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { dockerCompose } from '../compose-config/toolchain.ts'
 import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
+import { javaOptions } from '../containers/manual.ts'
 import { eventHubsGo, eventHubsJava, eventHubsPython } from '../event-hubs/toolchain.ts'
 import { flinkClassPath } from '../flink/toolchain.ts'
 import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
@@ -964,7 +965,7 @@ export const suites: readonly Suite[] = [
       requireProgram('java')
       containerImage()
       const parameters = ['-cp', containerJars(), 'StockModules', image, olderImage]
-      return { command: 'java', parameters }
+      return { command: 'java', parameters: [...javaOptions(), ...parameters] }
     },
   },
   {

@@ -13,6 +13,7 @@ import {
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { image, olderImage, sqlImage } from '../containers/images.ts'
+import { javaClass } from '../containers/manual.ts'
 import { target } from '../servers/server.ts'
 import { download } from './download.ts'
 
@@ -149,13 +150,17 @@ export function containerModules(): string {
   return join(folder, 'node_modules')
 }
 
-/** Testcontainers for Java, and `containers/StockModules.java` compiled against it. */
+/** Testcontainers for Java, with `containers/StockModules.java` and the manual's code compiled. */
 export function containerJars(): string {
-  const folder = installOnce('containers-java', (target) => copyJars('containers-pom.xml', target))
-  const source = join(compatFolder, 'containers/StockModules.java')
+  const folder = installOnce('containers-java-strimzi', (target) =>
+    copyJars('containers-pom.xml', target),
+  )
+  const manual = join(folder, 'Manual.java')
+  writeFileSync(manual, javaClass())
+  const sources = [join(compatFolder, 'containers/StockModules.java'), manual]
   const classPath = `${folder}:${join(folder, '*')}`
   requireProgram('javac')
-  execFileSync('javac', ['-nowarn', '-Xlint:none', '-d', folder, '-cp', classPath, source], {
+  execFileSync('javac', ['-nowarn', '-Xlint:none', '-d', folder, '-cp', classPath, ...sources], {
     stdio: ['ignore', 'ignore', 'pipe'],
     timeout: BUILD_MS,
   })
