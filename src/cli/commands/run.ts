@@ -10,6 +10,7 @@ import { CONTROL_VARIABLE } from '../local-cluster/cluster-file.ts'
 import type { StartFlags } from '../options.ts'
 import type { Program } from '../parse-serve.ts'
 import { readyLinesOf } from './announce.ts'
+import { JvmProject, withAdminPort } from './embedded-kafka.ts'
 import { complain } from './failure.ts'
 import { exitWith, printVerdict } from './output.ts'
 import { type Clusters, isControlled, startClusters } from './run-nodes.ts'
@@ -35,7 +36,8 @@ const ADDRESS =
 export async function run(flags: StartFlags, program: Program): Promise<void> {
   const note = flags.logLevel === 'silent' ? () => {} : complain
   const variables = process.env
-  const clusters = await startClusters(flags, note)
+  const project = new JvmProject(program)
+  const clusters = await startClusters(withAdminPort(flags, project, variables), note)
   const { bootstrapServers: servers, serviceUrls, planned } = clusters
   const first = clusters.all[0]!
   const refusals = clusters.all.map(({ nodes }) => watchRefusals(nodes))
@@ -58,7 +60,10 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const isEndedByUs = end.code === EXIT_BY_SIGNAL + signalNumber('SIGTERM')
   const code = isEndedByUs && detached?.wasAskedToStop() ? 0 : end.code
   const hasHadClient = await clusters.hasHadClient()
-  if (end.hasRun && !hasHadClient) unusedNotes(flags, servers).forEach(note)
+  const isSuspect = project.isBuiltByProgram || code !== 0 || !hasHadClient
+  const ofSpring = end.hasRun && isSuspect ? project.embeddedKafkaNotes() : []
+  if (end.hasRun && !hasHadClient) unusedNotes(flags, servers, ofSpring.length > 0).forEach(note)
+  ofSpring.forEach(note)
   const hasFailedCheck = end.hasRun && (await conclude(clusters, hasHadClient, end.code === 0))
   for (const ofCluster of end.hasRun && code !== 0 ? refusals : []) {
     await printVerdict({ hasFailed: false, text: ofCluster() })
@@ -106,12 +111,14 @@ function addressNotes(inherited: Variables, given: Variables, servers: string): 
 }
 
 /** Returns notes for a suite that has skipped its tests, or has looked for Kafka elsewhere. */
-function unusedNotes(flags: StartFlags, servers: string): string[] {
+function unusedNotes(flags: StartFlags, servers: string, isExplained: boolean): string[] {
+  const warning = `warning: no client connected to ${servers}, so no test has used this Kafka`
+  if (isExplained) return [warning]
   const { addressNames, composeFiles } = flags
   const names = ['KAFKA_BROKERS', 'BOOTSTRAP_SERVERS', 'KAFKA_BOOTSTRAP_SERVERS', ...addressNames]
   const port = flags.port === USUAL_PORT ? 'PORT' : USUAL_PORT
   return [
-    `warning: no client connected to ${servers}, so no test has used this Kafka`,
+    warning,
     composeFiles.length > 0
       ? '  If the program has a fixed address, it must be a port that the Compose file publishes.'
       : `  If the program has a fixed address, give its port, as in --port ${port}.`,

@@ -1,0 +1,155 @@
+// Tells `ottla run` what a JVM project does with Spring's embedded Kafka. The Maven module in
+// deploy/maven moves that broker to Ottla, and needs the admin port.
+import { type Dirent, existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve, sep } from 'node:path'
+import { isLoopback } from '../../base/loopback.ts'
+import type { Variables } from '../../config/environment.ts'
+import type { StartFlags } from '../options.ts'
+import type { Program } from '../parse-serve.ts'
+
+const BUILD_NAMES = ['pom.xml', 'build.gradle', 'build.gradle.kts']
+const ROOT_NAMES = [...BUILD_NAMES, 'settings.gradle', 'settings.gradle.kts']
+const BUILD_FILE = /^pom\.xml$|\.(gradle|gradle\.kts|versions\.toml)$/
+const TEST_FILE = /\.(java|kt|groovy|scala)$|^junit-platform\.properties$/
+const BUILD_TOOL = /^(mvn[wd]?|gradlew?)(\.cmd|\.bat)?$/
+const GENERATED = new Set(['node_modules', 'target', 'build', 'out'])
+/** A search ends after so many folders, so that a huge checkout does not delay the run. */
+const MAX_FOLDERS = 10_000
+
+const MODULE = /[>:"']ottla-test[<:"']/
+const ANNOTATION = /^[ \t]*@(?:org\.springframework\.kafka\.test\.context\.)?EmbeddedKafka\b/m
+/** The ways to start Spring's broker that the module cannot replace. */
+const OWN_START =
+  /\bEmbeddedKafka(?:KraftBroker|ZKBroker|Broker|Rule)(?=\()|^spring\.kafka\.global\.embedded\.enabled(?= ?= ?true)/m
+
+/** The Maven or Gradle project in the current folder, or in one that the build tool is given. */
+export class JvmProject {
+  readonly isBuiltByProgram: boolean
+  readonly #roots: readonly string[]
+  /** The folders whose tests have the module. An empty name stands for all. */
+  readonly #withModule: readonly string[]
+
+  constructor({ file, args }: Program) {
+    this.isBuiltByProgram = BUILD_TOOL.test(basename(file))
+    const named = this.isBuiltByProgram ? [file, ...args] : []
+    const paths = named.map((word) => resolve(word.replace(/^--(file|project-dir)=/, '')))
+    const folders = paths.flatMap((path) => (existsSync(path) ? [path, dirname(path)] : []))
+    const isRoot = (folder: string) => ROOT_NAMES.some((name) => existsSync(join(folder, name)))
+    this.#roots = [...new Set([resolve(), ...folders])].filter(isRoot)
+    const below = filesBelow(this.#roots, BUILD_FILE, (path) => basename(path) !== 'src')
+    this.#withModule = [...below, ...this.#roots.flatMap(buildFilesAbove)].flatMap((path) => {
+      const text = textOf(path)
+      if (!MODULE.test(withoutComments(text))) return []
+      // Other modules may inherit from a parent, or from any file of Gradle.
+      const isOwn = basename(path) === 'pom.xml' && !text.includes('<packaging>pom<')
+      return isOwn ? dirname(path) + sep : ''
+    })
+  }
+
+  get hasModule(): boolean {
+    return this.#withModule.length > 0
+  }
+
+  /** Returns warnings about tests that start Apache Kafka, each with its remedy. */
+  embeddedKafkaNotes(): string[] {
+    const isOfTests = (path: string) => !path.endsWith(`${sep}src${sep}main`)
+    let annotated: string | undefined
+    let ownStart: string | undefined
+    for (const path of filesBelow(this.#roots, TEST_FILE, isOfTests)) {
+      const text = textOf(path)
+      const isServed = this.#withModule.some((folder) => path.startsWith(folder))
+      if (!isServed && ANNOTATION.test(text)) annotated ??= relative('', path)
+      const start = OWN_START.exec(text)?.[0]
+      if (start !== undefined) ownStart ??= `${start} in ${relative('', path)}`
+    }
+    return [
+      ...(annotated === undefined ? [] : annotationNotes(annotated)),
+      ...(ownStart === undefined ? [] : ownStartNotes(ownStart)),
+    ]
+  }
+}
+
+/** Adds an admin port for a project with the module, unless others might reach the port or data. */
+export function withAdminPort(
+  flags: StartFlags,
+  project: JvmProject,
+  variables: Variables,
+): StartFlags {
+  if (flags.adminPort !== undefined || !project.hasModule) return flags
+  const { host = 'localhost', configFiles, composeFiles, users, set, overrides, dataDir } = flags
+  const own = Object.keys(variables).filter((name) => name.startsWith('OTTLA_'))
+  const isPrivate =
+    isLoopback(host) &&
+    dataDir === undefined &&
+    configFiles.length + composeFiles.length + users.length === 0 &&
+    ![...set, ...overrides, ...own].some((setting) => /listeners|host/i.test(setting))
+  return isPrivate ? { ...flags, adminPort: 0 } : flags
+}
+
+function annotationNotes(file: string): string[] {
+  // The program is dist/main.js, or the entry in scripts/entries that loads it.
+  const folder = dirname(realpathSync(process.argv[1] ?? '.'))
+  const module = join(folder, basename(folder) === 'dist' ? '..' : '../..', 'deploy/maven')
+  return [
+    `warning: @EmbeddedKafka in ${file} starts Apache Kafka, not Ottla`,
+    '  The application may still follow KAFKA_BOOTSTRAP_SERVERS, and miss the records of the test.',
+    `  To move both to Ottla, run: mvn -f ${module} install`,
+    '  Then add the test dependency ottla:ottla-test:1.0.',
+  ]
+}
+
+function ownStartNotes(start: string): string[] {
+  return [
+    `warning: ${start} starts Apache Kafka, not Ottla`,
+    '  With the test dependency ottla:ottla-test:1.0, use @EmbeddedKafka or OttlaKafkaBroker.',
+  ]
+}
+
+/** Returns the build files of the projects that a module is part of. */
+function buildFilesAbove(folder: string): string[] {
+  const parent = dirname(folder)
+  const files = BUILD_NAMES.map((name) => join(parent, name)).filter((path) => existsSync(path))
+  return parent === folder || files.length === 0 ? [] : [...files, ...buildFilesAbove(parent)]
+}
+
+function filesBelow(roots: readonly string[], name: RegExp, enters: (path: string) => boolean) {
+  const files: string[] = []
+  const folders = new Set(roots)
+  for (const folder of folders) {
+    // Below `src`, a folder named `build` is a package.
+    const isSource = roots.some((root) => relative(root, folder).split(sep).includes('src'))
+    for (const entry of entriesOf(folder)) {
+      const path = join(folder, entry.name)
+      if (entry.isFile() && name.test(entry.name)) files.push(path)
+      const isSkipped = entry.name.startsWith('.') || (!isSource && GENERATED.has(entry.name))
+      const hasRoom = folders.size < MAX_FOLDERS
+      if (entry.isDirectory() && !isSkipped && hasRoom && enters(path)) folders.add(path)
+    }
+  }
+  return files
+}
+
+/** Removes the comments of XML, and the lines that are comments in Gradle. */
+function withoutComments(text: string): string {
+  const [start = '', ...commented] = text.split('<!--')
+  const rest = commented.map((part) => part.slice(part.indexOf('-->') + 1))
+  const lines = [start, ...rest].join('').split('\n')
+  return lines.filter((line) => !line.trimStart().startsWith('//')).join('\n')
+}
+
+/** A folder that cannot be read, such as the volume of a container, counts as empty. */
+function entriesOf(folder: string): Dirent[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true })
+  } catch {
+    return []
+  }
+}
+
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch {
+    return ''
+  }
+}
