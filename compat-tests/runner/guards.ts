@@ -109,6 +109,13 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   manual: ['docs/clients.md', ...own('manual/')],
   orders: ['examples/orders/', 'src/embed/', 'src/launch/', ...own('orders/')],
   'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/', ...own('replace-kafka/')],
+  spring: [
+    'deploy/maven/',
+    'examples/spring/',
+    'src/cli/commands/',
+    'src/embed/admin-',
+    ...own('spring/'),
+  ],
   ledger: ['examples/ledger/', ...broker('log/keys/'), 'src/gateways/http/', ...own('ledger/')],
   fraud: ['examples/fraud/', 'src/services/sql/', 'src/services/webhooks/', ...own('fraud/')],
   sensors: ['examples/sensors/', 'src/gateways/mqtt/', ...own('sensors/')],

@@ -18,6 +18,7 @@ import { postgresProgram } from '../servers/postgres.ts'
 import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
 import { kafkaStoreJars } from '../servers/tiered-kafka.ts'
+import { springRepository } from '../spring/toolchain.ts'
 import {
   avroJars,
   chromium,
@@ -446,6 +447,18 @@ export const suites: readonly Suite[] = [
       examplePython()
       exampleRepository()
       return typescript('replace-kafka/replace-kafka.ts')
+    },
+  },
+  {
+    name: 'spring',
+    what: 'examples/spring and the Maven module of the packed package, on Spring Boot 3 and 4',
+    limitMs: minutes(12),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      springRepository()
+      return typescript('spring/spring.ts')
     },
   },
   {

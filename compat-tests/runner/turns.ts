@@ -82,6 +82,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'orders',
     'ledger',
     'replace-kafka',
+    'spring',
     'kafkajs-node24',
     'codecs',
     'codecs-node22',
