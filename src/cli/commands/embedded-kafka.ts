@@ -17,7 +17,9 @@ const GENERATED = new Set(['node_modules', 'target', 'build', 'out'])
 const MAX_FOLDERS = 10_000
 
 const MODULE = /[>:"']ottla-test[<:"']/
-const ANNOTATION = /^[ \t]*@(?:org\.springframework\.kafka\.test\.context\.)?EmbeddedKafka\b/m
+const ANNOTATION = /@(?:org\.springframework\.kafka\.test\.context\.)?EmbeddedKafka\b/
+/** JHipster generates an annotation of the same name, which starts a container. */
+const NAMESAKE = /\.config\.EmbeddedKafka\b/
 /** The ways to start Spring's broker that the module cannot replace. */
 const OWN_START =
   /\bEmbeddedKafka(?:KraftBroker|ZKBroker|Broker|Rule)(?=\()|^spring\.kafka\.global\.embedded\.enabled(?= ?= ?true)/m
@@ -56,9 +58,10 @@ export class JvmProject {
     let annotated: string | undefined
     let ownStart: string | undefined
     for (const path of filesBelow(this.#roots, TEST_FILE, isOfTests)) {
-      const text = textOf(path)
+      const text = withoutComments(textOf(path))
+      const isAnnotated = ANNOTATION.test(text) && !NAMESAKE.test(text)
       const isServed = this.#withModule.some((folder) => path.startsWith(folder))
-      if (!isServed && ANNOTATION.test(text)) annotated ??= relative('', path)
+      if (isAnnotated && !isServed) annotated ??= relative('', path)
       const start = OWN_START.exec(text)?.[0]
       if (start !== undefined) ownStart ??= `${start} in ${relative('', path)}`
     }
@@ -129,12 +132,12 @@ function filesBelow(roots: readonly string[], name: RegExp, enters: (path: strin
   return files
 }
 
-/** Removes the comments of XML, and the lines that are comments in Gradle. */
+/** Removes the comments of XML, and the lines that are comments in Java or Gradle. */
 function withoutComments(text: string): string {
   const [start = '', ...commented] = text.split('<!--')
   const rest = commented.map((part) => part.slice(part.indexOf('-->') + 1))
   const lines = [start, ...rest].join('').split('\n')
-  return lines.filter((line) => !line.trimStart().startsWith('//')).join('\n')
+  return lines.filter((line) => !/^(\/\/|\/?\*)/.test(line.trimStart())).join('\n')
 }
 
 /** A folder that cannot be read, such as the volume of a container, counts as empty. */

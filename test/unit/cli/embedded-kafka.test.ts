@@ -8,7 +8,7 @@ const POM = '<project></project>'
 const DEPENDENCY = '<dependency><artifactId>ottla-test</artifactId></dependency>'
 const WITH_MODULE = `<project>${DEPENDENCY}</project>`
 const TEST = 'src/test/java/shop/build/DepotTest.java'
-const ANNOTATED = '@SpringBootTest\n@EmbeddedKafka(topics = "orders")\nclass DepotTest {}\n'
+const ANNOTATED = '@SpringBootTest @EmbeddedKafka(topics = "orders")\nclass DepotTest {}\n'
 /** Stands for a build whose application follows the variables of `ottla run`. */
 const BUILD = `#!/bin/sh\n"${process.execPath}" "${built}" topic list && echo "admin=$OTTLA_ADMIN_URL"\n`
 
@@ -47,8 +47,13 @@ describe('a project without the Maven module', () => {
     expect((await run(files, '-- ./mvnw -f shop/pom.xml')).stderr).toContain('@EmbeddedKafka')
   })
 
-  it('is told nothing of an annotation in a comment or in generated files', async () => {
-    const files = { 'pom.xml': POM, [TEST]: '// @EmbeddedKafka\n', [`target/${TEST}`]: ANNOTATED }
+  it("is told nothing of comments, generated files, or JHipster's annotation", async () => {
+    const files = {
+      'pom.xml': POM,
+      [TEST]: '// @EmbeddedKafka\n/**\n * Needs no @EmbeddedKafka.\n */',
+      [`target/${TEST}`]: ANNOTATED,
+      'src/test/java/OtherTest.java': `import shop.config.EmbeddedKafka;\n${ANNOTATED}`,
+    }
     expect((await run(files)).stderr).toBe('')
   })
 })
