@@ -42,8 +42,8 @@ for (const [boot, build] of Object.entries(POMS)) {
 
   await check('admin', `${boot}: the annotation and the extension get their brokers`, async () => {
     const printed = await ends(0, 'ottla run -- mvn -B -o test', folder)
-    match(printed, passed(14))
-    for (const key of ['log.dir', 'auto.offset.reset']) {
+    match(printed, passed(15))
+    for (const key of ['log.dir', 'auto.offset.reset', 'port']) {
       match(printed, new RegExp(`ottla: warning: .* ignores the broker property ${key}: `))
     }
     doesNotMatch(printed, /starts Apache Kafka|no client connected/)

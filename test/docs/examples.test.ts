@@ -14,7 +14,7 @@ describe('examples/README.md', () => {
     const isRun = (name: string) =>
       commands.some((step) => step.command.includes(`examples/${name}`))
     // These need PostgreSQL, or Python and Java. Suites of compat-tests run them.
-    expect(folders.filter((name) => !isRun(name))).toEqual(['cdc', 'replace-kafka'])
+    expect(folders.filter((name) => !isRun(name))).toEqual(['cdc', 'replace-kafka', 'spring'])
   })
 
   for (const { command, output } of commands) {

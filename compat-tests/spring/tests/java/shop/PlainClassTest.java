@@ -2,6 +2,7 @@ package shop;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,11 +12,13 @@ import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.serialization.StringDeserializer;
+import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.kafka.test.context.EmbeddedKafka;
 import org.springframework.kafka.test.utils.KafkaTestUtils;
 import ottla.test.OttlaBroker;
+import ottla.test.spring.OttlaKafkaBroker;
 
 /** The port is below those that the system hands out. */
 @EmbeddedKafka(topics = "parcels", ports = 29476)
@@ -25,6 +28,17 @@ class PlainClassTest {
     assertEquals("127.0.0.1:29476", broker.getBrokersAsString());
     assertEquals("127.0.0.1:29476", System.getProperty("spring.kafka.bootstrap-servers"));
     assertEquals(2, new Cluster(broker.getBrokersAsString()).partitions("parcels").size());
+  }
+
+  @Nested
+  class ASecondBroker {
+    @Test
+    void takesAFreePortIfItsOwnIsInUse(EmbeddedKafkaBroker first) {
+      OttlaKafkaBroker second = new OttlaKafkaBroker(1, 1).kafkaPorts(29476);
+      second.afterPropertiesSet();
+      assertNotEquals(first.getBrokersAsString(), second.getBrokersAsString());
+      second.destroy();
+    }
   }
 
   @Test
