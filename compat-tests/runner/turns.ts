@@ -83,6 +83,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'orders',
     'ledger',
     'replace-kafka',
+    'spring',
     'kafkajs-node24',
     'codecs',
     'codecs-node22',
