@@ -83,7 +83,6 @@ export const TURNS: readonly (readonly string[])[] = [
     'orders',
     'ledger',
     'replace-kafka',
-    'spring',
     'kafkajs-node24',
     'codecs',
     'codecs-node22',
@@ -102,6 +101,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'event-store-long',
     'topic-checks',
     'confluent-rust',
+    'spring',
   ],
   // 8
   [

@@ -23,7 +23,7 @@ export const command: BrokerCommand = {
         ['KAFKA_BROKERS', 'HOST:PORT of each node, with commas between them'],
         ['BOOTSTRAP_SERVERS', 'the same'],
         ['KAFKA_BOOTSTRAP_SERVERS', 'the same'],
-        ['OTTLA_ADMIN_URL', 'http://HOST:PORT; needs --admin-port'],
+        ['OTTLA_ADMIN_URL', 'http://HOST:PORT; needs --admin-port, or the Maven module'],
         ...SERVICES.map(({ name, urlVariable }): Row => {
           return [urlVariable, `${SCHEMES[name] ?? 'http://'}HOST:PORT; needs --with ${name}`]
         }),
