@@ -17,7 +17,7 @@ import type { Members } from './members.ts'
 import { NOTES, UNTESTED } from './notes.ts'
 import type { Reading } from './reading.ts'
 import type { Redelivery } from './redelivery.ts'
-import type { DeliveryRule, Rejoins } from './rejoins.ts'
+import type { DeliveryRule, Rejoins, Share } from './rejoins.ts'
 
 /** The longest wait of a fetch if its member may have to rejoin. Several clients first await it. */
 const SHORT_WAIT_MS = 100
@@ -137,15 +137,17 @@ export class Fetches {
     // A topic that has been created again begins anew.
     if (member && fetched.highWatermark < member.group.at(name).sentEnd)
       member.group.positions.delete(name)
-    const ruleOf = (it: Member) => getOrMake(rules, it, () => rejoins.deliveryRule(it))
-    const isHeld =
-      this.#delays.isBacklogHeld(context, reading) ||
-      (member !== undefined && (groups.isStalled(member) || !ruleOf(member)(name, fetchOffset))) ||
-      this.#delays.lags(context, reading)
-    if (isHeld || this.#movesLeader(context, reading)) {
+    const share = this.#shareOf(context, reading, rules)
+    const fewer =
+      share === 'all but the last'
+        ? this.#first(context, fetched, fetched.highWatermark - 1 - fetchOffset)
+        : undefined
+    const isHeld = share !== 'all' && fewer === undefined
+    if (isHeld || this.#delays.lags(context, reading) || this.#movesLeader(context, reading)) {
       replaceRecords(fetched, [])
       return
     }
+    if (fewer !== undefined) replaceRecords(fetched, [fewer])
     if (!this.#delays.sendsBacklog(reading)) this.#cut(context, reading)
     const partitions = context.broker.metadata.current.topicsByName.get(topic)?.partitions
     if (
@@ -158,7 +160,24 @@ export class Fetches {
     if (member === undefined) return
     groups.noteSent(member)
     redelivery.noteSending(member, name, fetchOffset)
-    rejoins.noteSent(context, member, name, countDelivery(log, context, member, reading))
+    const isNew = countDelivery(log, context, member, reading)
+    rejoins.noteSent(context, member, isNew, share === 'all' ? name : undefined)
+  }
+
+  #shareOf(context: RequestContext, reading: Reading, rules: Map<Member, DeliveryRule>): Share {
+    const { groups, rejoins } = this.#parts
+    const { member, name, fetched } = reading
+    if (this.#delays.isBacklogHeld(context, reading)) return 'none'
+    if (member === undefined) return 'all'
+    if (groups.isStalled(member)) return 'none'
+    return getOrMake(rules, member, () => rejoins.deliveryRule(member))(name, fetched)
+  }
+
+  /** Returns the first records of a partition, or undefined if it cannot be cut after them. */
+  #first(context: RequestContext, { records, target }: PartitionFetched, count: number) {
+    if (context.apiVersion < FIRST_VERSION_WITH_BATCHES) return undefined
+    const limits = decompressionLimits(context.broker.config)
+    return firstRecords(Buffer.concat(records.map(inMemory)), target.fetchOffset, count, limits)
   }
 
   #movesLeader(context: RequestContext, { fetched, topic, name, member }: Reading): boolean {
@@ -178,19 +197,12 @@ export class Fetches {
     const cuts = counts.get(name) ?? 0
     if (!this.#disturber.isOn('small-fetch') || cuts >= MAX_CUTS) return
     // A mirror of Ottla stores batches as they come, and refuses one that overlaps the last.
-    const mayMirror = clientOf(context) === 'Ottla'
-    if (context.apiVersion < FIRST_VERSION_WITH_BATCHES || mayMirror) return
+    if (clientOf(context) === 'Ottla') return
     // One of three consecutive seeds begins with a single record.
     const small = 1 + ((cuts === 0 ? seed + 2 : this.#disturber.draw('small-fetch', cuts)) % 3)
     const count = small << Math.floor(cuts / 3)
     const { fetchOffset } = fetched.target
-    const batches = Buffer.concat(fetched.records.map(inMemory))
-    const cut = firstRecords(
-      batches,
-      fetchOffset,
-      count,
-      decompressionLimits(context.broker.config),
-    )
+    const cut = this.#first(context, fetched, count)
     if (cut === undefined) return
     counts.set(name, cuts + 1)
     const text = `Fetch of ${name} at offset ${fetchOffset} got only ${countWithNoun(count, 'record')}`

@@ -3,6 +3,7 @@ import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { hasLeft } from '../../broker/api/leave-on-disconnect.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
+import type { PartitionFetched } from '../../broker/replica/fetch-response-builder.ts'
 import { isCluster } from './clients.ts'
 import { type Call, type Disturber, runThen } from './disturber.ts'
 import type { FeignedRebalances } from './feigned-rebalances.ts'
@@ -29,7 +30,8 @@ const BETWEEN_VISITS_MS = 5_000
 const INTERVAL_OF_JAVA_MS = 100
 const INTERVAL_MS = 1_000
 
-export type DeliveryRule = (partition: string, fetchOffset: number) => boolean
+export type Share = 'all' | 'all but the last' | 'none'
+export type DeliveryRule = (partition: string, fetched: PartitionFetched) => Share
 
 interface Timing {
   /** When the first and the last records since the member's last rebalance were sent. */
@@ -37,6 +39,8 @@ interface Timing {
   lastSentMs: number
   /** Since when the records of each partition wait for a heartbeat. */
   readonly waitingSinceMs: Map<string, number>
+  /** The partition whose records have begun to wait last. */
+  latestPartition?: string
   isHeartbeatHeld: boolean
   /** When its last heartbeat came, and the time between the last two. */
   heartbeatMs: number
@@ -133,7 +137,10 @@ export class Rejoins {
     if (!this.#isDue(member)) return false
     const { group, groupId, assigned, protocol, client } = member
     const timing = this.#timingOf(member)
-    const isOverdue = this.#nowMs - (timing.firstSentMs ?? -Infinity) > LONGEST_HANDLING_MS
+    const patienceMs = LONGEST_HANDLING_MS + (dropsUnhandled(member) ? HEARTBEAT_WAIT_MS : 0)
+    const isOverdue = this.#nowMs - (timing.firstSentMs ?? -Infinity) > patienceMs
+    const isLastWaiting = timing.waitingSinceMs.has(timing.latestPartition ?? '')
+    if (dropsUnhandled(member) && isLastWaiting && !isOverdue) return false
     const isSettled = member.isIdle && this.#nowMs - timing.lastSentMs > HANDLING_MS
     // A cooperative member of Java goes on with its records while it rejoins, and cannot commit them.
     const isSafe = member.isIdle || protocol !== 'cooperative'
@@ -201,24 +208,32 @@ export class Rejoins {
 
   /** Returns a function that tells for one response which records a member may be sent. */
   deliveryRule(member: Member): DeliveryRule {
-    if (!this.concerns(member)) return () => true
-    if (this.#rebalances.isRejoining(member)) return () => false
+    if (!this.concerns(member)) return () => 'all'
+    if (this.#rebalances.isRejoining(member)) return () => 'none'
     const { client, protocol, group, assignedMs } = member
     const timing = this.#timingOf(member)
-    // A member that gets records all the time would never be idle.
-    const mustIdle = client === 'kafkajs' || (protocol === 'cooperative' && timing.isHeartbeatHeld)
-    if (this.#isDue(member)) return () => !mustIdle
-    if (this.#redelivery.mayUseTransactions(member) || this.#mayRejoinSoon(member))
-      return () => true
+    const [isDue, isSoon] = [this.#isDue(member), this.#mayRejoinSoon(member)]
+    if (this.#redelivery.mayUseTransactions(member)) return () => 'all'
+    if (!dropsUnhandled(member) && (isDue || isSoon)) {
+      // A member that gets records all the time would never be idle.
+      const mustIdle =
+        client === 'kafkajs' || (protocol === 'cooperative' && timing.isHeartbeatHeld)
+      return () => (isDue && mustIdle ? 'none' : 'all')
+    }
     const awaitsVisit = this.#toTake(member).length > 0
-    return (partition, fetchOffset) => {
+    return (partition, { target: { fetchOffset }, highWatermark }) => {
       const causesRebalance = awaitsVisit || this.#redelivery.appliesTo(member, partition)
-      if (!causesRebalance || fetchOffset < group.at(partition).sentEnd) return true
+      if (!causesRebalance || fetchOffset < group.at(partition).sentEnd) return 'all'
+      if (!timing.waitingSinceMs.has(partition)) timing.latestPartition = partition
       const sinceMs = getOrMake(timing.waitingSinceMs, partition, () => this.#nowMs)
       const waitedMs = this.#nowMs - sinceMs
       if (waitedMs > LONGEST_HANDLING_MS) this.#disturber.log.note(NOTES.waitForHeartbeat)
       // Records wait for one heartbeat only, also if its rebalance has come before them.
-      return sinceMs < assignedMs || waitedMs > HEARTBEAT_WAIT_MS
+      if (sinceMs < assignedMs || waitedMs > HEARTBEAT_WAIT_MS) return 'all'
+      if (!dropsUnhandled(member)) return 'none'
+      if (partition !== timing.latestPartition) return 'all'
+      if (highWatermark - fetchOffset > 1) return 'all but the last'
+      return isSoon && this.#nowMs - timing.lastSentMs > HANDLING_MS ? 'all' : 'none'
     }
   }
 
@@ -230,11 +245,17 @@ export class Rejoins {
     return this.#nowMs > Math.max(heartbeatMs, member.assignedMs) + intervalMs - BEFORE_HEARTBEAT_MS
   }
 
-  noteSent({ caller }: RequestContext, member: Member, partition: string, isNew: boolean): void {
+  /** Notes records that are sent. `whole` is their partition, unless its last record still waits. */
+  noteSent(
+    { caller }: RequestContext,
+    member: Member,
+    isNew: boolean,
+    whole: string | undefined,
+  ): void {
     const timing = this.#timingOf(member)
     member.busy.add(caller)
     timing.lastSentMs = this.#nowMs
-    timing.waitingSinceMs.delete(partition)
+    if (whole !== undefined) timing.waitingSinceMs.delete(whole)
     if (isNew) timing.firstSentMs ??= timing.lastSentMs
   }
 
@@ -305,4 +326,13 @@ function mayWaitForAnswer({ client, caller, fetchers, group }: Member): boolean 
   if (client === 'kafkajs' || client === 'sarama') return false
   const connections = [...fetchers.values()]
   return !connections.includes(caller) && (connections.length > 0 || client !== 'unnamed')
+}
+
+/**
+ * Reports whether a member rejoins between two records of one fetch, as librdkafka and kafka-go do.
+ * The commit of its first record would force the answer to its heartbeat, and the other records
+ * would come again only a heartbeat later. So only its last record waits for a heartbeat.
+ */
+function dropsUnhandled({ client, protocol }: Member): boolean {
+  return protocol !== 'consumer' && (client === 'other' || client === 'kafka-go')
 }

@@ -187,6 +187,26 @@ describe('redelivery to a member that learns of rebalances from heartbeats', {
   })
 })
 
+it('lets only the last record wait for a member that may rejoin between two records', async () => {
+  const kafka = await started(['redelivery'], 1)
+  await kafka.createTopics(['orders'])
+  await kafka.produce('orders', ['a', 'b', 'c'])
+  const [member, fetcher] = [await Consumer.of(kafka), await Consumer.of(kafka)]
+  const software = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }
+  for (const each of [member, fetcher]) await each.send('ApiVersions', 3, software)
+  await member.join({ gives: { own: ['orders'], others: [] } })
+  const sentUpTo = async (offset: number) => {
+    await fetcher.fetch(offset)
+    return kafka.chaos()?.deliveries[0]?.records
+  }
+  expect([await sentUpTo(0), await sentUpTo(2)]).toEqual([2, 2])
+  await member.commit([1, 2])
+  const answer = member.heartbeat()
+  await vi.waitFor(async () => expect(await sentUpTo(2)).toBe(3), WAIT)
+  await fetcher.fetch(3)
+  expect(await answer).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
+}, 60_000)
+
 describe('member-join', { timeout: 60_000 }, () => {
   it('takes half of the partitions for a moment, and skips no record of them', async () => {
     const kafka = await started(['member-join'], 1)
