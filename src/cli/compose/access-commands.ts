@@ -20,7 +20,7 @@ import {
 } from '../tools/kafka/acl-options.ts'
 import { addedConfigs, configOptions, entitiesOf } from '../tools/kafka/config-options.ts'
 import { UsageError } from '../usage-error.ts'
-import type { Answer } from './scripts/script.ts'
+import type { Answer } from './shell/script.ts'
 import {
   alterTopic,
   DONE,

@@ -5,15 +5,15 @@ import { type BuiltImage, builtCommand, builtImage, type Mount } from './dockerf
 import { parseEnvFile, type Variable } from './interpolation.ts'
 import { type Definitions, isFile, type Project, pathIn, textOf, valuesOf } from './project.ts'
 import { type PublishedPort, portFields, publishedPorts } from './published-ports.ts'
-import { isToolCall } from './scripts/programs.ts'
-import { type CommandLine, runCommands } from './scripts/run-commands.ts'
+import { isToolCall } from './shell/programs.ts'
+import { type CommandLine, runCommands } from './shell/run-commands.ts'
 import {
   type Command,
   type GivenFiles,
   ScriptRun,
   type ScriptWorld,
   UNKNOWN,
-} from './scripts/script.ts'
+} from './shell/script.ts'
 import { elementsOf, type ReadFile, readText, refusal, type Value } from './values.ts'
 
 /** Returns the names in a folder of this machine, or undefined if it is none. */

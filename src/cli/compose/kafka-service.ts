@@ -10,9 +10,9 @@ import type { BrokerService } from './broker-service.ts'
 import type { Container } from './container.ts'
 import { ALIASES, type Image, ignoredNames, imageOf, type Variables } from './images.ts'
 import { type Notes, variableOf } from './notes.ts'
-import { UNKNOWN } from './scripts/script.ts'
 import { serverStart } from './service-kinds.ts'
 import { valuesAfter } from './setup-commands.ts'
+import { UNKNOWN } from './shell/script.ts'
 import { refusal } from './values.ts'
 
 /** The files that an unknown image may read its settings from. A later one overrides an earlier one. */

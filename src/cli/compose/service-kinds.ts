@@ -1,7 +1,7 @@
 // Tells brokers and registries from the other services, which often have the same images.
 import { posix } from 'node:path'
 import type { Container } from './container.ts'
-import type { Command } from './scripts/script.ts'
+import type { Command } from './shell/script.ts'
 
 export type ServiceKind = 'kafka' | 'redpanda' | 'registry'
 

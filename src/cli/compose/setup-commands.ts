@@ -14,9 +14,9 @@ import { hostsIn } from './broker-service.ts'
 import { ClusterSetup } from './cluster-setup.ts'
 import type { CommandWorld, Container } from './container.ts'
 import { Notes } from './notes.ts'
-import { isKafkaTool, isToolCall } from './scripts/programs.ts'
-import type { Answer, Command } from './scripts/script.ts'
-import { UNKNOWN } from './scripts/script.ts'
+import { isKafkaTool, isToolCall } from './shell/programs.ts'
+import type { Answer, Command } from './shell/script.ts'
+import { UNKNOWN } from './shell/script.ts'
 import {
   FAILED,
   kafkaTopics,

@@ -6,8 +6,8 @@ import { UsageError } from '../usage-error.ts'
 import type { Topic } from './broker-service.ts'
 import type { ClusterSetup, SetupTopic } from './cluster-setup.ts'
 import type { Notes } from './notes.ts'
-import type { Answer } from './scripts/script.ts'
-import { UNKNOWN } from './scripts/script.ts'
+import type { Answer } from './shell/script.ts'
+import { UNKNOWN } from './shell/script.ts'
 
 const TOPIC_NAME = /^(?!\.\.?$)[\w.-]{1,249}$/
 export const DONE: Answer = { output: '', status: 0 }

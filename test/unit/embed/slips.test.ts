@@ -82,7 +82,7 @@ const API = {
       on: ['closed', () => {}],
     },
   ],
-  Reports: [() => broker, { findings: [], neededAcls: [], chaos: [] }],
+  Reports: [() => broker, { findings: [], neededAcls: [], chaos: [], explain: [] }],
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
   EmbeddedCluster: [
     () => cluster,
