@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { StartWorker } from '../env.ts'
-import { killChild } from './process-ending.ts'
+import { closingOf, killChild } from './process-ending.ts'
 import { scriptWords } from './script-words.ts'
 
 // A thread would be cheaper, but its heap limit protects nobody: when one large allocation exceeds
@@ -44,8 +44,8 @@ export const startWorker: StartWorker = (script, { heapMegabytes, heard, failed 
     if (!isEnded) heard(message)
   })
   child.on('error', fail)
-  child.on('close', (code, signal) => {
-    fail(new Error(`the process of ${script} ended with ${signal ?? code}: ${stderr}`))
+  closingOf(child).then(({ exitCode, signalCode }) => {
+    fail(new Error(`the process of ${script} ended with ${signalCode ?? exitCode}: ${stderr}`))
   })
   return {
     // A child that found no file descriptor has no channel, and `failed` reports that.

@@ -142,3 +142,24 @@ it.runIf(process.platform !== 'win32')(
     expect(await child.exited).toEqual({ code: 3, signal: null })
   },
 )
+
+it('notices the end of children whose channel never closes, as in Deno', async () => {
+  const { emit } = ChildProcess.prototype
+  vi.spyOn(ChildProcess.prototype, 'emit').mockImplementation(function (
+    this: ChildProcess,
+    event,
+    ...given
+  ) {
+    return event !== 'close' && emit.call(this, event, ...given)
+  })
+  const spawn = vi.spyOn(process.getBuiltinModule('node:child_process'), 'spawn')
+  const heard = () => undefined
+  const failure = new Promise((failed) => {
+    startWorker('schema-worker.js', { heapMegabytes: 64, heard, failed })
+  })
+  spawn.mock.results[0]!.value.kill('SIGKILL')
+  const job = startJobProcess('sql-worker.js', { title: 'test', maxMemoryBytes: 2 ** 28, heard })
+  job.kill()
+  expect(await job.ended).toMatchObject({ how: 'SIGKILL' })
+  expect(String(await failure)).toContain('schema-worker.js ended with SIGKILL')
+})
