@@ -6,9 +6,8 @@ import sys
 import aiokafka
 import confluent_kafka
 import kafka
-from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
-
 from jobs import serve
+from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
 
 AUTOMATIC = ("auto", "latest")
 WITHOUT_OWN_COMMITS = (*AUTOMATIC, "never")

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Stands in for Kafka's tools and rpk under the real bash. Each topic is a file in $TOPICS_AT, with
 # its number of partitions in the first line, and a setting in each further line.
 tool=${0##*/} action='' names=() partitions=-1 settings=() lenient=''
