@@ -8,6 +8,7 @@ import { COLUMNS_HEADER } from '../data/columns-header.ts'
 import { memberOf } from '../data/members.ts'
 import type { SinkRecord } from '../data/record.ts'
 import type { Data, Schema, Value } from '../data/schema.ts'
+import { isEnvelope } from './added-columns.ts'
 import type { Warn } from './shared-state.ts'
 
 /** The names of the fields to set to null, keyed by `after`, `before`, or `FLAT`. */
@@ -27,9 +28,10 @@ export function withoutStandIns(record: SinkRecord, warn: Warn): SinkRecord {
   }
   const [after, before] = [named('null', 'unconverted'), named('beforeNull', 'beforeAbsent')]
   if (after.size + before.size === 0) return record
-  const isEnvelope = ['op', 'source', 'after'].every((name) => memberOf(data, name))
   const isDeleted = String(memberOf(data, '__deleted')?.value) === 'true'
-  const rows = isEnvelope ? { after, before } : { [FLAT]: isDeleted ? before : after }
+  const rows = isEnvelope((name) => memberOf(data, name))
+    ? { after, before }
+    : { [FLAT]: isDeleted ? before : after }
   const stays = (name: string) =>
     warn(topic, name, 'has a zero or its default where Postgres has sent no value, as in a delete')
   return { ...record, value: withNulls(data, new Map(Object.entries(rows)), stays) }

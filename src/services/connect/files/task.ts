@@ -19,6 +19,7 @@ import type { SinkRecord } from '../data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../errors.ts'
 import type { SinkBatch, SinkContext, SinkTask, StartSink } from '../plugins/task.ts'
 import { listIn } from '../plugins/values.ts'
+import { AddedColumns } from './added-columns.ts'
 import { contentStarter } from './formats.ts'
 import {
   type EndedFiles,
@@ -73,6 +74,7 @@ class FileSink implements SinkTask {
   readonly #store: ObjectStore
   readonly #maxWaitingBytes: number
   readonly #shared: SharedState
+  readonly #added: AddedColumns
   readonly #rules: FileRules
   readonly #topics = new Map<string, Map<number, PartitionFiles>>()
   #ended: EndedFiles[] = []
@@ -88,6 +90,7 @@ class FileSink implements SinkTask {
     this.#store = store
     this.#maxWaitingBytes = maxWaitingBytes
     this.#shared = new SharedState(context)
+    this.#added = new AddedColumns(this.#shared)
     this.#rules = rulesOf(context, this.#shared, (ended) => {
       this.#ended.push(ended)
       for (const { sizeBytes, planBytes } of ended.files) {
@@ -155,6 +158,7 @@ class FileSink implements SinkTask {
     const files = this.#filesOf(record.origin)
     const before = files.sizeBytes
     try {
+      this.#added.follow(record)
       files.add(withoutStandIns(record, this.#shared.warn))
     } catch (error) {
       if (error instanceof DataError) return error

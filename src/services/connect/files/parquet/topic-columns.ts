@@ -61,6 +61,11 @@ export class TopicColumns {
   }
 }
 
+/** Returns the type of the values in a topic's files, if it has any. */
+export function storedValueTypeOf(state: SharedState, topic: string): ColumnType | undefined {
+  return fieldsIn(state.read(topic)?.['columns'] ?? []).get(VALUE)
+}
+
 function fieldJson([name, type]: readonly [string, ColumnType]): Json {
   return [name, jsonOf(type)]
 }

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { typeOf } from '../../../../../src/services/connect/converters/avro/avro-converter.ts'
 import { readerOf } from '../../../../../src/services/connect/converters/avro/reading.ts'
 import type { SinkRecord } from '../../../../../src/services/connect/data/record.ts'
-import type { Data } from '../../../../../src/services/connect/data/schema.ts'
+import type { Data, Schema, Value } from '../../../../../src/services/connect/data/schema.ts'
 import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
 import { refuse, S3Server } from '../../../../s3-server.ts'
 import { optional, struct } from '../all-types.ts'
@@ -167,6 +167,49 @@ it('what the Postgres source marks as invented is null, or the status names it',
     '{"a":1,"b":null,"__deleted":"true"}',
   ])
   expect(connector.status.warnings.join()).toMatch(/"c" .* REPLICA IDENTITY.*"b" .* a zero/)
+})
+
+describe('a column that PostgreSQL has added with a default', () => {
+  const PARQUET = { 'format.class': 'io.confluent.connect.s3.format.parquet.ParquetFormat' }
+  const price = optional('bytes', {
+    name: 'org.apache.kafka.connect.data.Decimal',
+    parameters: { scale: '2' },
+  })
+  const eventOf = (row: Schema, after: Value): Data => {
+    const schema = struct({ after: row, op: optional('string'), source: optional('string') })
+    return { schema, value: [after, 'c', null] }
+  }
+  const id = optional('int8')
+  const older = eventOf(struct({ id }), [1])
+  const newer = eventOf(struct({ id, price, empty: id }), [2, null, null])
+  const marked = (record: SinkRecord): SinkRecord => {
+    const data = bytes('{"initial":{"price":"Ar4=","empty":null,"left out":1}}')
+    return { ...record, headers: [{ key: '__ottla.columns', data }] }
+  }
+  const warning = (text: string) =>
+    `the field "price" of orders was added with the default ${text}, which older rows in the ` +
+    'files lack: read them with that value'
+
+  it('is named if files of an earlier run lack it', async () => {
+    await write([recordAt(0, older)], PARQUET)
+    await write([marked(recordAt(1, newer))], PARQUET)
+    await write([marked(recordAt(2, newer))], PARQUET)
+    expect(connector.status.warnings).toEqual([warning('7.02')])
+  })
+
+  it.each([
+    ['before', [recordAt(0, '{"id":1}'), marked(recordAt(1, '{"id":2,"price":"AA=="}'))]],
+    ['later', [marked(recordAt(0, '{"id":2,"price":"AA=="}')), recordAt(0, '{"id":1}', 1)]],
+  ])('is named if a row that is read %s lacks it', async (_, records) => {
+    await write(records, PARQUET)
+    expect(connector.status.warnings).toEqual([warning('"Ar4="')])
+  })
+
+  it('is not named if all rows have it', async () => {
+    await write([marked(recordAt(0, newer))], PARQUET)
+    await write([marked(recordAt(1, newer))], PARQUET)
+    expect(connector.status.warnings).toEqual([])
+  })
 })
 
 describe('schema.compatibility', () => {
