@@ -57,8 +57,8 @@ export class Pipeline {
   /** The warnings in the log of all tasks. */
   readonly logged: string[] = []
   config: Config = {}
+  task: SourceTask | undefined
   #uncommitted: Event[] = []
-  #task: SourceTask | undefined
   readonly #started: SourceTask[] = []
   /** The last row of `marks` that is written, and the last that has arrived. */
   #marks = 0
@@ -94,13 +94,13 @@ export class Pipeline {
     this.#uncommitted = []
     const stored: SourceOffset[] = JSON.parse(JSON.stringify(this.offset ? [this.offset] : []))
     const history = JSON.parse(JSON.stringify([...this.history.values()]))
-    this.#task = await startPostgresSource(context, stored, history)
-    this.#started.push(this.#task)
+    this.task = await startPostgresSource(context, stored, history)
+    this.#started.push(this.task)
   }
 
   /** Takes one batch, and commits if it may. Resolves to false at the end. */
   async step({ acknowledges = true } = {}): Promise<boolean> {
-    const batch = await within('a batch', this.#task!.poll())
+    const batch = await within('a batch', this.task!.poll())
     if (batch === undefined) return false
     this.#uncommitted.push(...batch.records.flatMap(eventOf))
     if (batch.offset === undefined) return true
@@ -114,7 +114,7 @@ export class Pipeline {
       if (entry.value === null) this.history.delete(JSON.stringify(entry.id))
       else this.history.set(JSON.stringify(entry.id), entry)
     }
-    if (acknowledges) await this.#task!.committed(batch.offset)
+    if (acknowledges) await this.task!.committed(batch.offset)
     return true
   }
 

@@ -10,7 +10,7 @@ const PEOPLE = `create table t (id int primary key, email text not null, note te
   insert into t values (1, 'secret', 'x')`
 
 /** Takes a snapshot of the tables that `sql` creates, and stops. */
-async function stoppedAfter(pipeline: Pipeline, sql: string, config = {}): Promise<void> {
+export async function stoppedAfter(pipeline: Pipeline, sql: string, config = {}): Promise<void> {
   await pipeline.sql(sql)
   pipeline.config = config
   await pipeline.start()
@@ -18,12 +18,12 @@ async function stoppedAfter(pipeline: Pipeline, sql: string, config = {}): Promi
   await pipeline.stop()
 }
 
-async function resume(pipeline: Pipeline, changes = {}): Promise<void> {
+export async function resume(pipeline: Pipeline, changes = {}): Promise<void> {
   await pipeline.restart(changes)
   await pipeline.catchUp()
 }
 
-const told = ({ progress }: Pipeline) => `${progress.warnings ?? ''}`
+export const told = ({ progress }: Pipeline) => `${progress.warnings ?? ''}`
 const lastHeader = ({ events }: Pipeline) =>
   JSON.parse(`${events.at(-1)?.record.headers[0]?.data.value}`)
 

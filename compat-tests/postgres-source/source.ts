@@ -1,6 +1,7 @@
 // The Postgres source on a real server, batch by batch. An argument chooses checks by their names.
 import { print } from '../runner/check.ts'
 import { postgresVersion, startPostgres } from '../servers/postgres.ts'
+import { gapChecks } from './gaps.ts'
 import { runChecks } from './harness.ts'
 import { historyChecks } from './history.ts'
 import { interruptionChecks } from './interruptions.ts'
@@ -11,7 +12,11 @@ import { tlsChecks } from './tls.ts'
 import { valueChecks } from './values.ts'
 
 print({ client: 'the source from PostgreSQL', version: postgresVersion })
-const server = await startPostgres({ fsync: 'off', autovacuum: 'off' })
+const server = await startPostgres({
+  fsync: 'off',
+  autovacuum: 'off',
+  max_replication_slots: '200',
+})
 try {
   await runChecks(
     server,
@@ -20,6 +25,7 @@ try {
       ...valueChecks,
       ...optionChecks,
       ...historyChecks,
+      ...gapChecks,
       ...signalChecks,
       ...tlsChecks,
       ...mistakeChecks,

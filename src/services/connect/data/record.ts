@@ -9,6 +9,8 @@ export interface Header {
 export interface ConnectRecord {
   readonly topic: string
   readonly key: Data
+  /** The key for a compacted topic, of a source's record that concerns all keys and has none. */
+  readonly standInKey?: Data
   readonly value: Data
   readonly headers: readonly Header[]
   readonly timestampMs?: number | undefined

@@ -62,6 +62,10 @@ export interface SourceTask {
   poll(): Promise<SourceBatch | undefined>
   /** Called when the batches up to this offset have been committed together with it. */
   committed(offset: SourceOffset): Promise<void>
+  /** True if a topic stands for a table, so that a new reader needs it from its start. */
+  isTableTopic?(topic: string): boolean
+  /** Tells the source of each such topic whether it is compacted, and again when that may change. */
+  noteTopics?(compacted: ReadonlyMap<string, boolean>): void
   close(): Promise<void>
 }
 

@@ -13,6 +13,9 @@ const BAD_CERTIFICATE = /CERT|SELF_SIGNED|UNABLE_TO_(GET|VERIFY)|^ERR_(SSL|OSSL)
 export const NO_TLS = 'The server does not support SSL connections'
 const NOT_POSTGRES = 'There was an error establishing an SSL connection'
 
+/** The SQLSTATE of a query that has waited too long for a lock. */
+export const LOCKED = '55P03'
+
 /** Returns the SQLSTATE of an error of the server, also of one that `explainError` has made. */
 export function sqlStateOf(error: unknown): string | undefined {
   return serverErrorOf(error)?.code

@@ -93,6 +93,8 @@ export class EventBatch {
       table.warnOfSkippedTruncate()
     } else {
       this.#add(table, NO_DATA, 't', change, source)
+      const standInKey = table.standInKey()
+      if (standInKey) this.records.push({ ...this.records.pop()!, standInKey })
     }
   }
 

@@ -1,6 +1,6 @@
 import { pause } from '../../../../env/pause.ts'
 import { RetriableError } from '../../errors.ts'
-import { sqlStateOf } from '../failures.ts'
+import { LOCKED, sqlStateOf } from '../failures.ts'
 import type { SourceContext } from './context.ts'
 import { findPublication, missingPublication } from './publication.ts'
 import { gapError, gapOf, stateOf } from './server-state.ts'
@@ -8,9 +8,9 @@ import { warningsOf } from './table-warnings.ts'
 import { listTables } from './tables.ts'
 
 const INTERVAL_MS = 2_000
-const TABLES_INTERVAL_MS = 30_000
+/** The tables are checked again after this many times as long as that took, or half a minute. */
+const [TABLES_PAUSE_FACTOR, MAX_TABLES_PAUSE_MS] = [50, 30_000]
 const ANSWER_TIMEOUT_MS = 60_000
-const LOCKED = '55P03'
 
 /**
  * Shows the lag of the slot and what is amiss with the tables, on the history's connection. Rejects
@@ -19,7 +19,7 @@ const LOCKED = '55P03'
 export async function monitor(source: SourceContext): Promise<never> {
   const { settings, progress, clock, history } = source
   const { connection } = history
-  for (let listedMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
+  for (let dueMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
     const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
       const state = await stateOf(connection, settings)
@@ -37,11 +37,15 @@ export async function monitor(source: SourceContext): Promise<never> {
       // Without the publication, PostgreSQL 18 skips all changes and gives only a warning.
       const publication = await findPublication(connection, settings)
       if (publication === undefined) throw missingPublication(settings)
-      if (clock.monotonicMs() - listedMs < TABLES_INTERVAL_MS) continue
-      listedMs = clock.monotonicMs()
+      history.gaps.show(slot.confirmedLsn ?? 0)
+      const startMs = clock.monotonicMs()
+      if (startMs < dueMs) continue
+      dueMs = startMs + MAX_TABLES_PAUSE_MS
       const tables = await listTables(connection, settings)
-      progress.warnOfTables(warningsOf(tables, publication, settings))
+      progress.warnOf('catalog', warningsOf(tables, publication, settings))
       await history.checkAll(tables, slot.confirmedLsn ?? 0)
+      await history.gaps.check()
+      dueMs = Math.min(dueMs, startMs + TABLES_PAUSE_FACTOR * (clock.monotonicMs() - startMs))
     } catch (error) {
       if (sqlStateOf(error) !== LOCKED) throw error
     } finally {

@@ -3,13 +3,14 @@ import type { JsonObject } from '../../../../base/json/json.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 
 const [MAX_SHOWN, MAX_WARNINGS] = [50, 10_000]
+const NONE: readonly string[] = []
 
 /** What the status of the task shows. */
 export class Progress {
   readonly #context: Pick<TaskContext, 'report' | 'logger'>
   readonly #ofRows = new Set<string>()
   #latest: readonly string[] = []
-  #ofTables: readonly string[] = []
+  readonly #ofTables = { catalog: NONE, gaps: NONE }
   /** The warnings of the history, for each table that has some. */
   readonly #ofHistory = new Map<number, readonly string[]>()
   #facts: JsonObject = {}
@@ -28,7 +29,8 @@ export class Progress {
     this.#facts = { ...this.#facts, ...facts }
     const ofHistory = [...this.#ofHistory.values()].flat()
     const more = ofHistory.splice(MAX_SHOWN).length
-    const warnings = [...new Set([...this.#ofTables, ...ofHistory, ...this.#latest])]
+    const { catalog, gaps } = this.#ofTables
+    const warnings = [...new Set([...catalog, ...gaps, ...ofHistory, ...this.#latest])]
     if (more > 0) warnings.push(`The log has ${more} more warnings of tables.`)
     const earlier = this.#ofRows.size - this.#latest.length
     if (earlier > 0) warnings.push(`The log has ${earlier} earlier warnings.`)
@@ -44,10 +46,10 @@ export class Progress {
     this.show({})
   }
 
-  /** These warnings replace those of the last call. */
-  warnOfTables(messages: readonly string[]): void {
-    this.#logNew(messages, this.#ofTables)
-    this.#ofTables = messages
+  /** These warnings replace those of the last call for the same cause. */
+  warnOf(cause: 'catalog' | 'gaps', messages: readonly string[]): void {
+    this.#logNew(messages, this.#ofTables[cause])
+    this.#ofTables[cause] = messages
     this.show({})
   }
 

@@ -1,6 +1,6 @@
 import { pause } from '../../../../env/pause.ts'
 import { ConnectError } from '../../errors.ts'
-import { type Catalog, type Column, nameOf, type TableDescription } from './catalog.ts'
+import type { Catalog, Column, TableDescription } from './catalog.ts'
 import type { SourceContext } from './context.ts'
 import type { Relation } from './pgoutput.ts'
 import { captures } from './settings.ts'
@@ -119,11 +119,15 @@ export class Relations {
     if (older) streamed.inherit(older)
     this.#tables.set(oid, streamed)
     const { identity } = streamed
+    const { gaps } = this.#source.history
+    // The catalog may no longer show these causes.
     if (identity?.size && table.keyIndexes.some((index) => !identity.has(index))) {
-      this.#source.warn(
-        `Deletes in ${nameOf(relation)} have a wrong key, as its replica identity lacks columns ` +
-          'of the key. Use ALTER TABLE … REPLICA IDENTITY FULL.',
-      )
+      gaps.note('identity', oid)
+    }
+    for (const index of table.usedIndexes) {
+      const { name, type, modifier } = columns[index]!
+      const [{ labels }, label] = [rootOf(type, modifier).type, row?.[index]]
+      if (label && labels?.includes(label) === false) gaps.note(`renamed ${name}`, oid)
     }
     return streamed
   }

@@ -9,6 +9,8 @@ import { decode, lsnText, type Message, statusUpdate } from './pgoutput.ts'
 const STATUS_INTERVAL_MS = 1_000
 const URGENT_MS = 5
 const SHORTEST_INTERVAL_MS = 20
+/** With this warning, PostgreSQL 18 skips changes from a time without the publication. */
+const SKIPPED_PUBLICATION = '55000'
 
 /** The stream of a slot. Status updates keep it alive while nobody takes its messages. */
 export class Replication {
@@ -26,6 +28,9 @@ export class Replication {
     const options = `proto_version '1', publication_names ${names}`
     const command = `START_REPLICATION SLOT "${slot}" LOGICAL ${lsnText(lsn)} (${options})`
     connection.client.connection.once('replicationStart', () => this.#tick())
+    connection.client.on('notice', ({ code }) => {
+      if (code === SKIPPED_PUBLICATION) source.history.gaps.note('interrupted')
+    })
     connection.client.once('end', () => this.#timer?.cancel())
     this.#reader = new CopyReader(connection, command, (bytes) => {
       const message = decode(bytes)

@@ -18,6 +18,11 @@ export const OLDER_NAMES: ReadonlyMap<string, string> = new Map([
   ]),
 ])
 
+const TABLE_FILTERS = ['schema', 'table'].flatMap((kind) => [
+  `${kind}.include.list`,
+  `${kind}.exclude.list`,
+])
+
 export const HEARTBEAT_PREFIX = '__debezium-heartbeat'
 export const PLACEHOLDER = '__debezium_unavailable_value'
 
@@ -77,6 +82,8 @@ export function settingsOf(config: Config) {
     isViaRoot: isOn('publish.via.partition.root'),
     schemas: filter('schema'),
     tables: filter('table'),
+    /** The keys that choose the tables, as a config of their own. */
+    filters: Object.fromEntries(TABLE_FILTERS.map((key) => [key, text(key)])),
     columns: filter('column'),
     keyRules: keyRulesOf(config['message.key.columns']),
     snapshotMode: text('snapshot.mode').replace('never', 'no_data').replace('exported', 'initial'),
@@ -114,6 +121,14 @@ export function settingsOf(config: Config) {
     chunkSize: Number(text('incremental.snapshot.chunk.size')),
     maxBatchSize: Number(text('max.batch.size')),
   }
+}
+
+const MAX_TOPIC_LENGTH = 249
+
+export function topicOf({ prefix }: Settings, table: { schema: string; name: string }): string {
+  return `${prefix}.${table.schema}.${table.name}`
+    .replace(/[^\w.-]/g, '_')
+    .slice(0, MAX_TOPIC_LENGTH)
 }
 
 /** These tables are never captured. With the sink's offsets, a source and a sink would loop. */

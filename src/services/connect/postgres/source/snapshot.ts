@@ -99,6 +99,7 @@ export class SnapshotReader {
       throw current ? orChanged(error, current) : error
     }
     await connection.query('commit')
+    this.#source.history.gaps.show()
     yield { records: [], offset: { lsn } }
   }
 

@@ -54,8 +54,10 @@ export class ChangeStream {
       const changes = isThere ? [] : await this.#changesOf(await this.#take(chunkLsn !== undefined))
       await this.incremental.follow(changes)
       const events = new EventBatch(settings, clock.now(), this.#metadata)
-      for (const change of catchUp ? await catchUp.remove(changes) : changes)
+      for (const change of catchUp ? await catchUp.remove(changes) : changes) {
         events.addChange(change)
+        history.gaps.follow(change)
+      }
       this.#metadata?.endIfCommitted(events.records)
       const hasChunk = this.incremental.send(events, this.#lsn)
       const nowMs = clock.monotonicMs()

@@ -7,6 +7,7 @@ import { HeaderWriter } from './header-writer.ts'
 import { maskFor, maskType } from './masks.ts'
 import { recordKeyOf } from './patterns.ts'
 import type { Field, Row } from './row.ts'
+import { topicOf } from './settings.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
 import { columnTypeOf, placeholderOf, rootOf, type TypeSettings } from './types/table.ts'
@@ -19,7 +20,12 @@ export interface TableContext {
   warn(message: string, oid?: number): void
 }
 
-const MAX_TOPIC_LENGTH = 249
+const UNLIKELY: Readonly<Record<string, Value>> = {
+  int16: -(2 ** 15),
+  int32: -(2 ** 31),
+  int64: -(2n ** 63n),
+  string: '__ottla.truncate',
+}
 
 /** Converts the rows of a table, and has its topic and schemas while its columns stay the same. */
 export class Table {
@@ -59,9 +65,7 @@ export class Table {
     }
     this.usedIndexes = new Set([...this.keyIndexes, ...this.#fields.map(({ index }) => index)])
     this.header = new HeaderWriter(this.#fields, this.keyIndexes)
-    this.topic = `${settings.prefix}.${nameOf(description)}`
-      .replace(/[^\w.-]/g, '_')
-      .slice(0, MAX_TOPIC_LENGTH)
+    this.topic = topicOf(settings, description)
     const prefix = settings.adjustsSchemaNames ? forAvro(this.topic, /[^\w.]/g) : this.topic
     const structOf = (suffix: string, all: readonly Field[], isOptional: boolean): StructSchema => {
       const fields = all.map(({ name, schema }) => ({ name, schema }))
@@ -75,6 +79,15 @@ export class Table {
   keyOf(row: Row): Data {
     const schema = this.#keySchema
     return schema === undefined ? NO_DATA : { schema, value: this.#convert(this.#keyFields, row) }
+  }
+
+  /** Returns a key that no row is likely to have, or compaction would put that row in its place. */
+  standInKey(): Data | undefined {
+    const schema = this.#keySchema
+    const value = this.#keyFields.map(
+      ({ schema, type }) => (schema.name === undefined && UNLIKELY[schema.type]) || type.zero,
+    )
+    return schema && { schema, value }
   }
 
   valuesOf(row: Row): Value[] {

@@ -64,7 +64,8 @@ const TABLES = `
 export const MAX_NAMES = 5
 
 export const IDENTITY_ADVICE =
-  'Give each a primary key, or REPLICA IDENTITY FULL if it has no generated column'
+  'Give each a primary key that is not deferrable with REPLICA IDENTITY DEFAULT, or ' +
+  'REPLICA IDENTITY FULL if it has no generated column'
 
 export function listTables(connection: Connection, settings: Settings): Promise<ListedTable[]> {
   return jsonRows<ListedTable>(connection, TABLES, [settings.publication])

@@ -42,13 +42,15 @@ export const startPostgresSource: StartSource = async (context, offsets, stored)
       },
     }
     const shared = await sessions.open({ isPipelined: true, settings: { lock_timeout: '1s' } })
-    const database = await databaseIdOf(shared)
-    const history: TableHistory = new TableHistory(ofTables, progress, shared, database, stored)
+    const server = { database: await databaseIdOf(shared), version: plan.state.version }
+    const history: TableHistory = new TableHistory(ofTables, progress, shared, server, stored)
     const tables = await listTables(plan.connection, settings)
     const catalog = new Catalog(plan.connection)
     await checkMasks(catalog, ofTables, tables)
     if (plan.willRead) await checkOverrides(catalog, ofTables, tables)
     await history.checkAll(tables, 0)
+    if (plan.replication !== undefined) await history.gaps.check()
+    if (plan.willRead) history.gaps.beginSnapshots(plan.stored?.snapshot)
     const source = { clock: context.clock, sessions, progress, history, ...ofTables }
     return new PostgresSource(context, source, plan)
   } catch (error) {
@@ -90,6 +92,17 @@ class PostgresSource implements SourceTask {
 
   async committed({ offset }: SourceOffset): Promise<void> {
     this.#replication?.acknowledge(Number(offset['lsn']))
+  }
+
+  isTableTopic(topic: string): boolean {
+    const { prefix, signalTable, heartbeatTopic, transactionTopic, snapshotMode } =
+      this.#source.settings
+    if (snapshotMode === 'no_data' && signalTable === undefined) return false
+    return ![heartbeatTopic, transactionTopic, `${prefix}.${signalTable}`].includes(topic)
+  }
+
+  noteTopics(compacted: ReadonlyMap<string, boolean>): void {
+    this.#source.history.gaps.noteTopics(compacted)
   }
 
   async close(): Promise<void> {

@@ -14,6 +14,7 @@ import { TOPIC_NAME } from '../../plugins/names.ts'
 import { shortenText } from '../../plugins/values.ts'
 import { COMPRESSION_KEY, REQUEST_SIZE_KEY } from '../../validation/client-overrides.ts'
 import type { RunContext } from './run.ts'
+import { cleanupOf } from './table-topics.ts'
 
 /** Topics are limited because a transform may take their names from the data. */
 const MAX_TOPICS = 10_000
@@ -26,6 +27,7 @@ export class OutputTopics {
   readonly #maxRequestBytes: number
   /** The max.message.bytes of each topic that has been opened. */
   readonly #maxBytes = new Map<string, number>()
+  readonly #compacted = new Set<string>()
 
   /** `shape` returns the partitions, replicas and configs for a topic that must be created. */
   constructor(run: RunContext, shape: (topic: string) => Promise<Omit<TopicToCreate, 'name'>>) {
@@ -36,13 +38,20 @@ export class OutputTopics {
 
   /** True if the record's topic is open and the record fits, so that `admit` is not needed. */
   takes(record: RecordToSend): boolean {
+    if (record.key === null && this.#compacted.has(record.topic)) return false
     return sizeOf(record) <= Math.min(this.#maxBytes.get(record.topic) ?? 0, this.#maxRequestBytes)
   }
 
   /** Creates the record's topic if needed. Rejects with `DataError` if the record cannot go in. */
   async admit(record: RecordToSend): Promise<void> {
     const { topic } = record
-    if (!this.#maxBytes.has(topic)) await this.#open(topic)
+    if (!this.#maxBytes.has(topic)) await this.#open(topic, record.key !== null)
+    if (record.key === null && this.#compacted.has(topic) && (await this.compacts(topic))) {
+      throw new ConnectError(
+        `The topic ${topic} is compacted, and takes no record without a key. Give its records a ` +
+          `key, or run: ottla topic alter ${topic} -c cleanup.policy=delete -c retention.ms=-1`,
+      )
+    }
     if (this.takes(record)) return
     if (sizeOf(record) > this.#maxRequestBytes) {
       throw new DataError(`it has ${sizeOf(record)} bytes. Raise ${REQUEST_SIZE_KEY}`)
@@ -56,7 +65,13 @@ export class OutputTopics {
     )
   }
 
-  async #open(topic: string): Promise<void> {
+  /** Whether a topic is compacted at this moment. Creates it if needed. */
+  async compacts(topic: string): Promise<boolean> {
+    await (this.#maxBytes.has(topic) ? this.#learnLimit(topic) : this.#open(topic, true))
+    return this.#compacted.has(topic)
+  }
+
+  async #open(topic: string, hasKeys: boolean): Promise<void> {
     const { client, refusal, context } = this.#run
     if (!TOPIC_NAME.pattern.test(topic)) {
       throw new DataError(
@@ -71,13 +86,14 @@ export class OutputTopics {
     deny(await refusal('write', topic))
     if (!(await topicExists(client, topic))) {
       deny(await refusal('create', topic))
-      await createAndAwait(client, { name: topic, ...(await this.#shape(topic)) })
+      const shape = await this.#shape(topic)
+      await createAndAwait(client, { name: topic, ...(hasKeys ? shape : withoutCompaction(shape)) })
       context.logger.info({ topic }, 'a connector has created a topic')
     }
     await this.#learnLimit(topic)
   }
 
-  /** Reads a topic's max.message.bytes. If that is refused, only the broker checks sizes. */
+  /** Reads a topic's max.message.bytes and policy. If that is refused, only the broker checks. */
   async #learnLimit(topic: string): Promise<number> {
     const resource = { type: ResourceType.topic, name: topic }
     const [entries] = await describeConfigs(this.#run.client, [resource]).catch(
@@ -89,6 +105,8 @@ export class OutputTopics {
     const text = entries?.find(({ name }) => name === 'max.message.bytes')?.value
     const maxBytes = Number(text ?? Number.POSITIVE_INFINITY)
     this.#maxBytes.set(topic, maxBytes)
+    if (cleanupOf(entries).isCompacted) this.#compacted.add(topic)
+    else this.#compacted.delete(topic)
     return maxBytes
   }
 
@@ -98,6 +116,15 @@ export class OutputTopics {
     const batch = buildBatch({ records: [record], timestampMs: record.timestampMs ?? 0 })
     return recompress(batch, codec.id, DEFAULT_LEVEL, DEFAULT_DECOMPRESSION_LIMITS).length
   }
+}
+
+/** Compaction needs keys. A topic without them keeps all that compaction might have kept. */
+function withoutCompaction(shape: Omit<TopicToCreate, 'name'>): Omit<TopicToCreate, 'name'> {
+  const configs = new Map(shape.configs)
+  const policy = configs.get('cleanup.policy')
+  if (!policy?.includes('compact')) return shape
+  if (!policy.includes('delete')) configs.set('retention.ms', '-1').set('retention.bytes', '-1')
+  return { ...shape, configs: configs.set('cleanup.policy', 'delete') }
 }
 
 /** Returns the size of an uncompressed batch that has only this record. */

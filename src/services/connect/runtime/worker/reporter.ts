@@ -25,8 +25,9 @@ export class Reporter {
   readonly #clock: Clock
   readonly #redact: Redact
   readonly #send: Send
-  readonly #earlierWarnings: readonly string[]
+  #earlierWarnings: readonly string[]
   readonly #ownWarnings = new Set<string>()
+  #ofTopics: readonly string[] = []
   #isStarted = false
   #isDue = false
   #sent = ''
@@ -98,10 +99,23 @@ export class Reporter {
     return { ...logger, warn: at('warn'), error: at('error') }
   }
 
+  /** These warnings replace those of the last call. */
+  warnOfTopics(messages: readonly string[]): void {
+    for (const message of messages) {
+      if (!this.#ofTopics.includes(message)) this.logger().warn({}, message)
+    }
+    this.#ofTopics = messages
+    this.changed()
+  }
+
   /** Includes the previous process's warnings, since their cause may not occur again. */
   #warnings(): string[] {
-    const present = [...warningsIn(this.task), ...this.#ownWarnings].map(this.#redact)
+    const present = [...this.#ofTopics, ...warningsIn(this.task), ...this.#ownWarnings].map(
+      this.#redact,
+    )
     const earlier = this.#earlierWarnings.filter((each) => !present.includes(each))
+    // A warning that this process gives too is its own, and ends when its cause does.
+    this.#earlierWarnings = earlier
     const all = [...present, ...earlier.map((each) => EARLIER + each)]
     let length = 0
     const fitting = all.filter((each) => {

@@ -10,6 +10,7 @@ import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
 import type { RunContext } from './run.ts'
 import { type EncodedBatch, SourceQueue } from './source-queue.ts'
+import { TableTopics } from './table-topics.ts'
 import { tolerate } from './tolerance.ts'
 
 /** The least time between commits. The first records after a quiet time are committed at once. */
@@ -56,6 +57,8 @@ class SourceRun {
     const { stopping } = this.#run
     if (stopping.aborted) return
     stopping.addEventListener('abort', () => this.#queue.end())
+    const tableTopics = new TableTopics(this.#run, this.#source)
+    await tableTopics.watch()
     void this.#poll()
     try {
       while (await this.#queue.peek()) await this.#commitNext()
@@ -63,6 +66,7 @@ class SourceRun {
       if (!(error instanceof NoOffset && stopping.aborted)) throw error
     } finally {
       this.#queue.end()
+      tableTopics.end()
     }
     if (this.#failure !== undefined) throw this.#failure
   }
@@ -92,6 +96,13 @@ class SourceRun {
       try {
         const result = conversion.encode(each)
         record = result instanceof Promise ? await result : result
+        if (
+          each.standInKey &&
+          record?.key === null &&
+          (await this.#topics.compacts(record.topic))
+        ) {
+          record = await conversion.encode({ ...each, key: each.standInKey })
+        }
         if (record === undefined) continue
         conversion.stage = PRODUCE
         if (!this.#topics.takes(record)) await this.#topics.admit(record)

@@ -45,3 +45,29 @@ it.each([
   )
   expect(shown.join(' ')).toBe(expected)
 })
+
+it.each([
+  [
+    ['small', 'int', 'big', 'text', 'day'],
+    [-32_768, -(2 ** 31), -(2n ** 63n), '__ottla.truncate', 0],
+  ],
+  [[], undefined],
+])(
+  'a truncate offers compacted topics a key of %j that rows are unlikely to have',
+  (key, value) => {
+    const types = { small: 'int2', int: 'int4', big: 'int8', text: 'text', day: 'date' }
+    const columns = Object.entries(types).map(([name, of]) => ({
+      ...column,
+      name,
+      type: { ...type, name: of },
+    }))
+    const settings = { ...settingsOf({}), serverMoneyScale: 2 }
+    const table = new Table({ ...DESCRIPTION, columns, key }, { settings, warn: () => undefined })
+    const batch = new EventBatch(settings, 0)
+    const rows = { before: undefined, after: undefined, identity: undefined }
+    batch.addChange({ operation: 't', table, transaction, lsn: 1, ...rows })
+    expect(batch.records.map((each) => [each.key.value, each.standInKey?.value])).toEqual([
+      [null, value],
+    ])
+  },
+)

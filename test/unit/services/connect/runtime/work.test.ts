@@ -3,12 +3,15 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from 'vitest'
-import { describeConfigs, ResourceType } from '../../../../../src/client/configs.ts'
+import { alterConfigs, describeConfigs, ResourceType } from '../../../../../src/client/configs.ts'
 import type { KafkaClient } from '../../../../../src/client/kafka-client.ts'
+import { deleteRecords } from '../../../../../src/client/records-deletion.ts'
 import { topicExists } from '../../../../../src/client/topic-existence.ts'
+import { deleteTopics } from '../../../../../src/client/topics.ts'
 import { type EmbeddedBroker, startBroker } from '../../../../../src/embed/index.ts'
 import { nodeHttp } from '../../../../../src/env/node/http.ts'
 import { openObjectStore } from '../../../../../src/env/node/stores/open-store.ts'
+import type { ConnectRecord } from '../../../../../src/services/connect/data/record.ts'
 import { NO_DATA } from '../../../../../src/services/connect/data/schema.ts'
 import { DataError, FencedError } from '../../../../../src/services/connect/errors.ts'
 import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
@@ -115,6 +118,83 @@ describe('a source', () => {
       [[], []],
       [[], [history[1]]],
     ])
+  })
+
+  describe('of tables', () => {
+    const text = (value: string) =>
+      ({ schema: { type: 'string', isOptional: true }, value }) as const
+    const sentMs = Date.now() - 86_400_000
+    const rowOf = (topic: string, key?: string): ConnectRecord => ({
+      ...{ topic, key: key === undefined ? NO_DATA : text(key), value: text('row'), headers: [] },
+      timestampMs: sentMs,
+    })
+    const COMPACT = { 'topic.creation.default.cleanup.policy': 'compact' }
+
+    /** Sends the records. Resolves to the reports, and to what the source was told of its topics. */
+    async function send(name: string, records: ConnectRecord[], config: Config = {}) {
+      const batches = [{ records, offset: { partition: {}, offset: {} } }]
+      const told: ReadonlyMap<string, boolean>[] = []
+      const source: StartSource = async () => ({
+        ...{ poll: async () => batches.shift(), committed: async () => {}, close: async () => {} },
+        isTableTopic: (topic) => !topic.endsWith('heartbeat'),
+        noteTopics: (topics) => void told.push(topics),
+      })
+      const reports = await run({ name, 'connector.class': 'Numbers', ...config }, { source })
+      return { reports, compacted: Object.fromEntries(told[0] ?? []) }
+    }
+    const alter = (name: string, configs: Config) =>
+      alterConfigs(
+        client,
+        { type: ResourceType.topic, name },
+        Object.entries(configs).map(([name, value]) => ({ operation: 'set', name, value })),
+      )
+
+    it('says when retention removes their rows, until the topics are altered', async () => {
+      const topics = ['r.a', 'r.b', 'r.c', 'r.d', 'r.e']
+      await send(
+        'retained',
+        [...topics, 'r.heartbeat'].map((topic) => rowOf(topic, '1')),
+      )
+      const due = new Date(sentMs + 7 * 86_400_000).toISOString().slice(0, 16)
+      const status = async () => (await send('retained', [])).reports
+      expect(await status()).toContain(
+        '"warnings":["Retention will remove the snapshot in r.a, r.b, r.c and 2 more topics from ' +
+          `${due}Z on. A new reader then gets only a part of the table. For each topic, ` +
+          'run a command like: ottla topic alter r.a -c cleanup.policy=compact (',
+      )
+      await alter('r.a', { 'cleanup.policy': 'compact' })
+      await alter('r.b', { 'retention.ms': '-1', 'retention.bytes': '1000000' })
+      await alter('r.c', { 'retention.ms': '9223372036854775807' })
+      await alter('r.d', { 'retention.ms': '-1' })
+      await deleteRecords(client, [{ topic: 'r.e', partition: 0, offset: 1 }])
+      expect(await status()).toMatch(
+        /has removed the start of r.e, and will remove the snapshot in r.b beyond retention.bytes\. .* alter r.e .* Then take a new snapshot/,
+      )
+      await alter('r.b', { 'cleanup.policy': 'compact' })
+      await deleteTopics(client, ['r.e'])
+      const { reports, compacted } = await send('retained', [])
+      expect(reports).not.toContain('Retention')
+      expect(compacted).toEqual({ 'r.a': true, 'r.b': true, 'r.c': false, 'r.d': false })
+    })
+
+    it('keeps records without a key whole where topics are compacted', async () => {
+      const truncateOf = (topic: string) => ({ ...rowOf(topic), standInKey: text('all') })
+      await send('plain', [rowOf('c.plain', '1')])
+      const records = [rowOf('c.keyless'), truncateOf('c.keyed'), truncateOf('c.plain')]
+      await send('compacting', records, COMPACT)
+      const lastKeyOf = async (topic: string) => `${(await broker.records(topic)).at(-1)?.key}`
+      expect(await Promise.all(records.map(({ topic }) => lastKeyOf(topic)))).toEqual([
+        'null',
+        'all',
+        'null',
+      ])
+      const { reports, compacted } = await send('compacting', [])
+      expect(compacted).toEqual({ 'c.keyless': false, 'c.keyed': true, 'c.plain': false })
+      expect(reports).toContain('snapshot in c.plain from')
+      await expect(
+        send('compacting', [rowOf('c.keyed')], { 'errors.tolerance': 'all' }),
+      ).rejects.toThrow('c.keyed is compacted, and takes no record without a key')
+    })
   })
 
   it('creates no topic that its user may not create', async () => {
@@ -345,7 +425,7 @@ describe('a sink', () => {
     await broker.createTopics([{ name: 'keyed', configs: { 'cleanup.policy': 'compact' } }])
     const config = { 'value.converter': 'JsonConverter', ...deadLettersIn('keyed') }
     const result = runSink('refused', config, async ({ positions }) => positions)
-    await expect(result).rejects.toThrow('INVALID_RECORD')
+    await expect(result).rejects.toThrow('takes no record without a key')
     expect(await groupOffset('refused')).toBe(0)
   })
 

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import type { JsonObject } from '../../../../../base/json/json.ts'
 import { ConnectError } from '../../../errors.ts'
 import type { HistoryEntry } from '../../../plugins/task.ts'
 import type { Connection } from '../../connection.ts'
@@ -9,6 +10,7 @@ import {
   type TableDescription,
   type TableName,
 } from '../catalog.ts'
+import { Gaps } from '../gaps/gaps.ts'
 import type { Progress } from '../progress.ts'
 import { captures } from '../settings.ts'
 import { Table, type TableContext } from '../table.ts'
@@ -36,6 +38,7 @@ const MAX_KEPT_WARNINGS = 50
 export class TableHistory {
   /** This connection is never in a transaction, so no observation is older than the one before. */
   readonly connection: Connection
+  readonly gaps: Gaps
   readonly #context: TableContext
   readonly #progress: Progress
   readonly #database: string
@@ -50,19 +53,23 @@ export class TableHistory {
     context: TableContext,
     progress: Progress,
     connection: Connection,
-    database: string,
+    { database, version }: { database: string; version: number },
     stored: readonly HistoryEntry[],
   ) {
     this.connection = connection
     this.#context = context
     this.#progress = progress
     this.#database = database
+    const ofGaps: HistoryEntry[] = []
     for (const { id, value } of stored) {
       if (id['database'] !== database) this.#changes.set(JSON.stringify(id), { id, value: null })
+      else if (!('table' in id)) ofGaps.push({ id, value })
       else if (isKnownTable(value)) this.#tables.set(value.oid, value)
       else throw new ConnectError('A later release has stored the tables. Run that release again.')
     }
     this.#hasListed = this.#tables.size > 0
+    const { settings } = context
+    this.gaps = new Gaps({ settings, progress, connection, version, store: this.#store }, ofGaps)
   }
 
   get hasChanges(): boolean {
@@ -85,7 +92,7 @@ export class TableHistory {
     for (const { oid, columns } of this.#tables.values()) {
       if (columns.some(({ droppedLsn }) => (droppedLsn ?? Infinity) > sentLsn)) continue
       this.#tables.delete(oid)
-      this.#store(oid, null)
+      this.#store({ table: oid }, null)
     }
   }
 
@@ -137,6 +144,7 @@ export class TableHistory {
 
   /** Notes that the next batch has the last row of that snapshot. */
   endSnapshot(oid: number): void {
+    this.gaps.endSnapshot(oid)
     this.#update(oid, (table) => {
       const doubts = table.doubts.filter((doubt) => !table.resending.includes(doubt))
       return { ...table, doubts, resending: [] }
@@ -206,14 +214,14 @@ export class TableHistory {
 
   #set(table: KnownTable): void {
     const { oid } = table
-    if (!isDeepStrictEqual(table, this.#tables.get(oid))) this.#store(oid, table)
+    if (!isDeepStrictEqual(table, this.#tables.get(oid))) this.#store({ table: oid }, table)
     this.#tables.set(oid, table)
     const warnings = warningsOfHistory(this.#context.settings, table, this.#sentLsn)
     this.#progress.warnOfHistory(oid, warnings)
   }
 
-  #store(oid: number, value: KnownTable | null): void {
-    const id = { database: this.#database, table: oid }
+  readonly #store = (of: JsonObject, value: JsonObject | null): void => {
+    const id = { database: this.#database, ...of }
     this.#changes.set(JSON.stringify(id), { id, value })
   }
 }

@@ -98,7 +98,10 @@ export class ChunkReader {
     const table = await this.#lock()
     if (table === undefined) return undefined
     const before = await this.#rangeOf(table, range)
-    if (before !== range && filter === 'true') this.#source.history.beginSnapshot(table.description)
+    if (before !== range && filter === 'true') {
+      this.#source.history.beginSnapshot(table.description)
+      this.#source.history.gaps.beginSnapshot(this.listed.oid)
+    }
     const { columns, through, last } = before
     if (last === undefined) return { table, rows: [], before, after: before }
     const keys = columns.map(pg.escapeIdentifier)

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ConnectError, RetriableError } from '../../../errors.ts'
-import { sqlStateOf } from '../../failures.ts'
+import { LOCKED, sqlStateOf } from '../../failures.ts'
 import { type Catalog, nameOf } from '../catalog.ts'
 import type { SourceContext } from '../context.ts'
 import type { Change, EventBatch } from '../events.ts'
@@ -13,7 +13,7 @@ import { afterSignal } from './requests.ts'
 
 const RETRY_MS = 900
 const MAX_MOVED = 100
-const [LOCKED, TIMED_OUT] = ['55P03', '57014']
+const TIMED_OUT = '57014'
 
 /** Sends the tables that signals ask for, chunk by chunk between the changes. */
 export class IncrementalSnapshot {
@@ -67,6 +67,8 @@ export class IncrementalSnapshot {
       const [request] = this.#state.tables
       if (table.description.oid === request?.table) this.#apply(change, request)
       if (operation !== 'c' || !after || nameOf(table.description) !== signalTable) continue
+      // A snapshot ends only the gaps that are known when it begins.
+      await this.#source.history.gaps.check()
       this.#state = await afterSignal(this.#state, after, this.#catalog.connection, this.#source)
       if (this.#state.paused || this.#state.tables[0] !== request) this.#forget()
     }

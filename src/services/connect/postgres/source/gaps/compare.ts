@@ -1,0 +1,131 @@
+/** Compares the tables in the catalog with their feeds, for rows that no event has told of. */
+import { groupBy } from '../../../../../base/group-by.ts'
+import type { Connection } from '../../connection.ts'
+import { nameOf } from '../catalog.ts'
+import { recordKeyOf } from '../patterns.ts'
+import { captures, type Settings } from '../settings.ts'
+import type { Feed, Gap } from './feed.ts'
+import type { Route, Stamp } from './routes.ts'
+import { hasOlderRows, rewriteOf } from './row-ages.ts'
+
+export interface Comparison {
+  readonly connection: Connection
+  readonly settings: Settings
+  /** The settings under which the feeds were stored. */
+  readonly former: Settings
+  readonly feeds: ReadonlyMap<number, Feed>
+  readonly routes: ReadonlyMap<number, Route>
+}
+
+export interface Findings {
+  /** The new gaps, each with the OID of its table. */
+  readonly gaps: (readonly [number, Gap])[]
+  /** The tables that have lost all their rows at once, as by a TRUNCATE that the log may have. */
+  readonly emptied: Route[]
+}
+
+/** Returns the sent tables, each with those that hold its rows: itself, or its partitions. */
+export function treesOf(routes: ReadonlyMap<number, Route>): (readonly [Route, Route[]])[] {
+  return [...groupBy([...routes.values()], ({ sentAs }) => sentAs)].flatMap(([oid, all]) =>
+    oid === null ? [] : [[routes.get(oid)!, all.filter(({ isPartitioned }) => !isPartitioned)]],
+  )
+}
+
+export async function findGaps(comparison: Comparison): Promise<Findings> {
+  const { feeds, routes } = comparison
+  const findings: Findings = { gaps: [], emptied: [] }
+  for (const feed of feeds.values()) {
+    const { oid, sentAs, parent } = feed
+    const now = routes.get(oid)
+    if (sentAs === null) continue
+    const isMoved = `${now?.links.map(({ xid }) => xid)}` !== `${feed.links}`
+    if (sentAs !== oid) {
+      const isLeft = isMoved && feed.file !== 0 && routes.get(sentAs)?.sentAs === sentAs
+      if (isLeft) findings.gaps.push([sentAs, `removed ${nameOf(feed)}`])
+      continue
+    }
+    if (isMoved && parent !== null && routes.has(parent)) findings.gaps.push([oid, 'removed'])
+    if (now && (now.sentAs !== oid || isRepublished(feed, now))) {
+      findings.gaps.push([oid, 'interrupted'])
+    }
+  }
+  const publications = new Set([...feeds.values()].map(({ publication }) => publication.options))
+  for (const [table, leaves] of treesOf(routes)) {
+    const { sentAs } = feeds.get(table.oid) ?? {}
+    const changed = publications.has(table.publication.options) ? [] : [table.publication]
+    if (sentAs === table.oid) await compareLeaves(comparison, table, leaves, findings)
+    else if (await lacksRows(comparison, table, leaves, changed))
+      findings.gaps.push([table.oid, 'added'])
+  }
+  return findings
+}
+
+/** True if the publication may have left out changes of a table that it has now as it had then. */
+function isRepublished({ publication: old, memberships }: Feed, now: Route): boolean {
+  const { xid, owner, options, isForAll } = now.publication
+  // Options that were changed and changed back show only in the transaction, as does a new owner.
+  if (options !== old.options || (xid !== old.xid && owner === old.owner)) return true
+  return !isForAll && !now.memberships.some(({ id }) => memberships.includes(id))
+}
+
+/** True if a table whose changes were not sent so far has rows from before they are. */
+async function lacksRows(
+  comparison: Comparison,
+  table: Route,
+  leaves: readonly Route[],
+  more: readonly Stamp[],
+) {
+  const { connection, settings, former } = comparison
+  if (settings.snapshotMode === 'no_data') return false
+  for (const leaf of leaves) {
+    // SET LOGGED gives the rows a new file and a new age.
+    const isNew = captures(former, table) && leaf.file === leaf.oid
+    const isLinked = leaf !== table || !table.publication.isForAll
+    const stamps = [...more, table.named, ...table.memberships]
+    const since = isNew ? [...stamps, ...(isLinked ? leaf.links : [])] : []
+    if (await hasOlderRows(connection, leaf, table, since)) return true
+  }
+  return false
+}
+
+async function compareLeaves(
+  { connection, feeds }: Comparison,
+  table: Route,
+  leaves: readonly Route[],
+  { gaps, emptied }: Findings,
+): Promise<void> {
+  const lost: Route[] = []
+  /** The transactions that have replaced the files, with undefined for a file that has stayed. */
+  const rewriters = new Set<string | undefined>()
+  for (const leaf of leaves) {
+    const feed = feeds.get(leaf.oid)
+    if (feed?.sentAs !== table.oid) {
+      const hasRows = await hasOlderRows(connection, leaf, table, leaf.links)
+      if (hasRows) gaps.push([table.oid, `attached ${nameOf(leaf)}`])
+      continue
+    }
+    const rewrite = feed.file === leaf.file ? undefined : await rewriteOf(connection, leaf, table)
+    rewriters.add(rewrite?.xid)
+    if (rewrite?.isEmptied) lost.push(leaf)
+  }
+  if (lost.length > 0 && rewriters.size === 1) emptied.push(table)
+  else for (const leaf of lost) gaps.push([table.oid, `removed ${nameOf(leaf)}`])
+}
+
+/** Returns why the key of a table's records does not identify its rows, if so. */
+export function keyGapsOf(settings: Settings, table: Route, leaves: readonly Route[]): Gap[] {
+  const key = recordKeyOf(settings.keyRules, nameOf(table), table.columns, table.key)
+  const isSkipped = settings.skipped.has('u') && settings.skipped.has('d')
+  // Without a replica identity the server refuses updates and deletes, which has its own warning.
+  const changing = leaves.filter(({ identity }) => identity.length > 0)
+  const changes = changing.length > 0 && table.publication.hasOldRows && !isSkipped
+  if (key.length === 0) return changes ? ['keyless'] : []
+  const gaps: Gap[] = []
+  const lacksKey = ({ identity }: Route) => key.some((name) => !identity.includes(name))
+  if (changes && [table, ...changing].some(lacksKey)) gaps.push('identity')
+  if (table.uniques.some((columns) => columns.every((name) => key.includes(name)))) return gaps
+  const isChosen = recordKeyOf(settings.keyRules, nameOf(table), table.columns, []).length > 0
+  if (!isChosen && changes) gaps.push('ambiguous')
+  else if (isChosen && table.uniques.length > 0) gaps.push('shared')
+  return gaps
+}

@@ -1,0 +1,89 @@
+/**
+ * A feed is what the source remembers of a table or partition whose changes it sends.
+ * docs/formats/postgres-source-offsets.md has the format.
+ */
+import type { Json } from '../../../../../base/json/json.ts'
+import { isCount, isText, listOf, objectOf } from '../offset.ts'
+import type { Route } from './routes.ts'
+
+export type GapKind =
+  | 'added'
+  | 'interrupted'
+  | 'attached'
+  | 'removed'
+  | 'emptied'
+  | 'renamed'
+  | 'keyless'
+  | 'ambiguous'
+  | 'identity'
+  | 'shared'
+  | 'unchanged'
+  | 'truncated'
+
+/** A reason why a copy may differ from its table. It may name a partition or a column. */
+export type Gap = GapKind | `${GapKind} ${string}`
+
+export type Feed = {
+  readonly oid: number
+  readonly schema: string
+  readonly name: string
+  readonly parent: number | null
+  /** The OID of the table whose events have the changes, or null if they are no longer sent. */
+  readonly sentAs: number | null
+  readonly file: number
+  /** The transactions that have attached the partition and its ancestors. */
+  readonly links: readonly string[]
+  readonly memberships: readonly string[]
+  readonly publication: { readonly xid: string; readonly owner: string; readonly options: string }
+  /** The end of the log when new files were last seen, and the position of the last truncate. */
+  readonly filesLsn: number
+  readonly truncateLsn: number
+  readonly gaps: readonly string[]
+  /** The gaps that end when the snapshot in progress has read the whole table. */
+  readonly resending: readonly string[]
+}
+
+/** A table keeps only this many gaps of one kind, the latest. */
+const MAX_GAPS = 50
+
+export function feedOf(route: Route, old: Feed | undefined): Feed {
+  const { oid, schema, name, parent, sentAs, file } = route
+  const { xid, owner, options } = route.publication
+  const { filesLsn = 0, truncateLsn = 0, gaps = [], resending = [] } = old ?? {}
+  return {
+    ...{ oid, schema, name, parent, sentAs, file, filesLsn, truncateLsn, gaps, resending },
+    links: route.links.map(({ xid }) => xid),
+    memberships: route.memberships.map(({ id }) => id),
+    publication: { xid, owner, options },
+  }
+}
+
+export function kindOf(gap: string): string {
+  return gap.split(' ', 1)[0]!
+}
+
+export function withGap(feed: Feed, gap: Gap): Feed {
+  const resending = feed.resending.filter((each) => each !== gap)
+  if (feed.gaps.includes(gap)) return { ...feed, resending }
+  const oldest = feed.gaps.filter((each) => kindOf(each) === kindOf(gap)).at(-MAX_GAPS)
+  return { ...feed, gaps: [...feed.gaps.filter((each) => each !== oldest), gap], resending }
+}
+
+export function isFeed(value: Json): value is Feed {
+  const isCountOrNull = (each: Json | undefined) => each === null || isCount(each)
+  return objectOf({
+    oid: isCount,
+    schema: isText,
+    name: isText,
+    parent: isCountOrNull,
+    sentAs: isCountOrNull,
+    file: isCount,
+    links: listOf(isText),
+    memberships: listOf(isText),
+    publication: objectOf({ xid: isText, owner: isText, options: isText }),
+    filesLsn: isCount,
+    truncateLsn: isCount,
+    gaps: listOf(isText),
+    resending: listOf(isText),
+  })(value)
+}

@@ -1,0 +1,209 @@
+import { isDeepStrictEqual } from 'node:util'
+import { isObject, type Json, type JsonObject } from '../../../../../base/json/json.ts'
+import { ConnectError } from '../../../errors.ts'
+import type { HistoryEntry } from '../../../plugins/task.ts'
+import type { Connection } from '../../connection.ts'
+import { LOCKED, sqlStateOf } from '../../failures.ts'
+import { nameOf } from '../catalog.ts'
+import type { Change } from '../events.ts'
+import { isText, type Snapshot } from '../offset.ts'
+import type { Progress } from '../progress.ts'
+import { findPublication } from '../publication.ts'
+import { type Settings, settingsOf, topicOf } from '../settings.ts'
+import { findGaps, keyGapsOf, treesOf } from './compare.ts'
+import { type Labels, readEnums, renamedColumnsOf } from './enums.ts'
+import { type Feed, feedOf, type Gap, isFeed, withGap } from './feed.ts'
+import { type Route, readRoutes } from './routes.ts'
+import { warningsOfGaps } from './warnings.ts'
+
+export interface GapsContext {
+  readonly settings: Settings
+  readonly progress: Progress
+  readonly connection: Connection
+  readonly version: number
+  /** Stores an entry of the history with the next batch. */
+  store(id: JsonObject, value: JsonObject | null): void
+}
+
+/**
+ * Remembers why the events of a table may not add up to its rows, until a snapshot has sent the
+ * table again.
+ */
+export class Gaps {
+  readonly #context: GapsContext
+  readonly #feeds = new Map<number, Feed>()
+  #enums = new Map<number, Labels>()
+  /** The filters of the last check. Before the first, the tables are taken as they are found. */
+  #filters: Readonly<Record<string, string>> | undefined
+  /** The gaps that no snapshot ends, because their cause is still there. */
+  #ofKeys = new Map<number, readonly Gap[]>()
+  /** The tables that this task's snapshot has yet to send, which makes up for earlier changes. */
+  readonly #awaited = new Set<number>()
+  #isCompacted: (topic: string) => boolean | undefined = () => undefined
+  #checked: Promise<unknown> = Promise.resolve()
+  #sentLsn = 0
+
+  constructor(context: GapsContext, stored: readonly HistoryEntry[]) {
+    this.#context = context
+    for (const { id, value } of stored) {
+      if ('feed' in id && isFeed(value)) this.#feeds.set(value.oid, value)
+      else if ('enum' in id && areTexts(value)) this.#enums.set(Number(id['enum']), value)
+      else if ('filters' in id && areTexts(value)) this.#filters = value
+      else throw new ConnectError('A later release has stored the tables. Run that release again.')
+    }
+  }
+
+  /** Compares the catalog with what is remembered. A locked table leaves that to the next call. */
+  async check(): Promise<void> {
+    const checking = this.#checked.then(() => this.#check())
+    this.#checked = Promise.allSettled([checking])
+    await checking.catch((error: unknown) => {
+      if (sqlStateOf(error) !== LOCKED) throw error
+    })
+    this.show()
+  }
+
+  /** Puts the gaps into the status, given that all changes before `sentLsn` are sent. */
+  show(sentLsn = this.#sentLsn): void {
+    const { settings, progress } = this.#context
+    this.#sentLsn = sentLsn
+    const isCompacted = (feed: Feed) => this.#isCompacted(topicOf(settings, feed)) === true
+    progress.warnOf('gaps', warningsOfGaps(settings, this.#feeds.values(), sentLsn, isCompacted))
+  }
+
+  noteTopics(compacted: ReadonlyMap<string, boolean>): void {
+    // Where a transform has renamed a table's topic, it may be any of the others.
+    const isAny = compacted.size === 0 ? undefined : [...compacted.values()].includes(true)
+    this.#isCompacted = (topic) => compacted.get(topic) ?? isAny
+  }
+
+  /** Notes a gap that the log shows, in one table or in all. */
+  note(gap: Gap, oid?: number): void {
+    for (const each of oid === undefined ? this.#feeds.keys() : [oid]) {
+      const feed = this.#feeds.get(each)
+      if (feed?.sentAs !== each || this.#awaited.has(each)) continue
+      if (!feed.gaps.includes(gap) || feed.resending.includes(gap)) this.#set(withGap(feed, gap))
+    }
+  }
+
+  /** Notes what a change that is sent means for the gaps of its table. */
+  follow({ operation, table, after, lsn }: Change): void {
+    const { oid, columns } = table.description
+    if (operation === 'u' && after?.includes(undefined)) {
+      for (const index of table.usedIndexes) {
+        if (after[index] === undefined) this.note(`unchanged ${columns[index]!.name}`, oid)
+      }
+    } else if (operation === 't') {
+      const isSent = !this.#context.settings.skipped.has('t')
+      if (isSent && this.#isCompacted(table.topic) === false) this.note('truncated', oid)
+      this.#update(oid, (feed) => {
+        const gaps = feed.gaps.filter((gap) => gap !== 'emptied' || lsn >= feed.filesLsn)
+        return { ...feed, gaps, truncateLsn: lsn }
+      })
+    }
+  }
+
+  /** Notes that this task is about to take a snapshot of all that is not `sent`. */
+  beginSnapshots(sent: Snapshot | undefined): void {
+    const begun = new Set([...(sent?.tables ?? []), sent?.part?.table])
+    for (const { oid, sentAs } of this.#feeds.values()) {
+      if (sentAs === null && !sent?.rows) this.#forget(oid)
+      if (sentAs !== oid || begun.has(oid)) continue
+      this.#awaited.add(oid)
+      this.beginSnapshot(oid)
+    }
+  }
+
+  /** Notes that a snapshot of a table will show it as it is now, or later. */
+  beginSnapshot(oid: number): void {
+    const lasting: readonly string[] = this.#ofKeys.get(oid) ?? []
+    this.#update(oid, (feed) => ({
+      ...feed,
+      resending: feed.gaps.filter((gap) => !lasting.includes(gap)),
+    }))
+  }
+
+  /** Notes that the next batch has the last row of that snapshot. */
+  endSnapshot(oid: number): void {
+    this.#awaited.delete(oid)
+    this.#update(oid, (feed) => {
+      const gaps = feed.gaps.filter((gap) => !feed.resending.includes(gap))
+      return { ...feed, gaps, resending: [] }
+    })
+  }
+
+  async #check(): Promise<void> {
+    const { connection, settings, version, store } = this.#context
+    const known = [...this.#feeds.values()].flatMap(({ oid, parent }) => [oid, parent ?? oid])
+    const routes = await readRoutes(connection, settings, version, known)
+    if (routes.size === 0 && (await findPublication(connection, settings)) === undefined) return
+    const enums = await readEnums(connection)
+    const renamed = await renamedColumnsOf(connection, this.#enums, enums, settings.hasUnknownTypes)
+    const former = this.#filters && settingsOf(this.#filters)
+    const found =
+      former && (await findGaps({ connection, settings, former, feeds: this.#feeds, routes }))
+    // Nothing is awaited from here on, so that one batch stores the new state with its gaps.
+    for (const route of routes.values()) {
+      if (route.sentAs !== null) this.#set(feedOf(route, this.#feeds.get(route.oid)))
+    }
+    const add = (oid: number, gap: Gap) => this.#update(oid, (feed) => withGap(feed, gap))
+    for (const [oid, gap] of found?.gaps ?? []) add(oid, gap)
+    for (const { oid, lsn } of found?.emptied ?? []) {
+      this.#update(oid, (feed) => {
+        const isTold = feed.truncateLsn > feed.filesLsn
+        return { ...(isTold ? feed : withGap(feed, 'emptied')), filesLsn: lsn }
+      })
+    }
+    for (const { oid, name } of renamed) {
+      const table = routes.get(oid)
+      if (table?.sentAs !== oid) continue
+      const isSent = table.key.includes(name) || settings.columns.has(`${nameOf(table)}.${name}`)
+      if (isSent) add(oid, `renamed ${name}`)
+    }
+    this.#ofKeys = new Map(
+      treesOf(routes).map(([table, leaves]) => [table.oid, keyGapsOf(settings, table, leaves)]),
+    )
+    for (const [oid, gaps] of this.#ofKeys) for (const gap of gaps) add(oid, gap)
+    this.#retire(routes)
+    for (const oid of new Set([...this.#enums.keys(), ...enums.keys()])) {
+      const labels = enums.get(oid)
+      if (!isDeepStrictEqual(labels, this.#enums.get(oid))) store({ enum: oid }, labels ?? null)
+    }
+    this.#enums = enums
+    if (!isDeepStrictEqual(this.#filters, settings.filters)) {
+      store({ filters: true }, settings.filters)
+    }
+    this.#filters = settings.filters
+  }
+
+  /** Forgets the tables that are no longer sent, unless their gaps can still matter. */
+  #retire(routes: ReadonlyMap<number, Route>): void {
+    for (const feed of this.#feeds.values()) {
+      const { oid, parent, gaps } = feed
+      if (routes.get(oid)?.sentAs) continue
+      const isMissed = gaps.includes('removed') && parent !== null && routes.has(parent)
+      if (isMissed || (gaps.length > 0 && routes.has(oid))) this.#set({ ...feed, sentAs: null })
+      else this.#forget(oid)
+    }
+  }
+
+  #update(oid: number, change: (feed: Feed) => Feed): void {
+    const feed = this.#feeds.get(oid)
+    if (feed !== undefined) this.#set(change(feed))
+  }
+
+  #set(feed: Feed): void {
+    if (isDeepStrictEqual(feed, this.#feeds.get(feed.oid))) return
+    this.#feeds.set(feed.oid, feed)
+    this.#context.store({ feed: feed.oid }, feed)
+  }
+
+  #forget(oid: number): void {
+    this.#feeds.delete(oid)
+    this.#context.store({ feed: oid }, null)
+  }
+}
+
+function areTexts(value: Json): value is Readonly<Record<string, string>> {
+  return isObject(value) && Object.values(value).every(isText)
+}

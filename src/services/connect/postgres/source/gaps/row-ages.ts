@@ -1,0 +1,89 @@
+/** Tells from the transactions that have written a table's rows what has happened to the table. */
+import type { Connection } from '../../connection.ts'
+import { sqlStateOf } from '../../failures.ts'
+import { jsonRows, sqlNameOf } from '../catalog.ts'
+import type { Route, Stamp } from './routes.ts'
+
+/** Only the first rows of a table's file are read, which are its oldest as a rule. */
+const SAMPLE_ROWS = 10_000
+
+/** These SQLSTATEs say that the table may not be read, or is gone. */
+const UNREADABLE = /^(42|3F)/
+
+const ACCESS = `
+  select pg_relation_size($1::oid) = 0 as "isEmpty", pg_get_partition_constraintdef($1) as bounds,
+    has_table_privilege($1::oid, 'select') as "isReadable"`
+
+/**
+ * The transaction that has replaced a table's file has also written the rows of its indexes and its
+ * TOAST table in pg_class. The oldest of them counts, since each may have been altered again.
+ */
+const REWRITE = `
+  select xmin as xid,
+    exists (select from pg_attribute a where attrelid = $1 and a.xmin = c.xmin) as "isAltered",
+    (select reltuples < 0 from pg_class where oid = $1) or pg_stat_get_live_tuples($1)
+      < pg_stat_get_tuples_inserted($1) - pg_stat_get_tuples_deleted($1) as "hasLostRows"
+  from pg_class c
+  where oid = any (array(select indexrelid from pg_index where indrelid = $1)
+    || (select reltoastrelid from pg_class where oid = $1) || $1::oid)
+  order by age(xmin) desc limit 1`
+
+const isBefore = (xid: string) => `age(xmin) not between 0 and age('${xid}'::xid)`
+
+/** Resolves to whether a row meets the condition, or to undefined if the rows cannot be read. */
+async function hasRow(connection: Connection, table: Route, root: Route, condition: string) {
+  type Access = { isEmpty: boolean | null; bounds: string | null; isReadable: boolean | null }
+  const [access] = await jsonRows<Access>(connection, ACCESS, [table.oid])
+  if (access?.isEmpty !== false) return false
+  // A role often may read only the root. The bounds of a hash would not keep it from reading all.
+  const isViaRoot = !access.isReadable && !access.bounds?.includes('satisfies_hash_partition')
+  const from = isViaRoot
+    ? `${sqlNameOf(root)} where ${access.bounds ?? 'true'}`
+    : `only ${sqlNameOf(table)}`
+  const query = `select from (select tableoid, xmin, cmin from ${from} limit ${SAMPLE_ROWS}) as rows
+    where tableoid = ${table.oid} and (${condition}) limit 1`
+  try {
+    return (await connection.query(query)).length > 0
+  } catch (error) {
+    if (UNREADABLE.test(sqlStateOf(error) ?? '')) return undefined
+    throw error
+  }
+}
+
+/** Whether a table has rows from before the latest of these statements. Without any, all count. */
+export async function hasOlderRows(
+  connection: Connection,
+  table: Route,
+  root: Route,
+  stamps: readonly Stamp[],
+): Promise<boolean> {
+  const [latest] = stamps
+    .filter(({ age }) => age >= 0)
+    .sort((one, other) => one.age - other.age || other.command - one.command)
+  if (latest === undefined) return (await hasRow(connection, table, root, 'true')) ?? true
+  const { xid, command } = latest
+  // A transaction that is older than the table can only have written to it afterwards.
+  const existed = xid !== table.createdXid
+  const inSame = `xmin = '${xid}' and cmin::text::int8 < ${command}`
+  const condition = existed ? `${inSame} or ${isBefore(xid)}` : inSame
+  return (await hasRow(connection, table, root, condition)) ?? existed
+}
+
+/**
+ * Resolves to the transaction that has given a table its new file, and whether the former rows are
+ * gone. VACUUM FULL and CLUSTER keep the age of rows, and the history names altered columns.
+ */
+export async function rewriteOf(
+  connection: Connection,
+  table: Route,
+  root: Route,
+): Promise<{ readonly xid: string; readonly isEmptied: boolean } | undefined> {
+  type Rewrite = { xid: string; isAltered: boolean; hasLostRows: boolean }
+  const [rewrite] = await jsonRows<Rewrite>(connection, REWRITE, [table.oid])
+  if (rewrite === undefined) return undefined
+  const { xid, isAltered, hasLostRows } = rewrite
+  const isKept = isAltered || (await hasRow(connection, table, root, isBefore(xid)))
+  const isEmptied =
+    !isKept && (hasLostRows || (await hasRow(connection, table, root, `xmin = '${xid}'`)) === true)
+  return { xid, isEmptied }
+}
