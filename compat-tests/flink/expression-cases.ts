@@ -88,10 +88,10 @@ export const SCALARS: Cases = {
     convert_tz(date_format(t, 'yyyy-MM-dd HH:mm:ss'), 'America/New_York', 'GMT+05:30');
     convert_tz('2024-10-27 02:30:00', 'Europe/Berlin', 'UTC'); convert_tz(s, 'UTC', 'UTC');
     date_format(t, 'YYYY-ww'); str_to_map(s); str_to_map('a:1|b|a:2:3|', '[|]', ':');
-    current_watermark(w)
+    current_watermark(w); m / 7.0; round(m / 2, 2); i / 3.0
   `),
   rewritten: list(`
-    CAST(m AS INT); CAST(d AS INT); CAST(2.7 AS INT); m / 7.0; greatest(i, 1); least(i, j, 1);
+    CAST(m AS INT); CAST(d AS INT); CAST(2.7 AS INT); greatest(i, 1); least(i, j, 1);
     dayofweek(t); extract(dow FROM t); extract(epoch FROM t); epoch(t); millisecond(t)
   `),
   different: list(`
@@ -110,9 +110,9 @@ export const AGGREGATES: Cases = {
     sum(DISTINCT j); sum(2147483647 + 0 * n); sum(m); sum(b); min(s); max(t); avg(d); mean(d);
     bool_and(b); bool_or(b); stddev(d); stddev_samp(d); var_pop(d); var_samp(d); variance(d);
     median(d); quantile_cont(d, 0.9); string_agg(s, '-'); listagg(s); array_agg(n); list(n);
-    first_value(i); last_value(i); any_value(i)
+    first_value(i); last_value(i); any_value(i); avg(n * n * 1.0); avg(m)
   `),
-  rewritten: list('avg(j); avg(n * n * 1.0); stddev_pop(j); approx_count_distinct(i)'),
+  rewritten: list('avg(j); stddev_pop(j); approx_count_distinct(i)'),
   different: list(`
     last(i); first(nullif(i, 7)); arg_max(s, i); corr(d, i); string_agg(s, '-' ORDER BY i)
   `),

@@ -2,12 +2,13 @@
 //   --seeds 1,2,…   default: 1
 //   --kills N       of workers and nodes, for each seed; default: 3
 //   --thorough      also checks that each warning of --for flink is deserved
-//   --parts A,B     of expressions, scripts, formats, clocks, windows and kills; kills needs windows
+//   --parts A,B     of expressions, decimals, scripts, formats, clocks, windows, kills (needs windows)
 import { parseArgs } from 'node:util'
 import { check, print } from '../runner/check.ts'
 import { startOttla } from '../servers/ottla.ts'
 import { testSettings } from '../servers/server.ts'
 import { compareClocks } from './clocks.ts'
+import { compareDecimals } from './decimals.ts'
 import { compareExpressions } from './expressions.ts'
 import { FlinkProcess } from './flink-process.ts'
 import { compareFormats } from './formats.ts'
@@ -23,18 +24,22 @@ const { values: options } = parseArgs({
     seeds: { type: 'string', default: '1' },
     kills: { type: 'string', default: '3' },
     thorough: { type: 'boolean', default: false },
-    parts: { type: 'string', default: 'expressions,scripts,formats,clocks,windows,kills' },
+    parts: { type: 'string', default: 'expressions,decimals,scripts,formats,clocks,windows,kills' },
   },
 })
 
 const parts = options.parts.split(',')
+const seeds = options.seeds.split(',').map(Number)
 print({ client: 'Flink SQL', version: flinkVersion })
 const flink = new FlinkProcess()
 
-if (['expressions', 'scripts', 'formats', 'clocks'].some((part) => parts.includes(part))) {
+if (
+  ['expressions', 'decimals', 'scripts', 'formats', 'clocks'].some((part) => parts.includes(part))
+) {
   const broker = await startOttla({ ...testSettings, 'transaction.state.log.num.partitions': '4' })
   const engines = { flink, servers: broker.address, topics: await Topics.of(broker.address) }
   if (parts.includes('expressions')) await compareExpressions(engines, options.thorough)
+  if (parts.includes('decimals')) await compareDecimals(engines, seeds)
   if (parts.includes('scripts')) await checkMovingUp(engines)
   if (parts.includes('formats')) await compareFormats(engines)
   if (parts.includes('clocks')) await compareClocks(engines)
@@ -42,7 +47,7 @@ if (['expressions', 'scripts', 'formats', 'clocks'].some((part) => parts.include
   await broker.dispose()
 }
 
-for (const seed of parts.includes('windows') ? options.seeds.split(',').map(Number) : []) {
+for (const seed of parts.includes('windows') ? seeds : []) {
   const payments = paymentsOf(seed)
   let expected: Expected | undefined
   await check('transactions', `both engines run all queries (seed ${seed})`, async () => {

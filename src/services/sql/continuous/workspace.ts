@@ -2,18 +2,12 @@ import type {
   DuckDBDataChunk,
   DuckDBMaterializedResult,
   DuckDBPreparedStatement,
-  DuckDBType,
 } from '@duckdb/node-api'
 import type { Clock } from '../../../env/env.ts'
-import { Database } from '../engine/database.ts'
+import { Database, type ResultColumn } from '../engine/database.ts'
 import { INSTALL_LINE } from '../engine/duckdb.ts'
 import { duckDbFailure } from '../engine/sql-error.ts'
 import { QueryError, type QueryLimits } from './contract.ts'
-
-export interface ResultColumn {
-  readonly name: string
-  readonly type: DuckDBType
-}
 
 type Limits = QueryLimits & { readonly memoryBytes: number; readonly spillBytes: number }
 
@@ -81,17 +75,8 @@ export class Workspace {
     }
   }
 
-  /** Binds a query without running it. */
-  async columnsOf(sql: string): Promise<ResultColumn[]> {
-    const statement = await this.database.connection.prepare(sql)
-    try {
-      return Array.from({ length: statement.columnCount }, (_, index) => ({
-        name: statement.columnName(index),
-        type: statement.columnType(index),
-      }))
-    } finally {
-      statement.destroySync()
-    }
+  columnsOf(sql: string): Promise<ResultColumn[]> {
+    return this.database.columnsOf(sql)
   }
 
   /** Runs a statement whose result has columns of DOUBLE, without NULL. */

@@ -1,4 +1,4 @@
-import type { DuckDBConnection, DuckDBInstance, DuckDBValue } from '@duckdb/node-api'
+import type { DuckDBConnection, DuckDBInstance, DuckDBType, DuckDBValue } from '@duckdb/node-api'
 import { type PrivateFolder, privateFolder } from '../../../env/node/private-folder.ts'
 import { type DuckDb, loadDuckDb } from './duckdb.ts'
 import { quoteText } from './quoting.ts'
@@ -16,6 +16,11 @@ export interface DatabaseOptions {
   readonly isSandboxed?: boolean | undefined
   /** Further settings of DuckDB, such as `integer_division`. */
   readonly settings?: Readonly<Record<string, string>> | undefined
+}
+
+export interface ResultColumn {
+  readonly name: string
+  readonly type: DuckDBType
 }
 
 export const DEFAULT_MEMORY_BYTES = 512 * 1024 * 1024
@@ -98,6 +103,19 @@ export class Database {
       return await result.getRows()
     } finally {
       result.closeSync()
+    }
+  }
+
+  /** Binds a query without running it. */
+  async columnsOf(sql: string): Promise<ResultColumn[]> {
+    const statement = await this.connection.prepare(sql)
+    try {
+      return Array.from({ length: statement.columnCount }, (_, index) => ({
+        name: statement.columnName(index),
+        type: statement.columnType(index),
+      }))
+    } finally {
+      statement.destroySync()
     }
   }
 

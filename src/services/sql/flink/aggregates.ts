@@ -1,5 +1,5 @@
 import { type Rule, rulesOf, same, withWarning } from './function-rule.ts'
-import { BIGINT, DOUBLE, INT, SOME_DECIMAL, STRING } from './types.ts'
+import { BIGINT, commonType, DOUBLE, INT, QUOTIENT, STRING } from './types.ts'
 import { cast, makeCall } from './value.ts'
 
 const HALF = { sql: '0.5', type: DOUBLE }
@@ -25,13 +25,14 @@ export const AGGREGATES = rulesOf({
     const { kind, sql } = first.type ?? {}
     const isNarrow = kind === 'boolean' || (kind === 'integer' && sql !== 'BIGINT')
     const value = isNarrow ? cast(first, BIGINT) : sql === 'FLOAT' ? cast(first, DOUBLE) : first
-    return makeCall('SUM', [value], kind === 'decimal' ? SOME_DECIMAL : value.type)
+    return makeCall('SUM', [value], commonType([value.type]))
   },
   'min max first_value last_value': same('first'),
   bool_and: same('first', 'MIN'),
   bool_or: same('first', 'MAX'),
-  'avg stddev stddev_pop stddev_samp variance var_pop var_samp': ofDoubles(),
-  mean: ofDoubles('AVG'),
+  'stddev stddev_pop stddev_samp variance var_pop var_samp': ofDoubles(),
+  'avg mean': (use) =>
+    (use.first.type?.kind === 'decimal' ? same(QUOTIENT, 'AVG') : ofDoubles('AVG'))(use),
   'median quantile_cont': percentile,
   'string_agg listagg': same(STRING, 'LISTAGG'),
   'array_agg list': ({ first }) => {

@@ -1,5 +1,5 @@
 import { asText, coerceValues } from './casts.ts'
-import { BOOLEAN, commonType, DOUBLE, isFraction, STRING, TIMESTAMP } from './types.ts'
+import { BOOLEAN, commonType, DOUBLE, QUOTIENT, STRING, TIMESTAMP } from './types.ts'
 import { cast, makeCall, operand, Precedence, type Value, type Warn } from './value.ts'
 
 const SPELLINGS: Readonly<Record<string, string>> = { '==': '=', '!=': '<>', '//': '/' }
@@ -102,11 +102,12 @@ function arithmetic(name: string, left: Value, right: Value, warn: Warn): Value 
   }
   const type = kinds.includes(undefined) && name === '*' ? undefined : commonType(types)
   if (name === '%' && type?.kind === 'float') warn('Flink has no % for FLOAT and DOUBLE')
-  if (name === '/' && isFraction(type) && type?.kind !== 'float') {
-    warn('Flink divides a DECIMAL to a fixed number of digits, so it is cast to DOUBLE')
-    return infix(name, [cast(left, DOUBLE), right], level, DOUBLE)
-  }
-  return infix(name, [left, right], level, type)
+  return infix(
+    name,
+    [left, right],
+    level,
+    name === '/' && type?.kind === 'decimal' ? QUOTIENT : type,
+  )
 }
 
 function element(from: Value, index: Value, warn: Warn): Value {

@@ -14,6 +14,8 @@ export const TIMESTAMP = typeNamed('TIMESTAMP(3)')
 export const TIMESTAMP_LTZ = typeNamed('TIMESTAMP_LTZ(3)')
 /** Stands for a DECIMAL of unknown precision, so it is never written into a script. */
 export const SOME_DECIMAL: ColumnType = { kind: 'decimal', sql: 'DECIMAL' }
+/** Stands for a DECIMAL that comes from a division. Ottla declares a DOUBLE for it. */
+export const QUOTIENT: ColumnType = { ...SOME_DECIMAL }
 
 const NAMES: Readonly<Record<string, string>> = { VARCHAR: 'STRING', BLOB: 'BYTES', INTEGER: 'INT' }
 
@@ -38,6 +40,7 @@ export function flinkType(type: ColumnType): string {
 /** Returns the type of a column that takes such values, and writes them as Ottla does. */
 export function declarable(type: Type, isInUtc: boolean): Type {
   if (type?.kind === 'timestamp' && isInUtc) return { ...type, hasZone: false }
+  if (type === QUOTIENT) return DOUBLE
   return type === SOME_DECIMAL ? typeNamed('DECIMAL(38, 18)') : type
 }
 
@@ -59,6 +62,7 @@ export function hasTimestamp(type: ColumnType): boolean {
 /** The type of a sum of such values, or of a choice among them. */
 export function commonType(types: readonly Type[]): Type {
   if (types.some((type) => type?.kind === 'float')) return DOUBLE
+  if (types.includes(QUOTIENT)) return QUOTIENT
   if (types.some((type) => type?.kind === 'decimal')) return SOME_DECIMAL
   if (types.some((type) => type?.sql === 'BIGINT')) return BIGINT
   return types.find((type) => type !== undefined && type.kind !== 'string') ?? types.find(Boolean)

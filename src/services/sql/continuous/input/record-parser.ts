@@ -3,7 +3,7 @@ import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
 import { tokensOf } from '../../engine/tokens.ts'
 import type { Column, MetadataColumn, PhysicalColumn, TypedColumn } from '../../script/script.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
-import type { Source } from '../plan/declare-table.ts'
+import { emptyRowsSql, type Source } from '../plan/declare-table.ts'
 import { anyOf, anyPartSql, DOUBTS, hasWrongKindSql, IS_LOST } from '../plan/json-checks.ts'
 import { fieldSql, millisSql, shapeOf, valueSql } from '../plan/json-fields.ts'
 import { OWN_KEY, RECORD_KEY, UNCHANGED } from '../plan/relation.ts'
@@ -118,10 +118,9 @@ export class RecordParser {
   }
 
   async create(): Promise<void> {
-    const { table } = this.#source
     await this.#workspace.run(`CREATE TABLE ${this.parsed} AS SELECT ${this.#stored}
       FROM (SELECT *, 0 AS ${PROBLEM}, 1::DOUBLE AS ${WEIGHT}, '' AS ${KEY_TEXT},
-        [''] AS ${UNCHANGED}, '' AS ${RECORD_KEY} FROM ${quoteName(table.name)})`)
+        [''] AS ${UNCHANGED}, '' AS ${RECORD_KEY} FROM ${emptyRowsSql(this.#source)})`)
     if (this.#places === undefined) return
     const columns = ['timestamp', 'partition', 'offset', 'weight'].map(
       (key) => `${OWN_PREFIX}_${key} DOUBLE`,

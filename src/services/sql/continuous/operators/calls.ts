@@ -2,8 +2,8 @@
 import { foldName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { childOf, childrenOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
+import { argumentsOf, integerOf } from '../../engine/trees.ts'
 import { placeOf } from '../plan/refusals.ts'
-import { argumentsOf, integerOf } from '../plan/trees.ts'
 import {
   type Accumulator,
   COUNT,

@@ -1,4 +1,6 @@
+import type { ResultColumn } from '../../engine/database.ts'
 import { withDialectAdvice } from '../../engine/other-dialects.ts'
+import { QueryTypes } from '../../engine/query-types.ts'
 import { foldName } from '../../engine/quoting.ts'
 import { refuseFileAccess } from '../../engine/sandbox.ts'
 import { duckDbFailure } from '../../engine/sql-error.ts'
@@ -12,13 +14,30 @@ import {
   type SyntaxNode,
 } from '../../engine/syntax-tree.ts'
 import type { Script } from '../../script/script.ts'
-import type { ResultColumn, Workspace } from '../workspace.ts'
+import type { Workspace } from '../workspace.ts'
 import { Dialect } from './dialect.ts'
+import { Quotients } from './quotients.ts'
 import { placeOf, undeclaredError } from './refusals.ts'
 import { RECORD } from './relation.ts'
 
 /** The allowed table functions. All others read files, or the database itself. */
 const TABLE_FUNCTIONS = /^(unnest|range|generate_series|json_each|json_tree)$/
+
+export interface BindOptions {
+  readonly isSandboxed: boolean
+  /** Whether decimals are divided as DOUBLE, which the state of a query from before format 10 needs. */
+  readonly dividesAsDouble?: boolean | undefined
+}
+
+export interface BoundQuery {
+  /** The tree to plan, in which a quotient of decimals is a decimal. */
+  readonly node: SyntaxNode
+  /** The tree of `sql`, which `Binder.types` knows. */
+  readonly written: SyntaxNode
+  readonly sql: SqlText
+  /** The columns of `sql`, where a quotient is a DOUBLE. The output has these types. */
+  readonly columns: ResultColumn[]
+}
 
 /** Has DuckDB check queries before they are planned, so that errors point into the script. */
 export class Binder {
@@ -26,34 +45,44 @@ export class Binder {
   readonly sql: SqlText
   readonly dialect: Dialect
   readonly isInUtc: boolean
+  readonly types: QueryTypes
+  readonly quotients: Quotients
+  /** Where the script first divides decimals. */
+  firstQuotient: { readonly sql: SqlText; readonly at: number } | undefined
+  readonly options: BindOptions
   readonly #names: readonly string[]
-  readonly #isSandboxed: boolean
 
-  constructor(workspace: Workspace, script: Script, isSandboxed: boolean) {
+  constructor(workspace: Workspace, script: Script, options: BindOptions) {
     this.workspace = workspace
     this.sql = script.sql
     this.dialect = new Dialect(script.timeZone?.value)
     this.isInUtc = script.timeZone === undefined
     this.#names = [...script.tables, ...script.queryTables, ...script.views].map(({ name }) => name)
-    this.#isSandboxed = isSandboxed
+    this.options = options
+    this.types = new QueryTypes(workspace.database)
+    this.quotients = new Quotients(workspace, this.types)
   }
 
-  async bind(query: SqlText): Promise<{ node: SyntaxNode; sql: SqlText; columns: ResultColumn[] }> {
-    if (this.#isSandboxed) refuseFileAccess(query)
+  async bind(query: SqlText): Promise<BoundQuery> {
+    if (this.options.isSandboxed) refuseFileAccess(query)
     const sql = this.dialect.translate(query)
-    const node = await parseQuery(this.workspace.database, sql)
-    if (node === undefined) throw sql.errorAt(0, 'this is not supported in a continuous query')
-    for (const each of nodesIn(node)) {
-      if (each['function_name'] === 'flink_current_watermark') await this.#addRecord(each)
+    const written = await parseQuery(this.workspace.database, sql)
+    if (written === undefined) throw sql.errorAt(0, 'this is not supported in a continuous query')
+    for (const each of nodesIn(written)) {
       const name = String(childOf(each, 'function')?.['function_name'])
       if (each['type'] !== 'TABLE_FUNCTION' || TABLE_FUNCTIONS.test(foldName(name))) continue
       throw sql.errorAt(placeOf(sql, each), `a continuous query cannot read from ${name}()`)
     }
-    return {
-      node,
-      sql,
-      columns: await this.explained(sql, () => this.workspace.columnsOf(sql.text)),
+    const columns = await this.explained(sql, () => this.workspace.columnsOf(sql.text))
+    this.types.add(written)
+    const quotient = await this.quotients.firstIn(written)
+    this.firstQuotient ??= quotient && { sql, at: placeOf(sql, quotient) }
+    const isKept = quotient === undefined || this.options.dividesAsDouble
+    const node = isKept ? structuredClone(written) : await this.quotients.rewritten(written)
+    for (const each of nodesIn(node)) {
+      if (each['function_name'] === 'flink_current_watermark') await this.#addRecord(each)
     }
+    return { node, written, sql, columns }
   }
 
   /** Rewrites CURRENT_WATERMARK to read the column `RECORD`, which only planned queries have. */

@@ -1,8 +1,15 @@
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
-import { nodesIn, textsOf } from '../../engine/syntax-tree.ts'
+import {
+  childrenOf,
+  nodesIn,
+  printExpression,
+  type SyntaxNode,
+  textsOf,
+} from '../../engine/syntax-tree.ts'
 import { tokensOf } from '../../engine/tokens.ts'
-import type { Binder } from './binder.ts'
+import type { Binder, BoundQuery } from './binder.ts'
+import { decimalSql } from './decimal-macros.ts'
 import { placeOf } from './refusals.ts'
 import type { TopicTable } from './topic-table.ts'
 import { hasVolatile, isRandomFunction } from './volatile.ts'
@@ -12,6 +19,8 @@ export interface Computed {
   readonly sql: string
   /** Whether this is only a call such as RAND(), which a declared column uses by this name. */
   readonly isRandom?: boolean
+  /** The type of a quotient. The declared table has a DOUBLE in its place. */
+  readonly type?: string
 }
 
 /** A declared table that can be read. */
@@ -78,7 +87,9 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
     }
     const type = String(bound.columns[0]?.type).replace(/^"NULL"$|^SQLNULL$/, 'INTEGER')
     await workspace.run(`ALTER TABLE ${own} ADD COLUMN ${quoteName(column.name)} ${type}`)
-    computed.push({ name: column.name, sql: bound.sql.text.slice(before.length, -after.length) })
+    binder.types.defineColumn(table.name, column.name, expressionIn(bound.written))
+    const text = bound.sql.text.slice(before.length, -after.length)
+    computed.push({ name: column.name, sql: text, ...(await withQuotients(binder, bound)) })
   }
   const names = table.columns.map((column) => quoteName(column.name))
   await workspace.run(`CREATE OR REPLACE TABLE ${own} AS SELECT ${names.join(', ')} FROM ${own}`)
@@ -94,6 +105,28 @@ export async function declareTable(binder: Binder, table: TopicTable, name: stri
   const hasInstants = String(time?.type).endsWith('ZONE')
   const source: Source = { table, name, computed, volatileColumns, hasInstants }
   return source
+}
+
+function expressionIn(query: SyntaxNode): SyntaxNode {
+  return childrenOf(query, 'select_list')[0] ?? {}
+}
+
+/** Resolves to what differs for a computed column if it has quotients of decimals. */
+async function withQuotients({ quotients, workspace, options }: Binder, bound: BoundQuery) {
+  if (options.dividesAsDouble || !(await quotients.firstIn(bound.written))) return {}
+  const [tried = {}] = childrenOf(expressionIn(bound.node), 'children')
+  const type = await quotients.decimals.ofQuotient(expressionIn(bound.written))
+  const sql = await printExpression(workspace.database, tried)
+  return type === undefined ? { sql } : { sql, type: decimalSql(type) }
+}
+
+/** Returns SQL for no rows, with the columns that the rows of a table have when they are read. */
+export function emptyRowsSql({ table, computed }: Source): string {
+  const quotients = computed.flatMap(({ name, type }) =>
+    type ? `NULL::${type} AS ${quoteName(name)}` : [],
+  )
+  const own = quoteName(table.name)
+  return quotients.length === 0 ? own : `(SELECT * REPLACE (${quotients.join(', ')}) FROM ${own})`
 }
 
 /** TRY refuses calls such as RAND(), so each of them is computed first, as a hidden column. */

@@ -121,6 +121,8 @@ const PREFIX = 'flink_'
 
 export const CREATE_MACROS = [
   ...UTC_MACROS,
+  // A result of the type DOUBLE is a decimal until it is written, if it is a quotient.
+  `CREATE MACRO flink_double(x) AS if(typeof(x) = 'DOUBLE', x::DOUBLE, ${TEXT}::DOUBLE)`,
   ...Object.entries(MACROS).map(([name, forms]) => {
     const bodies = Object.entries(forms).map(([parameters, body]) => `(${parameters}) AS ${body}`)
     return `CREATE MACRO ${PREFIX}${name}${bodies.join(', ')}`

@@ -1,6 +1,7 @@
 import { pushAll } from '../../../../base/push-all.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import { type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { overwrite, selectFrom, star, subquery, tableReference } from '../../engine/trees.ts'
 import {
   followsWatermark,
   type OperatorInput,
@@ -22,7 +23,6 @@ import {
   type Scope,
 } from './relation.ts'
 import { OWN_PREFIX } from './topic-table.ts'
-import { overwrite, selectFrom, star, subquery, tableReference } from './trees.ts'
 import { volatileCallsIn } from './volatile.ts'
 
 /** The prefix of the names of the columns that operators compute. */

@@ -4,7 +4,7 @@ import type { SqlText } from '../../engine/sql-text.ts'
 import { nodesIn, printQuery, type SyntaxNode } from '../../engine/syntax-tree.ts'
 import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
-import { Binder } from './binder.ts'
+import { Binder, type BindOptions } from './binder.ts'
 import { changelogSql, planUpserts, replacedNodes } from './changelog.ts'
 import { declareTable, type Source } from './declare-table.ts'
 import { digestOf } from './digest.ts'
@@ -36,10 +36,13 @@ export interface Plan {
   readonly stateTtlMs: number
   /** Says which statement can give a wrong result, or is not subject to the time to live. */
   readonly warning: string | undefined
+  /** Whether the script divides decimals, so that `PlanOptions.dividesAsDouble` changes its plan. */
+  readonly hasQuotients: boolean
+  /** Warnings about expressions whose results may not be what their author expects. */
+  readonly advice: readonly string[]
 }
 
-export interface PlanOptions {
-  readonly isSandboxed: boolean
+export interface PlanOptions extends BindOptions {
   /**
    * An exact plan takes back exactly the rows that it has given. It keeps volatile values, and
    * limits the time to live. The other plan fits the state of a query that began in format 8. The
@@ -98,14 +101,18 @@ const AGGREGATES = String.raw`
     regexp_extract_all(body, '(\w+)"?\(', 1),
     (SELECT list(name) || ['weighted_avg', 'geomean'] FROM functions WHERE type = 'aggregate'))`
 
+const RESET = 'Reset the query to get exact results'
+const IN_DOUBLES = `this query began in a release that divided decimals as DOUBLE, and goes on so, which can be a cent off. ${RESET}`
+
 let aggregates: ReadonlySet<string> | undefined
 
 /** Plans a script, and creates its tables in `workspace`. Rejects with `SqlError`. */
 export async function planScript(
   workspace: Workspace,
   script: Script,
-  { isSandboxed, isExact }: PlanOptions,
+  planOptions: PlanOptions,
 ): Promise<Plan> {
+  const { isExact, dividesAsDouble } = planOptions
   const { sql } = script
   const settings = settingsOf(script)
   const tables = script.tables.map((table) => topicTable(sql, table, settings))
@@ -116,7 +123,7 @@ export async function planScript(
   await workspace.run(CREATE_MACROS)
   await setTimeZone(workspace, script)
   aggregates ??= new Set((await workspace.database.rows(AGGREGATES)).map(([name]) => String(name)))
-  const binder = new Binder(workspace, script, isSandboxed)
+  const binder = new Binder(workspace, script, planOptions)
   const { sources, catalog } = await declareAll(binder, script, settings, tables, aggregates)
   const statements: StatementPlan[] = []
   const used = new Set<TopicTable>()
@@ -151,9 +158,13 @@ export async function planScript(
     const reason = warningOf(statement, stateTtlMs > 0, isExact)
     return reason === undefined ? [] : sql.errorAt(statement.at, reason).message
   })
+  const quotient = binder.firstQuotient
   return {
     stateTtlMs,
     warning: warnings[0],
+    hasQuotients: quotient !== undefined,
+    advice:
+      quotient && dividesAsDouble ? [quotient.sql.errorAt(quotient.at, IN_DOUBLES).message] : [],
     sql,
     settings,
     statements,
@@ -186,7 +197,8 @@ async function declareAll(
       sources.set(table, await declareTable(binder, table, `${OWN_PREFIX}_${sources.size}`))
       continue
     }
-    const { node, sql: text } = await binder.bind(query)
+    const { node, written, sql: text } = await binder.bind(query)
+    binder.types.defineView(name, written)
     const columns = names.map((column) => column.name)
     const list = columns.length > 0 ? `(${columns.map(quoteName).join(', ')})` : ''
     await binder.explained(text, () =>
@@ -218,7 +230,6 @@ async function declareAll(
 }
 
 function warningOf(statement: StatementPlan, hasTtl: boolean, isExact: boolean) {
-  const RESET = 'Reset the query to get exact results'
   if (statement.isVolatile) {
     const cause = 'a value of this statement depends on the clock, on chance or on metadata'
     return `${cause}, so an update or a delete may take back the wrong row. ${RESET}`

@@ -1,11 +1,11 @@
 // A ROW_NUMBER() becomes a Top-N through a condition in an outer query, such as `n <= 3`.
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { integerOf } from '../../engine/trees.ts'
 import type { OperatorPlanner } from './operator-planner.ts'
 import type { PlannedOperator } from './reads.ts'
 import { unboundedState } from './refusals.ts'
 import { columnOf, comparisonsOf, conjunctsOf, itemNamed, roleOf, type Scope } from './relation.ts'
 import { expressionsOf, selectedColumns } from './select.ts'
-import { integerOf } from './trees.ts'
 
 /** The largest N of a Top-N. One record can change the rank of this many rows. */
 const MAX_TOP_ROWS = 10_000

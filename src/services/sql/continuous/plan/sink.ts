@@ -1,10 +1,10 @@
 import type { DuckDBType } from '@duckdb/node-api'
+import type { ResultColumn } from '../../engine/database.ts'
 import { loadDuckDb } from '../../engine/duckdb.ts'
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
 import type { ColumnType, Field } from '../../script/column-type.ts'
 import { type Statement, type TypedColumn, writtenColumns } from '../../script/script.ts'
-import type { ResultColumn } from '../workspace.ts'
 import { csvSql } from './csv-format.ts'
 import { fieldSql, utcSql } from './json-fields.ts'
 import { isTopicName } from './options.ts'
@@ -76,10 +76,7 @@ export function sinkOf(
   })
   const order: readonly TypedColumn[] = listed.length > 0 ? filled : stored
   refuseCount(order.length)
-  const casts = stored.map((column) => {
-    const index = order.indexOf(column)
-    return `CAST(${index < 0 ? 'NULL' : `c${index}`} AS ${column.type.sql}) AS ${quoteName(column.name)}`
-  })
+  const casts = stored.map((column) => castSql(column, order.indexOf(column), results))
   casts.push(`${changes ? KIND : "'+I'"} AS ${KIND}`)
   const { primaryKey } = table
   const isUpsert = primaryKey.length > 0 && !hasEvents
@@ -106,6 +103,13 @@ export function sinkOf(
   const select = (query: string) =>
     `SELECT ${texts.join(', ')} FROM (SELECT ${casts.join(', ')} FROM (${query}) AS result(${aliases}))`
   return { topic: table.topic, table, keyColumns: isUpsert ? keyColumns : undefined, select }
+}
+
+/** Returns SQL that fills a column with the result at this index, or for -1 with NULL. */
+function castSql({ name, type }: TypedColumn, index: number, results: readonly ResultColumn[]) {
+  const isDouble = String(results[index]?.type) === 'DOUBLE' && type.kind !== 'decimal'
+  const value = index < 0 ? 'NULL' : isDouble ? `flink_double(c${index})` : `c${index}`
+  return `CAST(${value} AS ${type.sql}) AS ${quoteName(name)}`
 }
 
 /** Returns SQL for a Debezium event of a row. As in Flink, an update is a delete and an insert. */
@@ -200,7 +204,7 @@ function jsonSql(type: ColumnType, value: string, isIso: boolean, depth = 0): st
     case 'bytes':
       return `to_base64(${value})`
     case 'float': {
-      const number = type.sql === 'FLOAT' ? `${value}::VARCHAR::DOUBLE` : value
+      const number = type.sql === 'FLOAT' ? `${value}::VARCHAR::DOUBLE` : `flink_double(${value})`
       const word = `CASE WHEN isnan(${value}) THEN 'NaN' WHEN ${value} > 0 THEN 'Infinity' WHEN ${value} < 0 THEN '-Infinity' END`
       return `CASE WHEN isfinite(${value}) THEN to_json(${number}) ELSE to_json(${word}) END`
     }

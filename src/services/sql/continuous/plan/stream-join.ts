@@ -1,5 +1,6 @@
 // Plans a join of streams without windows: within an interval, or of all their rows.
 import { childOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { allOf, argumentsOf, overwrite, selectFrom, subquery } from '../../engine/trees.ts'
 import { optional } from './joins.ts'
 import type { OperatorPlanner, QueryPart } from './operator-planner.ts'
 import type { Reads, TimeBound } from './reads.ts'
@@ -16,7 +17,6 @@ import {
   type Scope,
 } from './relation.ts'
 import { expressionsOf } from './select.ts'
-import { allOf, argumentsOf, overwrite, selectFrom, subquery } from './trees.ts'
 
 interface JoinSide {
   readonly scope: Scope

@@ -1,12 +1,12 @@
 // Rewrites a SELECT that combines rows without a window, so that operators do that.
 import { foldName } from '../../engine/quoting.ts'
 import { childOf, childrenOf, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { integerOf, replaceExpressions } from '../../engine/trees.ts'
 import type { OperatorPlanner, Output, QueryPart, Side } from './operator-planner.ts'
 import type { OperatorSpec } from './reads.ts'
 import { placeOf, unboundedState } from './refusals.ts'
 import { columnIn, columnOf, columnReference, isEventTime, roleOf, type Scope } from './relation.ts'
 import { expressionsOf, hideOperatorColumns, isAggregate, modifierOf } from './select.ts'
-import { integerOf, replaceExpressions } from './trees.ts'
 
 /** Rewrites one SELECT. Each step moves its FROM and WHERE into the input of a new operator. */
 export class UnwindowedSelect {

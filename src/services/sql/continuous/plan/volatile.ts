@@ -2,9 +2,9 @@
 // that is taken back would then differ from the row that was given, or pass other conditions.
 import { foldName } from '../../engine/quoting.ts'
 import { nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
+import { argumentsOf } from '../../engine/trees.ts'
 import { columnOf, type Scope } from './relation.ts'
 import { expressionsOf } from './select.ts'
-import { argumentsOf } from './trees.ts'
 
 const RANDOM = /^((flink_)?rand|random|uuid(v[47])?|gen_random_uuid)$/
 const CLOCK =

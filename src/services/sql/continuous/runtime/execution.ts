@@ -41,6 +41,8 @@ export interface Start {
   readonly stored?: Checkpoint | undefined
   /** The value for `Checkpoint.isExact`. */
   readonly isExact: boolean
+  /** The value for `PlanOptions.dividesAsDouble`. */
+  readonly dividesAsDouble?: boolean
 }
 
 /** One attempt to run a script: from its last checkpoint to its end, a stop or an error. */
@@ -73,7 +75,7 @@ export class Execution {
     this.#writer = writer
     this.#options = options
     this.#start = start
-    this.#warnings = [flow.plan.warning, start.state?.loss]
+    this.#warnings = [flow.plan.warning, start.state?.loss, ...flow.plan.advice]
     this.#results = new Results(client, flow, writer, options.onRows)
     const idleTimes = flow.streams.map(({ table }) => Math.ceil(table.idleMs / 4) || MAX_WAIT_MS)
     this.#fetcher = new Fetcher(client, {
@@ -298,6 +300,7 @@ export class Execution {
       tables: tables.map(({ table, counted }) => ({ topic: table.topic, offsets: counted })),
       statements,
       isExact: this.#start.isExact,
+      dividesExactly: !this.#start.dividesAsDouble,
       wholeFrom: this.#start.state?.wholeFrom ?? 0,
     }
   }

@@ -22,7 +22,6 @@ import {
 import { topicMetadata } from '../input/topic-offsets.ts'
 import { Writer } from '../output/writer.ts'
 import type { Plan } from '../plan/plan.ts'
-import type { Checkpoint } from '../state/checkpoint.ts'
 import { QueryState } from '../state/query-state.ts'
 import { Workspace } from '../workspace.ts'
 import { summaryOf } from './check.ts'
@@ -107,7 +106,7 @@ class Run {
   async #attempt(): Promise<QueryStatus> {
     const client = this.#client
     const { name } = this.#options
-    let flow = await this.#open(false)
+    let flow = await this.#open({ isExact: false })
     let execution: Execution | undefined
     try {
       if (this.#writer === undefined && summaryOf(flow.plan).writes.length > 0) {
@@ -115,9 +114,13 @@ class Run {
         this.#writer = await Writer.takeOver(client, name)
       }
       const start = await this.#start(flow)
+      if (start.dividesAsDouble) {
+        flow.workspace.close()
+        flow = await this.#open({ ...start, isExact: false })
+      }
       const { warning, stateTtlMs } = flow.plan
       const needsExact = start.isExact && (warning !== undefined || stateTtlMs > 0)
-      const exact = needsExact ? await this.#openExact(start.stored) : flow
+      const exact = needsExact ? await this.#openExact(start) : flow
       if (exact !== undefined && exact !== flow) {
         flow.workspace.close()
         flow = exact
@@ -133,22 +136,22 @@ class Run {
     }
   }
 
-  async #open(isExact: boolean): Promise<Dataflow> {
+  async #open({ isExact, dividesAsDouble }: Start): Promise<Dataflow> {
     const client = this.#client
     const { limits, isSandboxed = false, schemas = schemasInCluster(client) } = this.#options
     const workspace = await Workspace.open(limits, client.world.clock)
-    return openDataflow(workspace, this.#script, { isSandboxed, isExact }, schemas)
+    return openDataflow(workspace, this.#script, { isSandboxed, isExact, dividesAsDouble }, schemas)
   }
 
   /** Resolves to undefined for a job that was accepted, although it has no exact plan. */
-  #openExact(stored: Checkpoint | undefined): Promise<Dataflow | undefined> {
-    return this.#open(true).catch((error: unknown) => {
-      if (error instanceof SqlError && this.#options.isJob && stored === undefined) return undefined
+  #openExact(start: Start): Promise<Dataflow | undefined> {
+    return this.#open(start).catch((error: unknown) => {
+      if (error instanceof SqlError && this.#options.isJob && !start.stored) return undefined
       throw error
     })
   }
 
-  async #start({ plan, streams, statements }: Dataflow): Promise<Start> {
+  async #start({ plan, streams, statements, layout }: Dataflow): Promise<Start> {
     const inserts = plan.statements.some(({ sink }) => sink.topic !== undefined)
     if (!inserts || streams.length === 0) return { isExact: true }
     const { failsOnDataLoss } = plan.settings
@@ -159,7 +162,13 @@ class Run {
       const reason = 'the state of the query was deleted before it could store that again'
       throw new QueryError(`${reason}. The next run starts over, and writes all results again`)
     }
-    return { state, stored, isExact: stored === undefined || stored.isExact === true }
+    if (stored === undefined) return { state, isExact: true }
+    // An older query gets exact quotients too, unless it has kept some or must take them back.
+    const dividesAsDouble =
+      plan.hasQuotients &&
+      !stored.dividesExactly &&
+      (plan.statements.some(({ changes }) => changes) || String(layout) !== String(stored.layout))
+    return { state, stored, isExact: stored.isExact === true, dividesAsDouble }
   }
 }
 

@@ -41,6 +41,8 @@ export interface Checkpoint {
   readonly isExact?: boolean
   /** The state topic has all of the state from this offset on. */
   readonly wholeFrom?: number
+  /** Format 10: whether the state has no quotient of decimals that was computed as a DOUBLE. */
+  readonly dividesExactly?: boolean
 }
 
 export function encodeCheckpoint(checkpoint: Checkpoint): Buffer {

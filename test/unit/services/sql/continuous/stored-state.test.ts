@@ -1,20 +1,16 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { createPartitions } from '../../../../../src/client/topics.ts'
-import { resourcesOf } from '../../../../../src/services/sql/continuous/contract.ts'
-import { topicMetadata } from '../../../../../src/services/sql/continuous/input/topic-offsets.ts'
 import {
   BOUNDED,
   clusterWith,
+  clusterWithState,
   printed,
-  recordOf,
   rowsIn,
   send,
   started,
-  store,
 } from './with-query.ts'
 
-const { stateTopic } = resourcesOf('test')
 const SCRIPT = `CREATE TABLE events (k STRING, n DECIMAL(20, 2), y BYTES, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) ${BOUNDED};
   INSERT INTO tumbled SELECT SUM(n) AS total FROM TUMBLE(TABLE events, DESCRIPTOR(ts), INTERVAL '10' SECOND)
   GROUP BY window_start, window_end;
@@ -23,6 +19,13 @@ const SCRIPT = `CREATE TABLE events (k STRING, n DECIMAL(20, 2), y BYTES, ts TIM
 
 /** The keys and values that version 1 has stored for the first three `EVENTS`. */
 const SAMPLE = readFileSync(new URL('state-1.txt', import.meta.url), 'utf8')
+const stateOf = (sample: string) =>
+  Object.fromEntries(
+    sample
+      .trim()
+      .split('\n')
+      .map((line) => line.split('\t')),
+  )
 const EVENTS = [5, 11, 12, 13].map((second) => ({
   k: 'a',
   n: second + 0.25,
@@ -30,31 +33,15 @@ const EVENTS = [5, 11, 12, 13].map((second) => ({
   ts: second * 1_000,
 }))
 
-async function clusterWithState(sample: string, events = EVENTS) {
-  const client = await clusterWith({ events: 1, [stateTopic]: 1 })
-  await send(client, 'events', events)
-  const { topicId = '' } = (await topicMetadata(client, 'events')) ?? {}
-  const lines = sample
-    .replace(/(?<="topicId":")[^"]*/, topicId)
-    .trim()
-    .split('\n')
-  const pairs = lines.map((line) => line.split('\t'))
-  await store(
-    client,
-    pairs.map(([key, value]) => recordOf(stateTopic, value, 0, key)),
-  )
-  return client
-}
-
 it('goes on from a state of version 1', async () => {
-  const client = await clusterWithState(SAMPLE)
+  const client = await clusterWithState(stateOf(SAMPLE), EVENTS)
   expect((await printed(client, SCRIPT)).status).toMatchObject({ read: 4, written: 3 })
   expect(await rowsIn(client, 'tumbled')).toEqual([{ total: 36.75 }])
   expect(await rowsIn(client, 'sessions')).toEqual([{ k: 'a', total: 42, y: 'AP8=' }])
 })
 
 it('a state beyond the end of the input is refused, or goes on at that end', async () => {
-  const client = await clusterWithState(SAMPLE, EVENTS.slice(0, 2))
+  const client = await clusterWithState(stateOf(SAMPLE), EVENTS.slice(0, 2))
   await expect(printed(client, SCRIPT)).rejects.toThrow(
     'the query is at offset 3 of events-0, but the partition is shorter',
   )
@@ -74,7 +61,10 @@ it('a bounded run reads the partitions that were added since the last run', asyn
 })
 
 it('refuses a state of a later version', async () => {
-  const client = await clusterWithState(SAMPLE.replaceAll('"version":1', '"version":2'))
+  const client = await clusterWithState(
+    stateOf(SAMPLE.replaceAll('"version":1', '"version":2')),
+    EVENTS,
+  )
   await expect(printed(client, SCRIPT)).rejects.toThrow('is of a later release of Ottla')
 })
 

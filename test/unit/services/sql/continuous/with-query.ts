@@ -30,6 +30,19 @@ export async function clusterWith(topics: Record<string, number>): Promise<Kafka
   return clientOf(await startBroker({ topics: wanted }))
 }
 
+/** A cluster with the topic `events`, and these records as the state of the query `test`. */
+export async function clusterWithState(state: Record<string, string>, events: readonly unknown[]) {
+  const { stateTopic } = resourcesOf('test')
+  const client = await clusterWith({ events: 1, [stateTopic]: 1 })
+  await send(client, 'events', events)
+  const { topicId = '' } = (await topicMetadata(client, 'events')) ?? {}
+  const records = Object.entries(state).map(([key, value]) =>
+    recordOf(stateTopic, value.replace(/(?<="topicId":")[^"]*/, topicId), 0, key),
+  )
+  await store(client, records)
+  return client
+}
+
 /** A text or a buffer is the value as it is, and another object its JSON. */
 export function recordOf(topic: string, value: unknown, partition = 0, key?: string): RecordToSend {
   const text = typeof value === 'string' || Buffer.isBuffer(value) ? value : JSON.stringify(value)

@@ -1,5 +1,5 @@
 // Builds and changes syntax trees.
-import { childOf, childrenOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
+import { childOf, childrenOf, type SyntaxNode } from './syntax-tree.ts'
 
 export function tableReference(name: string): SyntaxNode {
   return { type: 'BASE_TABLE', table_name: name, qualified_name: { path: [name] } }
@@ -28,8 +28,36 @@ export function allOf(children: readonly SyntaxNode[]): SyntaxNode | undefined {
   return { class: 'CONJUNCTION', type: 'CONJUNCTION_AND', children }
 }
 
+export function callOf(name: string, values: readonly SyntaxNode[]): SyntaxNode {
+  return {
+    class: 'FUNCTION',
+    type: 'FUNCTION',
+    function_name: name,
+    qualified_name: { path: [name] },
+    order_bys: { type: 'ORDER_MODIFIER', orders: [] },
+    arguments: values.map((expression) => ({ expression })),
+  }
+}
+
 export function argumentsOf(call: SyntaxNode | undefined): SyntaxNode[] {
   return childrenOf(call, 'arguments').map((each) => childOf(each, 'expression') ?? {})
+}
+
+/** Returns the arguments of a call, or the operands of an operator or a cast. */
+export function operandsOf(node: SyntaxNode): SyntaxNode[] {
+  const sides = ['child', 'left', 'right', 'input', 'lower', 'upper'].map((key) =>
+    childOf(node, key),
+  )
+  return [
+    ...sides.filter((side) => side !== undefined),
+    ...childrenOf(node, 'children'),
+    ...argumentsOf(node),
+  ]
+}
+
+/** Returns DuckDB's name for the type that a cast gives, or an empty text for any other node. */
+export function castTarget(node: SyntaxNode): string {
+  return String(childOf(node, 'type_expr')?.['type_name'] ?? '').toUpperCase()
 }
 
 /** Returns the value of an integer literal, or NaN for any other expression. */
