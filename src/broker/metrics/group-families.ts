@@ -1,10 +1,10 @@
 import { errorName } from '#protocol'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { BrokerContext } from '../api/request-context.ts'
-import type { GroupListing } from '../group/group-listing.ts'
 import { unlessRefused } from '../group/unless-refused.ts'
 import { UNCOMMITTED } from '../replica/backlogs.ts'
 import { counter, type Family, gauge, type Sample } from './exposition.ts'
+import { type GroupMember, membersOf, readersOf } from './group-members.ts'
 import { OffsetTable } from './offset-table.ts'
 
 /**
@@ -21,9 +21,9 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
     if (budget.isOver()) await budget.pause()
     const { groupId } = group
     const labels = { consumergroup: groupId }
-    const described = await unlessRefused(describe(broker, group))
-    if (described !== undefined) members.push({ value: described.members.length, labels })
-    await addPositions(broker, groupId, table, budget)
+    const described = await unlessRefused(membersOf(broker, group))
+    if (described !== undefined) members.push({ value: described.length, labels })
+    await addPositions(broker, groupId, described ?? [], table, budget)
   }
   const backlog = await broker.backlogs.of(table.positions)
   const { offset, lag, records, seconds } = table.columns(backlog, broker.clock.now())
@@ -45,12 +45,12 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
     gauge(
       'ottla_consumergroup_lag_records',
       'Unread records, also in partitions without a committed offset.',
-      table.sums(records),
+      table.sums(records, backlog.areExact),
     ),
     gauge(
       'ottla_consumergroup_lag_seconds',
       'Age of the oldest unread record.',
-      table.maxima(seconds),
+      table.maxima(seconds, backlog.areExact),
     ),
   ]
 }
@@ -59,6 +59,7 @@ export async function groupFamilies(broker: BrokerContext): Promise<readonly Fam
 async function addPositions(
   { groups, metadata }: BrokerContext,
   groupId: string,
+  members: readonly GroupMember[],
   table: OffsetTable,
   budget: TimeBudget,
 ): Promise<void> {
@@ -77,24 +78,11 @@ async function addPositions(
       table.add(topic, partition, committed.offset)
       uncommitted.delete(partition)
     }
-    for (const partition of uncommitted) table.add(topic, partition, UNCOMMITTED, sinceMs)
+    const readers = readersOf(uncommitted.size > 0 ? members : [], topic)
+    for (const partition of uncommitted) {
+      table.add(topic, partition, UNCOMMITTED, sinceMs, readers.get(partition))
+    }
     table.endTopic(groupId, topic)
-  }
-}
-
-function describe(
-  { groups }: BrokerContext,
-  { groupId, type }: GroupListing,
-): Promise<{ readonly members: readonly object[] } | undefined> {
-  switch (type) {
-    case 'classic':
-      return groups.describe(groupId)
-    case 'consumer':
-      return groups.describeConsumer(groupId)
-    case 'share':
-      return groups.shares.describe(groupId)
-    case 'streams':
-      return groups.streams.describe(groupId)
   }
 }
 

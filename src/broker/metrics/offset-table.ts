@@ -16,14 +16,21 @@ type Column = (row: number) => number | undefined
  * as they are sent: a million samples with labels take hundreds of megabytes.
  */
 export class OffsetTable {
-  readonly positions: Positions = { topics: [], partitions: [], offsets: [], sinceMs: [] }
+  readonly positions: Positions = {
+    topics: [],
+    partitions: [],
+    offsets: [],
+    sinceMs: [],
+    readers: [],
+  }
   readonly #topics: TopicRows[] = []
 
-  add(topic: string, partition: number, offset: number, sinceMs = Number.NaN): void {
+  add(topic: string, partition: number, offset: number, sinceMs = Number.NaN, reader = ''): void {
     this.positions.topics.push(topic)
     this.positions.partitions.push(partition)
     this.positions.offsets.push(offset)
     this.positions.sinceMs.push(sinceMs)
+    this.positions.readers.push(reader)
   }
 
   /** Names the group and topic of the partitions added since the last call. */
@@ -59,29 +66,36 @@ export class OffsetTable {
    * Yields the sum for each group and topic. A topic with an unknown value is omitted, since the
    * sum of a part would look like an improvement.
    */
-  sums(column: Column): Generator<Sample> {
-    return this.#perTopic(column, (sum, value) => sum + value)
+  sums(column: Column, areExact?: readonly boolean[]): Generator<Sample> {
+    return this.#perTopic(column, areExact, (sum, value) => sum + value)
   }
 
   /**
    * Yields the largest known value for each group and topic, so that one partition without a leader
    * does not silence an alert.
    */
-  maxima(column: Column): Generator<Sample> {
-    return this.#perTopic(column, (most, value) =>
+  maxima(column: Column, areExact: readonly boolean[]): Generator<Sample> {
+    return this.#perTopic(column, areExact, (most, value) =>
       Number.isNaN(most) || value > most ? value : most,
     )
   }
 
-  *#perTopic(column: Column, join: (joined: number, value: number) => number): Generator<Sample> {
+  /** A topic is omitted if its value would be 0 only for lack of knowledge. */
+  *#perTopic(
+    column: Column,
+    areExact: readonly boolean[] | undefined,
+    join: (joined: number, value: number) => number,
+  ): Generator<Sample> {
     let row = 0
     for (const { consumergroup, topic, end } of this.#topics) {
       let value: number | undefined
+      let isSure = true
       for (; row < end; row++) {
         const own = column(row)
         if (own !== undefined) value = value === undefined ? own : join(value, own)
+        isSure &&= !Number.isNaN(own) && areExact?.[row] !== false
       }
-      if (value === undefined || Number.isNaN(value)) continue
+      if (value === undefined || Number.isNaN(value) || (value === 0 && !isSure)) continue
       yield { value, labels: { consumergroup, topic } }
     }
   }

@@ -23,6 +23,8 @@ export interface Positions {
   readonly offsets: number[]
   /** The time from which records count if the offset is `UNCOMMITTED`, else NaN. */
   readonly sinceMs: number[]
+  /** The `readerName` of the member that has the partition if the offset is `UNCOMMITTED`. */
+  readonly readers: string[]
 }
 
 /** What is unread at each position, as columns. NaN stands for unknown. */
@@ -32,6 +34,8 @@ export interface Backlog {
   readonly highWatermarks: number[]
   /** The timestamp of the next unread record, or `NOTHING_UNREAD` if there is none. */
   readonly timestampsMs: number[]
+  /** False if the group's start is unknown, so that records before the offset may be unread too. */
+  readonly areExact: boolean[]
 }
 
 export interface BacklogsOptions {
@@ -72,12 +76,13 @@ export class Backlogs {
   /** Answers other brokers. Returns undefined if the message belongs to another module. */
   receive(request: ControlRequest): Promise<ControlResponseBody> | undefined {
     if (request.request !== 'backlog') return undefined
-    const { topics, partitions, offsets, sinceMs, readMs } = request.backlog
+    const { topics, partitions, offsets, sinceMs, readers, readMs } = request.backlog
     const positions = {
       topics: topics ?? [],
       partitions: partitions ?? [],
       offsets: offsets ?? [],
       sinceMs: sinceMs ?? [],
+      readers: readers ?? [],
     }
     const { length } = positions.topics
     const isWhole = positions.partitions.length === length && positions.offsets.length === length
@@ -92,8 +97,8 @@ export class Backlogs {
     const reading = new Reading(this.#options.clock, readMs)
     const backlog = await this.#ofOwnReplicas(positions, reading)
     await this.#findTimes(positions, backlog, reading)
-    const { offsets, highWatermarks, timestampsMs } = backlog
-    return { backlog: { offsets, highWatermarks, timestampsMs } }
+    const { offsets, highWatermarks, timestampsMs, areExact } = backlog
+    return { backlog: { offsets, highWatermarks, timestampsMs, areExact } }
   }
 
   /**
@@ -106,6 +111,7 @@ export class Backlogs {
     const offsets = positions.offsets.map((each) => (each === UNCOMMITTED ? Number.NaN : each))
     const highWatermarks = offsets.map(() => Number.NaN)
     const timestampsMs = [...highWatermarks]
+    const areExact = positions.offsets.map((each) => each !== UNCOMMITTED)
     const behind = new Map<Partition, number[]>()
     const elsewhere = new Map<number, number[]>()
     for (let row = 0; row < topics.length; row++) {
@@ -116,7 +122,9 @@ export class Backlogs {
       const { leaderId, inSyncReplicas } = image
       // The log of a replica that is catching up ends too early.
       const isCurrent = leaderId === -1 || inSyncReplicas.includes(brokerId)
-      const own = isCurrent ? replicas.find(topic, false, index) : undefined
+      // Only the leader knows where a member has started.
+      const mayKnow = !positions.readers[row] || leaderId === -1 || leaderId === brokerId
+      const own = isCurrent && mayKnow ? replicas.find(topic, false, index) : undefined
       if (own !== undefined) {
         highWatermarks[row] = own.highWatermark
         if (offsets[row]! >= own.highWatermark) timestampsMs[row] = NOTHING_UNREAD
@@ -125,21 +133,26 @@ export class Backlogs {
         getOrMake(elsewhere, leaderId, () => []).push(row)
       }
     }
-    return { offsets, highWatermarks, timestampsMs, behind, elsewhere }
+    return { offsets, highWatermarks, timestampsMs, areExact, behind, elsewhere }
   }
 
   async #findTimes(
-    { sinceMs }: Positions,
+    { sinceMs, readers }: Positions,
     backlog: Backlog & { readonly behind: ReadonlyMap<Partition, number[]> },
     reading: Reading,
   ): Promise<void> {
-    const { offsets, behind, timestampsMs } = backlog
+    const { offsets, behind, timestampsMs, areExact } = backlog
+    const { readerStarts } = this.#options.replicas
     for (const [partition, all] of behind) {
       for (const row of all) {
         const since = sinceMs[row] ?? Number.NaN
         if (Number.isNaN(since)) continue
         if (reading.budget.isOver()) await reading.budget.pause()
-        offsets[row] = await this.#times.offsetSince(partition, since, reading)
+        const firstNew = await this.#times.offsetSince(partition, since, reading)
+        const start = readerStarts?.startOf(partition, readers[row] ?? '', since)
+        const { logStartOffset } = partition.log
+        offsets[row] = Math.max(logStartOffset, Math.min(firstNew, start ?? firstNew))
+        areExact[row] = start !== undefined || firstNew <= logStartOffset
       }
       const rows = all.filter((row) => !Number.isNaN(offsets[row]))
       if (rows.length === 0) continue
@@ -153,7 +166,7 @@ export class Backlogs {
   async #ask(
     leaderId: number,
     all: readonly number[],
-    { topics, partitions, offsets, sinceMs }: Positions,
+    { topics, partitions, offsets, sinceMs, readers }: Positions,
     backlog: Backlog,
     { untilMs }: Reading,
   ): Promise<void> {
@@ -167,6 +180,7 @@ export class Backlogs {
           partitions: pick(partitions, rows),
           offsets: pick(offsets, rows),
           sinceMs: pick(sinceMs, rows),
+          readers: pick(readers, rows),
           readMs,
         }
         const response = await peer(leaderId).control({ backlog: request }, readMs + ANSWER_MS)
@@ -175,6 +189,7 @@ export class Backlogs {
           const offset = response.backlog?.offsets?.[at] ?? backlog.offsets[row]!
           if (Number.isNaN(offset)) continue
           backlog.offsets[row] = offset
+          backlog.areExact[row] ||= response.backlog?.areExact?.[at] ?? false
           backlog.highWatermarks[row] = response.backlog?.highWatermarks?.[at] ?? Number.NaN
           backlog.timestampsMs[row] = response.backlog?.timestampsMs?.[at] ?? Number.NaN
         }

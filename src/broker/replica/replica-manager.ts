@@ -9,6 +9,7 @@ import { HostedTopics, type ReplicaManagerOptions } from './hosted-topics.ts'
 import type { Partition } from './partition.ts'
 import type { ProducerChecks } from './producer-checks.ts'
 import { readReplicaFor, selectsReplicas } from './read-replica.ts'
+import { ReaderStarts } from './reader-starts.ts'
 import type { FollowerIdentity } from './replication.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
 import { RetryOrder } from './retry-order.ts'
@@ -63,6 +64,8 @@ export class ReplicaManager {
   readonly retryOrder: RetryOrder
   /** Memory held by the fetches of clients. */
   readonly fetchMemory: FetchMemory
+  /** Undefined on a broker without metrics. */
+  readonly readerStarts: ReaderStarts | undefined
   /** The tiered logs, if this broker has a bucket. Must be set before the first metadata image. */
   remoteLogs: RemoteLogManager | undefined
   /** The checks of producers. They are set after the coordinators exist, before serving begins. */
@@ -81,6 +84,8 @@ export class ReplicaManager {
     this.retryOrder = new RetryOrder(clock)
     this.throttle = new ReplicationThrottle('leader', { config, clock, brokerId })
     this.fetchMemory = new FetchMemory(config)
+    const hasMetrics = config.get('ottla.metrics.port') !== null
+    this.readerStarts = hasMetrics ? new ReaderStarts(clock) : undefined
   }
 
   /** Subscribes to the metadata. Must be called before the first image is published. */

@@ -34,6 +34,7 @@ async function threeNodes() {
       'controller.quorum.voters': places.map((each, at) => `${at}@${each.ofController}`).join(),
       'offsets.topic.num.partitions': '1',
       'offsets.topic.replication.factor': '3',
+      'ottla.metrics.port': '0',
     }
     return startNode(settings, { disk, logger: recordingLogger(lines) })
   }
@@ -172,4 +173,19 @@ it('the quorum counts its traffic and its records', async () => {
   ]) {
     expect(sum(await valuesOf(nodes, `kafka_server_${name}`)), name).toBeGreaterThan(0)
   }
+})
+
+it('a group that hangs on an old backlog lags, whichever nodes lead its partitions', async () => {
+  const { nodes, kafka, admin } = await threeNodes()
+  const replicaAssignment = IDS.map((partition) => ({
+    partition,
+    replicas: IDS.map((id) => (id + partition) % 3),
+  }))
+  await admin.createTopics({ topics: [{ topic: 't', replicaAssignment }], timeout: 30_000 })
+  const messages = IDS.map((partition) => ({ partition, value: 'v', timestamp: '1000' }))
+  await (await connected(kafka.producer())).send({ topic: 't', messages })
+  const consumer = await connected(kafka.consumer({ groupId: 'g' }))
+  await consumer.subscribe({ topic: 't', fromBeginning: true })
+  await consumer.run({ autoCommit: false, eachMessage: async () => {} })
+  await expect.poll(() => valuesOf(nodes, 'ottla_consumergroup_lag_records')).toEqual([3])
 })

@@ -20,6 +20,8 @@ import {
   startsBefore,
 } from '../../replica/offset-lookup.ts'
 import type { Partition } from '../../replica/partition.ts'
+import { readerName } from '../../replica/reader-starts.ts'
+import { clientHostOf } from '../client-host.ts'
 import { eachAtOnce, eachPartition } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { onResponse } from '../responses.ts'
@@ -110,12 +112,23 @@ function find(
   if (timestamp < lowestTimestamp(context.apiVersion)) {
     throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION)
   }
+  const note = (offset: number) =>
+    context.broker.replicas.readerStarts?.note(
+      partition,
+      readerName({ clientHost: clientHostOf(context.caller), clientId: context.clientId }),
+      timestamp,
+      offset,
+    )
   if (context.apiVersion === 0) {
     const oldStyleOffsets = startsBefore(partition, timestamp, maxNumOffsets, reader)
+    note(oldStyleOffsets[0] ?? -1)
     return { partitionIndex, errorCode: ErrorCode.NONE, oldStyleOffsets }
   }
   const found = lookUpOffset(partition, timestamp, reader)
-  return onResponse(found, (offset) => respond(partitionIndex, offset))
+  return onResponse(found, (each) => {
+    note(each.offset)
+    return respond(partitionIndex, each)
+  })
 }
 
 function respond(

@@ -28,6 +28,7 @@ async function lagging(configs: Record<string, string> = {}) {
       partitions: offsets.map(() => 0),
       offsets,
       sinceMs: [],
+      readers: [],
     })
   return {
     world,
@@ -134,6 +135,7 @@ it('the lag in seconds of a topic is the largest that is known, and never negati
     idle: [NOTHING_UNREAD],
     future: [500_000],
     unknown: [Number.NaN],
+    partlyUnknown: [Number.NaN, NOTHING_UNREAD],
   }
   for (const [topic, times] of Object.entries(timesByTopic)) {
     for (const partition of times.keys()) table.add(topic, partition, 0)
@@ -142,9 +144,10 @@ it('the lag in seconds of a topic is the largest that is known, and never negati
   const backlog = {
     offsets: [],
     highWatermarks: [],
+    areExact: [],
     timestampsMs: Object.values(timesByTopic).flat(),
   }
-  const samples = [...table.maxima(table.columns(backlog, 100_000).seconds)]
+  const samples = [...table.maxima(table.columns(backlog, 100_000).seconds, [])]
   expect(samples.map(({ labels, value }) => [labels?.['topic'], value])).toEqual([
     ['behind', 60],
     ['idle', 0],

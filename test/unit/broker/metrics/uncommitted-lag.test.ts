@@ -5,6 +5,7 @@ import { exposition } from '../../../../src/broker/metrics/exposition.ts'
 import { groupFamilies } from '../../../../src/broker/metrics/group-families.ts'
 import type { BrokerConnection } from '../../../../src/client/broker-connection.ts'
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
+import { listOffsets, OffsetTime } from '../../../../src/client/offsets.ts'
 import { readOffsets, sampleOf } from '../../../../src/services/console/sample.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
@@ -22,6 +23,7 @@ async function stuck(protocol: 'consumer' | 'streams') {
   const { context, listeners } = await startNode({
     listeners: `PLAINTEXT://${HOST}:0`,
     'offsets.topic.num.partitions': '1',
+    'ottla.metrics.port': '0',
   })
   const address = `${HOST}:${listeners[0]?.port}`
   const kafka = new Kafka({
@@ -30,7 +32,8 @@ async function stuck(protocol: 'consumer' | 'streams') {
     connectionTimeout: 30_000,
   })
   const topics = [{ topic: 't', numPartitions: 2 }, { topic: 'u' }]
-  await (await connected(kafka.admin())).createTopics({ topics, timeout: 30_000 })
+  const admin = await connected(kafka.admin())
+  await admin.createTopics({ topics, timeout: 30_000 })
   const producer = await connected(kafka.producer())
   const write = (topic: string, partition: number, count: number, timeMs = Date.now()) => {
     const message = { partition, value: 'v', timestamp: `${timeMs}` }
@@ -45,6 +48,9 @@ async function stuck(protocol: 'consumer' | 'streams') {
   return {
     context,
     write,
+    /** Asks for an offset of `t-0` as the member does. */
+    ask: (time: number) => listOffsets(client, [{ topic: 't', partition: 0, time }]),
+    admin,
     ofKafkaTool: async () => {
       const args = ['--describe', '--group', 'g', '--bootstrap-server', address]
       return (await tool(['kafka-consumer-groups', ...args])).stdout
@@ -90,7 +96,8 @@ it.each(['consumer', 'streams'] as const)(
     const { write, ofKafkaTool, commit, shown, metric } = await stuck(protocol)
     // The group may have started at the end, or be stuck on the old records.
     expect(await shown()).toEqual([null, null, undefined])
-    expect(await metric('ottla_consumergroup_lag_seconds')).toEqual([0])
+    expect(await metric('ottla_consumergroup_lag_seconds')).toEqual([])
+    expect(await metric('ottla_consumergroup_lag_records')).toEqual([])
 
     await write('t', 0, 3)
     await write('t', 1, 1)
@@ -116,10 +123,34 @@ it.each(['consumer', 'streams'] as const)(
   },
 )
 
+it.each(['consumer', 'streams'] as const)(
+  'a %s group that has started at the beginning lags by the old records',
+  async (protocol) => {
+    const { admin, ask, metric } = await stuck(protocol)
+    await ask(OffsetTime.earliest)
+    // What other clients ask says nothing about the group.
+    await admin.fetchTopicOffsets('t')
+    expect(await metric('ottla_consumergroup_lag_records')).toEqual([2])
+    expect((await metric('ottla_consumergroup_lag_seconds'))[0]).toBeGreaterThanOrEqual(3_600)
+
+    await ask(OffsetTime.latest)
+    expect(await metric('ottla_consumergroup_lag_records')).toEqual([])
+  },
+)
+
+it('a group that has started at the end lags only by later records, however old', async () => {
+  const { ask, write, metric } = await stuck('consumer')
+  await ask(OffsetTime.latest)
+  expect(await metric('ottla_consumergroup_lag_records')).toEqual([0])
+  expect(await metric('ottla_consumergroup_lag_seconds')).toEqual([0])
+  await write('t', 0, 3, Date.now() - HOUR_MS)
+  expect(await metric('ottla_consumergroup_lag_records')).toEqual([3])
+})
+
 it('a negative offset counts as none', async () => {
   const { commit, metric } = await stuck('consumer')
   await commit(0, -1)
-  expect(await metric('ottla_consumergroup_lag_seconds')).toEqual([0])
+  expect(await metric('ottla_consumergroup_lag_seconds')).toEqual([])
   expect(await metric('kafka_consumergroup_lag')).toEqual([])
 })
 
