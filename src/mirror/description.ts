@@ -58,10 +58,11 @@ type Lag = Pick<CopyStatus, 'lagRecords' | 'lagMs'>
 const UNKNOWN_LAG: Lag = { lagRecords: null, lagMs: null }
 
 function lagOf(parts: readonly Lag[]): Lag {
-  let [records, ms] = [0, 0]
+  let records: number | null = 0
+  let ms = 0
   for (const { lagRecords, lagMs } of parts) {
-    if (lagRecords === null || lagMs === null) return UNKNOWN_LAG
-    records += lagRecords
+    if (lagMs === null) return UNKNOWN_LAG
+    records = records === null || lagRecords === null ? null : records + lagRecords
     ms = Math.max(ms, lagMs)
   }
   return { lagRecords: records, lagMs: ms }

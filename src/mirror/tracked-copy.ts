@@ -7,6 +7,8 @@ import type { MirroredTopic } from './cluster.ts'
 const REPORT_AFTER_MS = 2_000
 /** How long the source's end offset counts as current. An idle source answers 4 times as often. */
 const FRESH_MS = 2_000
+/** Without a problem, an older one is still shown for this long, since a source may throttle. */
+const SHOWN_MS = 30_000
 
 interface EndOffsetSample {
   readonly endOffset: number
@@ -95,14 +97,16 @@ export class TrackedCopy {
   get status(): CopyStatus {
     const { topic, partition, problem } = this
     const endOffset = this.copy.highWatermark
-    const sourceEndOffset = this.#latest?.endOffset ?? null
-    const lagRecords = sourceEndOffset === null ? null : Math.max(0, sourceEndOffset - endOffset)
-    const lagMs = this.#lagMs(lagRecords)
+    const lastLag = Math.max(0, this.sourceEnd - endOffset)
+    const ageMs = this.#clock.now() - (this.#latest?.atMs ?? -Infinity)
+    const isKnown = ageMs < (problem === null ? SHOWN_MS : FRESH_MS)
+    const [sourceEndOffset, lagRecords] = isKnown ? [this.sourceEnd, lastLag] : [null, null]
+    const lagMs = this.#lagMs(lastLag)
     return { topic, partition, endOffset, sourceEndOffset, lagRecords, lagMs, problem }
   }
 
   /** Returns the lag in ms. It also grows while the source is silent and may have new records. */
-  #lagMs(lagRecords: number | null): number | null {
+  #lagMs(lagRecords: number): number | null {
     if (this.#latest === undefined) return null
     const nowMs = this.#clock.now()
     if (lagRecords === 0 && nowMs - this.#latest.atMs < FRESH_MS) return 0

@@ -51,6 +51,21 @@ describe('a copy', () => {
     })
   })
 
+  it('has no lag in records while its source is away, but one in time', async () => {
+    const [source, copy] = await two()
+    await source.create('orders')
+    await copy.must(`mirror create m -s ${source.address}`)
+    await eventually(() => copy.mirror()).toMatchObject({ lagRecords: 0 })
+    await source.close()
+    await eventually(() => copy.mirror()).toMatchObject({ state: 'failing', lagRecords: null })
+    expect((await copy.mirror()).lagMs).toBeGreaterThanOrEqual(2_000)
+    expect(await copy.must('mirror describe m')).toContain('an unknown number of records')
+    const [records, seconds] = mirrorFamilies(copy.broker().context)
+    expect([records?.samples, seconds?.samples]).toMatchObject([[], [{}]])
+    await source.start()
+    await eventually(() => copy.mirror()).toMatchObject({ state: 'copying', lagRecords: 0 })
+  })
+
   it('follows new topics, partitions and configs, and names those that it skips', async () => {
     const [source, copy] = await Promise.all([oneBroker({ 'log.retention.ms': '-1' }), oneBroker()])
     await source.create('shop.a', 1, {

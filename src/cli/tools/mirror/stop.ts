@@ -152,7 +152,9 @@ function lossIn(before: MirrorDescription | undefined, topics: readonly string[]
   if (own.length === 0) return []
   const lagRecords = own.reduce((sum, topic) => sum + (topic.lagRecords ?? Number.NaN), 0)
   const lagMs = own.reduce((most, topic) => Math.max(most, topic.lagMs ?? 0), 0)
-  const lag = Number.isNaN(lagRecords) ? 'unknown' : lagText({ lagRecords, lagMs })
+  const lag = own.some((topic) => topic.lagMs === null)
+    ? 'unknown'
+    : lagText({ lagRecords: Number.isNaN(lagRecords) ? null : lagRecords, lagMs })
   return [`what was not copied is missing, and groups may repeat records; the lag was ${lag}`]
 }
 

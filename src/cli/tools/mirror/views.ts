@@ -7,7 +7,10 @@ import { facts, type Output, table } from '../ottla/output.ts'
 const MAX_NAMES = 5
 
 export function lagText({ lagRecords, lagMs }: Pick<CopyStatus, 'lagRecords' | 'lagMs'>): string {
-  return lagRecords === null ? '' : `${countWithNoun(lagRecords, 'record')}, ${timeText(lagMs)}`
+  if (lagMs === null) return ''
+  const records =
+    lagRecords === null ? 'an unknown number of records' : countWithNoun(lagRecords, 'record')
+  return `${records}, ${timeText(lagMs)}`
 }
 
 function timeText(ms: number | null): string {
