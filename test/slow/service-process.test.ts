@@ -120,6 +120,7 @@ describe.skipIf(process.platform !== 'linux').concurrent('the process of the ser
       .poll(readiness)
       .toBe('not ready: the process of the services does not answer\n')
     test.expect(await metric('ottla_services_up')).toBe(0)
+    test.expect(await metric('ottla_services_resident_memory_bytes')).toBeNaN()
     await createTopic(client, { name: 'meanwhile' })
     test.expect(await metric('ottla_services_restarts_total')).toBe(0)
     await node.prints(/did not answer for 15 s[\s\S]*the services run again/)

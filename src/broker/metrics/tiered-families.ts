@@ -12,19 +12,23 @@ export function tieredFamilies({ replicas: { remoteLogs } }: BrokerContext): rea
   if (remoteLogs === undefined) return []
   const tasks = [...remoteLogs.tasks()]
   const leaders = tasks.filter(({ remote }) => remote.partition.isLeader)
+  /** Omits a topic if a partition has no value, since a part would look like the whole. */
   const byTopic = (
-    value: (task: TieringTask) => number,
+    value: (task: TieringTask) => number | undefined,
     join = (a: number, b: number) => a + b,
   ) => {
     const topics = new Map<string, number>()
     for (const task of leaders) {
       const { topic } = task.remote.partition
-      topics.set(topic, join(topics.get(topic) ?? 0, value(task)))
+      topics.set(topic, join(topics.get(topic) ?? 0, value(task) ?? Number.NaN))
     }
-    return [...topics].map(([topic, sum]) => ({ value: sum, labels: { topic } }))
+    return [...topics].flatMap(([topic, sum]) =>
+      Number.isNaN(sum) ? [] : { value: sum, labels: { topic } },
+    )
   }
   const stored = (what: 'sizeBytes' | 'segmentCount') =>
     byTopic(({ remote }) => {
+      if (remote.endOffset === undefined) return undefined
       return (remote.stored?.manifest.entries ?? []).reduce((sum, entry) => sum + entry[what], 0)
     })
   const total = (name: string, help: string, value: number) =>
@@ -34,22 +38,22 @@ export function tieredFamilies({ replicas: { remoteLogs } }: BrokerContext): rea
     gauge(
       `${KAFKA}_remotecopylagbytes`,
       'Bytes of sealed segments that the bucket lacks.',
-      byTopic(({ lag }) => lag?.bytes ?? 0),
+      byTopic(({ lag }) => lag?.bytes),
     ),
     gauge(
       `${KAFKA}_remotecopylagsegments`,
       'Sealed segments that the bucket lacks.',
-      byTopic(({ lag }) => lag?.segments ?? 0),
+      byTopic(({ lag }) => lag?.segments),
     ),
     gauge(
       'ottla_remote_copy_lag_bytes',
       'Bytes that the bucket lacks, also of the active segment.',
-      byTopic(({ lag }) => lag?.allBytes ?? 0),
+      byTopic(({ lag }) => lag?.allBytes),
     ),
     gauge(
       'ottla_remote_copy_lag_seconds',
       'Age of the oldest record that the bucket lacks.',
-      byTopic(({ lag }) => (lag?.ms ?? 0) / 1_000, Math.max),
+      byTopic(({ lag }) => lag && lag.ms / 1_000, Math.max),
     ),
     gauge(`${KAFKA}_remotelogsizebytes`, 'Bytes of segments in the bucket.', stored('sizeBytes')),
     gauge(`${KAFKA}_remotelogmetadatacount`, 'Segments in the bucket.', stored('segmentCount')),

@@ -105,14 +105,18 @@ export class ServiceSupervisor {
     const isUp = () => this.#whyNotReady().length === 0
     const asked = isUp() ? this.#child.calls.call('metrics').catch(() => []) : Promise.resolve([])
     const theirs = await within(this.#clock, METRICS_TIMEOUT_MS, asked, () => [])
+    // The process measures these itself, and has 0 bytes until it has answered once.
     const { residentBytes, cpuSeconds } = this.#child.use
+    const isMeasured = isUp() && residentBytes > 0
     const rows = [
       ['up', 'gauge', 'Whether the process of the services runs and answers.', Number(isUp())],
       ['restarts_total', 'counter', 'How often that process was started again.', this.#restarts],
+    ] as const
+    const uses = [
       ['resident_memory_bytes', 'gauge', 'Resident memory of that process.', residentBytes],
       ['cpu_seconds_total', 'counter', 'Processor time of that process.', cpuSeconds],
     ] as const
-    const ours = rows.map(([name, type, help, value]) => {
+    const ours = [...rows, ...(isMeasured ? uses : [])].map(([name, type, help, value]) => {
       return { name: `ottla_services_${name}`, type, help, samples: [{ value, labels: {} }] }
     })
     return [...ours, ...theirs]

@@ -4,7 +4,6 @@ import type { List } from '../../../services/offers.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
 import type { Sessions } from '../model/sessions.ts'
 import { Routes } from '../routing/routes.ts'
-import type { StoreContext } from './context.ts'
 import { Store } from './store.ts'
 
 /** Keeps the state of MQTT in topics of the cluster. It creates none before it is used. */
@@ -26,7 +25,7 @@ export function createSessions(
     kafkaTopicsOf: (filter) => routes.kafkaTopicsOf(filter),
     list: (user, selection) => store.list(user, selection),
     restored,
-    metrics: () => [...metricsOf(store.context), store.context.losses.metric()],
+    metrics: () => [...metricsOf(store), store.context.losses.metric()],
     close: () => {
       isClosed = true
       return store.close()
@@ -34,17 +33,20 @@ export function createSessions(
   }
 }
 
-function metricsOf({ messageWriter, counts, table, retained }: StoreContext): Metric[] {
+function metricsOf({ context, isKnown }: Store): Metric[] {
+  const { messageWriter, counts, table, retained } = context
   const rows = [
     ['messages_stored_total', messageWriter.count, 'MQTT messages that this node has stored.'],
     ['messages_sent_total', counts.deliveries, 'MQTT messages that this node has sent.'],
     ['subscriptions', counts.subscriptions, 'Subscriptions of the MQTT clients of this node.'],
+  ] as const
+  const ofCluster = [
     ['sessions', table.rows.size, 'MQTT sessions of the cluster, connected or not.'],
     ['sessions_bytes', table.sizeBytes, 'Memory for the MQTT sessions of the cluster.'],
     ['retained_messages', retained.count, 'Retained MQTT messages of the cluster.'],
     ['retained_bytes', retained.sizeBytes, 'Memory for the retained MQTT messages.'],
   ] as const
-  return rows.map(([name, value, help]) => ({
+  return [...rows, ...(isKnown ? ofCluster : [])].map(([name, value, help]) => ({
     name: `ottla_mqtt_${name}`,
     type: name.endsWith('_total') ? 'counter' : 'gauge',
     help,

@@ -40,6 +40,8 @@ export class Store {
   readonly #registry: Registry
   #loading: Promise<void> | undefined
   #isLoaded = false
+  /** True if the last look has found no state to load. */
+  #isEmpty = false
   #timer: Timer | undefined
   #isClosed = false
 
@@ -59,6 +61,11 @@ export class Store {
       return registry.isWatching
     }
     void this.#look()
+  }
+
+  /** False while the sessions and retained messages of the cluster have not been read. */
+  get isKnown(): boolean {
+    return this.#isLoaded || (this.#isEmpty && this.#loading === undefined)
   }
 
   async open(request: OpenRequest, link: Link): Promise<Session> {
@@ -129,7 +136,8 @@ export class Store {
     const { log, feed } = this.context
     const hasRecords = async () => !hasReached([], await feed.partitions.ends())
     try {
-      if ((await log.exists()) || (await hasRecords())) await this.#load()
+      this.#isEmpty = !((await log.exists()) || (await hasRecords()))
+      if (!this.#isEmpty) await this.#load()
     } catch (error) {
       this.context.logger.debug({ error: errorText(error) }, 'the state of MQTT cannot be read yet')
     }

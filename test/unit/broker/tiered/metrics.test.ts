@@ -40,3 +40,19 @@ it('the metrics are those of the manual, and show how far uploads are behind', a
   })
   expect(values['ottla_remote_copy_lag_seconds']).toBeGreaterThanOrEqual(3)
 })
+
+it('a topic has no size before the bucket has answered, and no lag without uploads', async () => {
+  const cluster = await TieredCluster.with([1])
+  await cluster.write(4)
+  await cluster.untilLocalStart(3)
+  const countOf = (suffix: string) => {
+    const context = { replicas: cluster.node(1).process.replicas } as BrokerContext
+    return [...tieredFamilies(context).find(({ name }) => name.endsWith(suffix))!.samples].length
+  }
+  cluster.bucket.outage = 'fail'
+  await cluster.restart(1)
+  await cluster.until(() => countOf('copy_lag_bytes') === 1, 'it leads again')
+  expect(countOf('remotelogsizebytes')).toBe(0)
+  cluster.alter({ 'remote.log.copy.disable': 'true', 'local.retention.bytes': '-2' })
+  await cluster.until(() => countOf('copy_lag_bytes') === 0, 'the lag is gone')
+})
