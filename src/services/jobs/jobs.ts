@@ -76,6 +76,12 @@ export class Jobs {
     return listed.map(([job, status]) => descriptionOf(job, status, status.time))
   }
 
+  /** The jobs that should run, and on which no node reports. */
+  get unassigned(): JobDescription[] {
+    const all = this.#store.isLoaded ? this.#store.listed : []
+    return all.map((job) => this.#described(job)).filter(({ state }) => state === 'unassigned')
+  }
+
   async list(user: EndUser): Promise<JobDescription[]> {
     await this.#catchUp()
     return this.#store.listed.filter((job) => maySee(user, job)).map((job) => this.#described(job))

@@ -24,6 +24,7 @@ export function sqlOf(definition: JsonObject): string {
 export function queryData(description: JobDescription): QueryData {
   const { name, state, node, pid, progress, definition, editors: _, ...more } = description
   const current = state === 'running' ? progress : {}
+  const problem = textIn(current['problem'])
   const { counts } = progress
   const count = (name: keyof Counts) => (isObject(counts) && numberIn(counts[name])) || 0
   return {
@@ -34,7 +35,8 @@ export function queryData(description: JobDescription): QueryData {
     pid,
     watermark: numberIn(progress['watermark']),
     heldBy: textIn(current['heldBy']),
-    lag: numberIn(current['lag']),
+    // A query that is held up does not see its inputs grow.
+    lag: problem === null ? numberIn(current['lag']) : null,
     counts: {
       read: count('read'),
       written: count('written'),
@@ -42,7 +44,7 @@ export function queryData(description: JobDescription): QueryData {
       unreadable: count('unreadable'),
     },
     stateBytes: numberIn(current['stateBytes']),
-    problem: textIn(current['problem']),
+    problem,
     warning: textIn(progress['warning']),
     lastUnreadable: textIn(progress['lastUnreadable']),
     ...more,
@@ -62,13 +64,13 @@ export function queryDataFor(user: EndUser, description: JobDescription): QueryD
   return { ...query, lastUnreadable: null, lastError: lastError && { ...lastError, message } }
 }
 
-/** Takes the queries of this node only, so that a sum over all nodes counts each once. */
-export function metricsOf(queries: readonly QueryData[]): Metric[] {
+/** Every node reports the unassigned queries, so they have no figure that a sum would repeat. */
+export function metricsOf(own: readonly QueryData[], unassigned: readonly QueryData[]): Metric[] {
   const metric = (name: string, help: string, of: (query: QueryData) => number | null) => ({
     name: `ottla_query_${name}`,
     type: name.endsWith('_total') ? ('counter' as const) : ('gauge' as const),
     help,
-    samples: queries.flatMap((query) => {
+    samples: (name === 'running' ? [...own, ...unassigned] : own).flatMap((query) => {
       const value = of(query)
       return value === null ? [] : [{ value, labels: { query: query.name } }]
     }),
@@ -78,6 +80,9 @@ export function metricsOf(queries: readonly QueryData[]): Metric[] {
   return [
     metric('running', '1 if it runs, 0 if it should but does not.', ({ state }) =>
       state === 'stopped' || state === 'finished' ? null : Number(state === 'running'),
+    ),
+    metric('held_up', '1 while it runs, but cannot read or write.', ({ state, problem }) =>
+      state === 'running' ? Number(problem !== null) : null,
     ),
     metric('watermark_seconds', 'Its event time, since 1970.', ({ watermark }) =>
       watermark === null ? null : watermark / 1_000,

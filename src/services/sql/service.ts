@@ -35,7 +35,7 @@ export const start: StartService = async (context) => {
   return {
     url,
     restored: () => queries.restored(),
-    metrics: () => metricsOf(queries.own.map(queryData)),
+    metrics: () => metricsOf(queries.own.map(queryData), queries.unassigned.map(queryData)),
     close: () => close().finally(closeParts),
   }
 }

@@ -42,6 +42,8 @@ describe.concurrent('a sink', () => {
     const { broker, client, connectors } = rig
     await rig.sink('all', { 'topics.regex': 'all\\..*|_ottla_.*|__.*' })
     expect((await rig.until('all', 'RUNNING')).progress.waiting).toMatch('matches no topic')
+    const held = rig.connectors.metrics().find(({ name }) => name.endsWith('held_up'))
+    expect(held?.samples).toContainEqual({ value: 1, labels: { connector: 'all' } })
     await broker.createTopics(['all.secret', 'all.a', 'small.a'])
     for (const topic of ['all.secret', 'all.a', 'small.a']) await broker.produce(topic, ['one'])
     const producer = new TransactionalProducer(client, { transactionalId: 'aborting' })

@@ -43,7 +43,7 @@ export interface ProgressData {
   readonly owner: string | null
   /** The other users who have changed the config. The connector needs their rights too. */
   readonly editors: readonly string[]
-  /** All that the task has reported. */
+  /** All that the task has reported. It has numbers only while the task runs. */
   readonly details: JsonObject
 }
 

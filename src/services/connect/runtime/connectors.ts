@@ -227,9 +227,10 @@ export class Connectors {
     return names
   }
 
-  /** Returns the metrics of the connectors that are assigned to this node. */
+  /** Returns the metrics of the connectors that are assigned to this node, or to none. */
   metrics(): Metric[] {
-    return metricsOf(this.#jobs.own.map((job) => describeConnector(job, false)))
+    const described = (job: JobDescription) => describeConnector(job, false)
+    return metricsOf(this.#jobs.own.map(described), this.#jobs.unassigned.map(described))
   }
 
   restored(): void {

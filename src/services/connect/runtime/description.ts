@@ -79,14 +79,22 @@ export function warningsIn(task: Json | undefined): string[] {
 }
 
 function progressOf({ state, progress }: JobDescription): Progress {
-  const { task } = progress
+  const task = isObject(progress['task']) ? progress['task'] : {}
   const { lag, waiting } = state === 'running' ? progress : { lag: null, waiting: null }
   return {
     counts: countsIn(progress),
     lag: numberIn(lag),
     waiting: typeof waiting === 'string' ? waiting : null,
-    task: isObject(task) ? task : {},
+    task: TASK_STATES[state] === 'RUNNING' ? task : withoutFigures(task),
   }
+}
+
+/** Leaves out the numbers of a task's last report, which nothing measures any more. */
+function withoutFigures(json: JsonObject): JsonObject {
+  const rest = Object.entries(json).filter(([, value]) => typeof value !== 'number')
+  return Object.fromEntries(
+    rest.map(([name, value]) => [name, isObject(value) ? withoutFigures(value) : value]),
+  )
 }
 
 export function numberIn(json: Json | undefined): number | null {

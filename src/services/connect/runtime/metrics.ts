@@ -1,6 +1,6 @@
 import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import type { Metric } from '../../service.ts'
-import type { ConnectorDescription } from './description.ts'
+import { type ConnectorDescription, warningsIn } from './description.ts'
 import { STATES } from './states.ts'
 
 type Sample = readonly [value: number | null, labels?: Readonly<Record<string, string>>]
@@ -12,12 +12,26 @@ interface Row extends Omit<Metric, 'samples'> {
 /** Limits the samples of `ottla_connector_progress` for one connector. */
 const MAX_FIGURES = 50
 
+const STATE: Row = {
+  name: 'ottla_connector_state',
+  type: 'gauge',
+  help: '1 for the state of the task of a connector, and 0 for the others.',
+  of: (each) => STATES.map((state) => [Number(state === each.state), { state }]),
+}
+
 const ROWS: readonly Row[] = [
+  STATE,
   {
-    name: 'ottla_connector_state',
+    name: 'ottla_connector_held_up',
     type: 'gauge',
-    help: '1 for the state of the task of a connector, and 0 for the others.',
-    of: (each) => STATES.map((state) => [Number(state === each.state), { state }]),
+    help: '1 while a running connector waits for something, such as a topic or a schema registry.',
+    of: ({ state, progress }) => (state === 'RUNNING' ? [[Number(progress.waiting !== null)]] : []),
+  },
+  {
+    name: 'ottla_connector_warnings',
+    type: 'gauge',
+    help: 'Warnings in the status of a running connector, such as that its copy is not whole.',
+    of: ({ state, progress }) => (state === 'RUNNING' ? [[warningsIn(progress.task).length]] : []),
   },
   {
     name: 'ottla_connector_read_records_total',
@@ -69,10 +83,14 @@ const ROWS: readonly Row[] = [
   },
 ]
 
-export function metricsOf(connectors: readonly ConnectorDescription[]): Metric[] {
+/** Every node reports the unassigned connectors, so they have no figure that a sum would repeat. */
+export function metricsOf(
+  own: readonly ConnectorDescription[],
+  unassigned: readonly ConnectorDescription[],
+): Metric[] {
   return ROWS.map(({ of, ...metric }) => ({
     ...metric,
-    samples: connectors.flatMap((each) =>
+    samples: (of === STATE.of ? [...own, ...unassigned] : own).flatMap((each) =>
       of(each).flatMap(([value, labels]) =>
         value === null ? [] : [{ value, labels: { connector: each.name, ...labels } }],
       ),

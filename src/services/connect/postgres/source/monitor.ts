@@ -1,3 +1,4 @@
+import type { Timer } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { RetriableError } from '../../errors.ts'
 import { LOCKED, sqlStateOf } from '../failures.ts'
@@ -11,6 +12,8 @@ const INTERVAL_MS = 2_000
 /** The tables are checked again after this many times as long as that took, or half a minute. */
 const [TABLES_PAUSE_FACTOR, MAX_TABLES_PAUSE_MS] = [50, 30_000]
 const ANSWER_TIMEOUT_MS = 60_000
+/** The slot's figures are removed after this time, since a query may hang. */
+const FIGURES_LIFETIME_MS = 10_000
 
 /**
  * Shows the lag of the slot and what is amiss with the tables, on the history's connection. Rejects
@@ -19,6 +22,7 @@ const ANSWER_TIMEOUT_MS = 60_000
 export async function monitor(source: SourceContext): Promise<never> {
   const { settings, progress, clock, history } = source
   const { connection } = history
+  let expiry: Timer | undefined
   for (let dueMs = -Infinity; ; await pause(clock, INTERVAL_MS)) {
     const deadline = clock.after(ANSWER_TIMEOUT_MS, connection.destroy)
     try {
@@ -34,6 +38,10 @@ export async function monitor(source: SourceContext): Promise<never> {
         slotLagBytes: Math.max(lsn - (slot.confirmedLsn ?? lsn), 0),
         slotRetainedBytes: Math.max(lsn - (slot.restartLsn ?? lsn), 0),
       })
+      expiry?.cancel()
+      expiry = clock.after(FIGURES_LIFETIME_MS, () =>
+        progress.show({ slotLagBytes: null, slotRetainedBytes: null }),
+      )
       // Without the publication, PostgreSQL 18 skips all changes and gives only a warning.
       const publication = await findPublication(connection, settings)
       if (publication === undefined) throw missingPublication(settings)
@@ -47,7 +55,9 @@ export async function monitor(source: SourceContext): Promise<never> {
       await history.gaps.check()
       dueMs = Math.min(dueMs, startMs + TABLES_PAUSE_FACTOR * (clock.monotonicMs() - startMs))
     } catch (error) {
-      if (sqlStateOf(error) !== LOCKED) throw error
+      if (sqlStateOf(error) === LOCKED) continue
+      expiry?.cancel()
+      throw error
     } finally {
       deadline.cancel()
     }

@@ -1,5 +1,5 @@
 import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
-import type { Clock, Logger } from '../../../../env/env.ts'
+import type { Clock, Logger, Timer } from '../../../../env/env.ts'
 import { warningsIn } from '../description.ts'
 import { type Redact, redactJson } from '../limits/redact.ts'
 import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task } from '../task.ts'
@@ -7,6 +7,8 @@ import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task 
 type Send = (report: ConnectorTypes['report']) => void
 
 const INTERVAL_MS = 250
+/** A sink measures its lag between batches, so it is unknown while one takes longer than this. */
+const LAG_LIFETIME_MS = 30_000
 /** Limits a plugin's progress, which is stored every second, and the fields of a log line. */
 const MAX_CHARACTERS = 16 * 1024
 const MAX_WARNING_CHARACTERS = 14 * 1024
@@ -18,7 +20,6 @@ const MAX_LINES_PER_SECOND = 100
 /** Sends the progress and the log of a connector to its node, without secrets. */
 export class Reporter {
   readonly counts: Counts
-  lag: number | null = null
   waiting: string | null = null
   task: JsonObject = {}
   logLevel: LogLevel
@@ -28,18 +29,38 @@ export class Reporter {
   #earlierWarnings: readonly string[]
   readonly #ownWarnings = new Set<string>()
   #ofTopics: readonly string[] = []
+  #lag: number | null = null
+  #lagEnd: Timer | undefined
   #isStarted = false
   #isDue = false
   #sent = ''
   #lines = { sinceMs: 0, count: 0 }
 
-  constructor(clock: Clock, { counts, warnings, logLevel }: Task, redact: Redact, send: Send) {
+  constructor(
+    clock: Clock,
+    { counts, warnings, logLevel }: Pick<Task, 'counts' | 'warnings' | 'logLevel'>,
+    redact: Redact,
+    send: Send,
+  ) {
     this.counts = { ...counts }
     this.#earlierWarnings = warnings.map((each) => each.replace(EARLIER, ''))
     this.#clock = clock
     this.logLevel = logLevel
     this.#redact = redact
     this.#send = send
+  }
+
+  get lag(): number | null {
+    return this.#lag
+  }
+
+  set lag(lag: number | null) {
+    this.#lag = lag
+    this.#lagEnd?.cancel()
+    this.#lagEnd = this.#clock.after(LAG_LIFETIME_MS, () => {
+      this.#lag = null
+      this.changed()
+    })
   }
 
   /** Reports that the task has started, which makes its state RUNNING. */
