@@ -8,7 +8,7 @@ import { randomUuid } from '#protocol'
 import { groupBy } from '../../src/base/group-by.ts'
 import { Leaders } from '../../src/client/leaders.ts'
 import { deleteRecords } from '../../src/client/records-deletion.ts'
-import { createTopic } from '../../src/client/topics.ts'
+import { createTopic, deleteTopics } from '../../src/client/topics.ts'
 import { clusterNodes, clusterSettings } from '../../src/config/cluster-nodes.ts'
 import { startBroker } from '../../src/embed/index.ts'
 import { subscriptionsAt } from '../../src/embed/subscriptions.ts'
@@ -189,6 +189,45 @@ describe('webhooks in a cluster of three processes', () => {
     expect(offsets.filter(Boolean)).toEqual([13_000, 13_002, 12_998, 12_999, 13_001])
     const texts = await Promise.all(survivors.map(metrics))
     expect(texts.join('')).toContain('ottla_share_records_lost_total 12998')
+  }, 180_000)
+
+  it('report in a metric whether they fail, from one node, and also after a takeover', async () => {
+    const { brokers, at, kill, metrics } = await startNodes()
+    const client = await clusterClient(brokers.join(), { timeoutMs: 60_000 })
+    onTestFinished(() => client.close())
+    let alive = [1, 2]
+    const failing = () =>
+      soon(async () => {
+        const text = (await Promise.all(alive.map(metrics))).join('')
+        return text.match(/(?<=^ottla_webhook_failing\{webhook="n"\} ).*/gm)?.join()
+      })
+    const send = (value: string) => tool(['produce', 'orders', '-v', value, '-b', brokers[0]!])
+    const hook = receiver.hook((request) => Number(request.event().value))
+    const wanted = { name: 'n', topic: 'orders', url: hook.url, retryDelaysMs: [3_600_000] }
+    await createTopic(client, { name: 'orders', partitionCount: 1, replicationFactor: 3 })
+    const { group } = await at(1).create(wanted)
+    await failing().toBe('0')
+    await send('500')
+    await failing().toBe('1')
+
+    const delivering = Number(ownerOf(['1', '2'], group))
+    const other = at(3 - delivering)
+    await soon(() => other.describe('n')).toMatchObject({ lastFailure: { offset: 0 } })
+    await kill(delivering)
+    alive = [3 - delivering]
+    await failing().toBe('1')
+    await send('200')
+    await failing().toBe('0')
+    await send('410')
+    await soon(() => other.describe('n')).toMatchObject({ state: 'disabled' })
+    await failing().toBe('1')
+    await other.pause('n')
+    await failing().toBeUndefined()
+    await other.delete('n')
+    await other.create(wanted)
+    await failing().toBe('0')
+    await deleteTopics(client, ['orders'])
+    await failing().toBe('1')
   }, 180_000)
 })
 

@@ -16,7 +16,8 @@ export interface Gateway {
 }
 
 /** A group of routes, with what runs behind them. */
-export interface GatewayPart extends Pick<RunningService, 'restored' | 'declaring' | 'offers'> {
+export interface GatewayPart
+  extends Pick<RunningService, 'restored' | 'declaring' | 'offers' | 'metrics'> {
   readonly routes: readonly Route<Handler>[]
   /** Called after the port has closed. */
   close?(): Promise<void>

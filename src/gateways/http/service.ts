@@ -62,6 +62,7 @@ export const start: StartService = async (context) => {
   return {
     url,
     offers: Object.assign({}, ...parts.map(({ offers }) => offers)),
+    metrics: () => parts.flatMap((part) => part.metrics?.() ?? []),
     restored: (how) => {
       gateway.publisher.forget()
       for (const part of parts) part.restored?.(how)

@@ -30,6 +30,7 @@ export class LossWatch {
   readonly #groups: () => readonly WatchedGroup[]
   /** What the last check has seen of each group's topic, by group id. */
   #seen = new Map<string, SeenTopic>()
+  #missingTopics: ReadonlySet<string> = new Set()
   #partitionCount = 0
   /** The timer of the next check. It stays set while that check runs. */
   #timer: Timer | undefined
@@ -53,6 +54,11 @@ export class LossWatch {
     })
   }
 
+  /** Whether the last check has found that the topic of a group does not exist. */
+  isMissing(topic: string): boolean {
+    return this.#missingTopics.has(topic)
+  }
+
   close(): void {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -64,6 +70,7 @@ export class LossWatch {
 
   async #look(groups: readonly WatchedGroup[]): Promise<void> {
     const topics = await this.#topics([...new Set(groups.map(({ topic }) => topic))])
+    this.#missingTopics = new Set(groups.flatMap(({ topic }) => (topics.has(topic) ? [] : topic)))
     const seen = new Map<string, SeenTopic>()
     for (const group of groups) {
       const { groupId, topic } = group

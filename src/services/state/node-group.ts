@@ -86,6 +86,12 @@ export class NodeGroup {
     return nowMs - this.#changedMs > HANDOVER_MS || this.#wins(this.#previous, id)
   }
 
+  /** False while this node does not know the members, so that work may be without an owner. */
+  get isInTouch(): boolean {
+    const silentMs = this.#client.world.clock.monotonicMs() - this.#heardMs
+    return this.#current.length > 0 && silentMs <= MAX_SILENCE_MS
+  }
+
   /** Updates the live members from metadata, which may show a dead node before the group does. */
   async refresh(): Promise<void> {
     const { client, areBrokers } = this.#options

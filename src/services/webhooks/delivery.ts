@@ -13,7 +13,7 @@ import { type DeadLetter, MAX_RECORD_BYTES } from './dead-letters.ts'
 import { ReadAhead } from './read-ahead.ts'
 import { redrive } from './redrive.ts'
 import { Settlements } from './settlements.ts'
-import { groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
+import { groupOf, lettersToRedrive, retryDelayAfter, type Subscription } from './subscription.ts'
 import { WebhookSender } from './webhook-sender.ts'
 
 const ACCEPT: Settlement = { type: 'accept' }
@@ -72,6 +72,10 @@ export class Delivery {
     })
     this.#settlements = new Settlements(context.client.world.clock, this.#consumer)
     this.#lease().catch((error: unknown) => this.#crashed(error))
+  }
+
+  get hasDelivered(): boolean {
+    return this.#sender.hasDelivered
   }
 
   /** Returns whether `update` can apply this version. If not, the delivery must be restarted. */
@@ -187,11 +191,8 @@ export class Delivery {
   async #after(message: Message, outcome: Outcome): Promise<Settlement> {
     const { kind, reason, endMs, retryAfterMs } = outcome
     if (kind === 'cancelled') return RETURN
-    const { maxAttempts, retryDelaysMs } = this.#sender.subscription
-    if (maxAttempts !== 'unlimited' && message.attempt >= maxAttempts) {
-      return this.#giveUp({ reason, isOmitted: false, ...message })
-    }
-    const delayMs = retryDelaysMs[Math.min(message.attempt, retryDelaysMs.length) - 1] ?? 0
+    const delayMs = retryDelayAfter(this.#sender.subscription, message.attempt)
+    if (delayMs === undefined) return this.#giveUp({ reason, isOmitted: false, ...message })
     const jitterMs = this.#context.env.random.below(Math.floor(delayMs * JITTER) + 1)
     return { type: 'release', notBeforeMs: endMs + Math.max(delayMs - jitterMs, retryAfterMs) }
   }

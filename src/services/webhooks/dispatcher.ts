@@ -6,10 +6,12 @@ import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { RefusedWork } from '../owners.ts'
 import { LossWatch, TOPIC_WAS_DELETED, type WatchedGroup } from '../push/loss-watch.ts'
+import type { Metric } from '../service.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
 import type { WebhookContext } from './context.ts'
 import { Delivery } from './delivery.ts'
+import { failingMetric, hasOpenFailure } from './metrics.ts'
 import { groupOf, type Subscription } from './subscription.ts'
 
 /** How often the changes that other nodes have made are read. */
@@ -66,6 +68,24 @@ export class Dispatcher {
     this.#assign(this.#refused.without(own, this.#context.refusalOf))
     if (store.groupsToDelete.size > 0)
       this.#inBackground('delete groups', () => this.#deleteGroups())
+  }
+
+  /** Reports the subscriptions of this node, or all while it cannot tell that a node has them. */
+  metrics(): Metric[] {
+    const { store, env, refusalOf } = this.#context
+    const isAssigning = this.#isAlone || this.#nodeGroup?.isInTouch === true
+    const isFailing = (subscription: Subscription) =>
+      !isAssigning ||
+      subscription.state === 'disabled' ||
+      subscription.problem !== null ||
+      refusalOf(subscription) !== undefined ||
+      this.#losses.isMissing(subscription.topic) ||
+      (!this.#deliveries.get(groupOf(subscription))?.hasDelivered &&
+        hasOpenFailure(subscription, env.clock.now()))
+    const reported = (store.isLoaded ? store.all : []).filter(
+      (each) => each.state !== 'paused' && (!isAssigning || this.#owns(groupOf(each))),
+    )
+    return [failingMetric(reported, isFailing)]
   }
 
   restored(): void {

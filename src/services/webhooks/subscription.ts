@@ -137,3 +137,12 @@ export function distance(from: readonly number[], until: readonly number[]): num
 export function lettersToRedrive({ deadLetters, redrive }: Subscription): number {
   return distance(deadLetters.offsets, redrive?.until ?? [])
 }
+
+/** Returns the pause after a failed attempt, or undefined if that was the last. */
+export function retryDelayAfter(
+  { maxAttempts, retryDelaysMs }: Subscription,
+  attempt: number,
+): number | undefined {
+  if (maxAttempts !== 'unlimited' && attempt >= maxAttempts) return undefined
+  return retryDelaysMs[Math.min(attempt, retryDelaysMs.length) - 1] ?? 0
+}

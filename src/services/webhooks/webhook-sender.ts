@@ -11,6 +11,8 @@ import type { Subscription } from './subscription.ts'
 /** Takes the records of a subscription, new or redriven, to its receiver or to its dead letters. */
 export class WebhookSender {
   readonly reporter: Reporter
+  /** Whether the last request has succeeded. It is false before the first. */
+  hasDelivered = false
   readonly #context: WebhookContext
   readonly #requests: RequestQueue
   #subscription: Subscription
@@ -44,6 +46,7 @@ export class WebhookSender {
   /** Makes one attempt. The outcome is `cancelled` if the attempt must not be counted. */
   async send(message: Message): Promise<Outcome> {
     const outcome = await this.#requests.send(message)
+    if (outcome.kind !== 'cancelled') this.hasDelivered = outcome.kind === 'delivered'
     if (outcome.kind === 'delivered' || outcome.kind === 'cancelled') return outcome
     this.reporter.failed(message, outcome.reason)
     if (outcome.kind !== 'gone') return outcome

@@ -8,6 +8,7 @@ import { topicExists } from '../../client/topic-existence.ts'
 import { DAY_MS } from '../../config/keys/row.ts'
 import { pause } from '../../env/pause.ts'
 import { editorsAfter, keepsOwner, type StoredUser } from '../owners.ts'
+import type { Metric } from '../service.ts'
 import { whenTopicIsKnown } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
 import { createDeadLetterTopic, waitingLetters } from './dead-letters.ts'
@@ -156,6 +157,10 @@ export class Webhooks {
     while (store.groupsToDelete.has(groupOf(subscription)) && clock.monotonicMs() < endMs) {
       await pause(clock, DELETION_LOOK_MS)
     }
+  }
+
+  metrics(): Metric[] {
+    return this.#dispatcher.metrics()
   }
 
   restored(): void {

@@ -100,6 +100,7 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
       webhooks.restored()
       if (withWebhooks) declared = declareIn(round)
     },
+    metrics: () => webhooks.metrics(),
     declaring: () => declared,
     close: () => {
       round++
