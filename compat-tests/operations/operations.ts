@@ -4,6 +4,7 @@ import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { helm, prometheus } from '../runner/toolchains.ts'
 import { checkChart } from './chart.ts'
+import { checkFailedWork } from './failed-work.ts'
 import { deployFolder } from './helm.ts'
 import { certificate, checkRolling, clientOf, privateKey } from './rolling.ts'
 import { StatefulSet } from './stateful-set.ts'
@@ -21,8 +22,12 @@ await checkChart()
 await check('admin', 'each alert fires, and stays quiet, when it should', async () => {
   const { promtool } = prometheus()
   await run(promtool, ['check', 'rules', `${deployFolder}/prometheus/rules.yaml`])
-  await run(promtool, ['test', 'rules', `${deployFolder}/prometheus/rules.test.yaml`])
+  for (const name of ['rules', 'work']) {
+    await run(promtool, ['test', 'rules', `${deployFolder}/prometheus/${name}.test.yaml`])
+  }
 })
+
+await checkFailedWork()
 
 await check('produce', 'a single node without TLS and SASL stores records', async () => {
   await storeRecord(await StatefulSet.of({ replicas: 1, controllers: 1 }), {})

@@ -100,6 +100,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
     ...below('deploy', 'helm/', 'prometheus/', 'grafana/'),
     ...broker('metrics/'),
     'src/launch/',
+    ...below('src/services', 'jobs/', 'connect/runtime/', 'sql/query-data.ts', 'webhooks/'),
     ...own('operations/'),
   ],
 

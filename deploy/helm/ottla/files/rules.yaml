@@ -217,3 +217,122 @@ groups:
           severity: warning
         annotations:
           summary: Producers of {{ $labels.topic }} are held until {{ $labels.group }} catches up.
+
+      # Without this process, a node runs no connectors, queries or webhooks, and reports none.
+      - alert: OttlaServicesDown
+        expr: |
+          ottla_services_up{job="ottla"} == 0
+            or changes(ottla_services_restarts_total{job="ottla"}[30m:2m]) >= 4
+            or on (instance) ottla:kept_alerts{job="ottla", alertname="OttlaServicesDown"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The services of {{ $labels.instance }} are down or keep restarting. Its log says why.
+
+      # Work moves between nodes, and for a scrape or two none may report it. A node that is cut off
+      # takes all work for unassigned, so one node that runs it is enough.
+      - alert: OttlaConnectorDown
+        expr: |
+          max by (job, connector) (last_over_time(ottla_connector_state{
+            job="ottla", state=~"RUNNING|PAUSED|STOPPED"
+          }[2m])) == 0
+            or min by (job, connector) (ottla_connector_held_up{job="ottla"}) == 1
+            or on (connector) ottla:kept_alerts{job="ottla", alertname="OttlaConnectorDown"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The connector {{ $labels.connector }} has failed, is held up or runs on no node. ottla
+            connector describe says why.
+
+      # This counts the periods of two minutes with a restart, so that one short outage is not
+      # enough. The counter moves with its connector.
+      - alert: OttlaConnectorRestarting
+        expr: |
+          changes(max by (job, connector) (ottla_connector_restarts_total{job="ottla"})[30m:2m]) >= 4
+            and on (job, connector) last_over_time(ottla_connector_state{
+              job="ottla", state=~"RUNNING|RESTARTING|UNASSIGNED"
+            }[2m]) == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: The connector {{ $labels.connector }} has restarted again and again.
+
+      - alert: OttlaConnectorWarns
+        expr: |
+          max by (job, connector) (last_over_time(ottla_connector_warnings{job="ottla"}[2m])) > 0
+            or on (connector) ottla:kept_alerts{job="ottla", alertname="OttlaConnectorWarns"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The copy of the connector {{ $labels.connector }} may not be whole. ottla connector
+            describe shows its warnings.
+
+      # The slot keeps more than 1 GiB, and more than a quarter of an hour before.
+      - alert: OttlaSlotGrowing
+        expr: |
+          max by (job, connector) (last_over_time(ottla_connector_progress{
+            job="ottla", figure="slotRetainedBytes"
+          }[2m])) > 2 ^ 30
+            > max by (job, connector) (last_over_time(ottla_connector_progress{
+              job="ottla", figure="slotRetainedBytes"
+            }[5m] offset 15m))
+            or on (connector) ottla:kept_alerts{job="ottla", alertname="OttlaSlotGrowing"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The replication slot of {{ $labels.connector }} grows, and can fill the disk of its
+            database. Look for a long transaction, or a connector that is too slow.
+
+      - alert: OttlaQueryDown
+        expr: |
+          max by (job, query) (last_over_time(ottla_query_running{job="ottla"}[2m])) == 0
+            or min by (job, query) (ottla_query_held_up{job="ottla"}) == 1
+            or on (query) ottla:kept_alerts{job="ottla", alertname="OttlaQueryDown"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The query {{ $labels.query }} has failed, is held up or runs on no node. ottla query
+            describe says why.
+
+      - alert: OttlaQueryRestarting
+        expr: |
+          changes(max by (job, query) (ottla_query_restarts_total{job="ottla"})[30m:2m]) >= 4
+            and on (job, query) last_over_time(ottla_query_running{job="ottla"}[2m])
+        labels:
+          severity: warning
+        annotations:
+          summary: The query {{ $labels.query }} has restarted again and again.
+
+      # Also if a request succeeds now and then.
+      - alert: OttlaWebhookFailing
+        expr: |
+          min by (job, webhook) (avg_over_time(ottla_webhook_failing{job="ottla"}[5m])) > 0.5
+            and on (job, webhook) last_over_time(ottla_webhook_failing{job="ottla"}[2m])
+            or on (webhook) ottla:kept_alerts{job="ottla", alertname="OttlaWebhookFailing"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The webhook {{ $labels.webhook }} does not deliver. ottla subscription describe says why.
+
+      # Also if the source answers now and then.
+      - alert: OttlaMirrorFailing
+        expr: |
+          max by (job, mirror) (max_over_time(ottla_mirror_problems{job="ottla"}[2m])) > 0
+            or on (mirror) ottla:kept_alerts{job="ottla", alertname="OttlaMirrorFailing"}
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The mirror {{ $labels.mirror }} does not copy everything. ottla mirror describe says why.
