@@ -32,7 +32,7 @@ const layersIn: Record<string, string[][]> = {
   'src/services': [
     ['console'],
     ['registry', 'connect', 'sql', 'webhooks'],
-    ['jobs', 'push', 'analysis', 'input'],
+    ['jobs', 'push', 'analysis', 'input', 'tables'],
     ['.'],
     ['schemas'],
     ['state'],

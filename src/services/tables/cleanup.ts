@@ -1,0 +1,62 @@
+import { ErrorCode } from '#protocol'
+import { BrokerError } from '../../client/broker-error.ts'
+import { describeConfigs, ResourceType } from '../../client/configs.ts'
+import { fetchedBatches } from '../../client/fetched-batches.ts'
+import { Fetcher, type Take } from '../../client/fetcher.ts'
+import type { KafkaClient } from '../../client/kafka-client.ts'
+import { listOffsets, OffsetTime } from '../../client/offsets.ts'
+import type { Position } from '../../client/topic-partition.ts'
+import { MIB } from '../../config/keys/row.ts'
+import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../records/batch.ts'
+
+export interface Cleanup {
+  readonly isCompacted: boolean
+  /** Whether retention removes records, even those that no later record replaces. */
+  readonly expires: boolean
+  /** How long compaction keeps a tombstone. */
+  readonly tombstoneMs: number
+}
+
+/** Resolves to undefined if the client may not read the topic's config. */
+export async function cleanupOf(client: KafkaClient, topic: string): Promise<Cleanup | undefined> {
+  try {
+    const [entries = []] = await describeConfigs(client, [
+      { type: ResourceType.topic, name: topic },
+    ])
+    const setting = (key: string) => entries.find(({ name }) => name === key)?.value ?? ''
+    const isLimited = ['retention.ms', 'retention.bytes'].some((key) => /^\d/.test(setting(key)))
+    return {
+      isCompacted: setting('cleanup.policy').includes('compact'),
+      expires: setting('cleanup.policy').includes('delete') && isLimited,
+      tombstoneMs: Number(setting('delete.retention.ms') || Infinity),
+    }
+  } catch (error) {
+    if (error instanceof BrokerError && error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return
+    throw error
+  }
+}
+
+/** Reads on from a position, and resolves to whether compaction has removed a record there. */
+export async function isCompactedAfter(client: KafkaClient, from: Position): Promise<boolean> {
+  const { topic, partition } = from
+  const [start, end] = await Promise.all(
+    [OffsetTime.earliest, OffsetTime.latest].map(
+      async (time) => (await listOffsets(client, [{ topic, partition, time }]))[0]?.offset ?? 0,
+    ),
+  )
+  let offset = Math.max(from.offset, start ?? 0)
+  let hasGap = false
+  const take: Take = (fetched) => {
+    for (const { records } of fetchedBatches(fetched)) {
+      const batch = records?.[0]
+      if (batch === undefined) continue
+      const [base, next] = [baseOffsetOf(batch, 0), lastOffsetOf(batch, 0) + 1]
+      hasGap ||= base > offset || recordCountOf(batch, 0) < next - base
+      offset = next
+    }
+    return offset
+  }
+  const fetcher = new Fetcher(client, [topic], 'read_uncommitted', MIB)
+  while (!hasGap && offset < (end ?? 0)) await fetcher.next([{ topic, partition, offset }], take)
+  return hasGap
+}
