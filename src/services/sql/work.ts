@@ -20,6 +20,8 @@ type TaskHandler<Name extends keyof Tasks> = (
 const THREADS = 1
 const MAX_NOTICES = 100
 const MAX_TEXT_CHARACTERS = 500
+/** The warning of a status joins all that apply. */
+const MAX_WARNING_CHARACTERS = 4_000
 /** A statement that takes longer is stuck, even if its process still answers. */
 const MAX_STATEMENT_MS = 10 * 60_000
 const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
@@ -137,7 +139,7 @@ function progressOf(status: QueryStatus): Tasks['run']['report'] {
     counts: { read, written, late, unreadable },
     stateBytes: status.stateBytes,
     problem: status.problem?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
-    warning: status.warning?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
+    warning: status.warning?.slice(0, MAX_WARNING_CHARACTERS) ?? null,
     lastUnreadable: status.lastUnreadable?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
   }
 }

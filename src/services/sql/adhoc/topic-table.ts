@@ -7,6 +7,7 @@ import type { SchemaFinder } from '../topics/schema-finder.ts'
 import { TopicDecoder } from '../topics/topic-decoder.ts'
 import { EVERYTHING, type Pruning } from './bounds.ts'
 import { pruneRanges } from './pruned-ranges.ts'
+import { TableNotices } from './table-notices.ts'
 import { TempTables } from './temp-tables.ts'
 import { TopicColumns } from './topic-columns.ts'
 import { type ColumnNeeds, TopicRows } from './topic-rows.ts'
@@ -60,6 +61,7 @@ export class TopicTable {
   readonly #decoder: TopicDecoder
   readonly #rows: TopicRows
   readonly #stored: TempTables
+  readonly #table: TableNotices
   readonly #view: string
   readonly #notices: string[] = []
   /** Whether the topic has a registered schema. It is undefined until that was looked up. */
@@ -73,12 +75,17 @@ export class TopicTable {
     this.#decoder = new TopicDecoder(context.schemas, topic)
     this.#rows = new TopicRows(this.#decoder, needs)
     this.#stored = new TempTables(context.database, schema ?? topic, this.#rows)
+    this.#table = new TableNotices(topic, plan.ranges, this.#decoder)
     this.#view = viewName(topic, schema)
   }
 
   get notices(): string[] {
     const columns = new TopicColumns(this.#rows, this.#plan.needs)
-    return [...this.#notices, ...columns.notices(this.topic)]
+    return [
+      ...this.#notices,
+      ...this.#table.addedColumns(this.#plan.needs),
+      ...columns.notices(this.topic),
+    ]
   }
 
   get hasEnvelope(): boolean {
@@ -100,7 +107,13 @@ export class TopicTable {
     const { ranges, pruning, isEnough, isOnlyDescribed } = this.#plan
     const wanted = await pruneRanges(client, ranges, pruning, signal)
     this.isPruned = pruning !== EVERYTHING
-    await this.#read(isOnlyDescribed ? this.#newest(wanted) : wanted, pruning, isEnough)
+    const hasAll = await this.#read(
+      isOnlyDescribed ? this.#newest(wanted) : wanted,
+      pruning,
+      isEnough,
+    )
+    if (hasAll && !this.isPruned && !isOnlyDescribed)
+      this.#notices.push(...(await this.#table.lostStart(client)))
     if (this.#rows.count === 0 && this.isPruned) {
       // Some records are read to learn the columns. The statement's WHERE leaves them out.
       const others = ranges.filter(({ offset, endOffset }) => offset < endOffset)
@@ -137,6 +150,7 @@ export class TopicTable {
     return ranges.map((each) => ({ ...each, offset: Math.max(each.offset, each.endOffset - most) }))
   }
 
+  /** Resolves to whether it has read all records of the ranges. */
   async #read(ranges: readonly Range[], pruning: Pruning, isEnough: TablePlan['isEnough']) {
     const { client, signal, onProgress } = this.#context
     const { topic } = this
@@ -151,9 +165,10 @@ export class TopicTable {
       if (isEnough !== undefined && rows.count > GROWTH * askedAt) {
         askedAt = rows.count
         await this.#createView()
-        if (await isEnough()) return
+        if (await isEnough()) return false
       }
     }
+    return true
   }
 
   /** Adds the records, which are of one partition, unless their times are outside the bounds. */
@@ -164,6 +179,7 @@ export class TopicTable {
       await this.#decoder.prepare(encoded)
       await this.#declareLatest()
     }
+    this.#table.add(records)
     for (const record of records) {
       if (record.timestampMs >= fromMs && record.timestampMs <= toMs) this.#rows.add(record)
     }

@@ -16,6 +16,7 @@ export interface ConnectType {
   readonly fields?: ReadonlyMap<string, ConnectType> | undefined
   /** The type of an array's items, or of a map's values. */
   readonly items?: ConnectType | undefined
+  readonly hasDefault?: boolean
 }
 
 export interface LogicalType {
@@ -81,7 +82,8 @@ export function embeddedType(schema: ExactJson | undefined): ConnectType | undef
   if (type !== 'struct') return { type, logical, items: embeddedType(items ?? values) }
   const named = (isList(fields) ? fields : []).filter(isExactObject).flatMap((field) => {
     const inner = embeddedType(field)
-    return inner && typeof field['field'] === 'string' ? [[field['field'], inner] as const] : []
+    if (inner === undefined || typeof field['field'] !== 'string') return []
+    return [[field['field'], 'default' in field ? { ...inner, hasDefault: true } : inner] as const]
   })
   return { type, logical, fields: new Map(named) }
 }

@@ -1,7 +1,14 @@
 // Reads the header in which the Postgres source lists the fields whose values are only stand-ins.
-import { type ExactJson, exactText, isExactObject, isList } from '../../../base/json/exact-json.ts'
+import {
+  type ExactJson,
+  type ExactObject,
+  exactText,
+  isExactObject,
+  isList,
+} from '../../../base/json/exact-json.ts'
 import { isObject, parsedJson } from '../../../base/json/json.ts'
 import type { RecordHeader } from '../../../records/record-cursor.ts'
+import { exactJsonOf } from './connect-envelope.ts'
 
 export const COLUMNS_HEADER = '__ottla.columns'
 
@@ -26,6 +33,13 @@ export function sourceColumnsOf(headers: readonly RecordHeader[]): SourceColumns
     return Array.isArray(names) ? [[list, new Set(names)] as const] : []
   })
   return lists.length > 0 ? Object.fromEntries(lists) : undefined
+}
+
+/** Returns the values that added columns have in older rows, as JsonConverter writes them. */
+export function initialValuesOf(headers: readonly RecordHeader[]): ExactObject | undefined {
+  const value = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.value
+  const json = value?.includes('"initial"') ? exactJsonOf(value.toString()) : undefined
+  return isExactObject(json) && isExactObject(json['initial']) ? json['initial'] : undefined
 }
 
 const PLACEHOLDER = Buffer.from('__debezium_unavailable_value')

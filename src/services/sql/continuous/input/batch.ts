@@ -7,14 +7,17 @@ import {
 } from '../../../../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.ts'
 import { recordsOrDefect } from '../../../../records/decompress.ts'
-import type { RecordCursor } from '../../../../records/record-cursor.ts'
-import { COLUMNS_HEADER, type SourceColumns, sourceColumnsOf } from '../../topics/source-columns.ts'
+import type { RecordCursor, RecordHeader } from '../../../../records/record-cursor.ts'
+import { snapshotStartsOf } from '../../../tables/snapshot-header.ts'
+import { type SourceColumns, sourceColumnsOf } from '../../topics/source-columns.ts'
 import type { Feed } from './feed.ts'
 
 /** Each record counts as this much more than its size, for its entries in the arrays. */
 const RECORD_OVERHEAD_BYTES = 64
 /** A batch of 1 MB has at most this many records. A damaged header may claim any number. */
 const MAX_DAMAGED_RECORDS = 150_000
+/** The names of the headers that Ottla's sources add begin with this. */
+const OWN_HEADER = '__ottla.'
 const NOTHING = Buffer.alloc(0)
 
 /**
@@ -36,6 +39,12 @@ export class Batch {
   weights = new Float64Array()
   /** The Postgres source's header on missing values, by the record's index before parsing. */
   readonly marked = new Map<number, SourceColumns | undefined>()
+  /** The headers of those records, by the same index. */
+  readonly headers = new Map<number, readonly RecordHeader[]>()
+  /** Whether the topic is known to have no record after these. */
+  readonly isNewest: boolean
+  /** Where the last repeated snapshot began that has a marked record here. */
+  snapshotStarts: readonly number[] | undefined
   /** Why a record is unreadable, by its index. */
   readonly problems = new Map<number, string>()
   /** How often a statement has failed for a single record of this batch. */
@@ -64,6 +73,7 @@ export class Batch {
       }
       feed.drop(used)
     }
+    this.isNewest = feeds.every(({ lag }) => lag === 0)
     this.partitions = this.partitions.subarray(0, this.count)
     this.offsets = this.offsets.subarray(0, this.count)
     this.timestamps = this.timestamps.subarray(0, this.count)
@@ -119,7 +129,7 @@ export class Batch {
       if (this.#leftBytes <= 0) return false
       this.#leftBytes -= cursor.end - cursor.start + RECORD_OVERHEAD_BYTES
       const timestampMs = recordTimestampOf(batch, 0, cursor.timestampDelta)
-      if (mayBeMarked(cursor)) this.marked.set(this.count, sourceColumnsOf(cursor.headers()))
+      if (mayBeMarked(cursor)) this.#mark(cursor.headers())
       this.#add(feed, offset, timestampMs, cursor.bytes, cursor.valueStart, cursor.valueEnd)
       if (this.#keepsRecords) this.records.push(recordAt(cursor, topic, partition, batch, 0))
     }
@@ -139,6 +149,12 @@ export class Batch {
     return true
   }
 
+  #mark(headers: readonly RecordHeader[]): void {
+    this.marked.set(this.count, sourceColumnsOf(headers))
+    this.snapshotStarts = snapshotStartsOf(headers) ?? this.snapshotStarts
+    this.headers.set(this.count, headers)
+  }
+
   #add(feed: Feed, offset: number, timestampMs: number, bytes: Buffer, start: number, end: number) {
     const index = this.count++
     this.partitions[index] = feed.partition
@@ -151,12 +167,12 @@ export class Batch {
   }
 }
 
-/** Searches the bytes for the name of the Postgres source's header, since decoding is slow. */
+/** Searches the bytes for the name of a source's header, since decoding is slow. */
 function mayBeMarked({ bytes, headersStart, end }: RecordCursor): boolean {
-  for (let at = headersStart; at + COLUMNS_HEADER.length < end; at++) {
+  for (let at = headersStart; at + OWN_HEADER.length < end; at++) {
     let length = 0
-    while (bytes[at + length] === COLUMNS_HEADER.charCodeAt(length)) {
-      if (++length === COLUMNS_HEADER.length) return true
+    while (bytes[at + length] === OWN_HEADER.charCodeAt(length)) {
+      if (++length === OWN_HEADER.length) return true
     }
   }
   return false

@@ -35,8 +35,15 @@ export class ConnectRows {
   readonly used: ReadonlySet<string>
   /** The columns that an update may leave out, since an operator has their former values. */
   readonly remembered: readonly string[]
+  /** The JSON for fields that a row lacks, since their columns were added later. */
+  readonly defaults: ReadonlyMap<string, string>
 
-  constructor(used: ReadonlySet<string>, remembered: readonly string[]) {
+  constructor(
+    used: ReadonlySet<string>,
+    remembered: readonly string[],
+    defaults: ReadonlyMap<string, string>,
+  ) {
+    this.defaults = defaults
     this.remembered = remembered
     this.used = used
   }
@@ -62,7 +69,11 @@ export class ConnectRows {
         if (marked.snapshotOnly?.has(name))
           this.warning = `${name} is a generated column, which is NULL in all but the snapshot`
       }
-      if (json === undefined) continue
+      if (json === undefined) {
+        if (this.defaults.has(name))
+          members.push(`${JSON.stringify(name)}:${this.defaults.get(name)}`)
+        continue
+      }
       try {
         members.push(
           `${JSON.stringify(name)}:${valueText(json, fieldType(type, name), column.type)}`,
@@ -86,7 +97,11 @@ export class ConnectRows {
   }
 }
 
-function valueText(json: ExactJson, type: ConnectType | undefined, declared: ColumnType): string {
+export function valueText(
+  json: ExactJson,
+  type: ConnectType | undefined,
+  declared: ColumnType,
+): string {
   if (json === null || type === undefined) return exactText(json)
   const { kind } = declared
   const isNumber = kind === 'integer' || kind === 'float' || kind === 'decimal'

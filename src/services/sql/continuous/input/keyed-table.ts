@@ -1,5 +1,9 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import { partitionKey } from '../../../../client/topic-partition.ts'
+import { cleanupOf } from '../../../tables/cleanup.ts'
+import { howToCompact, NEW_SNAPSHOT, TableReading } from '../../../tables/table-reading.ts'
 import { quoteName } from '../../engine/quoting.ts'
+import { QueryError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { millisSql } from '../plan/json-fields.ts'
 import { hasChangeEvents, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
@@ -7,8 +11,9 @@ import { LAST_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
 import { Batch } from './batch.ts'
 import { Feed } from './feed.ts'
-import { untilEnd } from './fetcher.ts'
+import { type OnGap, untilEnd } from './fetcher.ts'
 import { KEY_TEXT, KEYLESS_DELETE, type RecordParser } from './record-parser.ts'
+import type { LookupCheckpoint } from './stream-checkpoint.ts'
 import { offsetsAt, type TopicMetadata } from './topic-offsets.ts'
 
 const ORDER = `${OWN_PREFIX}_order`
@@ -16,6 +21,8 @@ const IS_DELETED = `${OWN_PREFIX}_is_deleted`
 const FROM = `${OWN_PREFIX}_from`
 const UNTIL = `${OWN_PREFIX}_until`
 const TIMESTAMP = `${OWN_PREFIX}_timestamp`
+const PARTITION = `${OWN_PREFIX}_partition`
+const OFFSET = `${OWN_PREFIX}_offset`
 /** Changes are merged when there are this many, or as many as the table has rows. */
 const MERGED_ROWS = 250_000
 
@@ -23,8 +30,6 @@ const MERGED_ROWS = 250_000
 export class KeyedTable {
   readonly table: TopicTable
   rowCount = 0
-  /** For each partition, the offset before which unreadable records are counted already. */
-  counted: number[] = []
   readonly #workspace: Workspace
   readonly #parser: RecordParser
   readonly #name: string
@@ -32,7 +37,16 @@ export class KeyedTable {
   readonly #hasInstants: boolean
   readonly #versions: readonly string[]
   readonly #columns: string
+  readonly #failsOnDataLoss: boolean
   #offsets: number[] = []
+  /** For each partition, the offset before which unreadable records are counted already. */
+  #counted: readonly number[] = []
+  /** For each partition with rows, the offset of the oldest. */
+  #oldest = new Map<number, number>()
+  /** What the last run has stored, until the table is read again. */
+  #stored: LookupCheckpoint | undefined
+  #reading: TableReading
+  #expires = false
   #topicId: string | undefined
   #order = 0
   #changes = 0
@@ -43,7 +57,10 @@ export class KeyedTable {
     source: Source,
     parser: RecordParser,
     versions: readonly string[],
+    failsOnDataLoss: boolean,
   ) {
+    this.#failsOnDataLoss = failsOnDataLoss
+    this.#reading = new TableReading(source.table.topic)
     this.table = source.table
     this.#workspace = workspace
     this.#parser = parser
@@ -53,8 +70,36 @@ export class KeyedTable {
     this.#columns = source.table.columns.map(({ name }) => quoteName(name)).join(', ')
   }
 
-  get warning(): string | undefined {
-    return this.#parser.warning
+  get warnings(): string[] {
+    const { topic } = this.table
+    const lost = this.#reading.warnings('Reset the query')
+    const expires = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. Run "${howToCompact(topic)}"`
+    return [
+      ...lost,
+      ...(this.#expires && lost.length === 0 ? [expires] : []),
+      ...this.#parser.warnings,
+    ]
+  }
+
+  get checkpoint(): LookupCheckpoint {
+    const { lostBefore } = this.#reading.facts
+    return {
+      topic: this.table.topic,
+      offsets: this.#counted,
+      topicId: this.#topicId,
+      neededFrom: this.#offsets.map((offset, partition) => this.#oldest.get(partition) ?? offset),
+      ...(lostBefore && { lostBefore }),
+    }
+  }
+
+  /** The sum of the offsets that it has reached. */
+  get offsetSum(): number {
+    return this.#offsets.reduce((sum, offset) => sum + offset, 0)
+  }
+
+  restore(stored: LookupCheckpoint | undefined): void {
+    this.#stored = stored
+    this.#counted = stored?.offsets ?? []
   }
 
   async create(): Promise<void> {
@@ -68,7 +113,8 @@ export class KeyedTable {
         ${timeOf(UNTIL)} AS ${view}_until FROM ${name}_rows WHERE NOT ${IS_DELETED};`,
     )
     await this.#workspace.run(`
-      CREATE TABLE ${name}_marks (${ORDER} DOUBLE, ${IS_DELETED} DOUBLE, ${TIMESTAMP} DOUBLE);
+      CREATE TABLE ${name}_marks (${ORDER} DOUBLE, ${IS_DELETED} DOUBLE, ${TIMESTAMP} DOUBLE,
+        ${PARTITION} DOUBLE, ${OFFSET} DOUBLE);
       CREATE TABLE ${name}_changes AS ${this.#parsedChanges};
       CREATE TABLE ${name}_rows AS SELECT *, ${FROM} AS ${UNTIL} FROM ${name}_changes;
       ${versions.join('')}
@@ -78,7 +124,8 @@ export class KeyedTable {
 
   /**
    * Reads the topic to its end. Versions that ended before `keptFromMs` may be forgotten.
-   * `unreadable` gets each batch, with those of its problems that are new.
+   * `unreadable` gets each batch, with those of its problems that are new. Rejects with
+   * `QueryError` if retention has removed rows that the query had, or changes that it has not read.
    */
   async catchUp(
     client: KafkaClient,
@@ -87,30 +134,59 @@ export class KeyedTable {
     unreadable: (batch: Batch) => Promise<void>,
   ): Promise<void> {
     const { topic } = this.table
-    if (this.#topicId !== undefined && this.#topicId !== metadata.topicId) {
-      await this.#workspace.run(`TRUNCATE ${this.#name}_rows`)
-      ;[this.#offsets, this.counted, this.rowCount] = [[], [], 0]
-    }
-    this.#topicId = metadata.topicId
+    if (this.#topicId !== metadata.topicId) await this.#begin(client, metadata)
     const ends = await offsetsAt(client, topic, metadata.partitionCount, { mode: 'latest-offset' })
     const feeds = ends.map(
       (end, partition) => new Feed({ topic, partition }, this.#offsets[partition] ?? 0, end),
     )
     const maxBytes = this.#workspace.batchBytes
-    for await (const _ of untilEnd(client, feeds, { maxBytes })) {
+    // A partition that this run has not read yet must have all that the last run needed of it.
+    const needed = feeds.map((_, at) => this.#offsets[at] ?? this.#stored?.neededFrom?.[at])
+    const gaps = new Map<number, number>()
+    const onGap: OnGap = ({ partition }, startOffset) => {
+      if (startOffset <= (needed[partition] ?? 0)) return
+      if (needed[partition] !== undefined) gaps.set(partition, startOffset)
+      this.#reading.skipTo(partition, startOffset, this.#offsets[partition] !== undefined)
+    }
+    for await (const _ of untilEnd(client, feeds, { maxBytes, onGap })) {
       const batch = new Batch(feeds, maxBytes, true)
       if (batch.count === 0) continue
+      if (batch.snapshotStarts) this.#reading.readSnapshot(batch.snapshotStarts)
       await this.#load(batch)
       for (const index of batch.problems.keys()) {
         const { partition = 0, offset = 0 } = batch.records[index] ?? {}
-        if (offset < (this.counted[partition] ?? 0)) batch.problems.delete(index)
+        if (offset < (this.#counted[partition] ?? 0)) batch.problems.delete(index)
       }
       await unreadable(batch)
       if (this.#changes > Math.max(MERGED_ROWS, this.rowCount)) await this.#merge(keptFromMs)
     }
     if (this.#changes > 0) await this.#merge(keptFromMs)
     this.#offsets = feeds.map(({ offset }) => offset)
-    this.counted = this.#offsets.map((offset, at) => Math.max(offset, this.counted[at] ?? 0))
+    this.#counted = this.#offsets.map((offset, at) => Math.max(offset, this.#counted[at] ?? 0))
+    this.#reading.hasCaughtUp = true
+    const [gap] = gaps
+    if (gap === undefined || this.#reading.isWhole || !this.#failsOnDataLoss) return
+    const [partition, startOffset] = gap
+    const reason = `the look-up needs ${partitionKey({ topic, partition })} from offset ${needed[partition]}, but retention has removed all before ${startOffset}`
+    const otherwise = "Or SET 'ottla.fail-on-data-loss' = 'false' to go on without those rows"
+    throw new QueryError(
+      `${reason}. Run "${howToCompact(topic)}", and ${NEW_SNAPSHOT}. ${otherwise}`,
+    )
+  }
+
+  /** Prepares to read a topic from its start, which may be one that was created again. */
+  async #begin(client: KafkaClient, { topicId, partitionCount }: TopicMetadata): Promise<void> {
+    const { topic } = this.table
+    const formerId = this.#topicId ?? this.#stored?.topicId
+    if (formerId !== undefined && formerId !== topicId) {
+      await this.#workspace.run(`TRUNCATE ${this.#name}_rows`)
+      ;[this.#offsets, this.#counted, this.rowCount, this.#stored] = [[], [], 0, undefined]
+      this.#oldest.clear()
+    }
+    this.#reading = new TableReading(topic, this.#stored)
+    this.#expires = (await cleanupOf(client, topic))?.expires ?? false
+    await this.#parser.lookAhead(client, partitionCount)
+    this.#topicId = topicId
   }
 
   /** The query for the parsed batch as changes. A tombstone's time is its record's timestamp. */
@@ -119,7 +195,8 @@ export class KeyedTable {
     const local = `epoch_ms(flink_from_utc(epoch_ms(${TIMESTAMP}::BIGINT))::TIMESTAMP)`
     const recorded = this.#hasInstants ? TIMESTAMP : `coalesce(try(${local}), ${TIMESTAMP})`
     const from = this.#versions.length > 0 ? `coalesce(${millisSql(time)}, ${recorded})` : ORDER
-    return `SELECT ${this.#parser.columns}, ${KEY_TEXT}, ${ORDER}, ${IS_DELETED} = 1 AS ${IS_DELETED}, ${from} AS ${FROM}
+    return `SELECT ${this.#parser.columns}, ${KEY_TEXT}, ${ORDER}, ${IS_DELETED} = 1 AS ${IS_DELETED}, ${from} AS ${FROM},
+        ${PARTITION}, ${OFFSET}
       FROM ${this.#parser.parsed} POSITIONAL JOIN ${this.#name}_marks WHERE ${ORDER} >= 0`
   }
 
@@ -134,7 +211,13 @@ export class KeyedTable {
     const orders = weights.map((weight, at) =>
       weight === 0 || problems.has(at) ? -1 : this.#order++,
     )
-    await this.#workspace.fill(`${this.#name}_marks`, [orders, deleted, batch.timestamps])
+    await this.#workspace.fill(`${this.#name}_marks`, [
+      orders,
+      deleted,
+      batch.timestamps,
+      batch.partitions,
+      batch.offsets,
+    ])
     this.#changes += await this.#workspace.run(
       `INSERT INTO ${this.#name}_changes ${this.#parsedChanges}`,
     )
@@ -184,6 +267,11 @@ export class KeyedTable {
       FROM ${changes}
       QUALIFY ${UNTIL} > ${FROM} AND CASE WHEN ${IS_DELETED} THEN ${FROM} ELSE ${UNTIL} END > ${horizon}`)
     await this.#workspace.run(`TRUNCATE ${changes}`)
+    const [partitions = [], offsets = []] = await this.#workspace.numbers(
+      `SELECT ${PARTITION}, min(${OFFSET}) FROM ${rows}
+      WHERE ${UNTIL} = ${LAST_WATERMARK} AND NOT ${IS_DELETED} GROUP BY ALL`,
+    )
+    this.#oldest = new Map(Array.from(partitions, (partition, at) => [partition, offsets[at]!]))
     this.#changes = 0
     this.#hasTombstones = false
   }

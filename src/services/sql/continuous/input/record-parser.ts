@@ -1,4 +1,5 @@
 import { isObject, parsedJson } from '../../../../base/json/json.ts'
+import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
 import { tokensOf } from '../../engine/tokens.ts'
 import type { Column, MetadataColumn, PhysicalColumn, TypedColumn } from '../../script/script.ts'
@@ -7,11 +8,13 @@ import { emptyRowsSql, type Source } from '../plan/declare-table.ts'
 import { anyOf, anyPartSql, DOUBTS, hasWrongKindSql, IS_LOST } from '../plan/json-checks.ts'
 import { fieldSql, millisSql, shapeOf, valueSql } from '../plan/json-fields.ts'
 import { OWN_KEY, RECORD_KEY, UNCHANGED } from '../plan/relation.ts'
-import { EVENT_METADATA, hasChangeEvents, OWN_PREFIX } from '../plan/topic-table.ts'
+import { EVENT_METADATA, hasChangeEvents, isTable, OWN_PREFIX } from '../plan/topic-table.ts'
 import { valueFailure, type Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
 import { ConnectRows } from './connect-rows.ts'
+import { newestRecords } from './newest-records.ts'
 import { DECODED, headerTexts, RecordTexts, SEPARATOR, TOMBSTONE } from './record-texts.ts'
+import { type SampledRow, TopicSchema } from './topic-schema.ts'
 
 /** The column with the record's key as JSON, in the parsed rows of a table with a primary key. */
 export const KEY_TEXT = `${OWN_PREFIX}_key_text`
@@ -29,6 +32,9 @@ const NO_FIELDS =
   'no record has a value in any of the declared fields. Their names are case-sensitive, ' +
   "and change events need 'format' = 'debezium-json'"
 
+/** A search for a record with a row ends after this many deletes or unreadable records. */
+const MAX_SAMPLES = 100
+
 interface Check {
   readonly sql: string
   readonly reason: string
@@ -42,6 +48,7 @@ export class RecordParser {
   readonly columns: string
   /** Whether a batch must keep its records. */
   readonly needsRecords: boolean
+  readonly schema: TopicSchema
   readonly #workspace: Workspace
   readonly #source: Source
   readonly #rows: ConnectRows
@@ -91,7 +98,9 @@ export class RecordParser {
     const remembered = source.isRemembered
       ? this.#used.map(({ name }) => name).filter((name) => !inputs.has(name))
       : []
-    this.#rows = new ConnectRows(withInputs(source, this.#used), remembered)
+    const used = withInputs(source, this.#used)
+    this.schema = new TopicSchema(table, used)
+    this.#rows = new ConnectRows(used, remembered, this.schema.defaults)
     const ofUpserts = source.isRemembered ? [UNCHANGED, RECORD_KEY] : []
     this.#texts = new RecordTexts(decoder, table, this.#rows)
     const keyText = table.primaryKey.length > 0 ? [KEY_TEXT] : []
@@ -111,10 +120,29 @@ export class RecordParser {
     this.#insert = this.#insertSql()
   }
 
-  /** A warning about records that were read, but may have wrong values. */
-  get warning(): string | undefined {
+  /** Warnings about records that were read, but may have wrong values. */
+  get warnings(): string[] {
     const warning = this.#rows.warning ?? (this.#hasFields === false ? NO_FIELDS : undefined)
-    return warning && `${this.#source.table.topic}: ${warning}`
+    const all = [...(warning === undefined ? [] : [warning]), ...this.schema.warnings]
+    return all.map((each) => `${this.#source.table.topic}: ${each}`)
+  }
+
+  /** Learns the schema from the topic's newest record, before any older one is parsed. */
+  async lookAhead(client: KafkaClient, partitionCount: number): Promise<void> {
+    const { table } = this.#source
+    let newest: { sample: SampledRow; timestampMs: number } | undefined
+    const { batchBytes } = this.#workspace
+    for await (const batch of newestRecords(client, table.topic, partitionCount, batchBytes)) {
+      const order = Array.from(batch.timestamps.keys()).sort(
+        (left, right) => batch.timestamps[right]! - batch.timestamps[left]! || right - left,
+      )
+      const [sample, index] = await this.#firstRow(batch, order)
+      const timestampMs = batch.timestamps[index]!
+      if (sample && timestampMs >= (newest?.timestampMs ?? -1)) newest = { sample, timestampMs }
+    }
+    if (newest === undefined) return
+    if (isTable(table)) this.schema.noteDefaults(newest.sample)
+    this.schema.noteNewest(newest.sample, isTable(table))
   }
 
   async create(): Promise<void> {
@@ -134,6 +162,7 @@ export class RecordParser {
    */
   async parse(batch: Batch): Promise<Float64Array> {
     const { table } = this.#source
+    await this.#checkSchema(batch)
     const blobs = [await this.#texts.values(batch)]
     if (table.key.fields.length > 0) blobs.push(await this.#texts.keys(batch.records, table.key))
     for (const { type } of this.#headers) blobs.push(headerTexts(batch.records, type))
@@ -161,6 +190,37 @@ export class RecordParser {
       else batch.problems.set(index, this.#checks[problem]?.reason ?? '')
     }
     return times
+  }
+
+  /** Looks at the last row of a batch, and in a table at the first of each partition. */
+  async #checkSchema(batch: Batch): Promise<void> {
+    const { table } = this.#source
+    const { partitions, isNewest } = batch
+    if (!isTable(table) && !isNewest) return
+    const [last] = await this.#firstRow(batch, indexesFrom(batch.count - 1, -1))
+    if (last && isNewest) this.schema.noteNewest(last, isTable(table))
+    if (!isTable(table)) return
+    if (last) this.schema.noteDefaults(last)
+    for (let at = 0; at < batch.count; at++) {
+      if (partitions[at] === partitions[at - 1]) continue
+      const [first] = await this.#firstRow(batch, indexesFrom(at, batch.count))
+      if (first !== undefined) this.schema.noteOldest(first)
+    }
+    if (batch.snapshotStarts && table.primaryKey.length > 0) this.schema.noteSnapshot()
+  }
+
+  /** Returns the first of these records that has a row, and its index. */
+  async #firstRow(
+    batch: Batch,
+    indexes: Iterable<number>,
+  ): Promise<[SampledRow | undefined, number]> {
+    let tries = 0
+    for (const index of indexes) {
+      const sample = await this.#texts.sample(batch, index)
+      if (sample !== undefined) return [sample, index]
+      if (++tries === MAX_SAMPLES) break
+    }
+    return [undefined, 0]
   }
 
   /** Parses the texts into `parsed`. TRY is slower, so it is used only after invalid JSON. */
@@ -330,6 +390,10 @@ function withInputs({ table, computed }: Source, columns: readonly Column[]): Se
     if (folded.has(foldName(name))) for (const { text } of tokensOf(sql)) folded.add(foldName(text))
   }
   return new Set(table.columns.map(({ name }) => name).filter((name) => folded.has(foldName(name))))
+}
+
+function* indexesFrom(first: number, end: number): Generator<number> {
+  for (let index = first; index !== end; index += Math.sign(end - first)) yield index
 }
 
 function objectSql(text: string, fields: readonly { name: string; column: TypedColumn }[]): string {

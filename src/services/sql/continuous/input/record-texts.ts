@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { exactText, isExactObject } from '../../../../base/json/exact-json.ts'
+import { exactText, isExactObject, member } from '../../../../base/json/exact-json.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
 import { schemaIdOf } from '../../../schemas/wire-format.ts'
@@ -11,15 +11,16 @@ import {
   mayBeEnvelope,
 } from '../../topics/connect-envelope.ts'
 import type { Unreadable } from '../../topics/data-type.ts'
-import type { SourceColumns } from '../../topics/source-columns.ts'
+import { initialValuesOf, type SourceColumns } from '../../topics/source-columns.ts'
 import type { TopicDecoder } from '../../topics/topic-decoder.ts'
 import { QueryError } from '../contract.ts'
 import { type Encoding, hasChangeEvents, type TopicTable } from '../plan/topic-table.ts'
 import { rawField } from '../raw-format.ts'
 import type { Batch } from './batch.ts'
 import { type Change, ChangeEvents, type Inapplicable } from './change-events.ts'
-import { type ConnectRows, SCHEMALESS } from './connect-rows.ts'
+import { type ConnectRows, fieldType, SCHEMALESS } from './connect-rows.ts'
 import { csvObject } from './csv-rows.ts'
+import type { SampledRow } from './topic-schema.ts'
 
 /** The byte between the texts of records. JSON cannot contain it. */
 export const SEPARATOR = 30
@@ -59,6 +60,7 @@ export class RecordTexts {
     const mayUnwrap = this.#mayUnwrap(encoding)
     const isJson = mayBeJson(encoding)
     const others: number[] = []
+    for (const name of this.#rows.defaults.keys()) markOlderRows(batch, name)
     for (let index = 0; index < count; index++) {
       const start = starts[index]!
       const isObject =
@@ -70,6 +72,36 @@ export class RecordTexts {
     const joined = await this.#join(batch, encoding, others)
     if (isUtf8(joined) && separatorsIn(joined) === count - 1) return joined
     return this.#join(batch, encoding, [...buffers.keys()])
+  }
+
+  /** Returns the row of a record of a batch that is not parsed yet, unless it has none. */
+  async sample(batch: Batch, index: number): Promise<SampledRow | undefined> {
+    const [value, encoding] = [batch.value(index), this.#table.value]
+    if (value === null || !mayBeJson(encoding) || !this.#mayUnwrap(encoding)) return undefined
+    await this.#decoder.prepare([value])
+    const [envelope, decoded] = [this.#envelopes.read(value), this.#decoder.decode(value)]
+    const text = envelope ? undefined : this.#decoder.jsonText(value, decoded)
+    const whole = typeof text === 'string' ? exactJsonOf(text) : envelope?.payload
+    if (!isExactObject(whole)) return undefined
+    const { type: declared, connectType = envelope?.type } =
+      decoded && 'json' in decoded ? decoded : {}
+    const rest = { isJson: !decoded, initial: initialValuesOf(batch.headers.get(index) ?? []) }
+    if (hasChangeEvents(this.#table)) {
+      const [row, type] = [member(whole, 'after'), fieldType(connectType, 'after')]
+      if (!isExactObject(row)) return undefined
+      // Debezium writes all fields of a row, but other producers may leave out those that are null.
+      const names = type?.fields?.keys() ?? ('source' in whole ? Object.keys(row) : undefined)
+      return { row, type, names: names && [...names], ...rest }
+    }
+    const isStruct = typeof declared === 'object' && declared.kind === 'struct'
+    const names = isStruct ? declared.fields.map(([name]) => name) : connectType?.fields?.keys()
+    const isWrapped = envelope && encoding.fields.some(({ name }) => isOfEnvelope(name))
+    return {
+      row: whole,
+      type: connectType,
+      names: names && !isWrapped ? [...names] : undefined,
+      ...rest,
+    }
   }
 
   /** Returns the keys as JSON objects. A key that is no object is the only key field's value. */
@@ -214,6 +246,15 @@ export class RecordTexts {
     const isAvro = this.#table.value.format === 'debezium-avro-confluent'
     const type = hasTypes || (isAvro ? undefined : SCHEMALESS)
     return this.#events.changes({ payload: exactJsonOf(text) ?? null, type }, marked)
+  }
+}
+
+/** Has the records converted that lack a field, so that they get its default. */
+function markOlderRows(batch: Batch, name: string): void {
+  const quoted = Buffer.from(`${JSON.stringify(name)}:`)
+  for (let index = 0; index < batch.count; index++) {
+    if (!batch.marked.get(index) && !batch.value(index)?.includes(quoted))
+      batch.marked.set(index, {})
   }
 }
 

@@ -1,4 +1,7 @@
-// The positions of a stream in a checkpoint. See docs/formats/query-state-format.md.
+// The positions of streams and look-up tables in a checkpoint. See docs/formats/query-state-format.md.
+
+import type { TableFacts } from '../../../tables/table-reading.ts'
+import type { ColumnFacts } from './topic-schema.ts'
 
 export interface PartitionCheckpoint {
   /** The offset of the next record to process. */
@@ -20,7 +23,17 @@ export interface PartitionCheckpoint {
   readonly endOffset: number | undefined
 }
 
-export interface StreamCheckpoint {
+export interface StreamCheckpoint extends TableFacts, ColumnFacts {
   readonly topicId: string
   readonly partitions: readonly PartitionCheckpoint[]
+}
+
+export interface LookupCheckpoint extends TableFacts {
+  readonly topic: string
+  /** For each partition, the offset before which unreadable records are counted already. */
+  readonly offsets: readonly number[]
+  /** A checkpoint of format 9 lacks this and the next field. */
+  readonly topicId?: string | undefined
+  /** For each partition, the first offset that a restart must read again to have all rows. */
+  readonly neededFrom?: readonly number[]
 }

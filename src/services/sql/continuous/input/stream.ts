@@ -1,10 +1,12 @@
 import { pushAll } from '../../../../base/push-all.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
+import { cleanupOf } from '../../../tables/cleanup.ts'
+import { TableReading } from '../../../tables/table-reading.ts'
 import { QueryError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { RECORD } from '../plan/relation.ts'
-import { OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
+import { isTable, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
 import { NO_WATERMARK } from '../plan/window-spec.ts'
 import type { Workspace } from '../workspace.ts'
 import type { Batch } from './batch.ts'
@@ -21,6 +23,8 @@ const FIRST = `${OWN_PREFIX}_first`
 const END = `${OWN_PREFIX}_end`
 /** The limit for future times moves in steps, so that a checkpoint stores few different limits. */
 const FUTURE_STEPS = 16
+const NEEDS_KEY =
+  'is compacted, so an update may take back a row that the query has not read. Declare the PRIMARY KEY'
 
 /** A table whose records are read as they arrive: its partitions, and the view of its batch. */
 export class Stream {
@@ -34,6 +38,9 @@ export class Stream {
   readonly #name: string
   readonly #settings: StreamSettings
   #topicId = ''
+  /** Whether the query has all rows. It is undefined unless the records are those of a table. */
+  #reading: TableReading | undefined
+  #lacksKey = false
 
   constructor(
     workspace: Workspace,
@@ -49,6 +56,14 @@ export class Stream {
     this.#name = source.name
     const firstSlot = index * SLOTS_PER_STREAM
     this.#settings = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
+  }
+
+  get warnings(): string[] {
+    return [
+      ...(this.#reading?.warnings('Empty the output, and reset the query') ?? []),
+      ...(this.#lacksKey ? [`${this.table.topic} ${NEEDS_KEY}`] : []),
+      ...this.parser.warnings,
+    ]
   }
 
   async create(): Promise<void> {
@@ -93,6 +108,24 @@ export class Stream {
       const endOffset = end && (ends?.[partition] ?? each.endOffset)
       this.partitions.push(new StreamPartition(this.#settings, partition, { ...each, endOffset }))
     }
+    this.parser.schema.facts = stored ?? {}
+    await this.parser.lookAhead(client, count)
+    if (isTable(this.table)) await this.#startTable(client, starts, stored)
+  }
+
+  /** Notes that the query goes on without the records of a partition before `startOffset`. */
+  skipTo(partition: number, startOffset: number): void {
+    this.#reading?.skipTo(partition, startOffset, true)
+  }
+
+  /** Notes how far the query has come. */
+  advance(nowMs: number): void {
+    if (this.#reading === undefined) return
+    const progress = this.partitions.map(({ feed: { offset, lag } }) => ({
+      offset,
+      end: offset + (lag ?? Infinity),
+    }))
+    this.#reading.advance(progress, nowMs)
   }
 
   /** Returns the partitions that the topic has gained. A bounded stream gains none. */
@@ -116,6 +149,7 @@ export class Stream {
 
   /** Makes the view show the readable records of a batch, and advances the watermarks. */
   async load(batch: Batch, nowMs: number, maxFutureMs: number): Promise<void> {
+    if (batch.snapshotStarts) this.#reading?.readSnapshot(batch.snapshotStarts)
     const times = await this.parser.parse(batch)
     const { count, problems, weights, offsets } = batch
     const stepMs = Math.ceil(maxFutureMs / FUTURE_STEPS) || 1
@@ -157,7 +191,30 @@ export class Stream {
 
   checkpoint(openFromMs: number): StreamCheckpoint {
     const partitions = this.partitions.map((partition) => partition.checkpoint(openFromMs))
-    return { topicId: this.#topicId, partitions }
+    return {
+      topicId: this.#topicId,
+      partitions,
+      ...this.#reading?.facts,
+      ...this.parser.schema.facts,
+    }
+  }
+
+  async #startTable(
+    client: KafkaClient,
+    starts: readonly PartitionCheckpoint[],
+    stored: StreamCheckpoint | undefined,
+  ): Promise<void> {
+    const { topic, start, primaryKey } = this.table
+    const [reading, cleanup] = [new TableReading(topic, stored), await cleanupOf(client, topic)]
+    const positions = starts.map(({ offset }, partition) => ({ topic, partition, offset }))
+    this.#reading = reading
+    this.#lacksKey = primaryKey.length === 0 && cleanup?.isCompacted === true
+    if (stored !== undefined) return reading.resume(client, cleanup, positions)
+    // The other modes leave records out on purpose.
+    if (start.mode !== 'earliest-offset' && start.mode !== 'group-offsets') return
+    const logStarts = await offsetsAt(client, topic, starts.length, { mode: 'earliest-offset' })
+    for (const { partition, offset } of positions)
+      if (offset <= logStarts[partition]!) reading.skipTo(partition, offset)
   }
 
   /**

@@ -50,6 +50,11 @@ export function hasChangeEvents({ value }: Pick<TopicTable, 'value'>): boolean {
   return value.format?.startsWith('debezium-') ?? false
 }
 
+/** Whether the records are the rows of a table, which all count however old they are. */
+export function isTable(table: Pick<TopicTable, 'value' | 'primaryKey'>): boolean {
+  return table.primaryKey.length > 0 || hasChangeEvents(table)
+}
+
 const KEY_FORMATS = ['json', 'csv', 'raw', 'avro-confluent', 'protobuf'] as const
 const FORMATS = [...KEY_FORMATS, 'debezium-json', 'debezium-avro-confluent'] as const
 const MODES = ['latest-offset', 'group-offsets', 'timestamp', 'specific-offsets'] as const

@@ -73,7 +73,9 @@ async function createDataflow(
       .flatMap((statement) => statement.versions)
       .flatMap((each) => (each.table === table ? [each.name] : []))
     if (!plan.statements.some((statement) => statement.streams.has(table)))
-      tables.push(new KeyedTable(workspace, source, parser, versions))
+      tables.push(
+        new KeyedTable(workspace, source, parser, versions, plan.settings.failsOnDataLoss),
+      )
     else streams.push(new Stream(workspace, source, parser, streams.length, paneMsOf(plan, table)))
   }
   for (const part of [...streams, ...tables]) await part.create()

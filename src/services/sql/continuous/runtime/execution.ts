@@ -60,6 +60,7 @@ export class Execution {
   #phase: QueryStatus['phase'] = 'restoring'
   #committed = { read: 0, written: 0, late: 0, unreadable: 0 }
   #committedOffsets = 0
+  #committedAt = 0
   #size = { memoryBytes: 0, spilledBytes: 0 }
   #reported = ''
 
@@ -128,7 +129,7 @@ export class Execution {
 
   get #warning(): string | undefined {
     const { streams, tables, stages } = this.#flow
-    const ofRecords = [...streams.map(({ parser }) => parser), ...tables].find((it) => it.warning)
+    const ofTopics = [...streams, ...tables].flatMap(({ warnings }) => warnings)
     const mayMissRows =
       !this.#start.isExact &&
       stages.some(
@@ -136,7 +137,7 @@ export class Execution {
           operator.output.hasIdleTombstone &&
           ![...plan.inputs[0]!.reads.streams].some(hasChangeEvents),
       )
-    const all = [ofRecords?.warning, mayMissRows ? IDLE_TOMBSTONE : undefined, ...this.#warnings]
+    const all = [...new Set(ofTopics), mayMissRows ? IDLE_TOMBSTONE : undefined, ...this.#warnings]
     return all.filter((each) => each !== undefined).join('. ') || undefined
   }
 
@@ -168,11 +169,8 @@ export class Execution {
     for (const [index, statement] of windowed.entries()) {
       statement.progress = stored?.progress[index] ?? NO_PROGRESS
     }
-    for (const keyed of tables) {
-      keyed.counted = [
-        ...(stored?.tables.find(({ topic }) => topic === keyed.table.topic)?.offsets ?? []),
-      ]
-    }
+    for (const keyed of tables)
+      keyed.restore(stored?.tables.find(({ topic }) => topic === keyed.table.topic))
     for (const [index, stream] of streams.entries()) {
       const metadata = await this.#processor.metadataOf(stream.table)
       const hasNewEnd = stored?.isFinished === true && windowed.length === 0
@@ -225,13 +223,15 @@ export class Execution {
         await fetcher.next(untilStepMs())
       const nowMs = clock.monotonicMs()
       const hasStepped = await this.#processor.step(() => fetcher.fetchMore())
+      for (const stream of this.#flow.streams) stream.advance(clock.now())
       if (this.#isAtEnd()) return this.#commit('finished')
       alignWatermarks(this.#flow.windowed.map(({ partitions }) => partitions))
       if (hasStepped) steppedMs = nowMs
       hasChanged ||= hasStepped || this.#offsetSum() !== this.#committedOffsets
       const isDue =
         hasChanged && (nowMs - committedMs >= COMMIT_MS || nowMs - steppedMs >= 2 * STEP_MS)
-      if (isDue || this.#writer?.isOpen || nowMs - committedMs >= KEEP_ALIVE_MS) {
+      const isQuiet = Math.abs(clock.now() - this.#committedAt) >= KEEP_ALIVE_MS
+      if (isDue || this.#writer?.isOpen || isQuiet) {
         await this.#commit('running')
         ;[committedMs, hasChanged] = [nowMs, false]
       }
@@ -239,6 +239,8 @@ export class Execution {
         discoveredMs = nowMs
         await this.#writer?.checkFence()
         await this.#processor.findPartitions()
+        // Even without a record to join, the tables must be read before their changes expire.
+        await this.#processor.readTables()
         if (await this.#start.state?.isDeleted()) await this.#commit('running')
       }
       if (!hasChanged) this.#report()
@@ -253,7 +255,8 @@ export class Execution {
   }
 
   #offsetSum(): number {
-    return this.#feeds.reduce((sum, { offset }) => sum + offset, 0)
+    const ofTables = this.#flow.tables.reduce((sum, { offsetSum }) => sum + offsetSum, 0)
+    return this.#feeds.reduce((sum, { offset }) => sum + offset, ofTables)
   }
 
   async #commit(phase: QueryStatus['phase']): Promise<void> {
@@ -283,6 +286,7 @@ export class Execution {
     }
     this.#committed = checkpoint.counts
     this.#committedOffsets = this.#offsetSum()
+    this.#committedAt = this.#client.world.clock.now()
     this.#phase = phase
     this.#report()
   }
@@ -297,7 +301,7 @@ export class Execution {
         stream.checkpoint(Math.min(...windowed.map((statement) => statement.openFrom(stream)))),
       ),
       progress: windowed.map(({ progress }) => progress),
-      tables: tables.map(({ table, counted }) => ({ topic: table.topic, offsets: counted })),
+      tables: tables.map(({ checkpoint }) => checkpoint),
       statements,
       isExact: this.#start.isExact,
       dividesExactly: !this.#start.dividesAsDouble,
@@ -328,7 +332,11 @@ export class Execution {
   }
 
   readonly #refuseGap: OnGap = (feed, startOffset) => {
-    if (!this.#flow.plan.settings.failsOnDataLoss) return
+    if (!this.#flow.plan.settings.failsOnDataLoss) {
+      for (const stream of this.#flow.streams)
+        if (stream.table.topic === feed.topic) stream.skipTo(feed.partition, startOffset)
+      return
+    }
     const [name, needed] = [partitionKey(feed), feed.fetchOffset]
     const reason =
       startOffset > needed

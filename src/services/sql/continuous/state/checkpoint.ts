@@ -1,6 +1,6 @@
 import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import { type Counts, QueryError } from '../contract.ts'
-import type { StreamCheckpoint } from '../input/stream-checkpoint.ts'
+import type { LookupCheckpoint, StreamCheckpoint } from '../input/stream-checkpoint.ts'
 
 /** The version of all records in a state topic. See docs/formats/query-state-format.md. */
 export const STATE_VERSION = 1
@@ -33,8 +33,7 @@ export interface Checkpoint {
   readonly isFinished: boolean
   readonly streams: readonly StreamCheckpoint[]
   readonly progress: readonly Progress[]
-  /** For each look-up table, the offsets before which unreadable records are counted already. */
-  readonly tables: readonly { readonly topic: string; readonly offsets: readonly number[] }[]
+  readonly tables: readonly LookupCheckpoint[]
   /** The statements of the script. A checkpoint of format 8 lacks this and the next two fields. */
   readonly statements?: readonly StoredStatement[]
   /** Whether the query has had the plan of `PlanOptions.isExact` since its first record. */

@@ -1,0 +1,69 @@
+import { isObject, parsedJson } from '../../../base/json/json.ts'
+import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { ReceivedRecord } from '../../../client/received-records.ts'
+import { cleanupOf } from '../../tables/cleanup.ts'
+import { snapshotStartsOf } from '../../tables/snapshot-header.ts'
+import { TableReading } from '../../tables/table-reading.ts'
+import { foldName } from '../engine/quoting.ts'
+import { COLUMNS_HEADER, initialValuesOf } from '../topics/source-columns.ts'
+import type { TopicDecoder } from '../topics/topic-decoder.ts'
+import type { ColumnNeeds } from './topic-rows.ts'
+import type { Range } from './topic-scan.ts'
+
+/** Finds out what a statement lacks that reads all of a topic with the rows of a table. */
+export class TableNotices {
+  readonly #reading: TableReading
+  readonly #decoder: TopicDecoder
+  /** The fields of the first row of each partition. */
+  readonly #oldest = new Map<number, readonly string[]>()
+  /** The columns that the source has added with a default. */
+  readonly #added = new Set<string>()
+  /** Whether the records are change events. */
+  #isTable = false
+
+  constructor(topic: string, ranges: readonly Range[], decoder: TopicDecoder) {
+    this.#reading = new TableReading(topic)
+    this.#decoder = decoder
+    for (const { partition, offset } of ranges) this.#reading.skipTo(partition, offset)
+  }
+
+  /** Takes records of one partition, whose schemas the decoder has found. */
+  add(records: readonly ReceivedRecord[]): void {
+    for (const { headers } of this.#reading.hasLostStart ? records : []) {
+      const starts = snapshotStartsOf(headers)
+      if (starts !== undefined) this.#reading.readSnapshot(starts)
+    }
+    const last = records.findLast(({ headers }) => initialValuesOf(headers))
+    for (const name of Object.keys(initialValuesOf(last?.headers ?? []) ?? {}))
+      this.#added.add(name)
+    const first = records.find(({ value }) => value !== null)
+    if (!first?.value || this.#oldest.has(first.partition)) return
+    const text = this.#decoder.jsonText(first.value)
+    const json = typeof text === 'string' ? parsedJson(text) : undefined
+    const whole = isObject(json) && 'schema' in json && 'payload' in json ? json['payload'] : json
+    const isEvent = isObject(whole) && 'op' in whole && 'after' in whole
+    const row = isEvent ? (whole['after'] ?? whole['before']) : whole
+    this.#oldest.set(first.partition, isObject(row) ? Object.keys(row) : [])
+    this.#isTable ||= isEvent || first.headers.some(({ key }) => key === COLUMNS_HEADER)
+  }
+
+  /** Resolves to the notice of a lost start, if there is one. The whole topic must be read. */
+  async lostStart(client: KafkaClient): Promise<string[]> {
+    const reading = this.#reading
+    if (!reading.hasLostStart) return []
+    reading.hasCaughtUp = true
+    const isTable = this.#isTable || (await cleanupOf(client, reading.topic))?.isCompacted
+    return isTable || this.#oldest.size === 0 ? reading.warnings('', isTable === true) : []
+  }
+
+  addedColumns({ names, needsAll }: ColumnNeeds): string[] {
+    return [...this.#added]
+      .filter((name) => needsAll || names.has(foldName(name)))
+      .filter((name) => [...this.#oldest.values()].some((fields) => !fields.includes(name)))
+      .map((name) => {
+        const cause = `records from before the column ${JSON.stringify(name)} was added have NULL there`
+        const advice = `it has a default, which headers['${COLUMNS_HEADER}'] of later records gives`
+        return `${this.#reading.topic}: ${cause}, although ${advice}`
+      })
+  }
+}

@@ -1,0 +1,55 @@
+import { expect, it } from 'vitest'
+import type { RecordToSend } from '../../../../../src/client/producer.ts'
+import { deleteRecords } from '../../../../../src/client/records-deletion.ts'
+import { snapshotHeader } from '../../../../../src/services/tables/snapshot-header.ts'
+import { enveloped, struct } from '../connect-records.ts'
+import { recordOf, store } from '../continuous/with-query.ts'
+import { Asking } from './asking.ts'
+
+const sql = new Asking()
+const id = { type: 'int32' }
+const event = (after: { id: number }, header?: object, row = struct({ id })) =>
+  enveloped(after.id, struct({ after: row, op: { type: 'string' } }), { op: 'c', after }, header)
+
+/** Stores the records in a new topic, and removes the first of them. */
+async function load(topic: string, records: RecordToSend[], removed: number, configs = {}) {
+  await sql.broker.createTopics([{ name: topic, configs }])
+  await store(
+    sql.client,
+    records.map((record) => ({ ...record, topic })),
+  )
+  await deleteRecords(sql.client, [{ topic, partition: 0, offset: removed }])
+}
+const noticesOf = async (statement: string) => (await sql.ask(statement)).notices.join('\n')
+
+it('warns of a table that has lost its start, until a new snapshot covers it', async () => {
+  await load('cut', [event({ id: 1 }), event({ id: 2 })], 1)
+  expect(await noticesOf('select count(*) from cut')).toMatch(/first records of cut.*new snapshot/)
+  expect(await noticesOf('select count(*) from cut where "offset" > 0')).toBe('')
+  await store(sql.client, [{ ...event({ id: 1 }), topic: 'cut', headers: [snapshotHeader([2])] }])
+  expect(await noticesOf('select count(*) from cut')).toBe('')
+})
+
+it.each([
+  ['stream', 1, {}, /^$/],
+  ['compacted', 1, { 'cleanup.policy': 'compact,delete' }, /the first records of compacted/],
+  ['emptied', 2, {}, /all records of emptied. If it holds a table/],
+])('tells a table from a stream: %s', async (topic, removed, configs, expected) => {
+  await load(
+    topic,
+    [recordOf('', { id: 1 }, 0, 'a'), recordOf('', { id: 2 }, 0, 'b')],
+    removed,
+    configs,
+  )
+  expect(await noticesOf(`select count(*) from ${topic}`)).toMatch(expected)
+})
+
+it('names a column whose default older records lack, if the statement uses it', async () => {
+  const row = struct({ id, archived: { type: 'boolean' } })
+  const newer = event({ id: 2, archived: true }, { initial: { archived: false } }, row)
+  await load('altered', [event({ id: 1 }), newer], 0)
+  await load('young', [newer], 0)
+  expect(await noticesOf('select after.archived from altered')).toMatch('the column "archived"')
+  expect(await noticesOf('select after.id from altered')).toBe('')
+  expect(await noticesOf('select after.archived from young')).toBe('')
+})
