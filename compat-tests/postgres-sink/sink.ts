@@ -10,6 +10,7 @@ import { checkRandomAlters } from './random-alters.ts'
 import { checkRandomCopy } from './random-copy.ts'
 import { standInChecks } from './stand-ins.ts'
 import { tableChecks } from './tables.ts'
+import { tombstoneChecks } from './tombstones.ts'
 import { valueChecks } from './values.ts'
 
 print({ client: 'the sink to PostgreSQL', version: postgresVersion })
@@ -22,6 +23,7 @@ try {
     ...orderChecks,
     ...offsetChecks,
     ...draftChecks,
+    ...tombstoneChecks,
   }
   await runChecks(server, checks, process.argv[2])
   if ('random'.includes(process.argv[2] ?? '')) {

@@ -70,6 +70,7 @@ export function startFileSink(context: SinkContext, maxWaitingBytes: number): Pr
 }
 
 class FileSink implements SinkTask {
+  readonly skipsTombstones: boolean
   readonly #context: SinkContext
   readonly #store: ObjectStore
   readonly #maxWaitingBytes: number
@@ -86,6 +87,7 @@ class FileSink implements SinkTask {
   readonly #written = { files: 0, records: 0, bytes: 0 }
 
   constructor(context: SinkContext, store: ObjectStore, maxWaitingBytes: number) {
+    this.skipsTombstones = context.config['behavior.on.null.values'] === 'ignore'
     this.#context = context
     this.#store = store
     this.#maxWaitingBytes = maxWaitingBytes

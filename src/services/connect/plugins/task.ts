@@ -116,6 +116,10 @@ export interface OpenedPartition extends TopicPartition {
 }
 
 export interface SinkTask {
+  /** Whether its config makes the target a copy of each topic's table, whatever the records are. */
+  readonly readsTables?: boolean
+  /** Whether it skips tombstones, and so misses a delete as soon as compaction removes its event. */
+  readonly skipsTombstones?: boolean
   /**
    * Called before the first records of these partitions. `committed` has the group's offsets, or
    * where a new sink begins. Resolves to the positions at which the sink wants to begin instead.

@@ -10,9 +10,10 @@ import { OFFSETS_TOPIC } from './names.ts'
  *     history  what a source remembers of its input, by an id of its own
  *     input    what a sink knows of a partition, by `{topic, partition}`
  *     state    of a sink's plugin, by the same
- *     topic    that a topic is in use, by `{topic}`
+ *     table    whether a sink has all of a topic's table, by `{topic}`
+ *     topic    that a topic is in use, by the same
  */
-export type Kind = 'offset' | 'history' | 'input' | 'state' | 'topic'
+export type Kind = 'offset' | 'history' | 'input' | 'state' | 'table' | 'topic'
 
 export interface OffsetTopicEntry {
   readonly kind: Kind
@@ -22,7 +23,7 @@ export interface OffsetTopicEntry {
 }
 
 const VERSION = 1
-const KINDS: readonly Kind[] = ['offset', 'history', 'input', 'state', 'topic']
+const KINDS: readonly Kind[] = ['offset', 'history', 'input', 'state', 'table', 'topic']
 
 export class Entries {
   /** The keys of this connector's records, and no others, begin with this prefix. */

@@ -70,7 +70,7 @@ export async function resetOffsets(client: KafkaClient, { name, type }: Named): 
     const [refusal] = (await deleteGroups(client, [groupOf(name)])).values()
     if (refusal !== undefined && refusal.code !== ErrorCode.GROUP_ID_NOT_FOUND) throw refusal
   }
-  await writer.commit({ entries: writer.entries.removals(['offset', 'input', 'state']) })
+  await writer.commit({ entries: writer.entries.removals(['offset', 'input', 'state', 'table']) })
 }
 
 type SinkChange = TopicPartition & { readonly offset: number | null }

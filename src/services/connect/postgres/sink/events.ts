@@ -84,8 +84,15 @@ function tombstoneOf(record: SinkRecord, options: Options): Event | Skipped {
   if (!options.deletes) return 'delete'
   // A tombstone without a key follows the delete event of a table without a key.
   if (record.key.value === null) return 'tombstone'
-  const key = keyOf(record, options, NONE)
-  return { action: 'delete', key, fields: NONE, source: undefined, isChange: false }
+  return deleteByKey(record, options, undefined)
+}
+
+/** Returns the delete of the row with a record's key. Throws `DataError` if that names no row. */
+export function deleteByKey(record: SinkRecord, options: Options, source: Data | undefined): Event {
+  // A key of all the value's fields is more than the record's key has.
+  const row = options.keyFields.length > 0 ? fieldsOf(record.key) : undefined
+  const key = keyOf(record, options, row ?? NONE)
+  return { action: 'delete', key, fields: NONE, source, isChange: false }
 }
 
 function writeOf(

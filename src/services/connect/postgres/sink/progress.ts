@@ -38,9 +38,14 @@ export class Progress {
   }
 
   /** Adds a warning about a column to the status, where it stays until the task ends. */
-  readonly warn: Warn = (table, name, warning) => {
+  readonly warn: Warn = (table, name, warning) => this.#warn(`${table.sql}.${shown(name)}`, warning)
+
+  warnOfTopic(topic: string, warning: Warning): void {
+    this.#warn(`the topic ${topic}`, warning)
+  }
+
+  #warn(column: string, warning: Warning): void {
     const columns = getOrMake(this.#warned, warning, () => new Set())
-    const column = `${table.sql}.${shown(name)}`
     if (columns.has(column) || columns.has(MORE)) return
     columns.add(JSON.stringify([...columns, column]).length > MAX_CHARACTERS ? MORE : column)
     this.#context.logger.warn({ column }, WARNINGS[warning])

@@ -20,6 +20,7 @@ export const startPostgresSink: StartSink = async (context) =>
 
 /** One transaction is under way while the next batch is read and converted. */
 class PostgresSink implements SinkTask {
+  readonly readsTables: boolean
   readonly #connection: Connection
   readonly #offsets: Offsets
   readonly #writer: Writer
@@ -31,9 +32,11 @@ class PostgresSink implements SinkTask {
   #failure: Written['failure']
 
   constructor(context: SinkContext, connection: Connection) {
+    const options = optionsOf(context.config)
+    this.readsTables = options.insertMode !== 'insert' && options.keyMode === 'record_key'
     this.#connection = connection
     this.#offsets = new Offsets(context, connection)
-    this.#writer = new Writer(context, connection, this.#offsets, optionsOf(context.config))
+    this.#writer = new Writer(context, connection, this.#offsets, options)
   }
 
   async open(partitions: readonly OpenedPartition[], committed: readonly Position[]) {

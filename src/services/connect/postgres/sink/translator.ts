@@ -6,6 +6,7 @@ import type { Ordered } from './key-changes.ts'
 import type { Options } from './options.ts'
 import { type Change, MissingColumn, type TargetTable } from './target.ts'
 import type { TargetTables } from './targets.ts'
+import type { Tombstones } from './tombstones.ts'
 
 export interface TranslatedRecord {
   readonly record: SinkRecord
@@ -34,8 +35,10 @@ export function changesOf(entries: readonly TranslatedRecord[]): Change[] {
 export class Translator {
   readonly #targets: TargetTables
   readonly #options: Options
+  readonly #tombstones: Tombstones
 
-  constructor(targets: TargetTables, options: Options) {
+  constructor(targets: TargetTables, options: Options, tombstones: Tombstones) {
+    this.#tombstones = tombstones
     this.#targets = targets
     this.#options = options
   }
@@ -55,7 +58,7 @@ export class Translator {
   /** Returns undefined unless the record fits a cached table. */
   withKnownTable(record: SinkRecord, newKey?: Data): Change | Skipped | undefined {
     try {
-      const event = eventOf(record, this.#options)
+      const event = this.#tombstones.resolve(record, eventOf(record, this.#options))
       if (typeof event === 'string') return event
       return this.#targets.known(record.topic, event)?.changeOf(event, record.topic, newKey)
     } catch (error) {
@@ -78,7 +81,7 @@ export class Translator {
     const { topic } = record
     let target: TargetTable | null = null
     try {
-      const event = eventOf(record, this.#options)
+      const event = this.#tombstones.resolve(record, eventOf(record, this.#options))
       if (typeof event === 'string') return event
       target = this.#targets.known(topic, event) ?? (await this.#targets.find(topic, event))
       if (target === null) return 'tombstone'

@@ -19,6 +19,8 @@ export const WARNINGS = {
     "the column was made from Debezium's envelope without a schema, so decimals and bytes are text in base64, and times are numbers. Send schemas, or create columns yourself.",
   transformed:
     'the source has marked a stand-in, but a transform has dropped or renamed the field. Under a new name the stand-in is stored, so keep the name.',
+  lostDelete:
+    'compaction has removed a delete event, and its tombstone does not tell the table or the row, so the copy may keep deleted rows. Set primary.key.mode=record_key, and name the tables by their topics.',
 } as const
 
 export type Warning = keyof typeof WARNINGS

@@ -15,6 +15,7 @@ import { Progress } from './progress.ts'
 import { classifyError, Refusal } from './refusals.ts'
 import { inTransaction } from './session.ts'
 import { TargetTables } from './targets.ts'
+import { Tombstones } from './tombstones.ts'
 import { isMismatch, type TranslatedRecord, Translator } from './translator.ts'
 
 export interface Prepared {
@@ -54,7 +55,10 @@ export class Writer {
     this.#offsets = offsets
     this.#progress = new Progress(context)
     this.#targets = new TargetTables(context, connection, options, this.#progress.warn)
-    this.#translator = new Translator(this.#targets, options)
+    const tombstones = new Tombstones(options, (topic) =>
+      this.#progress.warnOfTopic(topic, 'lostDelete'),
+    )
+    this.#translator = new Translator(this.#targets, options, tombstones)
     this.#maxRows = options.batchSize
   }
 

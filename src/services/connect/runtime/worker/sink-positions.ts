@@ -13,6 +13,7 @@ import type { OffsetTopicEntry } from '../entries.ts'
 import { groupOf } from '../names.ts'
 import { isolationOf } from './client-options.ts'
 import type { RunContext } from './run.ts'
+import type { NewStart, SinkTables } from './sink-tables.ts'
 import type { InputPartition } from './subscription.ts'
 
 interface Input extends InputPartition, OpenedPartition {
@@ -33,12 +34,14 @@ export const HOW_TO_MOVE = 'stop the connector, change or reset its offsets, and
  */
 export class SinkPositions {
   readonly #run: RunContext
+  readonly #tables: SinkTables
   readonly #inputs = new Map<string, Input>()
   readonly #topics = new Set<string>()
   #renewedMs: number
 
-  constructor(run: RunContext) {
+  constructor(run: RunContext, tables: SinkTables) {
     this.#run = run
+    this.#tables = tables
     this.#renewedMs = run.context.clock.monotonicMs()
   }
 
@@ -60,18 +63,27 @@ export class SinkPositions {
     const questions = partitions.map((each) => ({ time, ...each }))
     const starts = byPartition(await listOffsets(client, questions, isolationOf(context.config)))
     const entries: OffsetTopicEntry[] = []
+    const begun: NewStart[] = []
+    const resumed = new Set([...this.#inputs.values()].map(({ topic }) => topic))
     const inputs = partitions.map((partition): Input => {
       const key = partitionKey(partition)
-      const { offsetsVersion, offset: ofGroup } = this.#reconcile(
-        partition,
-        committed.get(key),
-        entries,
-      )
+      const {
+        offsetsVersion,
+        isKept,
+        offset: ofGroup,
+      } = this.#reconcile(partition, committed.get(key), entries)
       const offset = ofGroup ?? starts.get(key)?.offset ?? 0
+      if (isKept) resumed.add(partition.topic)
+      else if (ofGroup !== undefined || time === OffsetTime.earliest)
+        begun.push({ ...partition, offset, isSet: ofGroup !== undefined })
       return { offsetsVersion, offset, committed: offset, end: offset, ...partition }
     })
+    await this.#tables.begin(begun, (topic) => !resumed.has(topic))
     // The versions must be committed before the target can store one of them.
-    await writer.commit({ entries, offsets: inputs.map(toCommit) })
+    await writer.commit({
+      entries: [...entries, ...this.#tables.changes()],
+      offsets: inputs.map(toCommit),
+    })
     const opened = inputs.map(({ topic, partition, offsetsVersion }) => ({
       topic,
       partition,
@@ -80,7 +92,9 @@ export class SinkPositions {
     const own = await sink.open(opened, inputs.map(positionOf))
     for (const input of inputs) this.#inputs.set(partitionKey(input), input)
     this.stored(own)
-    return inputs.map(positionOf)
+    const positions = inputs.map(positionOf)
+    await this.#tables.resume(positions, sink)
+    return positions
   }
 
   stored(positions: readonly Position[]): void {
@@ -103,11 +117,15 @@ export class SinkPositions {
     const due = [...this.#inputs.values()].filter(
       (each) => isRenewal || each.offset !== each.committed,
     )
-    const entries = used.entriesFor(this.#topics)
+    const entries = [...used.entriesFor(this.#topics), ...this.#tables.changes()]
     this.#topics.clear()
     if (due.length + entries.length === 0) return
     for (const input of due) input.committed = input.offset
     await writer.commit({ entries, offsets: due.map(toCommit) })
+  }
+
+  get progress(): Iterable<Position & { readonly end: number }> {
+    return this.#inputs.values()
   }
 
   /** Takes the known end offsets of partitions, and returns the total lag. */
@@ -149,7 +167,11 @@ export class SinkPositions {
       entries.push({ kind: 'input', id, value: { offsetsVersion, topicId, jobId: task.jobId } })
     }
     if (!isKept) entries.push({ kind: 'state', id, value: null })
-    return { offsetsVersion, offset: isOwnOffset && !isSameTopic ? undefined : committed?.offset }
+    return {
+      offsetsVersion,
+      isKept,
+      offset: isOwnOffset && !isSameTopic ? undefined : committed?.offset,
+    }
   }
 }
 

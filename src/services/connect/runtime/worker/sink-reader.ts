@@ -62,6 +62,10 @@ export class SinkReader {
     })
   }
 
+  hasReached(ends: readonly Position[]): boolean {
+    return ends.every((end) => (this.#positions.get(partitionKey(end))?.offset ?? 0) >= end.offset)
+  }
+
   /** A read in progress resolves with nothing. */
   close(): void {
     this.#interrupt()

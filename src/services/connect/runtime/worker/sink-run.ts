@@ -15,6 +15,7 @@ import { OriginalRecords } from './original-records.ts'
 import type { RunContext } from './run.ts'
 import { SinkPositions } from './sink-positions.ts'
 import { OutOfRange, type ReadResult, SinkReader } from './sink-reader.ts'
+import { SinkTables } from './sink-tables.ts'
 import { Subscription } from './subscription.ts'
 import { tolerate } from './tolerance.ts'
 
@@ -37,6 +38,7 @@ class SinkRun {
   readonly context: SinkContext
   readonly #run: RunContext
   readonly #subscription: Subscription
+  readonly #tables: SinkTables
   readonly #positions: SinkPositions
   readonly #reader: SinkReader
   readonly #deadLetters:
@@ -51,7 +53,8 @@ class SinkRun {
     const { client, writer, context } = run
     this.#run = run
     this.#subscription = new Subscription(run)
-    this.#positions = new SinkPositions(run)
+    this.#tables = new SinkTables(run)
+    this.#positions = new SinkPositions(run, this.#tables)
     this.#reader = new SinkReader(client, isolationOf(context.config))
     this.#deadLetters =
       isTolerant && deadLetters
@@ -142,10 +145,10 @@ class SinkRun {
       this.#changedMs = context.clock.monotonicMs()
     }
     const questions = partitions.map((each) => ({ time: OffsetTime.latest, ...each }))
-    reporter.lag = this.#positions.lag(
-      await listOffsets(client, questions, isolationOf(context.config)),
-    )
+    const ends = await listOffsets(client, questions, isolationOf(context.config))
+    reporter.lag = this.#positions.lag(ends)
     reporter.changed()
+    this.#tables.advance(this.#positions.progress, this.#reader.hasReached(ends))
     const nowMs = context.clock.monotonicMs()
     this.#refreshMs =
       nowMs + Math.min(MAX_REFRESH_MS, MIN_REFRESH_MS + (nowMs - this.#changedMs) / 8)
@@ -161,10 +164,12 @@ class SinkRun {
     for (const part of parts) {
       this.#deadLetters?.originals.keep(part)
       this.#positions.used(part[0]?.topic ?? '')
+      const watch = this.#tables.watcherOf(part[0]?.topic ?? '')
       for (const raw of part) {
         try {
           const result = conversion.decode(raw)
           const record = result instanceof Promise ? await result : result
+          watch?.(raw, record)
           if (record !== undefined) batch.add(raw, record)
         } catch (error) {
           const failure = this.#skip(raw, error, letters)

@@ -29,6 +29,7 @@ import { taskSettingsOf } from '../../../../../src/services/connect/runtime/prep
 import { workWith } from '../../../../../src/services/connect/runtime/worker/work.ts'
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
+import { SNAPSHOT_HEADER } from '../../../../../src/services/tables/snapshot-header.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
 import { HOST } from '../../../../host.ts'
 import { plugins } from '../../../../slow/connect-runtime/plugins.ts'
@@ -447,5 +448,79 @@ describe('a sink', () => {
     })
     await expect(result).rejects.toMatchObject({ failure: { kind: 'unavailable' } })
     expect(outcome).toBeInstanceOf(FencedError)
+  })
+})
+
+describe('a sink of a table', () => {
+  const EVENT = '{"op":"c","source":{},"after":{"id":1}}'
+  const LOST = /retention has removed the first records of \w+, so rows.*new snapshot/
+  const expire = (topic: string, offset: number) =>
+    deleteRecords(client, [{ topic, partition: 0, offset }])
+
+  /** Runs a sink until it has nothing more to read or to report, and resolves to its warnings. */
+  async function warningsOf(name: string, readsTables = false, more = {}): Promise<string> {
+    const stopping = new AbortController()
+    let idlePuts = 0
+    const sink: StartSink = async () => ({
+      readsTables,
+      open: async () => [],
+      put: async ({ positions }) => {
+        idlePuts = positions.length === 0 ? idlePuts + 1 : 0
+        if (idlePuts === 4) stopping.abort()
+        return positions
+      },
+      close: async () => undefined,
+    })
+    const json = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' }
+    const config = { name, 'connector.class': 'Lines', topics: name, ...json, ...more }
+    const reports = JSON.parse(await run(config, { sink }, stopping.signal))
+    return reports.findLast(({ progress }) => progress).progress.task.warnings?.join('\n') ?? ''
+  }
+
+  it('warns of a lost start, also after a restart, until a new snapshot covers it', async () => {
+    await broker.produce('cut_events', [EVENT, EVENT])
+    await expire('cut_events', 1)
+    expect(await warningsOf('cut_events')).toMatch(LOST)
+    expect(await warningsOf('cut_events')).toMatch(LOST)
+    await broker.produce('cut_events', [{ value: EVENT, headers: { [SNAPSHOT_HEADER]: '[2]' } }])
+    expect(await warningsOf('cut_events')).toBe('')
+    expect(await warningsOf('cut_events')).toBe('')
+  })
+
+  it('has no warning for records that expire after it has stored them', async () => {
+    await broker.produce('followed', [EVENT, EVENT])
+    expect(await warningsOf('followed')).toBe('')
+    await expire('followed', 2)
+    expect(await warningsOf('followed')).toBe('')
+    await resetOffsets(client, { name: 'followed', type: 'sink' })
+    expect(await warningsOf('followed')).toMatch('all records of followed. If it holds a table')
+  })
+
+  it.each([
+    ['plain', false, {}, /^$/],
+    ['upserted', true, {}, LOST],
+    ['latest', true, { 'consumer.override.auto.offset.reset': 'latest' }, /^$/],
+  ])('tells a table from a stream: %s', async (name, readsTables, config, expected) => {
+    await broker.produce(name, ['{"id":1}', '{"id":2}'])
+    await expire(name, 1)
+    expect(await warningsOf(name, readsTables, config)).toMatch(expected)
+  })
+
+  it('warns if compaction has passed it while it was stopped for too long', async () => {
+    const configs = { 'cleanup.policy': 'compact', 'delete.retention.ms': '1' }
+    const eager = { 'max.compaction.lag.ms': '1000', 'min.cleanable.dirty.ratio': '0' }
+    await broker.createTopics([{ name: 'passed', configs: { ...configs, ...eager } }])
+    await broker.produce('passed', [{ key: 'a', value: EVENT }])
+    expect(await warningsOf('passed')).toBe('')
+    await broker.produce('passed', [
+      { key: 'a', value: null },
+      { key: 'b', value: EVENT },
+    ])
+    const left = async () => broker.clock.advance('10s').then(() => broker.records('passed'))
+    await expect.poll(left).toHaveLength(1)
+    await broker.clock.reset()
+    expect(await warningsOf('passed')).toMatch('deleted rows may remain. Empty the copy')
+    await resetOffsets(client, { name: 'passed', type: 'sink' })
+    expect(await warningsOf('passed')).toBe('')
   })
 })

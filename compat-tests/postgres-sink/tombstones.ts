@@ -1,0 +1,55 @@
+/** Deletes of which compaction has left only the tombstone. */
+import { deepStrictEqual, doesNotMatch, match } from 'node:assert/strict'
+import { type Checks, envelope, field, struct, UPSERT } from './harness.ts'
+
+const BY_SOURCE = { ...UPSERT, 'collection.name.format': `\${source.table}` }
+const ORDERS = 'create table orders (id int primary key); insert into orders values (1), (2), (3)'
+const IDS = 'select id from orders order by id'
+const LOST = /In the topic \S+: compaction has removed a delete event/
+
+const tombstone = (topic: string, key: unknown) => ({ topic, key, value: null })
+const event = (topic: string, op: string, id: number) => {
+  const value = envelope(op, op === 'd' ? null : { id }, { schema: 'public', table: 'orders' })
+  return { topic, key: { id }, value }
+}
+
+export const tombstoneChecks: Checks = {
+  'a tombstone without its event deletes from the table that its topic or key names': async (
+    scene,
+  ) => {
+    await scene.run(ORDERS)
+    const sink = await scene.sink(BY_SOURCE)
+    const key = struct([field('id', 'int32')], { id: 2 }, 'shop.public.orders.Key')
+    await sink.put(tombstone('shop.public.orders', { id: 1 }), tombstone('routed', key))
+    deepStrictEqual(await scene.rows(IDS), ['3'])
+    doesNotMatch(JSON.stringify(sink.progress), LOST)
+  },
+
+  'a tombstone without its event deletes by the fields of primary.key.fields': async (scene) => {
+    await scene.run(ORDERS)
+    const byValue = { 'primary.key.mode': 'record_value', 'primary.key.fields': 'id' }
+    const sink = await scene.sink({ ...UPSERT, ...byValue })
+    await sink.put(tombstone('orders', { id: 1 }))
+    deepStrictEqual(await scene.rows(IDS), ['2', '3'])
+    doesNotMatch(JSON.stringify(sink.progress), LOST)
+    await sink.put(tombstone('orders', { other: 2 }))
+    match(JSON.stringify(sink.progress), LOST)
+  },
+
+  'a tombstone that names no table gives a warning, unless its event came first': async (scene) => {
+    await scene.run(`${ORDERS}; create table routed as table orders`)
+    const sink = await scene.sink(BY_SOURCE)
+    await sink.put(event('routed', 'd', 1), tombstone('routed', { id: 1 }))
+    doesNotMatch(JSON.stringify(sink.progress), LOST)
+    await sink.put(tombstone('routed', { id: 2 }))
+    match(JSON.stringify(sink.progress), LOST)
+    deepStrictEqual(await scene.rows('select count(*) from routed'), ['3'])
+  },
+
+  'a later event shows that a tombstone has missed its table': async (scene) => {
+    await scene.run(ORDERS)
+    const sink = await scene.sink({ ...BY_SOURCE, 'schema.evolution': 'basic' })
+    await sink.put(tombstone('routed', { id: 2 }), event('routed', 'c', 4))
+    match(JSON.stringify(sink.progress), LOST)
+  },
+}
