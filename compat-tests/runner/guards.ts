@@ -121,6 +121,11 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   ledger: ['examples/ledger/', ...broker('log/keys/'), 'src/gateways/http/', ...own('ledger/')],
   fraud: ['examples/fraud/', 'src/services/sql/', 'src/services/webhooks/', ...own('fraud/')],
   sensors: ['examples/sensors/', 'src/gateways/mqtt/', ...own('sensors/')],
+  pipeline: [
+    ...below('src/services', 'connect/', 'sql/', 'tables/'),
+    'docs/guides/pipeline.md',
+    ...own('pipeline/'),
+  ],
   cdc: ['examples/cdc/', 'src/services/connect/', ...own('cdc/')],
   'release-kafkajs': [...CLIENT, ...RELEASE],
   'release-examples': [...below('src', 'cli/', 'embed/', 'gateways/', 'services/'), ...RELEASE],

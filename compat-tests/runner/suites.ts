@@ -583,6 +583,13 @@ export const suites: readonly Suite[] = [
   },
   eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
   eventStore('event-store-long', 'the same with more kills', 12),
+  onPostgres(
+    'pipeline',
+    "the guide's pipeline, and a year of its life",
+    'pipeline/pipeline.ts',
+    '1',
+    '2',
+  ),
   onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
   onPostgres(
     'postgres-source',

@@ -43,6 +43,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'iot-hub',
     'sensors',
     'fraud',
+    'pipeline',
   ],
   // 4
   [

@@ -21,7 +21,7 @@ function refuse(text: string): never {
 export function stepsOf(page: string, other: (text: string) => Step[] = refuse): Step[] {
   return codeBlocks(page).flatMap(({ language, lines }): Step[] => {
     const text = `${lines.join('\n')}\n`
-    const file = /^(?:\/\/|#) ([\w.-]+\.\w+)\n/.exec(text)?.[1]
+    const file = /^(?:\/\/|#|--) ([\w.-]+\.\w+)\n/.exec(text)?.[1]
     if (file !== undefined) return [{ file, content: text }]
     if (language === 'sh') return lines.map((command) => ({ command }))
     if (language === 'console' && text.startsWith('$ ')) {
