@@ -1,35 +1,49 @@
 import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
-import { describeConfigs, ResourceType } from '../../client/configs.ts'
+import { type ConfigEntry, describeConfigs, ResourceType } from '../../client/configs.ts'
 import { fetchedBatches } from '../../client/fetched-batches.ts'
 import { Fetcher, type Take } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
 import type { Position } from '../../client/topic-partition.ts'
-import { MIB } from '../../config/keys/row.ts'
+import { DAY_MS, MIB } from '../../config/keys/row.ts'
 import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../records/batch.ts'
 
+const CENTURY_MS = 36_525 * DAY_MS
+
+/** Times and sizes without a limit are Infinity. */
 export interface Cleanup {
   readonly isCompacted: boolean
-  /** Whether retention removes records, even those that no later record replaces. */
-  readonly expires: boolean
+  /** Beyond these, retention removes records even if no later one replaces them. */
+  readonly retentionMs: number
+  readonly retentionBytes: number
   /** How long compaction keeps a tombstone. */
   readonly tombstoneMs: number
+}
+
+/** Interprets the config of a topic. */
+export function cleanupIn(entries: readonly ConfigEntry[] = []): Cleanup {
+  const textOf = (key: string) => entries.find(({ name }) => name === key)?.value ?? ''
+  const limitOf = (key: string) => (/^\d/.test(textOf(key)) ? Number(textOf(key)) : Infinity)
+  const deletes = textOf('cleanup.policy').includes('delete')
+  return {
+    isCompacted: textOf('cleanup.policy').includes('compact'),
+    retentionMs: deletes ? limitOf('retention.ms') : Infinity,
+    retentionBytes: deletes ? limitOf('retention.bytes') : Infinity,
+    tombstoneMs: limitOf('delete.retention.ms'),
+  }
+}
+
+/** Whether retention will remove records. A time such as the largest long stands for no limit. */
+export function expires({ retentionMs, retentionBytes }: Cleanup): boolean {
+  return retentionMs < CENTURY_MS || retentionBytes < Infinity
 }
 
 /** Resolves to undefined if the client may not read the topic's config. */
 export async function cleanupOf(client: KafkaClient, topic: string): Promise<Cleanup | undefined> {
   try {
-    const [entries = []] = await describeConfigs(client, [
-      { type: ResourceType.topic, name: topic },
-    ])
-    const setting = (key: string) => entries.find(({ name }) => name === key)?.value ?? ''
-    const isLimited = ['retention.ms', 'retention.bytes'].some((key) => /^\d/.test(setting(key)))
-    return {
-      isCompacted: setting('cleanup.policy').includes('compact'),
-      expires: setting('cleanup.policy').includes('delete') && isLimited,
-      tombstoneMs: Number(setting('delete.retention.ms') || Infinity),
-    }
+    const [entries] = await describeConfigs(client, [{ type: ResourceType.topic, name: topic }])
+    return cleanupIn(entries)
   } catch (error) {
     if (error instanceof BrokerError && error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return
     throw error

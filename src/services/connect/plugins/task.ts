@@ -50,6 +50,8 @@ export interface SourceBatch {
    * one are committed with the next batch that has one, which must come within about a minute.
    */
   readonly offset: SourceOffset | undefined
+  /** True if the records are rows of a table that this task sends from its first row to its last. */
+  readonly isSnapshot?: boolean
   /** These entries are stored with the offset, so a batch without one must have none. */
   readonly history?: readonly HistoryEntry[]
 }

@@ -17,4 +17,5 @@ export interface Batch {
   readonly records: readonly ConnectRecord[]
   /** Undefined if no task could resume after this batch. */
   readonly offset: Offset | undefined
+  readonly isSnapshot?: boolean
 }

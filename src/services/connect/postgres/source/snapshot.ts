@@ -120,6 +120,7 @@ export class SnapshotReader {
     })
     const marked = (marker: string): Value =>
       sourceOf(settings, table, this.#transaction, this.#transaction.commitLsn, marker)
+    const isSnapshot = sent === undefined && !settings.overrides.has(nameOf(listed))
     const isFirstTable = this.#rows === 0
     const usual = marked('true')
     let source = sent ? usual : marked(isFirstTable ? 'first' : 'first_in_data_collection')
@@ -129,7 +130,7 @@ export class SnapshotReader {
       events = new EventBatch(settings, clock.now())
       this.#rows += records.length
       const part = order && through && { ...order, table: oid, through }
-      return { records, offset: part && this.#offsetAt(part) }
+      return { records, isSnapshot, offset: part && this.#offsetAt(part) }
     }
     /** Each row is held back until the next one shows whether it ends the table or a sort key. */
     let held: Row | undefined
@@ -158,6 +159,6 @@ export class SnapshotReader {
     }
     this.#done = [...this.#done, oid]
     this.#source.history.endSnapshot(oid)
-    yield { records: batchAt(undefined).records, offset: this.#offsetAt() }
+    yield { ...batchAt(undefined), offset: this.#offsetAt() }
   }
 }

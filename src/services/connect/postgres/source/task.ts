@@ -85,7 +85,7 @@ class PostgresSource implements SourceTask {
         if (!value) return resolve(undefined)
         const offset = value.offset && sourceOffsetOf(this.#source.settings.prefix, value.offset)
         const history = offset ? this.#source.history.takeChanges() : []
-        resolve({ records: value.records, offset, history })
+        resolve({ ...value, offset, history })
       }, this.#fail)
     })
   }
@@ -155,8 +155,8 @@ class PostgresSource implements SourceTask {
     if (plan.slotLsn === undefined) {
       yield { records: [], offset: reader ? { snapshot: NOTHING_SENT, ...from } : from }
     }
-    for await (const { records, offset } of reader?.batches(stream) ?? []) {
-      yield { records, offset: offset && { ...offset, ...stream.incremental.sent } }
+    for await (const { offset, ...batch } of reader?.batches(stream) ?? []) {
+      yield { ...batch, offset: offset && { ...offset, ...stream.incremental.sent } }
     }
     progress.enter('streaming')
     runHeartbeatAction(source).catch(this.#fail)

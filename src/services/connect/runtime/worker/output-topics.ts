@@ -9,12 +9,12 @@ import { DEFAULT_DECOMPRESSION_LIMITS } from '../../../../records/codecs/codec.t
 import { codecByName } from '../../../../records/codecs/codecs.ts'
 import { recompress } from '../../../../records/decompress.ts'
 import { deny } from '../../../jobs/rights.ts'
+import { cleanupIn } from '../../../tables/cleanup.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import { TOPIC_NAME } from '../../plugins/names.ts'
 import { shortenText } from '../../plugins/values.ts'
 import { COMPRESSION_KEY, REQUEST_SIZE_KEY } from '../../validation/client-overrides.ts'
 import type { RunContext } from './run.ts'
-import { cleanupOf } from './table-topics.ts'
 
 /** Topics are limited because a transform may take their names from the data. */
 const MAX_TOPICS = 10_000
@@ -105,7 +105,7 @@ export class OutputTopics {
     const text = entries?.find(({ name }) => name === 'max.message.bytes')?.value
     const maxBytes = Number(text ?? Number.POSITIVE_INFINITY)
     this.#maxBytes.set(topic, maxBytes)
-    if (cleanupOf(entries).isCompacted) this.#compacted.add(topic)
+    if (cleanupIn(entries).isCompacted) this.#compacted.add(topic)
     else this.#compacted.delete(topic)
     return maxBytes
   }

@@ -9,6 +9,7 @@ import { runAndClose } from './closing.ts'
 import type { Stage } from './conversion.ts'
 import { OutputTopics } from './output-topics.ts'
 import type { RunContext } from './run.ts'
+import { SnapshotMarks } from './snapshot-marks.ts'
 import { type EncodedBatch, SourceQueue } from './source-queue.ts'
 import { TableTopics } from './table-topics.ts'
 import { tolerate } from './tolerance.ts'
@@ -34,6 +35,7 @@ class SourceRun {
   readonly #source: SourceTask
   readonly #queue: SourceQueue
   readonly #topics: OutputTopics
+  readonly #marks: SnapshotMarks
   /** A failure of the source or of a record. The batches before it are committed first. */
   #failure: unknown
   #dueMs = 0
@@ -42,6 +44,7 @@ class SourceRun {
     const groupOf = groupFinder(run.task.plan.topicGroups)
     this.#run = run
     this.#source = source
+    this.#marks = new SnapshotMarks(run.client)
     this.#queue = new SourceQueue(run.context.clock)
     this.#topics = new OutputTopics(run, async (topic) => {
       const { partitions = -1, replicationFactor = -1, configs = {} } = groupOf(topic) ?? {}
@@ -87,7 +90,7 @@ class SourceRun {
     queue.end()
   }
 
-  async #encode({ records: given, ...stored }: SourceBatch): Promise<EncodedBatch> {
+  async #encode({ records: given, isSnapshot, ...stored }: SourceBatch): Promise<EncodedBatch> {
     const { conversion, reporter } = this.#run
     const records: RecordToSend[] = []
     let bytes = 0
@@ -111,7 +114,9 @@ class SourceRun {
         tolerate(this.#run, { topic: each.topic }, conversion.stage, error)
         continue
       }
-      records.push(record)
+      if (isSnapshot && !this.#marks.has(record.topic)) await this.#marks.begin(record.topic)
+      const marked = isSnapshot ? this.#marks.mark(record) : record
+      records.push(marked === record || this.#topics.takes(marked) ? marked : record)
       bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0)
     }
     reporter.counts.read += given.length

@@ -1,10 +1,11 @@
 /** Watches the topics that stand for a source's tables, whose start a new reader needs. */
 import { errorText } from '../../../../base/error-text.ts'
 import { inChunks } from '../../../../base/in-chunks.ts'
-import { type ConfigEntry, describeConfigs, ResourceType } from '../../../../client/configs.ts'
+import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import { listOffsets, OffsetTime, PARTITIONS_PER_REQUEST } from '../../../../client/offsets.ts'
 import { listTopics } from '../../../../client/topics.ts'
 import type { Timer } from '../../../../env/env.ts'
+import { cleanupIn, expires } from '../../../tables/cleanup.ts'
 import type { SourceTask } from '../../plugins/task.ts'
 import { EVENT_ROUTER } from '../../transforms/definitions.ts'
 import type { RunContext } from './run.ts'
@@ -12,19 +13,6 @@ import type { RunContext } from './run.ts'
 /** The topics are looked at again after this many times as long as that took, within bounds. */
 const [PAUSE_FACTOR, MIN_PAUSE_MS, MAX_PAUSE_MS] = [200, 2_000, 60_000]
 const MAX_NAMES = 3
-
-export function cleanupOf(entries: readonly ConfigEntry[] = []) {
-  const textOf = (key: string) => entries.find(({ name }) => name === key)?.value
-  const limitOf = (key: string) => {
-    const limit = textOf('cleanup.policy')?.includes('delete') ? Number(textOf(key) ?? -1) : -1
-    return limit < 0 ? Infinity : limit
-  }
-  return {
-    isCompacted: textOf('cleanup.policy')?.includes('compact') ?? false,
-    retentionMs: limitOf('retention.ms'),
-    retentionBytes: limitOf('retention.bytes'),
-  }
-}
 
 interface Expiring {
   readonly name: string
@@ -72,11 +60,9 @@ export class TableTopics {
     const topics = all.filter(({ name }) => used.has(name) && this.#source.isTableTopic?.(name))
     const resources = topics.map(({ name }) => ({ type: ResourceType.topic, name }))
     const configs = await describeConfigs(client, resources)
-    const cleaned = topics.map((topic, at) => ({ ...topic, ...cleanupOf(configs[at]) }))
+    const cleaned = topics.map((topic, at) => ({ ...topic, ...cleanupIn(configs[at]) }))
     this.#source.noteTopics?.(new Map(cleaned.map(({ name, isCompacted }) => [name, isCompacted])))
-    const limited = cleaned.filter(
-      (one) => Math.min(one.retentionMs, one.retentionBytes) < Infinity,
-    )
+    const limited = cleaned.filter(expires)
     const partitions = limited.flatMap(({ name, partitionCount }) =>
       Array.from({ length: partitionCount }, (_, partition) => ({ topic: name, partition })),
     )
@@ -99,7 +85,7 @@ export class TableTopics {
       isCut: cut.has(name),
       hasSizeLimit: retentionBytes < Infinity,
     }))
-    reporter.warnOfTopics(warningsOf(expiring.filter((one) => one.hasSizeLimit || isNear(one))))
+    reporter.warnOfTopics(warningsOf(expiring))
   }
 }
 

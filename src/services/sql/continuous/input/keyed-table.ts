@@ -1,6 +1,6 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
-import { cleanupOf } from '../../../tables/cleanup.ts'
+import { cleanupOf, expires } from '../../../tables/cleanup.ts'
 import { howToCompact, NEW_SNAPSHOT, TableReading } from '../../../tables/table-reading.ts'
 import { quoteName } from '../../engine/quoting.ts'
 import { QueryError } from '../contract.ts'
@@ -73,10 +73,10 @@ export class KeyedTable {
   get warnings(): string[] {
     const { topic } = this.table
     const lost = this.#reading.warnings('Reset the query')
-    const expires = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. Run "${howToCompact(topic)}"`
+    const willExpire = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. Run "${howToCompact(topic)}"`
     return [
       ...lost,
-      ...(this.#expires && lost.length === 0 ? [expires] : []),
+      ...(this.#expires && lost.length === 0 ? [willExpire] : []),
       ...this.#parser.warnings,
     ]
   }
@@ -184,7 +184,8 @@ export class KeyedTable {
       this.#oldest.clear()
     }
     this.#reading = new TableReading(topic, this.#stored)
-    this.#expires = (await cleanupOf(client, topic))?.expires ?? false
+    const cleanup = await cleanupOf(client, topic)
+    this.#expires = cleanup !== undefined && expires(cleanup)
     await this.#parser.lookAhead(client, partitionCount)
     this.#topicId = topicId
   }

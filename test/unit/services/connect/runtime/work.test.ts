@@ -29,7 +29,7 @@ import { taskSettingsOf } from '../../../../../src/services/connect/runtime/prep
 import { workWith } from '../../../../../src/services/connect/runtime/worker/work.ts'
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
-import { SNAPSHOT_HEADER } from '../../../../../src/services/tables/snapshot-header.ts'
+import { SNAPSHOT_HEADER, snapshotStartsOf } from '../../../../../src/services/tables/snapshot-header.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
 import { HOST } from '../../../../host.ts'
 import { plugins } from '../../../../slow/connect-runtime/plugins.ts'
@@ -196,6 +196,24 @@ describe('a source', () => {
         send('compacting', [rowOf('c.keyed')], { 'errors.tolerance': 'all' }),
       ).rejects.toThrow('c.keyed is compacted, and takes no record without a key')
     })
+  })
+
+  it('marks some rows of a snapshot that follows older records', async () => {
+    const row = { topic: 'resent', key: NO_DATA, value: NO_DATA, headers: [] }
+    const offset = { partition: {}, offset: {} }
+    for (const _ of ['first', 'second']) {
+      const batches = [
+        { records: Array(250).fill(row), offset, isSnapshot: true },
+        { records: Array(99).fill(row), offset },
+      ]
+      const nothing = async () => undefined
+      const task = { poll: async () => batches.shift(), committed: nothing, close: nothing }
+      await run({ name: 'resent', 'connector.class': 'Numbers' }, { source: async () => task })
+    }
+    const second = (await broker.records('resent')).slice(349)
+    const marked = (await broker.records('resent')).filter(({ headers }) => headers.length > 0)
+    expect(marked).toEqual([...second.slice(0, 100), second[199]])
+    expect(snapshotStartsOf(marked[0]!.headers)).toEqual([Number(second[0]!.offset)])
   })
 
   it('creates no topic that its user may not create', async () => {
