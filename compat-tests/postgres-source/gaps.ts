@@ -50,8 +50,11 @@ async function play(pipeline: Pipeline, given: GapCase, isRunning: boolean): Pro
   deepEqual([ofGaps(pipeline), storedGaps(pipeline)], [[], []])
 }
 
+/** A running task makes the same comparison as one that starts, so one case of a kind is enough. */
+const ALSO_RUNNING = /joins the publication|created anew|attached|truncated|renamed|events tell/
+
 const caseChecks = Object.entries(GAP_CASES).flatMap(([name, each]) =>
-  (each.laterConfig ? [false] : [false, true]).map((isRunning) => [
+  (ALSO_RUNNING.test(name) ? [false, true] : [false]).map((isRunning) => [
     `the status ${each.warning ? 'names' : 'stays clean after'} ${name}, ` +
       `while the source ${isRunning ? 'runs' : 'is stopped'}`,
     (pipeline: Pipeline) => play(pipeline, each, isRunning),
@@ -159,6 +162,20 @@ export const gapChecks: Checks = {
     await holder.query('begin; lock table t')
     await within('the start', resume(pipeline)).finally(() => holder.end())
     await warning(pipeline, /came with the attached partition public.t of public.p/)
+  },
+
+  async 'only the topics of tables that get a snapshot must be kept whole'(pipeline) {
+    const { name } = pipeline
+    const topics = ['public.t', 'public.signals', 'transaction'].map((each) => `${name}.${each}`)
+    const ofTables = () =>
+      [...topics, `__debezium-heartbeat.${name}`].filter((each) =>
+        pipeline.task?.isTableTopic?.(each),
+      )
+    pipeline.config = { 'snapshot.mode': 'no_data', 'provide.transaction.metadata': 'true' }
+    await pipeline.start()
+    deepEqual(ofTables(), [])
+    await pipeline.restart(SIGNALS)
+    deepEqual(ofTables(), [`${name}.public.t`])
   },
 
   async 'the status names what compaction would lose, once a topic is compacted'(pipeline) {

@@ -58,14 +58,14 @@ async function run(
   config: Config,
   plugin: { source: StartSource } | { sink: StartSink },
   signal = new AbortController().signal,
+  { warnings = [] as string[], reports = [] as unknown[] } = {},
 ): Promise<string> {
   const defaults = { 'key.converter': 'StringConverter', 'value.converter': 'StringConverter' }
   const plan = taskSettingsOf(validate(config, { plugins, defaults }).settings!)
-  const reports: unknown[] = []
   await workWith({ http: nodeHttp, openStore: openObjectStore, load: async () => plugin })(
     {
       ...{ jobId: '1', plan, limits: LIMITS, secrets: [[REFERENCE, 'swordfish']] },
-      ...{ counts: countsIn({}), warnings: [], logLevel: 'INFO', topicsVersion: '1' },
+      ...{ counts: countsIn({}), warnings, logLevel: 'INFO', topicsVersion: '1' },
     },
     {
       ...{ client, signal, mayRead: async () => true, onNotice: () => undefined },
@@ -177,6 +177,24 @@ describe('a source', () => {
       expect(reports).not.toContain('Retention')
       expect(compacted).toEqual({ 'r.a': true, 'r.b': true, 'r.c': false, 'r.d': false })
     })
+
+    it('drops the warning of a topic that is altered while it runs, also an earlier one', async () => {
+      await send('mended', [rowOf('m.a', '1')])
+      const warningsOf = (report: unknown) => /"warnings":(\[.*?"\])/.exec(JSON.stringify(report))
+      const warnings = JSON.parse(warningsOf(JSON.parse((await send('mended', [])).reports))![1]!)
+      const [reports, wait] = [[] as unknown[], { timeout: 70_000 }]
+      const source: StartSource = async () => ({
+        ...{ isTableTopic: () => true, committed: async () => {}, close: async () => {} },
+        async poll() {
+          await expect.poll(() => warningsOf(reports.at(-1))?.[1], wait).toMatch(/^\["Retention/)
+          await alter('m.a', { 'cleanup.policy': 'compact' })
+          await expect.poll(() => warningsOf(reports.at(-1)), wait).toBeNull()
+          return undefined
+        },
+      })
+      const config = { name: 'mended', 'connector.class': 'Numbers' }
+      await run(config, { source }, undefined, { warnings, reports })
+    }, 80_000)
 
     it('keeps records without a key whole where topics are compacted', async () => {
       const truncateOf = (topic: string) => ({ ...rowOf(topic), standInKey: text('all') })
