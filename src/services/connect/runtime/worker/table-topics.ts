@@ -6,6 +6,7 @@ import { listOffsets, OffsetTime, PARTITIONS_PER_REQUEST } from '../../../../cli
 import { listTopics } from '../../../../client/topics.ts'
 import type { Timer } from '../../../../env/env.ts'
 import { cleanupIn, expires } from '../../../tables/cleanup.ts'
+import { timestampText } from '../../data/times.ts'
 import type { SourceTask } from '../../plugins/task.ts'
 import { EVENT_ROUTER } from '../../transforms/definitions.ts'
 import type { RunContext } from './run.ts'
@@ -13,6 +14,7 @@ import type { RunContext } from './run.ts'
 /** The topics are looked at again after this many times as long as that took, within bounds. */
 const [PAUSE_FACTOR, MIN_PAUSE_MS, MAX_PAUSE_MS] = [200, 2_000, 60_000]
 const MAX_NAMES = 3
+const YEAR_10000_MS = 253_402_300_800_000
 
 interface Expiring {
   readonly name: string
@@ -91,7 +93,7 @@ export class TableTopics {
 
 /** A retention such as the largest long stands for no limit, and has no date. */
 function isNear({ dueMs }: Expiring): boolean {
-  return dueMs < Date.UTC(10_000, 0)
+  return dueMs < YEAR_10000_MS
 }
 
 function warningsOf(all: readonly Expiring[]): string[] {
@@ -101,7 +103,7 @@ function warningsOf(all: readonly Expiring[]): string[] {
   if (first === undefined) return []
   const dueMs = later.filter(isNear).reduce((least, one) => Math.min(least, one.dueMs), Infinity)
   const when = [
-    ...(dueMs < Infinity ? [`from ${new Date(dueMs).toISOString().slice(0, 16)}Z on`] : []),
+    ...(dueMs < Infinity ? [`from ${timestampText(dueMs, 3).slice(0, 16)}Z on`] : []),
     ...(later.some(({ hasSizeLimit }) => hasSizeLimit) ? ['beyond retention.bytes'] : []),
   ]
   const facts = [
