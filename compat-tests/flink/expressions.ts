@@ -5,6 +5,7 @@ import { AGGREGATES, type Cases, COLUMNS, SAMPLES, SCALARS } from './expression-
 import type { FlinkProcess } from './flink-process.ts'
 import { forFlink, ottla, saved } from './ottla-sql.ts'
 import { rowsIn } from './rows.ts'
+import { DIFFERENT, spellingOf } from './spellings.ts'
 import type { Topics } from './topics.ts'
 
 export interface Engines {
@@ -27,7 +28,7 @@ const KINDS = [
     key: '0',
     from: "TUMBLE(TABLE samples, DESCRIPTOR(w), INTERVAL '1' DAY) GROUP BY window_start, window_end",
   },
-]
+] as const
 
 /**
  * Checks each translation and each warning of `--for flink`. To see that a warning is deserved
@@ -44,8 +45,28 @@ export async function compareExpressions(engines: Engines, isThorough: boolean):
     })),
   )
   for (const { kind, cases, key, from } of KINDS) {
-    await compareKind(new Evaluator(engines, key, from), kind, cases, isThorough)
+    const evaluator = new Evaluator(engines, key, from)
+    await compareKind(evaluator, kind, cases, isThorough)
+    await check('consume', `${kind}: each advised spelling gives Flink's result`, () =>
+      compareSpellings(evaluator, DIFFERENT[kind]),
+    )
   }
+}
+
+async function compareSpellings(evaluator: Evaluator, cases: readonly string[][]): Promise<void> {
+  const written = cases.map(([expression = '']) => expression)
+  const spellings: string[] = []
+  for (const each of cases) spellings.push(String(await spellingOf(each)))
+  const [flinks, ours] = await Promise.all([
+    evaluator.inFlink(written, true),
+    evaluator.inOttla([...written, ...spellings]),
+  ])
+  const wrong = written.flatMap((each, index) => {
+    const [wanted, plain, advised] = [flinks.get(each), ours.get(each), ours.get(spellings[index]!)]
+    const isRight = isDeepStrictEqual(advised, wanted) && !isDeepStrictEqual(plain, wanted)
+    return isRight ? [] : `${each}: ${JSON.stringify({ wanted, plain, advised })}`
+  })
+  ok(wrong.length === 0, wrong.join('\n'))
 }
 
 async function compareKind(evaluator: Evaluator, kind: string, cases: Cases, isThorough: boolean) {
@@ -112,16 +133,16 @@ class Evaluator {
     )
   }
 
-  /** With `isRaw`, the one expression is not translated. */
+  /** With `isRaw`, the expressions are not translated. */
   inFlink(expressions: readonly string[], isRaw = false): Promise<Results> {
     const { flink, servers } = this.#engines
     return this.#results(expressions, async (name) => {
       const { script } = await forFlink(
         servers,
         name,
-        this.#script(name, isRaw ? ["'raw'"] : expressions),
+        this.#script(name, isRaw ? expressions.map(() => "'raw'") : expressions),
       )
-      await flink.run(isRaw ? script.replace("'raw' AS", () => `${expressions[0]} AS`) : script)
+      await flink.run(script.replace(/'raw' AS x(\d+)/g, (_, at) => `${expressions[at]} AS x${at}`))
     })
   }
 

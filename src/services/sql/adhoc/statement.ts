@@ -5,6 +5,7 @@ import type { Edit, SqlText } from '../engine/sql-text.ts'
 import { parseQuery, printQuery, type SyntaxNode } from '../engine/syntax-tree.ts'
 import { isOneOf, tokensOf } from '../engine/tokens.ts'
 import { anyOf, EVERYTHING, type Pruning } from './bounds.ts'
+import { DIVIDES, inexactDivisionIn } from './inexact-division.ts'
 import { pruningOf } from './pruning.ts'
 import {
   changedTable,
@@ -46,6 +47,7 @@ export class Statement {
   /** The topics that the statement names, each with the schema of its view if that needs one. */
   readonly #named = new Map<string, string | undefined>()
   readonly #tables = new Map<string, { table: TopicTable; plan: TablePlan }>()
+  #inexact: string | undefined
 
   constructor(context: StatementContext, sql: SqlText) {
     this.#context = context
@@ -53,7 +55,8 @@ export class Statement {
   }
 
   get notices(): string[] {
-    return [...this.#tables.values()].flatMap(({ table }) => table.notices)
+    const ofTables = [...this.#tables.values()].flatMap(({ table }) => table.notices)
+    return this.#inexact === undefined ? ofTables : [...ofTables, this.#inexact]
   }
 
   /** Runs the statement. With `parquetFile`, the rows go there, and the result is their number. */
@@ -84,6 +87,10 @@ export class Statement {
       }
       if (isIncomplete() && !this.#mayReadEnvelope) await this.#unwrap([plan.topic])
     }
+    const divides = tokensOf(this.#sql.text).some(({ text }) => DIVIDES.test(text))
+    const query = divides
+      ? ((await this.#parsed(this.#sql)) ?? (await this.#parsed(innerQuery(this.#sql))))
+      : undefined
     if (parquetFile !== undefined) {
       const end = this.#sql.text.length
       this.#sql = this.#sql.edited([
@@ -93,6 +100,9 @@ export class Statement {
     }
     for (;;) {
       this.#context.signal?.throwIfAborted()
+      if (query !== undefined && !(query instanceof SqlError)) {
+        this.#inexact = await inexactDivisionIn(this.#context.database, query)
+      }
       try {
         return await this.#context.database.connection.stream(this.#sql.text)
       } catch (error) {

@@ -88,6 +88,10 @@ export class QueryTypes {
     return (await this.#columnOf(expression))?.origins() ?? []
   }
 
+  async isColumn(expression: SyntaxNode): Promise<boolean> {
+    return (await this.#columnOf(expression)) !== undefined
+  }
+
   #addQuery(query: SyntaxNode, around: Scope): void {
     this.#scopes.set(query, around)
     const named = childrenOf(childOf(query, 'cte_map'), 'map')
@@ -167,7 +171,7 @@ export class QueryTypes {
     const index = columns.findIndex((column) => foldName(column.name) === name)
     if (index < 0) return undefined
     const origins = async () => {
-      const query = this.#queryOf(from)
+      const query = this.queryOf(from)
       if (query !== undefined) return this.#originsAt(query, index)
       const computed = this.#computed.get(foldName(`${from['table_name']}\0${name}`))
       return computed === undefined ? [] : [computed]
@@ -175,7 +179,8 @@ export class QueryTypes {
     return { type: columns[index]?.type.toString(), origins }
   }
 
-  #queryOf(from: SyntaxNode): SyntaxNode | undefined {
+  /** Returns the query of a subquery, a view or a name of WITH, in a FROM. */
+  queryOf(from: SyntaxNode): SyntaxNode | undefined {
     if (from['type'] === 'SUBQUERY') return queryIn(from)
     if (from['type'] !== 'BASE_TABLE') return undefined
     const name = foldName(String(from['table_name']))

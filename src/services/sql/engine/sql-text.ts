@@ -55,6 +55,11 @@ export class SqlText {
     return bytes.toString('utf8', 0, position).length
   }
 
+  /** Returns what the user wrote, from a position of `text` on. */
+  originalFrom(at: number): string {
+    return this.original.slice(this.#originOf(at))
+  }
+
   errorAt(at: number, reason: string, options?: ErrorOptions): SqlError {
     return new SqlError(reason, placeIn(this.original, this.#originOf(at)), options)
   }

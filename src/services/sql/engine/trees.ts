@@ -1,4 +1,5 @@
 // Builds and changes syntax trees.
+import { foldName } from './quoting.ts'
 import { childOf, childrenOf, type SyntaxNode } from './syntax-tree.ts'
 
 export function tableReference(name: string): SyntaxNode {
@@ -37,6 +38,11 @@ export function callOf(name: string, values: readonly SyntaxNode[]): SyntaxNode 
     order_bys: { type: 'ORDER_MODIFIER', orders: [] },
     arguments: values.map((expression) => ({ expression })),
   }
+}
+
+/** Returns the folded name of the function that a node calls, or an empty text. */
+export function functionName(node: SyntaxNode): string {
+  return foldName(String(node['function_name'] ?? ''))
 }
 
 export function argumentsOf(call: SyntaxNode | undefined): SyntaxNode[] {

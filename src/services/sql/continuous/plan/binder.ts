@@ -16,6 +16,7 @@ import {
 import type { Script } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import { Dialect } from './dialect.ts'
+import { Differences } from './differences.ts'
 import { Quotients } from './quotients.ts'
 import { placeOf, undeclaredError } from './refusals.ts'
 import { RECORD } from './relation.ts'
@@ -47,6 +48,7 @@ export class Binder {
   readonly isInUtc: boolean
   readonly types: QueryTypes
   readonly quotients: Quotients
+  readonly differences: Differences
   /** Where the script first divides decimals. */
   firstQuotient: { readonly sql: SqlText; readonly at: number } | undefined
   readonly options: BindOptions
@@ -61,6 +63,7 @@ export class Binder {
     this.options = options
     this.types = new QueryTypes(workspace.database)
     this.quotients = new Quotients(workspace, this.types)
+    this.differences = new Differences(this.types, this.quotients.decimals)
   }
 
   async bind(query: SqlText): Promise<BoundQuery> {
@@ -75,6 +78,7 @@ export class Binder {
     }
     const columns = await this.explained(sql, () => this.workspace.columnsOf(sql.text))
     this.types.add(written)
+    await this.differences.check(written, sql)
     const quotient = await this.quotients.firstIn(written)
     this.firstQuotient ??= quotient && { sql, at: placeOf(sql, quotient) }
     const isKept = quotient === undefined || this.options.dividesAsDouble

@@ -1,8 +1,7 @@
 // Flink's types for arithmetic on decimals. They decide how many digits a quotient has.
 import type { QueryTypes } from '../../engine/query-types.ts'
-import { foldName } from '../../engine/quoting.ts'
 import { childOf, childrenOf, type SyntaxNode } from '../../engine/syntax-tree.ts'
-import { argumentsOf, integerOf } from '../../engine/trees.ts'
+import { argumentsOf, functionName, integerOf } from '../../engine/trees.ts'
 
 /** The type of a decimal, or of an integer. */
 export interface Decimal {
@@ -36,10 +35,6 @@ const INTEGER_DIGITS = new Map(
 const LIKE_FIRST =
   /^([-+]|abs|nullif|min|max|(flink_)?(first|last)(_value)?|(any|nth)_value|lag|lead|arg_?(min|max)|(min|max)_by)$/
 export const COUNT: Decimal = { precision: 19, scale: 0, isInteger: true }
-
-export function functionName(node: SyntaxNode): string {
-  return foldName(String(node['function_name'] ?? ''))
-}
 
 export function operationOf(node: SyntaxNode): Operation | undefined {
   return argumentsOf(node).length === 2 ? OPERATIONS.get(functionName(node)) : undefined

@@ -6,6 +6,7 @@ import type { Script, Statement } from '../../script/script.ts'
 import type { Workspace } from '../workspace.ts'
 import { Binder, type BindOptions } from './binder.ts'
 import { changelogSql, planUpserts, replacedNodes } from './changelog.ts'
+import { clockWarningOf } from './clock-filter.ts'
 import { declareTable, type Source } from './declare-table.ts'
 import { digestOf } from './digest.ts'
 import { CREATE_MACROS } from './flink-functions.ts'
@@ -73,6 +74,8 @@ export interface StatementPlan {
   readonly changes: boolean
   /** Whether a row may be taken back with other volatile values than it was given with. */
   readonly isVolatile: boolean
+  /** The warning of a condition on the clock that rows of a changing result outlast. */
+  readonly clockWarning: string | undefined
   readonly digest: string
 }
 
@@ -112,7 +115,7 @@ export async function planScript(
   script: Script,
   planOptions: PlanOptions,
 ): Promise<Plan> {
-  const { isExact, dividesAsDouble } = planOptions
+  const { isExact } = planOptions
   const { sql } = script
   const settings = settingsOf(script)
   const tables = script.tables.map((table) => topicTable(sql, table, settings))
@@ -158,13 +161,11 @@ export async function planScript(
     const reason = warningOf(statement, stateTtlMs > 0, isExact)
     return reason === undefined ? [] : sql.errorAt(statement.at, reason).message
   })
-  const quotient = binder.firstQuotient
   return {
     stateTtlMs,
     warning: warnings[0],
-    hasQuotients: quotient !== undefined,
-    advice:
-      quotient && dividesAsDouble ? [quotient.sql.errorAt(quotient.at, IN_DOUBLES).message] : [],
+    hasQuotients: binder.firstQuotient !== undefined,
+    advice: adviceOf(binder, statements),
     sql,
     settings,
     statements,
@@ -229,6 +230,15 @@ async function declareAll(
   return { sources, catalog }
 }
 
+function adviceOf({ firstQuotient, options, differences }: Binder, statements: StatementPlan[]) {
+  const inexact = options.dividesAsDouble ? firstQuotient : undefined
+  return [
+    inexact?.sql.errorAt(inexact.at, IN_DOUBLES).message,
+    statements.find(({ clockWarning }) => clockWarning)?.clockWarning,
+    ...differences.warnings,
+  ].filter((warning) => warning !== undefined)
+}
+
 function warningOf(statement: StatementPlan, hasTtl: boolean, isExact: boolean) {
   if (statement.isVolatile) {
     const cause = 'a value of this statement depends on the clock, on chance or on metadata'
@@ -252,7 +262,7 @@ async function planStatement(
 ): Promise<StatementPlan> {
   const { binder, catalog, prefix, statement, used } = context
   const { database } = binder.workspace
-  const { node, sql, columns } = await binder.bind(statement.query)
+  const { node, written, sql, columns } = await binder.bind(statement.query)
   const reads = new Reads()
   const planner = new QueryPlanner(catalog, prefix, isExact)
   const relation = planner.plan(node, { sql, reads }, readsChanges)
@@ -306,6 +316,7 @@ async function planStatement(
     usedColumns: planner.usedColumns,
     changes,
     isVolatile: !isExact && planner.isVolatile(replacedNodes(node, result, sink, upserts)),
+    clockWarning: changes ? await clockWarningOf(written, sql, binder.types) : undefined,
     digest: context.digest,
   }
 }

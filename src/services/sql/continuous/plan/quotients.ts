@@ -1,6 +1,13 @@
 import type { QueryTypes } from '../../engine/query-types.ts'
 import { nodesIn, type SyntaxNode } from '../../engine/syntax-tree.ts'
-import { argumentsOf, callOf, castTarget, operandsOf, overwrite } from '../../engine/trees.ts'
+import {
+  argumentsOf,
+  callOf,
+  castTarget,
+  functionName,
+  operandsOf,
+  overwrite,
+} from '../../engine/trees.ts'
 import type { Workspace } from '../workspace.ts'
 import { castMacro, type Macro, operationMacro, TO_DOUBLE, TO_TEXT } from './decimal-macros.ts'
 import {
@@ -9,7 +16,6 @@ import {
   type Decimal,
   DecimalTypes,
   decimalNamed,
-  functionName,
   isAverage,
   MAX_PRECISION,
   operationOf,

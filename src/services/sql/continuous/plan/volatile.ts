@@ -2,7 +2,7 @@
 // that is taken back would then differ from the row that was given, or pass other conditions.
 import { foldName } from '../../engine/quoting.ts'
 import { nodesIn, type SyntaxNode, textsOf } from '../../engine/syntax-tree.ts'
-import { argumentsOf } from '../../engine/trees.ts'
+import { argumentsOf, functionName } from '../../engine/trees.ts'
 import { columnOf, type Scope } from './relation.ts'
 import { expressionsOf } from './select.ts'
 
@@ -31,15 +31,16 @@ export function volatileCallsIn(clauses: SyntaxNode, scope: Scope): SyntaxNode[]
   return calls.filter((call) => !inner.has(call))
 }
 
-function isVolatileCall(node: SyntaxNode, scope: Scope): boolean {
-  if (node['class'] === 'COLUMN_REF') {
-    const name = foldName(textsOf(node, 'column_names').join('.'))
-    return CLOCK_KEYWORD.test(name) && columnOf(scope, node) === undefined
-  }
-  const name = foldName(String(node['function_name']))
+/** Whether a node gives the current time, unless it is the name of a column. */
+export function readsClock(node: SyntaxNode): boolean {
+  const name = functionName(node)
   return (
-    RANDOM.test(name) ||
+    CLOCK_KEYWORD.test(foldName(textsOf(node, 'column_names').join('.'))) ||
     CLOCK.test(name) ||
     CLOCK_WITH_ARGUMENTS.get(name) === argumentsOf(node).length
   )
+}
+
+function isVolatileCall(node: SyntaxNode, scope: Scope): boolean {
+  return RANDOM.test(functionName(node)) || (readsClock(node) && !columnOf(scope, node))
 }

@@ -50,6 +50,27 @@ describe('on this machine', () => {
     expect(await sql.rows(statement)).toEqual(rows)
   })
 
+  it('says that decimals are divided as a DOUBLE, and how to be exact', async () => {
+    const from =
+      'FROM (SELECT (range / 100)::DECIMAL(4, 2) AS x, 2 AS y, range AS n FROM range(2001))'
+    for (const [written, cents] of [
+      ['x / y', '(n + 1) // 2'],
+      ['avg(x)', 'n'],
+    ]) {
+      const { notices } = await sql.ask(`SELECT round(${written}, 2) ${from} GROUP BY n, x, y`)
+      const [, exact] = /; (.*) is exact$/.exec(notices.join()) ?? []
+      const wrong = `SELECT n ${from} GROUP BY n, x, y HAVING round(${exact}, 2) * 100 <> ${cents}`
+      expect(await sql.ask(wrong)).toMatchObject({ rows: [], notices: [] })
+    }
+    expect((await sql.ask('SELECT avg(amount / 2.0) FROM orders')).notices).toEqual([])
+  })
+
+  it('looks for decimals without harm to a transaction', async () => {
+    const query = 'SELECT amount + 1 AS more, abs(more) / 2 FROM orders'
+    expect((await sql.ask(`BEGIN; ${query}`)).rows).toHaveLength(3)
+    await sql.ask('COMMIT')
+  })
+
   it('describes a topic', async () => {
     const columns = (await sql.rows('describe shop.v1-orders')).map(([name]) => name)
     expect(columns).toEqual(['name', 'key', 'partition', 'offset', 'timestamp', 'headers'])
