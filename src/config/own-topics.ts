@@ -1,6 +1,6 @@
 // The topics in which Ottla's services keep their state. Unlike the broker's internal topics, they
 // are written through ordinary clients, and can be deleted by name.
-import { HOUR_MS, MIB, MINUTE_MS } from './keys/row.ts'
+import { DAY_MS, HOUR_MS, MIB, MINUTE_MS } from './keys/row.ts'
 
 /** The prefix of all topics with a service's state, except the topic with the schemas. */
 export const OWN_PREFIX = '_ottla_'
@@ -145,7 +145,8 @@ export function hasStateConfigs(name: string): boolean {
 
 /** Returns the configs of a state topic. An unknown one, such as that of schemas, is compacted. */
 export function stateConfigs(name: string): ReadonlyMap<string, string> {
-  const configs = { 'cleanup.policy': 'compact', ...ownTopic(name)?.configs }
+  const usual = { 'cleanup.policy': 'compact', 'delete.retention.ms': DAY_MS }
+  const configs = { ...usual, ...ownTopic(name)?.configs }
   return new Map(Object.entries(configs).map(([key, value]) => [key, String(value)]))
 }
 

@@ -9,7 +9,7 @@ import { type Logger, NetworkError, type Timer } from '../../env/env.ts'
 import { endOfTurn, within } from '../../env/pause.ts'
 import { LastingFailure } from './lasting-failure.ts'
 import { correctAndTell } from './review.ts'
-import { ensureTopic, findTopic, type WantedTopic } from './topics.ts'
+import { ensureTopic, findTopic, longestRestMs, type WantedTopic } from './topics.ts'
 
 export interface Followed {
   readonly topic: WantedTopic
@@ -17,7 +17,10 @@ export interface Followed {
   readonly skipsOld?: boolean
   /** Called with committed records, in order per partition. They come again if it rejects. */
   apply(records: readonly ReceivedRecord[]): void | Promise<void>
-  /** If true, reading restarts when the log start moves, so that memory matches the topic. */
+  /**
+   * If true, reading restarts when the log start moves, or the leader has not answered for so long
+   * that tombstones may be gone. So memory matches the topic.
+   */
   readonly isState?: boolean
   /** Called before the first records, and whenever reading restarts, as for a recreated topic. */
   begin?(): void | Promise<void>
@@ -60,6 +63,8 @@ export class Follower {
   #leaders: readonly number[] = []
   /** The log start offset of each partition when reading began. Empty unless `isState` is set. */
   #starts: readonly number[] = []
+  /** When the leaders have last told these offsets. */
+  #answeredMs = 0
   /** The next offset to apply in each partition. */
   #offsets: number[] = []
   /** Counts the calls of `apply`, so that `reach` can tell whether there is progress. */
@@ -153,6 +158,7 @@ export class Follower {
       const starts = isState ? await this.#offsetsAt('earliest', leaders.length) : []
       await this.#followed.begin?.()
       this.#starts = starts
+      this.#answeredMs = this.#client.world.clock.monotonicMs()
       const skips = skipsOld && isFirst
       this.#offsets = skips ? await this.#offsetsAt('latest', leaders.length) : [...starts]
       this.#topicId = topicId
@@ -169,13 +175,21 @@ export class Follower {
 
   #lookLater(): Timer {
     return this.#client.world.clock.after(LOOK_MS, async () => {
-      await this.#inTurn(async () => {
-        await this.#look()
-        const starts = await this.#offsetsAt('earliest', this.#starts.length)
-        if (starts.some((start, at) => start > (this.#starts[at] ?? 0))) await this.#look(true)
-      }).catch((error: unknown) => this.#failed(error))
+      await this.#inTurn(() => this.#check()).catch((error: unknown) => this.#failed(error))
       if (!this.#isClosed) this.#timer = this.#lookLater()
     })
+  }
+
+  async #check(): Promise<void> {
+    const { topic, isState } = this.#followed
+    await this.#look()
+    if (!isState) return
+    const starts = await this.#offsetsAt('earliest', this.#starts.length)
+    const nowMs = this.#client.world.clock.monotonicMs()
+    const hasRested = nowMs - this.#answeredMs > longestRestMs(topic.name)
+    const hasMoved = starts.some((start, at) => start > (this.#starts[at] ?? 0))
+    if (hasRested || hasMoved) await this.#look(true)
+    this.#answeredMs = nowMs
   }
 
   async #offsetsAt(place: 'earliest' | 'latest', length = this.#offsets.length): Promise<number[]> {

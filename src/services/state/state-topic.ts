@@ -14,7 +14,7 @@ import { TimeBudget } from '../../env/time-budget.ts'
 import { TopicCipher } from './encrypted-topics.ts'
 import { type OffsetRange, readState } from './read-state.ts'
 import { inOrderOfTime } from './record-order.ts'
-import { ensureStateTopic, findTopic } from './topics.ts'
+import { ensureStateTopic, findTopic, longestRestMs } from './topics.ts'
 
 export interface StateTopicOptions {
   readonly client: KafkaClient
@@ -91,6 +91,8 @@ export class StateTopic {
   #topicId: string | undefined
   /** How often the state was cleared. */
   #starts = 0
+  /** When the last complete read began, by the wall clock, as compaction counts. */
+  #readMs = Number.POSITIVE_INFINITY
   #writer: TransactionalProducer | undefined
   #catchingUp: Promise<void> | undefined
   /** The read that follows the running one, which may miss records that later callers must see. */
@@ -260,12 +262,18 @@ export class StateTopic {
 
   /** Resolves to false if the state was cleared, so that reading has to start over. */
   async #tryToRead(): Promise<boolean> {
-    const { state } = this.#options
+    const { client, topic, state } = this.#options
+    const beganMs = client.world.clock.now()
     const leaders = await this.#leaders()
     if (leaders === undefined) return true
     const starts = this.#starts
     const ranges = await Promise.all(leaders.map((id, partition) => this.#unread(id, partition)))
     if (starts !== this.#starts) return false
+    const hasRested = beganMs - this.#readMs > longestRestMs(topic)
+    if (hasRested && ranges.some(({ start, end }) => start < end)) {
+      this.#startAgain()
+      return false
+    }
     for (const { partition, start } of ranges) {
       if (start > 0 && !this.#nextOffsets[partition]) state.beginAt?.(start)
     }
@@ -278,6 +286,7 @@ export class StateTopic {
     }
     if (starts !== this.#starts) return false
     this.#nextOffsets = ranges.map(({ start, end }) => Math.max(start, end))
+    this.#readMs = beganMs
     if (!this.#cipher.isReadable && this.#state === 'loading') {
       // The state may hold old values of the keys that cannot be decrypted, which must not be used.
       this.#state = 'cleared'
@@ -353,6 +362,7 @@ export class StateTopic {
     this.#nextOffsets = []
     this.#partitions.clear()
     this.#starts++
+    this.#readMs = Number.POSITIVE_INFINITY
     this.#state = 'loading'
     this.#cipher.clear()
     this.#writer = undefined

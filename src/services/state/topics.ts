@@ -28,6 +28,14 @@ export async function ensureStateTopic(
   })
 }
 
+/**
+ * Returns how long a reader of a state topic may rest, and still go on where it was. Later it must
+ * read from the start, since compaction may have removed tombstones that it has not seen.
+ */
+export function longestRestMs(name: string): number {
+  return Number(stateConfigs(name).get('delete.retention.ms')) / 2
+}
+
 export interface WantedTopic {
   readonly name: string
   /** The configs to create the topic with. State topics ignore them and use `stateConfigs`. */

@@ -79,6 +79,7 @@ export class Store {
   }
 
   forget(): void {
+    this.#reports.clear()
     this.#log.forget()
   }
 
@@ -173,7 +174,6 @@ export class Store {
     this.#isLoaded = false
     this.#stored.clear()
     this.#groupsToDelete.clear()
-    this.#reports.clear()
   }
 }
 

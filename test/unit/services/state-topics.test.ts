@@ -7,12 +7,16 @@ import type { KafkaClient } from '../../../src/client/kafka-client.ts'
 import { Publisher, UnknownOutcome } from '../../../src/client/publisher.ts'
 import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import { deleteTopics, describeTopics } from '../../../src/client/topics.ts'
+import { DAY_MS } from '../../../src/config/keys/row.ts'
 import { OWN_TOPICS, QUERY_STATE_PREFIX, stateConfigs } from '../../../src/config/own-topics.ts'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
+import { ControllableClock } from '../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../src/env/node/clock.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { Writer } from '../../../src/services/connect/runtime/writer.ts'
 import { IndexedTopic } from '../../../src/services/state/indexed-topic.ts'
 import { ensureStateTopic } from '../../../src/services/state/topics.ts'
+import { clusterClient } from '../../cluster-client.ts'
 import { HOST } from '../../host.ts'
 import { eventually, oneBroker, Side } from '../mirror/side.ts'
 import { BOUNDED, printed, rowsIn, send, started } from './sql/continuous/with-query.ts'
@@ -120,6 +124,30 @@ describe.each(WITH_STATE)('%s', (topic) => {
       await store.add('5')
       expect((await store.names()).toSorted()).toEqual([...names, '5'])
     }
+  })
+
+  it('loses a key on a node that was away until its tombstone was removed', async () => {
+    const { broker, one } = await twoNodes()
+    const clock = new ControllableClock(new NodeClock())
+    const login = { 'client.id': 'away' }
+    const client = await clusterClient(broker.bootstrapServers, { clock, login })
+    const [writer, away] = [open(topic, one), open(topic, new Side('', client))]
+    await writer.add('1')
+    expect(await away.names()).toEqual(['1'])
+    const [{ key } = {}] = await broker.records(topic)
+    broker.faults.add({ clientId: 'away', action: { hang: true } })
+    // This ends the fetch that may be waiting.
+    await writer.add('2')
+    await one.must(`config set -t ${topic} min.cleanable.dirty.ratio=0`)
+    await broker.produce(topic, [{ key, value: null }])
+    await eventually(async () => {
+      await broker.clock.advance('8d')
+      await broker.produce(topic, [{ key: 'rolls', value: null, timestamp: broker.clock.now() }])
+      return (await broker.records(topic)).map((record) => record.key)
+    }).not.toContainEqual(key)
+    await clock.advance(DAY_MS)
+    broker.faults.clear()
+    await eventually(async () => (await away.names()).filter(Number)).toEqual(['2'])
   })
 
   it('is forgotten when a new topic has its name', async () => {

@@ -51,7 +51,7 @@ export class StateLog {
   readonly #appliers = new Map<string, Apply>()
   #isOpen = false
 
-  /** `onLoss` is called if the topic, or records of it, were deleted. */
+  /** `onLoss` is called if the topic, or records of it, were deleted, or may have been. */
   constructor(client: KafkaClient, env: Pick<Env, 'clock' | 'logger'>, onLoss: () => void) {
     this.#client = client
     this.#env = env
