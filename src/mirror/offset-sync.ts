@@ -40,6 +40,11 @@ const GROUPS_AT_ONCE = 32
  * Offsets here are rechecked at this interval, even if unchanged at the source: they may expire.
  */
 const REVIEW_MS = 60_000
+/**
+ * Unchanged offsets are committed again at this interval. Their retention counts from the last
+ * commit, so those of an idle topic could otherwise expire just when the source is lost.
+ */
+const RENEWAL_MS = 3_600_000
 
 /** Copies the committed offsets of groups, as far as the copies reach. */
 export class OffsetSync {
@@ -48,7 +53,9 @@ export class OffsetSync {
   readonly #name: string
   /** The offsets of the last round, by group and partition. */
   #synced = new Map<string, ReadonlyMap<string, number>>()
+  /** Both are times of the wall clock, by which offsets expire. */
   #reviewedMs = Number.NEGATIVE_INFINITY
+  #renewedMs = Number.NEGATIVE_INFINITY
 
   constructor(cluster: Cluster, source: KafkaClient, name: string) {
     this.#cluster = cluster
@@ -58,8 +65,9 @@ export class OffsetSync {
 
   /** Syncs once. The last round waits for offsets in open transactions, and checks every group. */
   async run(isLast: boolean): Promise<SyncedOffsets> {
-    const nowMs = this.#cluster.host.clock.monotonicMs()
-    const reviews = isLast || nowMs - this.#reviewedMs > REVIEW_MS
+    const nowMs = this.#cluster.host.clock.now()
+    const renews = Math.abs(nowMs - this.#renewedMs) > RENEWAL_MS
+    const reviews = isLast || renews || Math.abs(nowMs - this.#reviewedMs) > REVIEW_MS
     if (reviews) this.#reviewedMs = nowMs
     const failures = new Failures(new TimeBudget(this.#cluster.host.clock))
     const listed = await listGroups(this.#source)
@@ -77,10 +85,11 @@ export class OffsetSync {
       const own = here.get(groupId)
       const targets = offsets.map(clamp)
       const isSame = targets.every((one) => last?.get(partitionKey(one)) === one.offset)
-      const isActiveHere =
-        isActive(own) || ((reviews || !isSame) && !(await this.#write(groupId, targets, own)))
+      const write = () => this.#write(groupId, targets, own, renews)
+      const isActiveHere = isActive(own) || ((reviews || !isSame) && !(await write()))
       return { groupId, offsets, isActiveAtSource: isActive(listing), isActiveHere }
     })
+    if (renews) this.#renewedMs = nowMs
     return { groups, shareGroupIds, problems: failures.problems }
   }
 
@@ -136,6 +145,7 @@ export class OffsetSync {
     groupId: string,
     targets: readonly CommittedOffset[],
     own: GroupListing | undefined,
+    renews: boolean,
   ): Promise<boolean> {
     const { client } = this.#cluster
     const committed = await committedOffsets(client, groupId)
@@ -147,7 +157,9 @@ export class OffsetSync {
       const { offset, leaderEpoch = -1 } = here.get(key) ?? {}
       // A mirror commits without an epoch, so an offset with one is a consumer's.
       const isOfConsumer = hasHadMembers || leaderEpoch >= 0
-      return this.#isCopied(one) && replaces(one.offset, offset, last?.get(key), isOfConsumer)
+      const isRenewed = renews && offset === one.offset && !isOfConsumer
+      const isDue = isRenewed || replaces(one.offset, offset, last?.get(key), isOfConsumer)
+      return isDue && this.#isCopied(one)
     })
     try {
       await commitOffsets(client, { groupId }, due)

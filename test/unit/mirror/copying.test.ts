@@ -1,10 +1,14 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { mirrorFamilies } from '../../../src/broker/metrics/mirror-families.ts'
 import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import { createPartitions, deleteTopics } from '../../../src/client/topics.ts'
+import { DAY_MS } from '../../../src/config/keys/row.ts'
+import { ControllableClock } from '../../../src/env/controllable/clock.ts'
+import { NodeClock } from '../../../src/env/node/clock.ts'
 import { replaces } from '../../../src/mirror/offset-sync.ts'
-import { eventually, oneBroker, untilSame } from './side.ts'
+import { startTestBroker } from '../../start-broker.ts'
+import { eventually, oneBroker, QUICK, Side, untilSame } from './side.ts'
 
 const two = () => Promise.all([oneBroker(), oneBroker()])
 
@@ -189,6 +193,27 @@ describe('group offsets', () => {
     await copy.start()
     await copy.synced()
     expect(await copy.committed('app', 'orders')).toBe(3)
+  })
+
+  it('of an idle topic last for a week after the source is lost', async () => {
+    const [source, clock] = [await oneBroker(), new ControllableClock(new NodeClock())]
+    const broker = await startTestBroker(QUICK, undefined, clock)
+    onTestFinished(() => broker.close())
+    const copy = await Side.at(`${broker.host}:${broker.port}`)
+    await source.create('orders')
+    await source.write('orders', ['a', 'b'])
+    await source.commit('app', 'orders', 1)
+    await copy.must(`mirror create m -s ${source.address}`)
+    await eventually(() => copy.committed('app', 'orders')).toBe(1)
+    await clock.advance(6 * DAY_MS)
+    // A round that the leap has interrupted is followed by a long pause.
+    const syncedMs = () => clock.advance(1_000).then(async () => (await copy.mirror()).syncedAtMs)
+    for (let round = 0; round < 2; round++) await eventually(syncedMs).toBeGreaterThan(clock.now())
+    await copy.must('mirror stop m --force')
+    await clock.advance(6 * DAY_MS)
+    expect(await copy.committed('app', 'orders')).toBe(1)
+    await clock.advance(2 * DAY_MS)
+    await eventually(() => copy.committed('app', 'orders')).toBeUndefined()
   })
 
   it('are left alone while the group has members here', async () => {
