@@ -8,12 +8,14 @@ import type { Logger, Timer } from '../../env/env.ts'
 export interface WatchedGroup extends SubscribedGroup {
   /** Called with the topic's id at each check that finds the topic. */
   readonly onTopic?: (topicId: string) => void
+  /** A further topic. `onStarts` is called at each check that finds it. */
+  readonly deadLetters?: { readonly topic: string; onStarts(seen: SeenTopic): void }
 }
 
 interface SeenTopic {
   readonly topicId: string
-  /** The sum of the topic's log start offsets, which changes whenever records are removed. */
-  removed: number
+  /** The log start offsets, which change whenever records are removed. */
+  readonly offsets: number[]
 }
 
 const INTERVAL_MS = 2_000
@@ -69,11 +71,14 @@ export class LossWatch {
   readonly #failed = (err: unknown) => this.#logger.debug({ err }, 'cannot look for lost records')
 
   async #look(groups: readonly WatchedGroup[]): Promise<void> {
-    const topics = await this.#topics([...new Set(groups.map(({ topic }) => topic))])
+    const names = groups.flatMap(({ topic, deadLetters }) => [topic, deadLetters?.topic ?? topic])
+    const topics = await this.#topics([...new Set(names)])
     this.#missingTopics = new Set(groups.flatMap(({ topic }) => (topics.has(topic) ? [] : topic)))
     const seen = new Map<string, SeenTopic>()
     for (const group of groups) {
-      const { groupId, topic } = group
+      const { groupId, topic, deadLetters } = group
+      const letters = deadLetters && topics.get(deadLetters.topic)
+      if (letters !== undefined) deadLetters?.onStarts(letters)
       const [before, now] = [this.#seen.get(groupId), topics.get(topic)]
       const isSame = before?.topicId === now?.topicId
       if (before !== undefined && !isSame) {
@@ -82,7 +87,8 @@ export class LossWatch {
       if (now === undefined) continue
       group.onTopic?.(now.topicId)
       try {
-        if (now.removed !== (isSame ? before?.removed : 0)) await shareStatus(this.#client, group)
+        if (removedOf(now) !== removedOf(isSame ? before : undefined))
+          await shareStatus(this.#client, group)
         seen.set(groupId, now)
       } catch (error) {
         this.#failed(error)
@@ -91,14 +97,14 @@ export class LossWatch {
     this.#seen = seen
   }
 
-  /** Resolves to the topics that exist. Partitions whose leader is away are left out of the sum. */
+  /** Resolves to the topics that exist. Partitions whose leader is away have the start 0. */
   async #topics(names: readonly string[]): Promise<ReadonlyMap<string, SeenTopic>> {
     const client = this.#client
     const found = new Map<string, SeenTopic>()
     const { topics } = await client.metadata(names)
     const questions = topics.flatMap(({ errorCode, name: topic, topicId, partitions }) => {
       if (errorCode !== ErrorCode.NONE || !topic) return []
-      found.set(topic, { topicId, removed: 0 })
+      found.set(topic, { topicId, offsets: partitions.map(() => 0) })
       const time = OffsetTime.earliest
       return partitions.map(({ partitionIndex: partition, leaderId }) => ({
         topic,
@@ -110,11 +116,15 @@ export class LossWatch {
     this.#partitionCount = questions.length
     const asking = [...groupBy(questions, ({ leaderId }) => leaderId)].map(async ([id, led]) => {
       const starts = await offsetsOfLeader(await client.broker(id), led, 'read_uncommitted')
-      for (const { topic, offset } of starts.values()) found.get(topic)!.removed += offset
+      for (const one of starts.values()) found.get(one.topic)!.offsets[one.partition] = one.offset
     })
     await Promise.all(asking.map((each) => each.catch(this.#failed)))
     return found
   }
+}
+
+function removedOf(seen: SeenTopic | undefined): number {
+  return seen?.offsets.reduce((sum, offset) => sum + offset, 0) ?? 0
 }
 
 export const TOPIC_WAS_DELETED = 'the topic was deleted, with any records that were not delivered'

@@ -10,7 +10,7 @@ import { findTopic } from '../state/topics.ts'
 import type { Message } from './attempt.ts'
 import { isUnknownTopic } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
-import { groupOf, type Subscription, type TopicOffsets } from './subscription.ts'
+import { distance, groupOf, type Subscription, type TopicOffsets } from './subscription.ts'
 
 /** A record whose delivery has been given up. */
 export interface DeadLetter extends Message {
@@ -24,6 +24,7 @@ export const MAX_RECORD_BYTES = 16 * MIB
 
 /** The dead letter topics of share groups have the same replication factor (KIP-1191). */
 const REPLICATION_FACTOR = 3
+const LETTERS_WERE_REMOVED = 'dead letters were removed before a redrive'
 const HEADER = '__dlq.errors.'
 const OWN_HEADERS = ['topic', 'partition', 'offset', 'group', 'delivery.count', 'message']
   .concat('timestamp', 'omitted')
@@ -60,6 +61,28 @@ export async function waitingLetters(
   const known = redriven?.topicId === topicId ? redriven.offsets : []
   const offsets = starts.map(({ partition, offset }) => Math.max(offset, known[partition] ?? 0))
   return { from: { topicId, offsets }, until: ends.map(({ offset }) => offset) }
+}
+
+/** Reports, once, the dead letters that have left their topic before a redrive. */
+export function reportRemovedLetters(
+  { store, env }: WebhookContext,
+  name: string,
+  starts: TopicOffsets,
+): void {
+  const subscription = store.get(name)
+  if (subscription?.deadLetters.topicId !== starts.topicId) return
+  const count = distance(subscription.deadLetters.offsets, starts.offsets)
+  if (count === 0) return
+  const topic = subscription.deadLetterTopic
+  env.logger.warn({ subscription: name, topic, count }, LETTERS_WERE_REMOVED)
+  const reason = `${LETTERS_WERE_REMOVED}: ${count} from ${topic}`
+  const lastFailure = { time: env.clock.now(), reason, record: null }
+  store.report(subscription, 'failure', (now) => ({ ...now, lastFailure }))
+  store.report(subscription, 'removed letters', (now) => {
+    const { topicId, offsets: before } = now.deadLetters
+    const offsets = starts.offsets.map((start, at) => Math.max(start, before[at] ?? 0))
+    return topicId === starts.topicId ? { ...now, deadLetters: { topicId, offsets } } : now
+  })
 }
 
 /** Stores a dead letter on all in-sync replicas. After a rejection, another call may succeed. */

@@ -10,6 +10,7 @@ import type { Metric } from '../service.ts'
 import { BackgroundTasks } from '../state/background-tasks.ts'
 import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
 import type { WebhookContext } from './context.ts'
+import { reportRemovedLetters } from './dead-letters.ts'
 import { Delivery } from './delivery.ts'
 import { failingMetric, hasOpenFailure } from './metrics.ts'
 import { groupOf, type Subscription } from './subscription.ts'
@@ -137,10 +138,14 @@ export class Dispatcher {
   }
 
   #watched(): WatchedGroup[] {
-    const all = this.#context.store.all.map((subscription) => ({
+    const all = this.#context.store.all.map<WatchedGroup>((subscription) => ({
       groupId: groupOf(subscription),
       topic: subscription.topic,
-      onTopic: (topicId: string) => this.#noteTopic(subscription, topicId),
+      onTopic: (topicId) => this.#noteTopic(subscription, topicId),
+      deadLetters: {
+        topic: subscription.deadLetterTopic,
+        onStarts: (starts) => reportRemovedLetters(this.#context, subscription.name, starts),
+      },
     }))
     return all.filter(({ groupId }) => this.#owns(groupId))
   }

@@ -11,7 +11,7 @@ import { editorsAfter, keepsOwner, type StoredUser } from '../owners.ts'
 import type { Metric } from '../service.ts'
 import { whenTopicIsKnown } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
-import { createDeadLetterTopic, waitingLetters } from './dead-letters.ts'
+import { createDeadLetterTopic, reportRemovedLetters, waitingLetters } from './dead-letters.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { type Change, type Creation, type Rotation, settingsOfNew } from './settings.ts'
 import { newSecret } from './signature.ts'
@@ -137,6 +137,7 @@ export class Webhooks {
     const { deadLetterTopic, deadLetters } = subscription
     const waiting = await waitingLetters(client, deadLetterTopic, deadLetters)
     const { from = deadLetters, until = [] } = waiting ?? {}
+    reportRemovedLetters(this.#context, subscription.name, from)
     const total = distance(from.offsets, until)
     const redrive = { id: this.#newId(), startedAt: env.clock.now(), until, total, failed: 0 }
     return this.#update(subscription, (now) => {

@@ -196,6 +196,23 @@ describe('records that are removed', () => {
     await soon(state).toMatchObject({ lag: 0, lostRecords: 2 })
   })
 
+  it('are told of once if they are dead letters', async () => {
+    const { name, send, state, created } = await subscribe(() => 500, { maxAttempts: 1 })
+    const told = () =>
+      lines.flatMap(({ fields }) => (fields.subscription ? (fields.count ?? []) : []))
+    await send('1', '2', '3')
+    await soon(state).toMatchObject({ lag: 0, deadLetters: 3 })
+    await subscriptions.pause(name)
+    await trim(created.deadLetterTopic, 2)
+    await soon(state).toMatchObject({
+      deadLetters: 1,
+      lastFailure: { reason: expect.stringContaining('removed before a redrive: 2 from dlq.') },
+    })
+    await trim(created.deadLetterTopic, 3)
+    await subscriptions.redrive(name)
+    expect(told()).toEqual([2, 1])
+  })
+
   it('are told of during a pause, also with their whole topic', async () => {
     const [trimmed, deleted] = [await subscribe(), await subscribe()]
     for (const { name } of [trimmed, deleted]) await subscriptions.pause(name)
