@@ -20,6 +20,8 @@ import { isoTime } from './times.ts'
 
 /** How long closing waits to store disconnections. Others find the rest out by a ping. */
 const CLOSE_MS = 2_000
+/** Compaction would keep only the last message of each device. */
+const TELEMETRY_CONFIGS = new Map([['cleanup.policy', 'delete']])
 
 /** The parts of the hub on one node. It touches no topic until a part is used. */
 export class Hub {
@@ -36,7 +38,7 @@ export class Hub {
   /** The devices that are connected to this node, by id. */
   readonly connections = new Map<string, ConnectedDevice>()
   readonly ensureTelemetryTopic = coalesceCalls(() =>
-    ensureTopic(this.client, { name: this.telemetryTopic }),
+    ensureTopic(this.client, { name: this.telemetryTopic, configs: TELEMETRY_CONFIGS }),
   )
   readonly #listen = onceResolved(() => Promise.all([this.commands.end(), this.nodes.listen()]))
   #connectionCount = 0

@@ -80,7 +80,11 @@ export class Writer {
   /** Creates a routed topic, unless it is known to exist. */
   async create(name: string): Promise<void> {
     if (!this.#isMissing(name)) return
-    const configs = new Map([['max.message.bytes', `${MAX_MESSAGE_BYTES}`]])
+    const configs = new Map([
+      // Compaction would drop messages that wait for a session.
+      ['cleanup.policy', 'delete'],
+      ['max.message.bytes', `${MAX_MESSAGE_BYTES}`],
+    ])
     await getOrMake(this.#creations, name, () =>
       this.#partitions.create({ name, configs }).finally(() => this.#creations.delete(name)),
     )

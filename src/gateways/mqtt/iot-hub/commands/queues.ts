@@ -41,6 +41,8 @@ const MAX_TTL_MS = 2 * DAY_MS
 const MAX_OF_DEVICE = 10_000
 const MAX_OF_ALL = 1_000_000
 const CONFIGS = new Map([
+  // Compaction would keep only the last command of each device.
+  ['cleanup.policy', 'delete'],
   ['retention.ms', String(MAX_TTL_MS)],
   // The time to live begins when a command is stored, whatever the clock of its producer says.
   ['message.timestamp.type', 'LogAppendTime'],
