@@ -1,7 +1,7 @@
 import { get } from 'node:http'
 import { CompressionTypes } from 'kafkajs'
-import { afterAll, describe, expect, it } from 'vitest'
-import { committedOffsets } from '../../../../src/client/committed-offsets.ts'
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest'
+import { commitOffsets, committedOffsets } from '../../../../src/client/committed-offsets.ts'
 import { deleteTopics } from '../../../../src/client/topics.ts'
 import { startGateway } from '../gateway.ts'
 import { instanceAt, kafkaOf, produce, refusal, typeOf } from './proxy.ts'
@@ -294,6 +294,23 @@ describe('an instance', () => {
       /^40402/,
     )
     expect(await refused('/subscription', { topics: [topic] })).toMatch(/^40903 .* exclude/)
+  })
+
+  it('keeps the offset of an idle partition that it has chosen from expiring', async () => {
+    const properties = { 'ottla.http.consumer.instance.timeout.ms': 7 * 86_400_000 }
+    const { broker, client, url, close } = await startGateway({ properties })
+    onTestFinished(close)
+    await broker.produce('rare', [{ value: 1 }])
+    const instance = await instanceAt(url)
+    await instance.post('/assignments', { partitions: [{ topic: 'rare', partition: 0 }] })
+    expect(await instance.values()).toEqual([1])
+    await commitOffsets(client, { groupId: 'idle' }, [{ topic: 'rare', partition: 0, offset: 1 }])
+    for (let round = 0; round < 2; round++) {
+      expect(await instance.values('timeout=1')).toEqual([])
+      await broker.clock.advance('5d')
+    }
+    await expect.poll(() => committedOffsets(client, 'idle'), PATIENCE).toEqual([])
+    expect(await committedOffsets(client, instance.group)).toMatchObject([{ offset: 1 }])
   })
 
   it('stops at a record that is not in its format, and does not commit it', async () => {

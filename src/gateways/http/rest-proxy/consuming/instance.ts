@@ -3,6 +3,7 @@ import { BrokerError } from '../../../../client/broker-error.ts'
 import { commitOffsets, type OffsetToCommit } from '../../../../client/committed-offsets.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../../client/topic-partition.ts'
+import { HOUR_MS } from '../../../../config/keys/row.ts'
 import { within } from '../../../../env/pause.ts'
 import { authorize, may } from '../../access.ts'
 import { CodedError } from '../../errors.ts'
@@ -47,6 +48,8 @@ export class Instance implements Source {
   #membership: Membership | undefined
   #pattern: TopicPattern | undefined
   #lookAtMs = 0
+  /** When auto-commit has last committed the positions that have not moved. */
+  #renewedMs: number
   /** The poll that is under way, until its response has ended. */
   #polling: Promise<void> | undefined
   /** The latest change of the subscription or the assignment. The next change waits for it. */
@@ -55,6 +58,7 @@ export class Instance implements Source {
 
   constructor(gateway: Gateway, settings: InstanceSettings) {
     this.#gateway = gateway
+    this.#renewedMs = gateway.context.env.clock.now()
     this.settings = settings
     this.client = gateway.client.fork()
     this.fetcher = new Fetcher(this.client)
@@ -207,8 +211,12 @@ export class Instance implements Source {
   /** Commits if auto-commit is on. After a failure, the next member reads some records again. */
   async #commitByItself(): Promise<void> {
     if (!this.settings.commitsByItself) return
+    // In a group without members, the offset of an idle partition would expire.
+    const nowMs = this.#gateway.context.env.clock.now()
+    const renews = this.#membership === undefined && nowMs - this.#renewedMs > HOUR_MS
+    if (renews) this.#renewedMs = nowMs
     await this.assignment
-      .commit('moved', (due) => this.#commit(due))
+      .commit(renews ? 'all' : 'moved', (due) => this.#commit(due))
       .catch((error: unknown) => this.#note(error, 'commit'))
   }
 
