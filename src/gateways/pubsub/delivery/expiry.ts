@@ -71,8 +71,11 @@ export class Expiry {
     const { store, clock, backlogs, env } = this.#context
     let earliestMs = 0
     try {
-      for (const each of await store.change(() => this.#decide()))
+      for (const each of await store.change(() => this.#decide())) {
+        const fields = { subscription: each.name, ttlMs: each.ttlMs }
+        env.logger.warn(fields, 'an unused subscription has expired, with any messages that it had')
         await backlogs.groups.delete(each)
+      }
     } catch (err) {
       env.logger.debug({ err }, 'cannot expire subscriptions and snapshots')
       earliestMs = clock.now() + RETRY_MS
