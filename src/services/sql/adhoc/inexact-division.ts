@@ -9,7 +9,8 @@ export const DIVIDES = /^(\/\/?|avg|mean)$/
 export async function inexactDivisionIn(database: Database, query: SyntaxNode) {
   // To find a type can fail, which would abort a transaction of the user.
   const transactionId = async () => String(await database.rows('SELECT txid_current()'))
-  if ((await transactionId()) === (await transactionId())) return undefined
+  const earlierId = await transactionId()
+  if (earlierId === (await transactionId())) return undefined
   const types = new QueryTypes(database)
   types.add(query)
   for (const call of nodesIn(query).filter((node) => DIVIDES.test(functionName(node)))) {
