@@ -1,5 +1,5 @@
 /** A year in the life of a pipeline. Each result equals PostgreSQL's, or a status names the cause. */
-import { deepEqual, match, ok } from 'node:assert/strict'
+import { match, ok } from 'node:assert/strict'
 import { isDeepStrictEqual } from 'node:util'
 import { committedOffsets } from '../../src/client/committed-offsets.ts'
 import { listOffsets, OffsetTime } from '../../src/client/offsets.ts'
@@ -312,6 +312,6 @@ export class Year {
       return (
         isDeepStrictEqual(actual, expected) || (!this.#isCompacted && LOST_START.test(`${notices}`))
       )
-    }).catch((error) => deepEqual(actual, expected ?? error))
+    }).catch((error) => Promise.reject(new Error(`${error.message}: ${actual} for ${expected}`)))
   }
 }

@@ -38,6 +38,8 @@ export interface StatementContext extends TableContext {
 
 /** In `address.city`, DuckDB takes the first name for that of a table. */
 const MISSING_COLUMN = /(?:Referenced (?:column|table)|a column named|^Column) "(.*?)"/
+/** DuckDB words the same error in this way for QUALIFY. */
+const MISSING_IN_QUALIFY = /^Referenced column (.*?) not found in FROM clause and/
 
 /** Runs one statement: reads the topics that it names, and drops them afterwards. */
 export class Statement {
@@ -278,7 +280,7 @@ export class Statement {
       return this.#loadHidden(name ?? missing, failure)
     if (kind !== 'Binder') return false
     const all = [...this.#tables.values()]
-    const column = MISSING_COLUMN.exec(reason)?.[1]
+    const column = (MISSING_COLUMN.exec(reason) ?? MISSING_IN_QUALIFY.exec(reason))?.[1]
     const topics = column === undefined ? [] : [...this.#tables.keys()]
     if (!this.#mayReadEnvelope && (await this.#unwrap(topics))) return true
     const pruned = all.filter(({ table }) => table.isPruned)

@@ -53,3 +53,11 @@ it('names a column whose default older records lack, if the statement uses it', 
   expect(await noticesOf('select after.id from altered')).toBe('')
   expect(await noticesOf('select after.archived from young')).toBe('')
 })
+
+it('gives the latest row of each key, by a QUALIFY that names a field of the payload', async () => {
+  await load('latest', [event({ id: 1 }), event({ id: 2 }), enveloped(1, id, null)], 0)
+  const isLatest = 'row_number() over (partition by key order by "offset" desc) = 1'
+  expect(await sql.rows(`select after.id from latest qualify ${isLatest} and op != 'd'`)).toEqual([
+    [2],
+  ])
+})
