@@ -106,21 +106,22 @@ export const lookUp: Kind = async (site, name) => {
     FROM ${name}_visits LEFT JOIN customers ON customer = id`
   await queried(site, name, script, [], [])
   const ids = Array.from({ length: MAX_ID }, (_, id) => id + 1)
-  let [last, lastMs] = [0, 0]
+  // Each round of visits is judged once, so that no answer of an earlier week counts.
+  let round: number | undefined
   const compare: Result['compare'] = async () => {
+    if (round === undefined) {
+      round = ++visits
+      await site.produce(
+        `${name}_visits`,
+        ids.map((customer) => [customer, { customer, visit: round }]),
+      )
+    }
     const actual = await rowsOf(
       site,
       name,
-      `select customer, city from ${name} where visit = ${last}`,
+      `select customer, city from ${name} where visit = ${round}`,
     )
-    // Each round of visits is judged once, so that no answer of an earlier week counts.
-    if (actual.length === MAX_ID || performance.now() - lastMs > 5_000) {
-      ;[last, lastMs] = [++visits, performance.now()]
-      await site.produce(
-        `${name}_visits`,
-        ids.map((customer) => [customer, { customer, visit: last }]),
-      )
-    }
+    if (actual.length === MAX_ID) round = undefined
     const all = `select n, coalesce(city, 'nowhere') from generate_series(1, ${MAX_ID}) n`
     return [actual, await site.rows('shop', `${all} left join customers on id = n`)]
   }

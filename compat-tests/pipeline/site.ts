@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { getOrMake } from '../../src/base/get-or-make.ts'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
 import { Producer } from '../../src/client/producer.ts'
 import { clusterClient } from '../../test/cluster-client.ts'
@@ -45,6 +46,7 @@ export class Site {
   client!: KafkaClient
   #ports = { connect: 0, sql: 0 }
   #leadMs = 0
+  readonly #connections = new Map<string, ReturnType<Postgres['connect']>>()
 
   async start(): Promise<void> {
     writeFileSync(join(this.folder, 'lead'), new Float64Array(1))
@@ -91,7 +93,8 @@ export class Site {
 
   /** Resolves to the rows of a statement, each as text, sorted. */
   async rows(database: string, sql: string): Promise<string[]> {
-    const rows = await this.server.query(sql, { database })
+    const connection = getOrMake(this.#connections, database, () => this.server.connect(database))
+    const { rows } = await (await connection).query(sql)
     return rows.map((row) => Object.values(row).map(String).join('|')).sort()
   }
 
@@ -117,6 +120,18 @@ export class Site {
       timestampMs,
     }))
     await (await new Producer(this.client).sendAll(all)).delivery
+  }
+
+  async restart(how: 'stop' | 'kill'): Promise<void> {
+    await this.broker[how]()
+    await this.broker.start()
+    await until('the services answer', async () => {
+      const asked = [
+        this.call('connect', 'GET', '/connectors'),
+        this.call('sql', 'GET', '/queries'),
+      ]
+      return (await Promise.allSettled(asked)).every(({ status }) => status === 'fulfilled')
+    })
   }
 
   moveClock(byMs: number): void {

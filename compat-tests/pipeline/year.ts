@@ -5,7 +5,7 @@ import { committedOffsets } from '../../src/client/committed-offsets.ts'
 import { listOffsets, OffsetTime } from '../../src/client/offsets.ts'
 import { isCompactedAfter } from '../../src/services/tables/cleanup.ts'
 import { SeededRandom } from '../../test/sim/seeded-random.ts'
-import { until } from '../servers/until.ts'
+import { until as poll, timeoutMs } from '../servers/until.ts'
 import {
   copyOf,
   type Kind,
@@ -33,9 +33,13 @@ const MAX_RESULTS = 6
 const CITIES = `(array['Oslo', 'Lima', 'Pune', 'Kobe', 'Graz', 'Cork', 'Suva', 'Bonn'])`
 const LOST_START = /retention has removed (the first|all) records|the look-up needs/
 const LOST_POSITION = /deleted rows may remain|were deleted before the sink|the query needs/
+const UNSENT = /^No snapshot has sent the rows/
 const LOST_DEFAULT = /from before the column/
 /** These warn of what will happen or of files that are written, and excuse no wrong result. */
-const HARMLESS = /retention will remove|Retention .*snapshot|files.* lack/i
+const HARMLESS = /^retention will remove rows .*=compact"$|which older rows in the files lack/
+
+/** Each look costs the services several requests, so it is not repeated at once. */
+const until = <T>(what: string, probe: () => Promise<T>) => poll(what, probe, timeoutMs, 200)
 
 export class Year {
   /** How often each thing has happened, for the report and to prove that it has. */
@@ -146,11 +150,11 @@ export class Year {
   }
 
   async #act(): Promise<void> {
-    const { broker, server } = this.#site
+    const { server } = this.#site
     const inShop = (sql: string) => server.query(sql, { database: 'shop' })
     const deeds: Record<string, () => Promise<unknown>> = {
-      restart: () => broker.stop().then(() => broker.start()),
-      kill: () => broker.kill().then(() => broker.start()),
+      restart: () => this.#site.restart('stop'),
+      kill: () => this.#site.restart('kill'),
       'new column': async () => {
         const name = `grade${this.#names++}`
         await inShop(`alter table orders add ${name} int not null default ${this.#random.below(3)}`)
@@ -248,13 +252,11 @@ export class Year {
         last = { actual, expected, told, ofSource }
         const unsent = tables.filter((table) => this.#unsent.has(table))
         const causes = [
-          ...told.filter(
-            (text) =>
-              [LOST_START, LOST_POSITION, LOST_DEFAULT].some((each) => each.test(text)) &&
-              !HARMLESS.test(text),
+          ...told.filter((text) =>
+            [LOST_START, LOST_POSITION, LOST_DEFAULT].some((each) => each.test(text)),
           ),
           ...ofSource.filter(
-            (text) => unsent.some((table) => text.includes(table)) && !HARMLESS.test(text),
+            (text) => UNSENT.test(text) && unsent.some((table) => text.includes(table)),
           ),
         ]
         if (causes.length > 0) return causes.join('\n')

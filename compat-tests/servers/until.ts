@@ -6,6 +6,7 @@ export async function until<T>(
   what: string,
   probe: () => T | Promise<T>,
   deadlineMs: number = timeoutMs,
+  pauseMs = 20,
 ): Promise<Exclude<T, undefined | null | false>> {
   const deadline = performance.now() + deadlineMs
   for (;;) {
@@ -14,7 +15,7 @@ export async function until<T>(
     if (performance.now() > deadline) {
       throw new Error(`not within ${deadlineMs} ms: ${what}`)
     }
-    await new Promise((resolve) => setTimeout(resolve, 20))
+    await new Promise((resolve) => setTimeout(resolve, pauseMs))
   }
 }
 
