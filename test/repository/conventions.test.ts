@@ -98,6 +98,7 @@ describe('conventions', () => {
       'test/hostile/fuzz.ts': 'it prints how long it has run',
       'test/sim/run.ts': 'it prints how long it has run',
       'test/sim/world.': 'a deadline in processor time',
+      'test/slow/year-of-services/year.ts': 'ages in days, on a clock that it moves itself',
       'test/hostile/process-usage.ts': 'only processor time shows that a request blocks the loop',
       'test/fuzz/parser.ts': 'only processor time shows what any parser has done with an input',
     }
