@@ -93,6 +93,7 @@ export class Coordinator {
       syncedAtMs = this.#cluster.host.clock.now()
     } catch (error) {
       failed(error)
+      await whileDoing('group offsets may expire', this.#offsets.renewAlone()).catch(failed)
     }
     const omissions = this.#omissions(synced)
     const notes = [...this.#notes(aclCount, synced), ...omissions]

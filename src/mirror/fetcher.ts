@@ -5,7 +5,7 @@ import {
   type FetchResponsePartitionData,
   ZERO_UUID,
 } from '#protocol'
-import type { Obstacle } from '../broker/mirror/copy.ts'
+import { firstGapIn, type Obstacle } from '../broker/mirror/copy.ts'
 import type { BrokerConnection } from '../client/broker-connection.ts'
 import { hasBatches } from '../client/cleaned-tails.ts'
 import type { KafkaClient, Node } from '../client/kafka-client.ts'
@@ -28,6 +28,8 @@ export interface FetcherOwner {
   /** Called when the partition's leader at the source must be looked up again. */
   lost(tracked: TrackedCopy): void
   outOfRange(tracked: TrackedCopy): void
+  /** Stores that the source has compacted these offsets away before they were copied. */
+  missed(tracked: TrackedCopy, startOffset: number, endOffset: number): Promise<void>
   needsEpoch(tracked: TrackedCopy, sourceEpoch: number): void
   failed(tracked: TrackedCopy, reason: string): void
   ended(fetcher: Fetcher): void
@@ -185,6 +187,11 @@ export class Fetcher {
       return false
     }
     tracked.addSample(logStartOffset, fetched.highWatermark)
+    const gap = tracked.isOverdue ? firstGapIn(fetchOffset, fetched) : undefined
+    if (gap !== undefined) {
+      await this.#owner.missed(tracked, ...gap)
+      tracked.isOverdue = false
+    }
     // A divergence here means that the source's log starts at or after the end of the copy.
     const obstacle = diverges ? START_MOVES : await copy.append(fetchOffset, fetched)
     copy.followStart(logStartOffset)

@@ -92,6 +92,14 @@ export class Fetchers implements FetcherOwner {
     this.#outOfRange.add(tracked)
   }
 
+  async missed(tracked: TrackedCopy, startOffset: number, endOffset: number): Promise<void> {
+    const [{ topic, topicId, partition }, { name: mirror }] = [tracked, this.#mirror]
+    const partitions = [{ topicId, partition, startOffset, endOffset }]
+    await this.#cluster.alter(mirror, { type: 'miss', partitions })
+    const message = 'the source may have removed tombstones before they were copied'
+    this.#cluster.logger.warn({ mirror, topic, partition, startOffset }, message)
+  }
+
   needsEpoch(tracked: TrackedCopy, sourceEpoch: number): void {
     tracked.sourceEpoch = Math.max(tracked.sourceEpoch, sourceEpoch)
     tracked.backOff('its leader epoch here must be raised', NEVER)

@@ -93,6 +93,20 @@ export class OffsetSync {
     return { groups, shareGroupIds, problems: failures.problems }
   }
 
+  /** Keeps the offsets that a mirror has copied from expiring while its source is away. */
+  async renewAlone(): Promise<void> {
+    const { client, host } = this.#cluster
+    const nowMs = host.clock.now()
+    if (Math.abs(nowMs - this.#renewedMs) <= RENEWAL_MS) return
+    for (const { groupId, protocolType } of await listGroups(client)) {
+      if (protocolType !== '') continue
+      const offsets = await committedOffsets(client, groupId)
+      const due = offsets.filter((one) => this.#isCopied(one) && (one.leaderEpoch ?? -1) < 0)
+      await commitOffsets(client, { groupId }, due)
+    }
+    this.#renewedMs = nowMs
+  }
+
   async #read(
     listed: readonly GroupListing[],
     isLast: boolean,

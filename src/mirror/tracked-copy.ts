@@ -30,6 +30,8 @@ export class TrackedCopy {
   isDropped = false
   /** The copy is not fetched before this time, which is infinite while it waits for other work. */
   resumeMs = 0
+  /** Whether it has been behind for so long that compaction may have removed tombstones. */
+  isOverdue = false
   readonly #clock: Clock
   #problem: { readonly text: string; readonly sinceMs: number } | undefined
   #latest: EndOffsetSample | undefined
@@ -64,6 +66,8 @@ export class TrackedCopy {
   addSample(startOffset: number, endOffset: number): void {
     this.sourceStart = startOffset
     this.#catchUp()
+    if (endOffset <= this.copy.endOffset) this.isOverdue = false
+    else this.isOverdue ||= this.copy.mayMissTombstones(this.#completeAtMs ?? 0)
     this.#latest = { endOffset, atMs: this.#clock.now() }
     this.#awaited ??= this.#latest
   }

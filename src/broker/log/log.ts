@@ -275,6 +275,11 @@ export class Log {
     return this.#parts.producers.epochOf(producerId)
   }
 
+  /** The time of the last append. After a restart, it is that of the last segment's file. */
+  get appendedMs(): number {
+    return this.#parts.segments.active?.appendedMs ?? Number.POSITIVE_INFINITY
+  }
+
   get config(): TopicConfig {
     return this.#owner.config()
   }

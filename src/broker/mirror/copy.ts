@@ -10,6 +10,7 @@ import {
   MAGIC,
   magicOf,
   maxTimestampOf,
+  recordCountOf,
   sizeOf,
   stampOffset,
 } from '../../records/batch.ts'
@@ -90,6 +91,18 @@ export class Copy {
     const { log } = this.#partition
     const isEmpty = log.logStartOffset === log.logEndOffset || this.#skipsTo > log.logEndOffset
     return isEmpty ? -1 : log.epochAt(log.logEndOffset - 1)
+  }
+
+  /**
+   * Whether the source may have removed tombstones that this copy lacks, if the copy was last known
+   * to be complete at this time.
+   */
+  mayMissTombstones(completeAtMs: number): boolean {
+    const { config, appendedMs, logEndOffset } = this.#partition.log
+    if (logEndOffset === 0 || !config['cleanup.policy'].includes('compact')) return false
+    return (
+      this.#context.clock.now() - Math.max(completeAtMs, appendedMs) > config['delete.retention.ms']
+    )
   }
 
   /** Why no batch can be stored now, or undefined if one can. */
@@ -279,6 +292,23 @@ const MAX_OFFSET = 2 ** 52
 
 /** After a batch of this size, the time budget of the event loop's turn is always checked. */
 const LARGE_BYTES = 64 * 1024
+
+/** Returns the first offsets from `fetchOffset` on that compaction has taken from these batches. */
+export function firstGapIn(
+  fetchOffset: number,
+  { records }: Fetched,
+): [number, number] | undefined {
+  let offset = fetchOffset
+  for (const batch of wholeBatches(records)) {
+    if (batch.length < HEADER_BYTES) break
+    const [base, next] = [baseOffsetOf(batch, 0), lastOffsetOf(batch, 0) + 1]
+    if (base > offset) return [offset, base]
+    const removed = next - base - recordCountOf(batch, 0)
+    if (removed > 0) return [base, base + removed]
+    offset = next
+  }
+  return undefined
+}
 
 /** Yields the complete batches of a fetch response, whose last batch Kafka may cut off. */
 function* wholeBatches(chunks: readonly Buffer[] | null): Generator<Buffer, undefined> {

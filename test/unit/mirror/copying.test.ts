@@ -4,6 +4,7 @@ import { mirrorFamilies } from '../../../src/broker/metrics/mirror-families.ts'
 import { deleteRecords } from '../../../src/client/records-deletion.ts'
 import { createPartitions, deleteTopics } from '../../../src/client/topics.ts'
 import { DAY_MS } from '../../../src/config/keys/row.ts'
+import { startBroker } from '../../../src/embed/index.ts'
 import { ControllableClock } from '../../../src/env/controllable/clock.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { replaces } from '../../../src/mirror/offset-sync.ts'
@@ -156,6 +157,30 @@ describe('a copy', () => {
   })
 })
 
+it.each([
+  ['3d', 2],
+  ['3h', 0],
+])('a compacted copy that was cut off for %s has missed %i records', async (time, missed) => {
+  const configs = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': 1_000 }
+  const source = await startBroker({ topics: [{ name: 'users', configs }] })
+  const copy = await startBroker({ properties: QUICK })
+  onTestFinished(() => Promise.all([source.close(), copy.close()]).then(() => {}))
+  const side = await Side.at(copy.bootstrapServers)
+  const keys = async (one = copy) => (await one.records('users')).map(({ key }) => `${key}`).join()
+  await source.produce('users', [{ key: 'ada', value: '1' }])
+  await side.must(`mirror create m -s ${source.bootstrapServers}`)
+  await eventually(() => keys().catch(String)).toBe('ada')
+  const rule = source.faults.add({ api: 'Fetch', action: { error: 'NOT_LEADER_OR_FOLLOWER' } })
+  await eventually(() => rule.fired).toBeGreaterThan(0)
+  for (const value of ['2', null]) await source.produce('users', [{ key: 'ada', value }])
+  await source.produce('users', [{ key: 'bob', value: '1' }])
+  await eventually(() => source.clock.advance('1d').then(() => keys(source))).toBe('bob')
+  await copy.clock.advance(time)
+  source.faults.clear()
+  await eventually(() => copy.clock.advance('1s').then(() => keys())).toBe('ada,bob')
+  expect((await side.mirror()).topics[0]?.missedRecords).toBe(missed)
+})
+
 describe('group offsets', () => {
   it('follow the source within the copy, unless consumers here have gone on', async () => {
     const [source, copy] = await two()
@@ -214,6 +239,26 @@ describe('group offsets', () => {
     expect(await copy.committed('app', 'orders')).toBe(1)
     await clock.advance(2 * DAY_MS)
     await eventually(() => copy.committed('app', 'orders')).toBeUndefined()
+  })
+
+  it('last while the source is away for weeks', async () => {
+    const [source, copy] = await Promise.all([startBroker(), startBroker({ properties: QUICK })])
+    onTestFinished(() => Promise.all([source.close(), copy.close()]).then(() => {}))
+    const [from, to] = await Promise.all([source, copy].map((one) => Side.at(one.bootstrapServers)))
+    await source.produce('orders', ['a', 'b'])
+    await from!.commit('app', 'orders', 1)
+    await to!.must(`mirror create m -s ${source.bootstrapServers}`)
+    await eventually(() => to!.committed('app', 'orders')).toBe(1)
+    await source.close()
+    const committedMs = async () => {
+      await copy.clock.advance('1m')
+      return (await copy.records('__consumer_offsets')).at(-1)?.timestamp
+    }
+    for (let round = 0; round < 3; round++) {
+      await copy.clock.advance('4d')
+      await eventually(committedMs).toBeGreaterThan(copy.clock.now() - DAY_MS / 12)
+    }
+    expect(await to!.committed('app', 'orders')).toBe(1)
   })
 
   it('are left alone while the group has members here', async () => {
