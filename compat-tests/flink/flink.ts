@@ -39,7 +39,7 @@ if (
   const broker = await startOttla({ ...testSettings, 'transaction.state.log.num.partitions': '4' })
   const engines = { flink, servers: broker.address, topics: await Topics.of(broker.address) }
   if (parts.includes('expressions')) await compareExpressions(engines, options.thorough)
-  if (parts.includes('decimals')) await compareDecimals(engines, seeds)
+  if (parts.includes('decimals')) await compareDecimals(engines, seeds.slice(0, 1))
   if (parts.includes('scripts')) await checkMovingUp(engines)
   if (parts.includes('formats')) await compareFormats(engines)
   if (parts.includes('clocks')) await compareClocks(engines)

@@ -26,6 +26,7 @@ export const DIFFERENT = {
     CAST(s AS VARCHAR(3)) @ s @ 3; CAST(s AS CHAR(8)) @ s @ 8; CAST(t AS TIMESTAMP(0)) @ t;
     GREATEST(i, 1) @ i @ 1; LEAST(1, j) @ 1 @ j; SUBSTR(s, 0, 3) @ s @ 0 @ 3;
     SUBSTRING(s FROM n FOR 3) @ s @ n @ 3; LEFT(s, -2) @ s @ -2; RIGHT(s, -j) @ s @ -j;
+    SIGN(m) / 2 @ m; PRINTF('%s!', s) @ '%s!' @ s; CEIL(i) / 2 @ i;
     CHR(300 + j) @ 300 + j; URL_ENCODE(s || '*~') @ s || '*~'; URL_DECODE(s || '+') @ s || '+';
     FROM_BASE64('SGk=') @ 'SGk='; s SIMILAR TO 'H_l%' @ s @ 'H_l%';
     REGEXP_EXTRACT_ALL(s, '(l)(o)') @ s @ '(l)(o)'; JSON_EXISTS(js, '$.a') @ js @ '$.a';
@@ -52,5 +53,7 @@ export async function adviceOn(...expressions: readonly string[]): Promise<reado
 export async function spellingOf([expression = '', ...operands]: readonly string[]) {
   const [warning] = await adviceOn(expression)
   const spelling = warning?.split("For Flink's result, write ")[1]
-  return spelling?.replace(/\b[xyz]\b/g, (name) => `(${operands['xyz'.indexOf(name)]})`)
+  const filled = spelling?.replace(/\b[xyz]\b/g, (name) => `(${operands['xyz'.indexOf(name)]})`)
+  // Some differences show only in a quotient.
+  return filled && expression.endsWith(' / 2') ? `(${filled}) / 2` : filled
 }

@@ -167,6 +167,21 @@ const DIFFERENCES: readonly Difference[] = [
     reason: 'TRY_CAST(x AS TIMESTAMP) is NULL in Flink for a text with a T or a zone',
     spelling: "IF(REGEXP(x, '[T+Z]'), NULL, TO_TIMESTAMP(x))",
   },
+  {
+    names: /^SIGN$/,
+    types: /^(FLOAT|DOUBLE|DECIMAL|QUOTIENT)/,
+    isSame: ({ parent }) => !isCall(parent, /^\/\/?$/),
+    reason: 'SIGN(x) is an integer here, so its quotient has no fraction',
+    spelling: 'SIGN(x) * 1.0',
+  },
+  {
+    names: /^PRINTF$/,
+    isSame: ({ operands, parent }) =>
+      operands.every(isNeverNull) || isCall(parent, /^flink_regexp_replace$/),
+    reason: "PRINTF(x, y) is NULL here if a value is, where Flink writes 'null'",
+    spelling: "PRINTF(x, COALESCE(y, 'null'))",
+  },
+  ofIntegers(/^(CEIL|CEILING|FLOOR)$/, 'x'),
   ofIntegers(/^AVG$/, 'SUM(x) / COUNT(x)'),
   ofIntegers(/^VAR_POP$/, `${SQUARES} / COUNT(x)`),
   ofIntegers(/^(VAR_SAMP|VARIANCE)$/, `${SQUARES} / NULLIF(COUNT(x) - 1, 0)`),
