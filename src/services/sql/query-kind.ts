@@ -36,9 +36,11 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
         rights,
         reported: ({ isRestoring, ...progress }) => {
           const { generation } = job
-          const warning = progress.warning ?? earlierWarning(job, last)
+          const earlier = progress.recordWarning === null ? earlierWarning(job, last) : null
+          const recordWarning = progress.recordWarning ?? earlier
+          const warning = [progress.warning, earlier].filter((each) => each).join('. ') || null
           reported(
-            { ...progress, generation, warning },
+            { ...progress, generation, warning, recordWarning },
             isRestoring && progress.problem === null ? 'starting' : 'running',
           )
         },
@@ -47,8 +49,11 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
   }
 }
 
-/** Returns the warning of the query's previous process, unless a user has stopped that one. */
-function earlierWarning(job: Job, { generation, warning }: JsonObject): string | null {
+/** Returns the previous process's warning about records, unless a user has stopped that one. */
+function earlierWarning(
+  job: Job,
+  { generation, recordWarning: warning }: JsonObject,
+): string | null {
   const isKept = generation === job.generation && typeof warning === 'string'
   return isKept ? EARLIER + warning.replace(EARLIER, '') : null
 }

@@ -15,7 +15,7 @@ export interface Tasks {
   check: { given: object; report: never; result: Resources }
   run: {
     given: { readonly stateName: string }
-    report: Progress & { readonly isRestoring: boolean }
+    report: Progress & { readonly isRestoring: boolean; readonly recordWarning: string | null }
     result: undefined
   }
 }

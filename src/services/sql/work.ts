@@ -140,6 +140,7 @@ function progressOf(status: QueryStatus): Tasks['run']['report'] {
     stateBytes: status.stateBytes,
     problem: status.problem?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
     warning: status.warning?.slice(0, MAX_WARNING_CHARACTERS) ?? null,
+    recordWarning: status.recordWarning?.slice(0, MAX_WARNING_CHARACTERS) ?? null,
     lastUnreadable: status.lastUnreadable?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
   }
 }

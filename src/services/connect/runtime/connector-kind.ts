@@ -92,7 +92,10 @@ export class ConnectorKind implements JobKind {
       topicsVersion: storedConnector(current.definition).topicsVersion,
     })
     const { generation } = job
-    const warnings = last['generation'] === generation ? warningsIn(last['task']) : []
+    const warnings =
+      last['generation'] === generation
+        ? warningsIn(last['task']).slice(Number(last['rechecked'] ?? 0))
+        : []
     const worker = new Worker<ConnectorTypes>({
       script,
       title: `connector ${job.name}`,

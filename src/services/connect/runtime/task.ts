@@ -64,6 +64,8 @@ export type Progress = {
   readonly lag: number | null
   /** What the connector is waiting for, if anything. */
   readonly waiting: string | null
+  /** The number of first warnings in `task` that each process finds again while their cause lasts. */
+  readonly rechecked?: number
   /** The progress that the plugin has reported. */
   readonly task: JsonObject
 }

@@ -74,6 +74,8 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly lastUnreadable: string | undefined
   /** Says why the result may not be what the user expects. It quotes no record. */
   readonly warning?: string | undefined
+  /** The part of `warning` about records that were read, which another run would not repeat. */
+  readonly recordWarning?: string | undefined
   /** A temporary error, while the query retries. */
   readonly problem: string | undefined
 }

@@ -87,7 +87,13 @@ export class Reporter {
     const { counts, lag, waiting } = this
     const warnings = this.#warnings()
     const task = this.#plain(warnings.length > 0 ? { ...this.task, warnings } : this.task)
-    const progress = { counts, lag, waiting: waiting && this.#redact(waiting), task }
+    const progress = {
+      counts,
+      lag,
+      waiting: waiting && this.#redact(waiting),
+      rechecked: this.#ofTopics.length,
+      task,
+    }
     const text = JSON.stringify(progress)
     if (text !== this.#sent) this.#send({ progress, isStarted })
     this.#sent = text

@@ -70,6 +70,11 @@ export class KeyedTable {
     this.#columns = source.table.columns.map(({ name }) => quoteName(name)).join(', ')
   }
 
+  get recordWarning(): string | undefined {
+    return this.#parser.warning
+  }
+
+  /** The warnings that each run finds again, for as long as their cause lasts. */
   get warnings(): string[] {
     const { topic } = this.table
     const lost = this.#reading.warnings('Reset the query')
@@ -77,7 +82,7 @@ export class KeyedTable {
     return [
       ...lost,
       ...(this.#expires && lost.length === 0 ? [willExpire] : []),
-      ...this.#parser.warnings,
+      ...this.#parser.schema.warnings,
     ]
   }
 

@@ -120,11 +120,10 @@ export class RecordParser {
     this.#insert = this.#insertSql()
   }
 
-  /** Warnings about records that were read, but may have wrong values. */
-  get warnings(): string[] {
+  /** A warning about records that were read, but may have wrong values. */
+  get warning(): string | undefined {
     const warning = this.#rows.warning ?? (this.#hasFields === false ? NO_FIELDS : undefined)
-    const all = [...(warning === undefined ? [] : [warning]), ...this.schema.warnings]
-    return all.map((each) => `${this.#source.table.topic}: ${each}`)
+    return warning && `${this.#source.table.topic}: ${warning}`
   }
 
   /** Learns the schema from the topic's newest record, before any older one is parsed. */

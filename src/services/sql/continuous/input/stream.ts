@@ -58,11 +58,12 @@ export class Stream {
     this.#settings = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
   }
 
+  /** The warnings that each run finds again, for as long as their cause lasts. */
   get warnings(): string[] {
     return [
       ...(this.#reading?.warnings('Empty the output, and reset the query') ?? []),
       ...(this.#lacksKey ? [`${this.table.topic} ${NEEDS_KEY}`] : []),
-      ...this.parser.warnings,
+      ...this.parser.schema.warnings,
     ]
   }
 

@@ -28,6 +28,7 @@ export interface ColumnFacts {
 export class TopicSchema {
   /** The value of an added column in older rows, as JSON for DuckDB, by the name of its field. */
   readonly defaults = new Map<string, string>()
+  readonly #topic: string
   readonly #fields: Encoding['fields']
   #lacked = new Set<string>()
   /** The fields whose columns are known to have a default, even if its value is unknown. */
@@ -36,7 +37,8 @@ export class TopicSchema {
   #missing: string[] = []
   readonly #found = new Set<string>()
 
-  constructor({ value, key }: TopicTable, used: ReadonlySet<string>) {
+  constructor({ topic, value, key }: TopicTable, used: ReadonlySet<string>) {
+    this.#topic = topic
     const isInKey = (name: string) => key.fields.some(({ column }) => column.name === name)
     this.#fields = value.fields.filter(({ name }) => used.has(name) && !isInKey(name))
   }
@@ -57,8 +59,8 @@ export class TopicSchema {
   }
 
   get warnings(): string[] {
-    const missing = `the schema of its newest record lacks ${this.#missing.join(', ')}, so the query reads NULL. Check the declared names`
-    const older = `rows from before the column ${this.#withoutDefault.join(', ')} was added are NULL there, although it has a default. Reset the query, or take a new snapshot at the source`
+    const missing = `${this.#topic}: the schema of its newest record lacks ${this.#missing.join(', ')}, so the query reads NULL. Check the declared names`
+    const older = `${this.#topic}: rows from before the column ${this.#withoutDefault.join(', ')} was added are NULL there, although it has a default. Reset the query, or take a new snapshot at the source`
     return [
       ...(this.#missing.length > 0 ? [missing] : []),
       ...(this.#withoutDefault.length > 0 ? [older] : []),

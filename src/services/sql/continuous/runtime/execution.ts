@@ -92,7 +92,9 @@ export class Execution {
   }
 
   get status(): QueryStatus {
-    const { windowed, tables, stages } = this.#flow
+    const { streams, windowed, tables, stages } = this.#flow
+    const recordWarning = this.#recordWarning
+    const ofTopics = [...streams, ...tables].flatMap(({ warnings }) => warnings)
     const watermark = Math.min(...windowed.map(({ progress }) => progress.watermark))
     const windows = windowed.flatMap((statement) => statement.windows)
     const { memoryBytes, spilledBytes } = this.#size
@@ -110,7 +112,8 @@ export class Execution {
         memoryBytes + spilledBytes,
       ),
       lastUnreadable: this.#results.lastUnreadable,
-      warning: this.#warning,
+      warning: joined([recordWarning, ...ofTopics, ...this.#warnings]),
+      recordWarning,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,
     }
@@ -127,9 +130,12 @@ export class Execution {
     }
   }
 
-  get #warning(): string | undefined {
+  get #recordWarning(): string | undefined {
     const { streams, tables, stages } = this.#flow
-    const ofTopics = [...streams, ...tables].flatMap(({ warnings }) => warnings)
+    const ofRecords = [
+      ...streams.map(({ parser }) => parser.warning),
+      ...tables.map((it) => it.recordWarning),
+    ]
     const mayMissRows =
       !this.#start.isExact &&
       stages.some(
@@ -137,8 +143,7 @@ export class Execution {
           operator.output.hasIdleTombstone &&
           ![...plan.inputs[0]!.reads.streams].some(hasChangeEvents),
       )
-    const all = [...new Set(ofTopics), mayMissRows ? IDLE_TOMBSTONE : undefined, ...this.#warnings]
-    return all.filter((each) => each !== undefined).join('. ') || undefined
+    return joined([...ofRecords, mayMissRows ? IDLE_TOMBSTONE : undefined])
   }
 
   get #feeds(): Feed[] {
@@ -345,4 +350,8 @@ export class Execution {
     const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on without those records"
     throw new QueryError(`${reason}. ${advice}, or reset the query`)
   }
+}
+
+function joined(warnings: readonly (string | undefined)[]): string | undefined {
+  return [...new Set(warnings)].filter((each) => each !== undefined).join('. ') || undefined
 }

@@ -29,7 +29,10 @@ import { taskSettingsOf } from '../../../../../src/services/connect/runtime/prep
 import { workWith } from '../../../../../src/services/connect/runtime/worker/work.ts'
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
-import { SNAPSHOT_HEADER, snapshotStartsOf } from '../../../../../src/services/tables/snapshot-header.ts'
+import {
+  SNAPSHOT_HEADER,
+  snapshotStartsOf,
+} from '../../../../../src/services/tables/snapshot-header.ts'
 import { clusterClient } from '../../../../cluster-client.ts'
 import { HOST } from '../../../../host.ts'
 import { plugins } from '../../../../slow/connect-runtime/plugins.ts'

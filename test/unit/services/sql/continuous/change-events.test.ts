@@ -74,7 +74,7 @@ async function streamed(columns: string, options: string, records: readonly Reco
     reasons.push(...batch.unreadable.map(([, reason]) => reason))
     await stream.unload()
   }
-  return { rows, reasons, time: partition.time, warning: parser.warnings[0] }
+  return { rows, reasons, time: partition.time, warning: parser.warning }
 }
 
 it.each([
