@@ -100,9 +100,7 @@ export class Copy {
   mayMissTombstones(completeAtMs: number): boolean {
     const { config, appendedMs, logEndOffset } = this.#partition.log
     if (logEndOffset === 0 || !config['cleanup.policy'].includes('compact')) return false
-    return (
-      this.#context.clock.now() - Math.max(completeAtMs, appendedMs) > config['delete.retention.ms']
-    )
+    return this.#context.now() - Math.max(completeAtMs, appendedMs) > config['delete.retention.ms']
   }
 
   /** Why no batch can be stored now, or undefined if one can. */

@@ -242,23 +242,26 @@ describe('group offsets', () => {
   })
 
   it('last while the source is away for weeks', async () => {
-    const [source, copy] = await Promise.all([startBroker(), startBroker({ properties: QUICK })])
-    onTestFinished(() => Promise.all([source.close(), copy.close()]).then(() => {}))
-    const [from, to] = await Promise.all([source, copy].map((one) => Side.at(one.bootstrapServers)))
-    await source.produce('orders', ['a', 'b'])
-    await from!.commit('app', 'orders', 1)
-    await to!.must(`mirror create m -s ${source.bootstrapServers}`)
-    await eventually(() => to!.committed('app', 'orders')).toBe(1)
-    await source.close()
-    const committedMs = async () => {
-      await copy.clock.advance('1m')
-      return (await copy.records('__consumer_offsets')).at(-1)?.timestamp
-    }
+    const clock = new ControllableClock(new NodeClock())
+    const brokers = [await startTestBroker(QUICK), await startTestBroker(QUICK, undefined, clock)]
+    onTestFinished(() => brokers[1]!.close())
+    const [source, copy] = await Promise.all(
+      brokers.map((one) => Side.at(`${one.host}:${one.port}`)),
+    )
+    await source!.create('orders')
+    await source!.write('orders', ['a', 'b'])
+    await source!.commit('app', 'orders', 1)
+    await copy!.must(`mirror create m -s ${source!.address}`)
+    await eventually(() => copy!.committed('app', 'orders')).toBe(1)
+    await brokers[0]!.close()
+    const commits = () =>
+      clock.advance(1_000).then(async () => (await copy!.range('__consumer_offsets'))[1])
     for (let round = 0; round < 3; round++) {
-      await copy.clock.advance('4d')
-      await eventually(committedMs).toBeGreaterThan(copy.clock.now() - DAY_MS / 12)
+      const before = await commits()
+      await clock.advance(3 * DAY_MS)
+      await eventually(commits).toBeGreaterThan(before!)
     }
-    expect(await to!.committed('app', 'orders')).toBe(1)
+    expect(await copy!.committed('app', 'orders')).toBe(1)
   })
 
   it('are left alone while the group has members here', async () => {
