@@ -48,6 +48,7 @@ export const eventStream: Part = async (year, oneIn) => {
     query = `lastEventId=${stream.records.at(-1)!.id}`
     const { lost } = waiting
     waiting.take(stream.values(), year.retentionMs)
-    expect(stream.noticed('gap')).toMatchObject(waiting.lost > lost ? [{ reason: 'removed' }] : [])
+    const skipped = stream.noticed('gap').reduce((sum, { from, to }) => sum + to - from, 0)
+    expect(skipped).toBe(waiting.lost - lost)
   }
 }

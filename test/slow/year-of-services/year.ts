@@ -54,7 +54,7 @@ export class Year {
     this.broker = await startBroker(this.options)
     this.side = await Side.at(this.broker.bootstrapServers)
     // Its groups never expire, like those with members.
-    this.source = await startBroker({ properties: { 'offsets.retention.minutes': 1_000_000 } })
+    this.source = await startBroker({ properties: { 'offsets.retention.minutes': 2 ** 31 - 1 } })
   }
 
   /** Lets the days pass, and a little more. If the broker `isDown`, it is so for all the days. */
@@ -62,7 +62,8 @@ export class Year {
     if (isDown) await this.broker.close()
     await this.#advance(days * DAY_MS, isDown ? [this.source] : [this.broker, this.source])
     if (isDown) this.broker = await startBroker(this.options)
-    await this.#advance(SETTLING_MS, [this.broker, this.source])
+    // The last minute ends the pauses that services take after work that a leap has made slow.
+    for (const ms of [SETTLING_MS, MINUTE_MS]) await this.#advance(ms, [this.broker, this.source])
   }
 
   /** Returns the fields of the lines with this text. A line that repeats may have `debug`. */
