@@ -3,6 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import type { HistoryEntry } from '../../src/services/connect/plugins/task.ts'
+import { isFeed } from '../../src/services/connect/postgres/source/gaps/feed.ts'
+import { warningsOfGaps } from '../../src/services/connect/postgres/source/gaps/warnings.ts'
 import { isKnownTable } from '../../src/services/connect/postgres/source/history/known-table.ts'
 import { warningsOfHistory } from '../../src/services/connect/postgres/source/history/warnings.ts'
 import { storedOffsetOf } from '../../src/services/connect/postgres/source/offset.ts'
@@ -42,5 +44,15 @@ it('format 9 opens with the history of a Postgres source', () => {
     expect.stringContaining('may have values in public.t.mail that'),
     expect.stringContaining('No event has had public.t.n yet'),
     expect.stringContaining('truncated'),
+  ])
+})
+
+it('format 10 opens with the gaps of a Postgres source', () => {
+  const entries = recorded<HistoryEntry[]>('format-10', 'postgres-history')
+  const values = entries.filter(({ id }) => 'feed' in id).map(({ value }) => value)
+  const feeds = values.filter(isFeed)
+  expect(feeds).toEqual(values)
+  expect(warningsOfGaps(settingsOf({}), feeds, Infinity, () => false)).toEqual([
+    expect.stringContaining('its former name in public.steps.step'),
   ])
 })

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { deleteRecords } from '../../src/client/records-deletion.ts'
 import { startBroker } from '../../src/embed/index.ts'
 import { clientOf } from '../unit/client/with-client.ts'
 import {
@@ -15,7 +16,15 @@ import {
 } from '../unit/services/sql/continuous/with-query.ts'
 import { extract } from './archives.ts'
 import { SETTINGS } from './deployments.ts'
-import { EVENTS, exactScriptOf, keyOf, QUERIES, RECORDED, scriptOf } from './queries.ts'
+import {
+  dividingScriptOf,
+  EVENTS,
+  exactScriptOf,
+  keyOf,
+  QUERIES,
+  RECORDED,
+  scriptOf,
+} from './queries.ts'
 
 async function recorded(format: string) {
   const dir = mkdtempSync(join(tmpdir(), 'ottla-release-'))
@@ -50,4 +59,19 @@ it('a query goes on from the state of format 9, and takes back the rows that it 
     after: { total: 0, kinds: 0, high: null },
   })
   expect(await rowsIn(client, 'out1')).toHaveLength(1)
+})
+
+it('a query goes on from the state of format 10 with its quotients, and knows its table', async () => {
+  const client = await recorded('format-10')
+  await send(client, 't', EVENTS.slice(RECORDED))
+  await printed(client, dividingScriptOf('out', BOUNDED))
+  expect((await rowsIn(client, 'out0')).slice(-2)).toEqual([
+    { k: 'a', mean: '6.125000', thirds: '16.3333333333333' },
+    { k: 'ä', mean: '4.250000', thirds: '11.3333333333333' },
+  ])
+  const again = await recorded('format-10')
+  await deleteRecords(again, [{ topic: 't', partition: 0, offset: RECORDED }])
+  await expect(printed(again, dividingScriptOf('out', BOUNDED))).rejects.toThrow(
+    'the look-up needs',
+  )
 })

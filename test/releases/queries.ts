@@ -50,3 +50,11 @@ export function exactScriptOf(output: string, options = ''): string {
 
 /** The keys of these records are not their primary keys. */
 export const keyOf = ({ id }: { id: number }) => `order-${id}`
+
+/** A query of format 10 keeps exact quotients, and what it needs of a table that it looks up. */
+export function dividingScriptOf(output: string, options = ''): string {
+  return `CREATE TABLE t (id INT, k STRING, n DECIMAL(10, 2)) ${options};
+    CREATE TABLE latest (id INT PRIMARY KEY NOT ENFORCED) WITH ('topic' = 't');
+    CREATE TABLE ${output}0 (k STRING PRIMARY KEY NOT ENFORCED, mean STRING, thirds STRING);
+    INSERT INTO ${output}0 SELECT k, AVG(n)::STRING, SUM(n / 3)::STRING FROM t JOIN latest USING (id) GROUP BY k`
+}

@@ -10,14 +10,16 @@ const server = await startPostgres()
 const pipeline = new Pipeline(server, 'postgres')
 try {
   await pipeline.sql(`create table marks (id int primary key);
-    create table t (id int primary key, email text, gone int)`)
+    create table t (id int primary key, email text, gone int);
+    create type step as enum ('a'); create table steps (id int primary key, step step)`)
   pipeline.config = { 'column.mask.with.1.chars': 'public.t.email' }
   await pipeline.start()
   await pipeline.catchUp()
   await pipeline.sql('truncate t')
   await pipeline.catchUp()
   await pipeline.sql(
-    'alter table t rename email to mail; alter table t drop gone, add n int default 7',
+    `alter table t rename email to mail; alter table t drop gone, add n int default 7;
+    alter type step rename value 'a' to 'b'`,
   )
   await pipeline.restart()
   await pipeline.catchUp()

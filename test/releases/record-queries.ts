@@ -1,7 +1,7 @@
 // npx tsx test/releases/record-queries.ts FOLDER
 //
 // Records one node with a query whose operators have a snapshot, and a log after it. The query of
-// format 8 has each operator of that format, and the later one has what format 9 adds.
+// format 8 has each operator of that format, and the later ones have what their formats add.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,10 +11,12 @@ import { runScript } from '../../src/services/sql/continuous/runtime/run.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { archive } from './archives.ts'
 import { SETTINGS } from './deployments.ts'
-import { EVENTS, exactScriptOf, keyOf, RECORDED, scriptOf } from './queries.ts'
+import { dividingScriptOf, EVENTS, exactScriptOf, keyOf, RECORDED, scriptOf } from './queries.ts'
 
 const folder = process.argv[2] ?? ''
 const isFormat8 = folder.includes('format-8')
+const later = folder.includes('format-9') ? exactScriptOf : dividingScriptOf
+const script = isFormat8 ? scriptOf : later
 const dir = mkdtempSync(join(tmpdir(), 'ottla-release-'))
 const broker = await startBroker({
   storage: { dir },
@@ -24,7 +26,7 @@ const broker = await startBroker({
 const client = await clusterClient(broker.bootstrapServers)
 const stopping = new AbortController()
 let read = 0
-const run = runScript((isFormat8 ? scriptOf : exactScriptOf)('out'), {
+const run = runScript(script('out'), {
   client,
   name: 'test',
   signal: stopping.signal,
