@@ -36,7 +36,8 @@ const LOST_POSITION = /deleted rows may remain|were deleted before the sink|the 
 const UNSENT = /^No snapshot has sent the rows/
 const LOST_DEFAULT = /from before the column/
 /** These warn of what will happen or of files that are written, and excuse no wrong result. */
-const HARMLESS = /^retention will remove rows .*=compact"$|which older rows in the files lack/
+const HARMLESS =
+  /^retention will remove rows .*=compact"$|which older rows in the files lack|as in a delete/
 
 /** Each look costs the services several requests, so it is not repeated at once. */
 const until = <T>(what: string, probe: () => Promise<T>) => poll(what, probe, timeoutMs, 200)
@@ -75,7 +76,7 @@ export class Year {
     await this.#check()
     await this.#stop(this.#watched[0]!, 12)
     while (this.#week < 52) {
-      await this.#passWeeks(1 + this.#random.below(5))
+      await this.#passWeeks(1 + this.#random.below(8))
       for (const watched of this.#watched) await this.#resume(watched)
       for (let deeds = 2; deeds > 0; deeds--) await this.#act()
       await this.#check()

@@ -37,6 +37,11 @@ const QUERIES = [
   ...below('src/services/sql', 'continuous/', 'engine/', 'flink/', 'script/', 'topics/'),
   ...own('flink/'),
 ]
+const YEAR = [
+  ...below('src/services', 'connect/', 'sql/', 'tables/'),
+  'docs/guides/pipeline.md',
+  ...own('pipeline/'),
+]
 const BUCKET = [...broker('tiered/'), 'src/env/node/stores/', ...own('servers/seaweed.ts')]
 const MIRROR = ['src/mirror/', ...broker('mirror/'), 'src/cli/tools/mirror/', ...own('mirror/')]
 const RELEASE = [...PACKAGE, 'test/releases/', ...own('last-release/')]
@@ -121,11 +126,8 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   ledger: ['examples/ledger/', ...broker('log/keys/'), 'src/gateways/http/', ...own('ledger/')],
   fraud: ['examples/fraud/', 'src/services/sql/', 'src/services/webhooks/', ...own('fraud/')],
   sensors: ['examples/sensors/', 'src/gateways/mqtt/', ...own('sensors/')],
-  pipeline: [
-    ...below('src/services', 'connect/', 'sql/', 'tables/'),
-    'docs/guides/pipeline.md',
-    ...own('pipeline/'),
-  ],
+  pipeline: YEAR,
+  'pipeline-expiring': YEAR,
   cdc: ['examples/cdc/', 'src/services/connect/', ...own('cdc/')],
   'release-kafkajs': [...CLIENT, ...RELEASE],
   'release-examples': [...below('src', 'cli/', 'embed/', 'gateways/', 'services/'), ...RELEASE],

@@ -587,9 +587,9 @@ export const suites: readonly Suite[] = [
     'pipeline',
     "the guide's pipeline, and a year of its life",
     'pipeline/pipeline.ts',
-    '1',
     '2',
   ),
+  onPostgres('pipeline-expiring', 'the same without compacted topics', 'pipeline/pipeline.ts', '1'),
   onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
   onPostgres(
     'postgres-source',

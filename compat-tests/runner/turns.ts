@@ -43,7 +43,6 @@ export const TURNS: readonly (readonly string[])[] = [
     'iot-hub',
     'sensors',
     'fraud',
-    'pipeline',
   ],
   // 4
   [
@@ -103,6 +102,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'topic-checks',
     'confluent-rust',
     'spring',
+    'pipeline-expiring',
   ],
   // 8
   [
@@ -113,6 +113,7 @@ export const TURNS: readonly (readonly string[])[] = [
     'containers-go',
     'containers-rust',
     'operations',
+    'pipeline',
     'security',
     'http',
     'schema-registry',
