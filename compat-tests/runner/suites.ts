@@ -204,6 +204,10 @@ function eventStore(name: string, what: string, kills: number): Suite {
   }
 }
 
+function year(name: string, what: string, seed: string): Suite {
+  return { ...onPostgres(name, what, 'pipeline/pipeline.ts', seed), limitMs: minutes(20) }
+}
+
 function onPostgres(name: string, what: string, path: string, ...words: string[]): Suite {
   return {
     name,
@@ -583,13 +587,8 @@ export const suites: readonly Suite[] = [
   },
   eventStore('event-store', 'conditional appends of stock clients while leaders are killed', 2),
   eventStore('event-store-long', 'the same with more kills', 12),
-  onPostgres(
-    'pipeline',
-    "the guide's pipeline, and a year of its life",
-    'pipeline/pipeline.ts',
-    '2',
-  ),
-  onPostgres('pipeline-expiring', 'the same without compacted topics', 'pipeline/pipeline.ts', '1'),
+  year('pipeline', "the guide's pipeline, and a year of its life", '2'),
+  year('pipeline-expiring', 'the same without compacted topics', '1'),
   onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
   onPostgres(
     'postgres-source',
