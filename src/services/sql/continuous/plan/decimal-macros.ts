@@ -13,6 +13,9 @@ export interface Macro {
 const SAFE_DIGITS = 37
 /** The product of two numbers with this many digits fits in a HUGEINT. */
 const HALF_DIGITS = 19
+/** A BIGINT holds twice a number with this many digits. */
+const BIGINT_DIGITS = 18
+const WHOLE = `DECIMAL(${MAX_PRECISION}, 0)`
 
 /** DuckDB's own cast of a wide decimal can miss the nearest DOUBLE. */
 export const TO_DOUBLE: Macro = {
@@ -48,10 +51,15 @@ export function operationMacro(
     const widened = ({ scale }: Decimal) => decimalSql({ precision: result.precision, scale })
     value = `x::${widened(left)} ${sign} y::${widened(right)}`
   } else {
-    const digits = unscaledResult(operation, left, right, result.scale)
+    const digits = `(${unscaledResult(operation, left, right, result.scale)})::${WHOLE}`
     const unit = result.scale === 0 ? '1' : `.${zeros(result.scale - 1)}1`
-    value = `invoke(lambda a, b: ${digits}, ${unscaled('x', left)}, ${unscaled('y', right)})
-      ::DECIMAL(${MAX_PRECISION}, 0) * ${unit}`
+    const up = result.scale - left.scale + right.scale
+    const isSmall =
+      operation === 'divide' && Math.max(left.precision, right.precision, up + 1) <= BIGINT_DIGITS
+    const operands = (type: string) => `${unscaled('x', left, type)}, ${unscaled('y', right, type)}`
+    value = isSmall
+      ? `invoke(lambda i, j: ${smallQuotient(up, digits)}, ${operands('BIGINT')}) * ${unit}`
+      : `invoke(lambda a, b: ${digits}, ${operands('HUGEINT')}) * ${unit}`
   }
   return { name, definition: `(x, y) AS (${value})::${decimalSql(result)}` }
 }
@@ -68,9 +76,18 @@ function power(exponent: number): string {
   return `1${zeros(exponent)}::HUGEINT`
 }
 
-function unscaled(value: string, type: Decimal): string {
-  if (type.scale === 0) return `${value}::HUGEINT`
-  return `replace(${value}::${decimalSql(type)}::VARCHAR, '.', '')::HUGEINT`
+function unscaled(value: string, type: Decimal, integer: string): string {
+  if (type.scale === 0) return `${value}::${integer}`
+  const decimal = `${value}::${decimalSql(type)}`
+  if (type.precision + type.scale < BIGINT_DIGITS)
+    return `(${decimal} * 1${zeros(type.scale)})::${integer}`
+  return `replace(${decimal}::VARCHAR, '.', '')::${integer}`
+}
+
+/** Divides the BIGINTs `i` and `j` in 64 bits if the dividend fits, which is several times faster. */
+function smallQuotient(up: number, otherwise: string): string {
+  return `if(abs(i) < 1${zeros(BIGINT_DIGITS - up)}, ${quotient(`i * 1${zeros(up)}`, 'j')}::${WHOLE},
+    invoke(lambda a, b: ${otherwise}, i::HUGEINT, j::HUGEINT))`
 }
 
 /** Returns SQL for the digits of a result with this scale, from those of the operands `a` and `b`. */
