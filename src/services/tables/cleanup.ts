@@ -1,4 +1,3 @@
-import { ErrorCode } from '#protocol'
 import { BrokerError } from '../../client/broker-error.ts'
 import { type ConfigEntry, describeConfigs, ResourceType } from '../../client/configs.ts'
 import { fetchedBatches } from '../../client/fetched-batches.ts'
@@ -39,13 +38,13 @@ export function expires({ retentionMs, retentionBytes }: Cleanup): boolean {
   return retentionMs < CENTURY_MS || retentionBytes < Infinity
 }
 
-/** Resolves to undefined if the client may not read the topic's config. */
+/** Resolves to undefined if the broker refuses to tell the topic's config. */
 export async function cleanupOf(client: KafkaClient, topic: string): Promise<Cleanup | undefined> {
   try {
     const [entries] = await describeConfigs(client, [{ type: ResourceType.topic, name: topic }])
     return cleanupIn(entries)
   } catch (error) {
-    if (error instanceof BrokerError && error.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return
+    if (error instanceof BrokerError && !error.isRetriable) return undefined
     throw error
   }
 }
