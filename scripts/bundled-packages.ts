@@ -32,16 +32,19 @@ export function packagesOf(root: string, files: readonly string[]): BundledPacka
 
 /**
  * Returns the licenses, which have to be distributed with the code. `notices` has those that a
- * package lacks.
+ * package lacks. A text that several packages have stands once, below all their names.
  */
 export function licensesOf(packages: readonly BundledPackage[], notices: string): string {
-  const texts = packages.map(({ name, version, folder }) => {
+  const namesByText = new Map<string, string>()
+  for (const { name, version, folder } of packages) {
     // Some parts of the AWS SDK lack the file that the others have.
     const shared = name.startsWith('@aws-sdk/') ? licenseIn(join(folder, '../core')) : undefined
     const path = licenseIn(folder) ?? shared ?? join(notices, `${name.split('/').at(-1)}.txt`)
     if (!existsSync(path)) throw new Error(`${name} has no license file: write ${path}`)
-    return `${name} ${version}\n\n${readFileSync(path, 'utf8').trim()}\n`
-  })
+    const text = readFileSync(path, 'utf8').trim()
+    namesByText.set(text, `${namesByText.get(text) ?? ''}${name} ${version}\n`)
+  }
+  const texts = [...namesByText].map(([text, names]) => `${names}\n${text}\n`)
   return texts.join(`\n${'-'.repeat(80)}\n\n`)
 }
 
