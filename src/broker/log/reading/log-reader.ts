@@ -127,6 +127,7 @@ export class LogReader {
         const slice = this.#batches.read(segment, request, this.#endOf(segment, request))
         if (slice instanceof Promise) return this.#readOn(slice, segment, request)
         if (slice !== undefined) return slice
+        this.#requireEnd(segment, request)
       } catch (error) {
         return this.#afterFailure(error, segment, request)
       }
@@ -147,6 +148,7 @@ export class LogReader {
     try {
       const slice = await pending
       if (slice !== undefined) return slice
+      this.#requireEnd(segment, request)
     } catch (error) {
       return this.#afterFailure(error, segment, request)
     }
@@ -154,6 +156,13 @@ export class LogReader {
     // batches.
     if (segment.removed) return this.read(request)
     return this.#readFrom(this.#segments.behind(segment), request)
+  }
+
+  /** Throws if a segment in which a read found no batch should have one. */
+  #requireEnd(segment: Segment, request: ReadRequest): void {
+    const offset = Math.max(request.offset, segment.baseOffset)
+    if (request.cutCount !== this.#host.state.cutCount || offset >= request.endOffset) return
+    if (this.#segments.mustReach(segment, offset)) throw new BatchDamage(segment, segment.sizeBytes)
   }
 
   /** Returns the offset up to which the segment is written. */

@@ -163,9 +163,12 @@ export class LogScrub {
     }
     const file = { path: segment.path('.log'), read }
     const end = this.#endOf(segment)
-    const found = await findDamage(file, from ?? { position: 0, offset: segment.baseOffset }, end)
+    const mustReach = (offset: number) =>
+      this.#parts.segments.mustReach(segment, Math.max(offset, this.#log.localLogStartOffset))
+    const find = (start: BatchPlace) => findDamage(file, start, end, mustReach)
+    const found = await find(from ?? { position: 0, offset: segment.baseOffset })
     if (found === undefined || found.offset >= this.#log.localLogStartOffset) return found
-    return this.#findFromLogStart(segment, found, (start) => findDamage(file, start, end))
+    return this.#findFromLogStart(segment, found, find)
   }
 
   /** Searches on from the log start, since the damage found below it does no harm. */

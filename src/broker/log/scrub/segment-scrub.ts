@@ -18,15 +18,18 @@ export interface SegmentDamage extends BatchPlace {
 /**
  * Verifies the checksums and offsets of the batches from `start` to `end`. A missing or unreadable
  * file counts as damaged. Rejects with a `DiskError` if space or descriptors are lacking.
+ * `mustReach` tells whether an offset after the last batch is missing.
  */
 export async function findDamage(
   file: Pick<DiskFile, 'path' | 'read'>,
   start: BatchPlace,
   end: BatchPlace,
+  mustReach: (offset: number) => boolean,
 ): Promise<SegmentDamage | undefined> {
   const { failure, ...next } = await scanIntact(file, start, end)
   // Bytes behind the last offset are no damage, since no reader looks at them.
-  if (next.position >= end.position || next.offset >= end.offset) return undefined
+  if (next.offset >= end.offset) return undefined
+  if (next.position >= end.position && !mustReach(next.offset)) return undefined
   const reason = failure ?? `damaged batch in ${file.path} at position ${next.position}`
   return { reason, ...next }
 }

@@ -62,6 +62,13 @@ export class SegmentList {
     return this.#segments[this.floorIndex(segment.baseOffset) + 1]
   }
 
+  /** Reports whether a segment must have a batch from `offset` on, to end where the next begins. */
+  mustReach(segment: Segment, offset: number): boolean {
+    const next = segment.removed ? undefined : this.behind(segment)
+    if (next === undefined || offset >= next.baseOffset) return false
+    return !this.gaps.some(({ from, to }) => from <= offset && offset < to)
+  }
+
   /** Reports whether these segments are in the list, next to each other. */
   has(segments: readonly Segment[]): boolean {
     const first = this.#indexOf(segments)

@@ -442,6 +442,26 @@ describe('damage on disk', () => {
     file.writeSync(Buffer.of(byte[0]! ^ 4), at)
   }
 
+  it('that leaves a segment its size and intact batches, but not its last offset, is found', async () => {
+    const env = await closedLog()
+    const log = await openLog(env)
+    const [, second, third] = log.scrub.segments()
+    const stored = batchesIn([env.disk.readWhole(second.path('.log'))])
+    // An older copy of the file can have one batch fewer in the same number of bytes.
+    const [before, last] = stored.slice(-2)
+    const sizeBytes = before.bytes.length + last.bytes.length
+    const longer = Array.from({ length: sizeBytes }, (_, length) => batchOf(['v'.repeat(length)]))
+    const batch = longer.find(({ length }) => length === sizeBytes)
+    before.bytes.copy(batch, 0, 0, 8)
+    before.bytes.copy(batch, 12, 12, 16)
+    env.disk.open(second.path('.log'), 'existing').writeSync(batch, second.sizeBytes - sizeBytes)
+
+    expect(await log.scrub.check(second)).toBe(true)
+    expect(await codeOf(() => log.read(third.baseOffset - 1, 10_000, EVERYTHING, true))).toBe(
+      ErrorCode.CORRUPT_MESSAGE,
+    )
+  })
+
   it('to a record makes only that record unreadable', async () => {
     const env = await closedLog()
     const stored = batchesIn([env.disk.readWhole('/data/t-0/00000000000000000000.log')!])
