@@ -1,4 +1,3 @@
-// @module-tag long
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { Run } from '../../src/broker/log/keys/run.ts'
