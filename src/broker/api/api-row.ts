@@ -66,9 +66,10 @@ export interface ApiRow<Name extends ApiName> {
   /**
    * Set if consecutive requests of this API on a connection may overlap: each starts as soon as the
    * synchronous part of the previous handler has returned. Other requests wait until every earlier
-   * one is answered. With `if short`, so do large requests of this API (long-request.ts).
+   * one is answered. With `if short`, so do large requests of this API (long-request.ts). With
+   * `behind any`, a request does not wait for those of other APIs either.
    */
-  readonly pipelined?: 'always' | 'if short'
+  readonly pipelined?: 'always' | 'if short' | 'behind any'
   /**
    * Frames up to this size may stay in the read buffer that all connections share: `bytes` and
    * `records` fields are then valid only during the synchronous part of the handler, which must

@@ -16,6 +16,7 @@ const WITHOUT_WAIT: ReadonlySet<ApiName> = new Set([
   'DescribeConfigs',
   'Fetch',
   'OttlaControl',
+  'OttlaDurableOffsets',
 ])
 
 /**

@@ -61,6 +61,7 @@ import { offsetFetch } from './handlers/offset-fetch.ts'
 import { offsetForLeaderEpoch } from './handlers/offset-for-leader-epoch.ts'
 import { ottlaControl } from './handlers/ottla-control.ts'
 import { ottlaDescribeBacklogs } from './handlers/ottla-describe-backlogs.ts'
+import { ottlaDurableOffsets } from './handlers/ottla-durable-offsets.ts'
 import { ottlaMirror } from './handlers/ottla-mirror.ts'
 import { ottlaReadKey } from './handlers/ottla-read-key.ts'
 import { produce } from './handlers/produce.ts'
@@ -253,6 +254,12 @@ const rows: ApiTable = {
   },
   OttlaReadKey: { versions: [0, 0], handle: ottlaReadKey, isUnadvertised: true },
   OttlaDescribeBacklogs: { versions: [0, 0], handle: ottlaDescribeBacklogs, isUnadvertised: true },
+  OttlaDurableOffsets: {
+    versions: [0, 0],
+    handle: ottlaDurableOffsets,
+    nodesOnly: true,
+    pipelined: 'behind any',
+  },
 }
 
 /** All APIs of this broker, wrapped in the authorization and the wait for the lease. */

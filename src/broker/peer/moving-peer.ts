@@ -31,6 +31,11 @@ export class MovingPeer {
     return this.#peer
   }
 
+  /** The peer that got the last request. */
+  get last(): Peer | undefined {
+    return this.#peer
+  }
+
   /** Fails all requests in flight. The next request opens a new connection. */
   interrupt(): void {
     this.#peer?.close()

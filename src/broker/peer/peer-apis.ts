@@ -11,6 +11,7 @@ import {
   readFetchResponse,
   readListOffsetsResponse,
   readOttlaControlResponse,
+  readOttlaDurableOffsetsResponse,
   readProduceResponse,
   readSaslAuthenticateResponse,
   readSaslHandshakeResponse,
@@ -25,6 +26,7 @@ import {
   writeFetchRequest,
   writeListOffsetsRequest,
   writeOttlaControlRequest,
+  writeOttlaDurableOffsetsRequest,
   writeProduceRequest,
   writeSaslAuthenticateRequest,
   writeSaslHandshakeRequest,
@@ -41,6 +43,7 @@ export type PeerApiName =
   | 'Fetch'
   | 'ListOffsets'
   | 'OttlaControl'
+  | 'OttlaDurableOffsets'
   | 'Produce'
   | 'SaslHandshake'
   | 'SaslAuthenticate'
@@ -74,6 +77,10 @@ export const peerCodecs: {
   Fetch: { writeRequest: writeFetchRequest, readResponse: readFetchResponse },
   ListOffsets: { writeRequest: writeListOffsetsRequest, readResponse: readListOffsetsResponse },
   OttlaControl: { writeRequest: writeOttlaControlRequest, readResponse: readOttlaControlResponse },
+  OttlaDurableOffsets: {
+    writeRequest: writeOttlaDurableOffsetsRequest,
+    readResponse: readOttlaDurableOffsetsResponse,
+  },
   Produce: { writeRequest: writeProduceRequest, readResponse: readProduceResponse },
   SaslHandshake: {
     writeRequest: writeSaslHandshakeRequest,

@@ -11,6 +11,7 @@ import {
   type Responses,
 } from '#protocol'
 import type { Endpoint } from '../../base/host-port.ts'
+import { pushAll } from '../../base/push-all.ts'
 import {
   type Clock,
   type Logger,
@@ -44,6 +45,15 @@ export interface Peer extends ControlPeer {
     request: RequestDrafts[Name],
     timeoutMs: number,
   ): Promise<Responses[Name]>
+  /**
+   * Sends a request that gets no response, behind those in flight. Does nothing if there are none,
+   * since nobody would notice that it is lost.
+   */
+  notify<Name extends PeerApiName>(
+    name: Name,
+    apiVersion: number,
+    request: RequestDrafts[Name],
+  ): void
   /** Fails all requests, in flight and future. Idempotent. */
   close(): void
 }
@@ -137,6 +147,18 @@ export class ReconnectingPeer implements Peer {
     const chunks = this.#frame(name, apiVersion, request, correlationId)
     const frame = await this.#exchange(correlationId, chunks, timeoutMs)
     return this.#decoded(() => decode(name, apiVersion, frame))
+  }
+
+  notify<Name extends PeerApiName>(
+    name: Name,
+    apiVersion: number,
+    request: RequestDrafts[Name],
+  ): void {
+    const last = this.#waiting.at(-1)
+    if (last === undefined) return
+    const chunks = this.#frame(name, apiVersion, request, this.#nextCorrelationId())
+    if (this.#connecting || this.#connection === undefined) pushAll(last.chunks, chunks)
+    else this.#send(this.#connection, chunks)
   }
 
   async control(request: ControlRequestBody, timeoutMs: number): Promise<ControlResponse> {

@@ -80,6 +80,10 @@ export class FetchSession {
     return [...this.#targets.values()]
   }
 
+  find(topic: string, index: number): PartitionFetch | undefined {
+    return this.#targets.get(keyOfPartition(topic, index))
+  }
+
   /**
    * Applies an incremental request. Returns how many partitions the session has gained (negative if
    * it has lost some).

@@ -61,6 +61,10 @@ export class FetchSessions {
     return this.#targetCount
   }
 
+  find(sessionId: number): FetchSession | undefined {
+    return this.#sessions.get(sessionId)
+  }
+
   /** Returns how to answer the request, or an error code that is the whole response. */
   open(request: FetchRequest, byId: boolean, privileged = false): FetchContext | ErrorCode {
     const { sessionId, sessionEpoch } = request

@@ -7,10 +7,13 @@ const FIRST_RETRY_MS = 20
  * has lost all its records.
  */
 const LOST = -1
+/** The longest that the next fetch waits for a log, or goes on without its sync. */
+export const MAX_WAIT_MS = 500
 
 /** What the leader was last told about a partition, which a fetch session need not repeat. */
 interface Position {
   readonly fetchOffset: number
+  readonly durableOffset: number
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
   readonly cleanedOffset: number
@@ -32,6 +35,8 @@ export class FollowedPartition {
   #caughtUpMs = Number.NEGATIVE_INFINITY
   /** The value of `lacksRoom` when the leader was last told. */
   #lackedRoom = false
+  /** The monotonic times of the appends that are not durable yet, oldest first. */
+  readonly #unsyncedMs: number[] = []
 
   constructor(partition: Partition) {
     this.partition = partition
@@ -91,10 +96,38 @@ export class FollowedPartition {
     return log.appends.isStalled || !(internal || log.appends.admitsFetched)
   }
 
-  /** True if the log is being changed or stored, so that the next fetch has to wait for it. */
-  get isBusy(): boolean {
+  /** Must follow an append. Returns undefined if it is durable, and otherwise waits for that. */
+  appended(nowMs: number): Promise<unknown> | undefined {
+    const syncing = this.partition.whenDurable()
+    if (syncing !== undefined) this.#unsyncedMs.push(nowMs)
+    return syncing?.then(() => this.#unsyncedMs.shift())
+  }
+
+  /**
+   * Reports whether the log is being changed or stored, so that it is left out of the next fetch.
+   * With `mayFetchAhead`, that holds for a sync only if it takes long.
+   */
+  isBusy(nowMs: number, mayFetchAhead: boolean): boolean {
     const { changing, isDurable, log } = this.partition
-    return changing !== undefined || !(isDurable || log.appends.isStalled)
+    if (changing !== undefined) return true
+    if (isDurable || log.appends.isStalled) return false
+    const [sinceMs = Number.NEGATIVE_INFINITY] = this.#unsyncedMs
+    return !mayFetchAhead || this.hasOpenGap || nowMs - sinceMs >= MAX_WAIT_MS
+  }
+
+  /** True while a crash would end the log below its durable offset; see `firstOpenGap`. */
+  get hasOpenGap(): boolean {
+    return this.partition.log.appends.firstOpenGap < Number.POSITIVE_INFINITY
+  }
+
+  /** Returns the durable offset if the leader knows a lower one, and counts it as told. */
+  tellDurable(): number | undefined {
+    const { told } = this
+    if (told === undefined || !this.isCurrent || this.hasOpenGap) return undefined
+    const durableOffset = Math.min(this.#position().durableOffset, told.fetchOffset)
+    if (durableOffset <= told.durableOffset) return undefined
+    this.told = { ...told, durableOffset }
+    return durableOffset
   }
 
   /** True once the leader has been told that the log is lost. */
@@ -109,6 +142,7 @@ export class FollowedPartition {
     const now = this.#position()
     return (
       told.fetchOffset !== now.fetchOffset ||
+      told.durableOffset !== now.durableOffset ||
       told.lastFetchedEpoch !== now.lastFetchedEpoch ||
       told.logStartOffset !== now.logStartOffset ||
       told.cleanedOffset !== now.cleanedOffset
@@ -119,17 +153,25 @@ export class FollowedPartition {
     const { log } = this.partition
     const { logStartOffset } = log
     if (this.isLost || log.damage.length > 0) {
-      return { fetchOffset: LOST, lastFetchedEpoch: -1, logStartOffset, cleanedOffset: -1 }
+      return {
+        fetchOffset: LOST,
+        durableOffset: LOST,
+        lastFetchedEpoch: -1,
+        logStartOffset,
+        cleanedOffset: -1,
+      }
     }
     const { isDurable, durableOffset } = this.partition
-    const fetchOffset = isDurable ? log.logEndOffset : durableOffset
-    const lastFetchedEpoch = isDurable ? log.latestEpoch : log.epochAt(fetchOffset - 1)
+    // Batches that wait for space are fetched again, and dropped.
+    const isAtEnd = isDurable || !log.appends.isStalled
+    const fetchOffset = isAtEnd ? log.logEndOffset : durableOffset
+    const lastFetchedEpoch = isAtEnd ? log.latestEpoch : log.epochAt(fetchOffset - 1)
     const { cleanedOffset } = log.compaction
-    return { fetchOffset, lastFetchedEpoch, logStartOffset, cleanedOffset }
+    return { fetchOffset, durableOffset, lastFetchedEpoch, logStartOffset, cleanedOffset }
   }
 
   /**
-   * Returns the request for this partition. The leader relies on everything before `fetchOffset`
+   * Returns the request for this partition. The leader relies on everything before `durableOffset`
    * being durable here by the flush policy.
    */
   tell(maxBytes: number): FetchRequestPartitionDraft {

@@ -12,9 +12,10 @@ import { DiskError, NetworkError, type Timer } from '../../env/env.ts'
 import { othersTurn, within } from '../../env/pause.ts'
 import { baseOffsetOf, HEADER_BYTES, isControl, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
-import { FollowedPartition } from './followed-partition.ts'
+import { FollowedPartition, MAX_WAIT_MS } from './followed-partition.ts'
 import { FollowerHealing, type HealingOptions } from './follower-healing.ts'
 import { FollowerSession } from './follower-session.ts'
+import { FollowerSyncs } from './follower-syncs.ts'
 import { startOver, truncateToLeader } from './follower-truncation.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 import type { Partition } from './partition.ts'
@@ -29,8 +30,6 @@ export interface FollowerFetcherOptions extends HealingOptions {
 }
 
 const FIRST_RETRY_MS = 20
-/** The longest that the next fetch waits for a log to store its records or to be truncated. */
-const MAX_WAIT_MS = 500
 /** Bytes that key indexes may decompress in one turn of the event loop, and for one partition. */
 const CODEC_WORK_PER_TURN = 16 * 1024 * 1024
 /** For this long after a partition is added, fetches wait only briefly, since more may follow. */
@@ -42,9 +41,9 @@ const BRIEF_WAIT_MS_PER_PARTITION = 0.05
 const MAX_THROTTLE_MS = 1_000
 
 /**
- * Copies partitions from one leader: it fetches, appends the batches unchanged, waits until they
- * are durable, and fetches again. The offset of a fetch therefore tells the leader what it can rely
- * on, and at most one response is held in memory.
+ * Copies partitions from one leader: it fetches, appends the batches unchanged, and fetches again
+ * while they are synced. Each fetch says what is durable, which is all that the leader relies on. A
+ * sync that ends while a fetch is in flight is reported behind it, on the same connection.
  *
  * One fetch is in flight at a time, in an incremental session (KIP-227). A partition that is added
  * while the fetch waits for records interrupts it, because after a failover nothing is committed
@@ -56,6 +55,7 @@ export class FollowerFetcher {
   readonly #followed = new Map<string, FollowedPartition>()
   readonly #session = new FollowerSession(this.#followed)
   readonly #healing: FollowerHealing
+  readonly #syncs: FollowerSyncs
   #retryMs = FIRST_RETRY_MS
   /** Fetches that have failed since the last one that was answered. */
   #failures = 0
@@ -72,6 +72,11 @@ export class FollowerFetcher {
   constructor(options: FollowerFetcherOptions) {
     this.#options = options
     this.#healing = new FollowerHealing(options)
+    this.#syncs = new FollowerSyncs({
+      clock: options.clock,
+      maxBytes: () => options.config.get('replica.fetch.response.max.bytes'),
+      synced: (followed) => this.#report(followed),
+    })
   }
 
   get size(): number {
@@ -129,9 +134,9 @@ export class FollowerFetcher {
   }
 
   /** Returns how long the leader may hold a fetch for which it has nothing to send, in ms. */
-  #longestWaitMs(isComplete: boolean, msToNext: number): number {
+  #longestWaitMs(mayWait: boolean, msToNext: number): number {
     const { fetchWaitMs, clock } = this.#options
-    if (!isComplete) {
+    if (!mayWait) {
       this.#waitsBriefly = true
       return this.#session.isRefused ? BRIEF_WAIT_MS : 0
     }
@@ -166,7 +171,7 @@ export class FollowerFetcher {
         this.#session.forget(followed)
         continue
       }
-      if (!followed.isLost && followed.isBusy) {
+      if (!followed.isLost && followed.isBusy(nowMs, this.#session.mayFetchAhead)) {
         followed.resumeMs = Math.max(followed.resumeMs, nowMs + FIRST_RETRY_MS)
       }
       if (followed.mayBeThrottled(laggingSinceMs)) {
@@ -229,7 +234,7 @@ export class FollowerFetcher {
     if (this.#stopped) return
     if (response.errorCode === ErrorCode.NONE) {
       this.#succeeded()
-      this.#session.continue(response.sessionId)
+      this.#session.continue(response)
       await this.#accept(response)
       return
     }
@@ -261,14 +266,22 @@ export class FollowerFetcher {
 
   #request(due: readonly FollowedPartition[], msToNext: number): FetchRequestDraft {
     const { config, brokerId, brokerEpoch } = this.#options
-    const { isComplete, fields } = this.#session.next(due, config.get('replica.fetch.max.bytes'))
+    const { mayWait, fields } = this.#session.next(due, config.get('replica.fetch.max.bytes'))
     return {
       replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch() },
-      maxWaitMs: this.#longestWaitMs(isComplete, msToNext),
+      maxWaitMs: this.#longestWaitMs(mayWait, msToNext),
       minBytes: config.get('replica.fetch.min.bytes'),
       maxBytes: config.get('replica.fetch.response.max.bytes'),
       ...fields,
     }
+  }
+
+  /** Sends new durable offsets. Between two fetches, they go with the next one. */
+  #report(synced: Iterable<FollowedPartition>): void {
+    const { leader, brokerId, brokerEpoch } = this.#options
+    const fields = this.#isFetching ? this.#session.nextReport(synced) : undefined
+    if (fields !== undefined)
+      leader.report({ replicaId: brokerId, replicaEpoch: brokerEpoch(), ...fields })
   }
 
   async #accept(response: FetchResponse): Promise<void> {
@@ -295,7 +308,7 @@ export class FollowerFetcher {
       }
     }
     releaseFrame(response)
-    if (later.length === 0) return
+    if (later.length === 0) return this.#syncs.whenQuickSyncEnds()
     await within(this.#options.clock, MAX_WAIT_MS, Promise.all(later), () => undefined)
   }
 
@@ -337,6 +350,17 @@ export class FollowerFetcher {
     followed: FollowedPartition,
     fetched: FetchResponsePartitionData,
   ): Promise<void> | undefined {
+    const { acceptedBytes } = followed.partition
+    const changing = this.#appendBatches(followed, fetched)
+    const sizeBytes = followed.partition.acceptedBytes - acceptedBytes
+    const syncing = this.#syncs.appended(followed, sizeBytes, this.#session.mayFetchAhead)
+    return changing ?? syncing
+  }
+
+  #appendBatches(
+    followed: FollowedPartition,
+    fetched: FetchResponsePartitionData,
+  ): Promise<void> | undefined {
     const { partition } = followed
     const { records } = fetched
     this.#options.throttle.copied(partition, records)
@@ -356,15 +380,13 @@ export class FollowerFetcher {
         const { errorCode, message } = partition.appendFetched(batch, followed.leaderEpoch)
         if (errorCode !== ErrorCode.NONE) {
           this.#postpone(followed, errorCode, message)
-          return partition.whenDurable()
+          return undefined
         }
         at += size
       }
     }
     followed.succeeded()
-    return (
-      this.#followOffsets(followed, fetched, partition.log.logEndOffset) ?? partition.whenDurable()
-    )
+    return this.#followOffsets(followed, fetched, partition.log.logEndOffset)
   }
 
   /** Leaves the rest of the records to a later fetch. */

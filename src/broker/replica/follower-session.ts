@@ -1,3 +1,4 @@
+import type { FetchResponse } from '#protocol'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
@@ -9,6 +10,8 @@ const MAX_EPOCH = 2_147_483_647
  * leader reads them, and it refuses longer lists.
  */
 const MAX_ADDED_PARTITIONS = 1_000
+/** A request with more partitions may be so long that the leader reads no report behind it. */
+const MAX_PARTITIONS_BEFORE_REPORT = 500
 
 /** A follower's side of its incremental fetch session with one leader (KIP-227). */
 export class FollowerSession {
@@ -19,6 +22,11 @@ export class FollowerSession {
   #sessionEpoch = INITIAL_EPOCH
   /** True if the leader keeps no session, so that every request names unchanged partitions, too. */
   isRefused = false
+  /**
+   * True if a fetch may begin above the durable offset. A leader of an earlier release would take
+   * it for an acknowledgement, so the permission ends with the session.
+   */
+  mayFetchAhead = false
 
   constructor(followed: Map<string, FollowedPartition>) {
     this.#followed = followed
@@ -36,7 +44,8 @@ export class FollowerSession {
   }
 
   /**
-   * Returns the session fields of the next request, and whether they name every changed partition.
+   * Returns the session fields of the next request, and whether the leader may hold it. It must not
+   * if changed partitions are left for the next one, or reports would have to wait.
    */
   next(due: readonly FollowedPartition[], maxBytes: number) {
     const { isFull } = this
@@ -61,7 +70,8 @@ export class FollowerSession {
         ({ partition }) => partition.index,
       ),
     }
-    return { isComplete, fields }
+    const isLong = told.length + forgotten.length > MAX_PARTITIONS_BEFORE_REPORT
+    return { mayWait: isComplete && !(isLong && this.mayFetchAhead), fields }
   }
 
   /**
@@ -81,7 +91,22 @@ export class FollowerSession {
     return this.#followed.get(keyOfPartition(topicId, index))?.told !== undefined
   }
 
-  continue(sessionId: number): void {
+  /** Returns the fields that report the new durable offsets, or undefined if there are none. */
+  nextReport(synced: Iterable<FollowedPartition>) {
+    const news = [...synced].flatMap((followed) => {
+      const durableOffset = followed.tellDurable()
+      return durableOffset === undefined ? [] : { partition: followed.partition, durableOffset }
+    })
+    if (news.length === 0) return undefined
+    const topics = byTopic(news, ({ partition, durableOffset }) => ({
+      partition: partition.index,
+      durableOffset,
+    }))
+    return { sessionId: this.#sessionId, topics }
+  }
+
+  continue({ sessionId, takesDurableOffsets }: FetchResponse): void {
+    this.mayFetchAhead = takesDurableOffsets && sessionId !== NO_SESSION
     this.#sessionId = sessionId
     this.isRefused = sessionId === NO_SESSION
     if (sessionId === NO_SESSION) this.#sessionEpoch = INITIAL_EPOCH
@@ -93,15 +118,16 @@ export class FollowerSession {
    * the old session.
    */
   reset(): void {
+    this.mayFetchAhead = false
     this.#sessionEpoch = INITIAL_EPOCH
     this.#forgotten = []
     for (const followed of this.#followed.values()) followed.told = undefined
   }
 }
 
-function byTopic<T>(
-  followed: readonly FollowedPartition[],
-  partitionOf: (followed: FollowedPartition) => T,
+function byTopic<Followed extends Pick<FollowedPartition, 'partition'>, T>(
+  followed: readonly Followed[],
+  partitionOf: (followed: Followed) => T,
 ): { readonly topicId: string; readonly partitions: T[] }[] {
   const topics = new Map<string, T[]>()
   for (const one of followed) {

@@ -1,8 +1,17 @@
+/** What a fetch says about the log of a follower. */
+export interface FollowerOffsets {
+  readonly logStartOffset: number
+  readonly durableOffset: number
+  readonly fetchOffset: number
+}
+
 /** What a leader knows about one follower, all of it from the follower's fetches. */
 export class FollowerState {
   readonly brokerId: number
   /** The offset below which the follower's log is durable, or -1 before its first fetch. */
   logEndOffset = -1
+  /** The offset below which the follower has the records, which it may still be syncing. */
+  fetchOffset = -1
   logStartOffset = -1
   /** The offset below which the follower has compacted its log, or -1 if its release omits it. */
   cleanedOffset = -1
@@ -27,15 +36,20 @@ export class FollowerState {
   /**
    * Records a fetch. Under constant load a follower never has the whole log, since new records
    * arrive between its fetches. It therefore counts as caught up at the time of its previous fetch
-   * if it has reached the end that the log had then.
+   * if it has reached the end that the log had then. A follower whose syncs lag stops fetching.
    */
-  fetched(fetchOffset: number, leaderEndOffset: number, nowMs: number): void {
+  fetched(
+    { fetchOffset, durableOffset }: FollowerOffsets,
+    leaderEndOffset: number,
+    nowMs: number,
+  ): void {
     if (fetchOffset >= leaderEndOffset) this.#caughtUpMs = nowMs
     else if (fetchOffset >= this.#leaderEndThen) {
       this.#caughtUpMs = Math.max(this.#caughtUpMs, this.fetchedMs)
     }
-    this.isStuck = fetchOffset === this.logEndOffset && fetchOffset < leaderEndOffset
-    this.logEndOffset = fetchOffset
+    this.isStuck = fetchOffset === this.fetchOffset && fetchOffset < leaderEndOffset
+    this.fetchOffset = fetchOffset
+    this.logEndOffset = durableOffset
     this.#leaderEndThen = leaderEndOffset
     this.#fetchedBeforeMs = this.fetchedMs
     this.fetchedMs = nowMs

@@ -2,7 +2,7 @@ import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { within } from '../../env/pause.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import type { FollowerState } from './follower-state.ts'
+import type { FollowerOffsets, FollowerState } from './follower-state.ts'
 import { PendingAppends } from './pending-appends.ts'
 import type { LeaderPartition } from './remote-replicas.ts'
 import { RemoteReplicas } from './remote-replicas.ts'
@@ -129,13 +129,13 @@ export class LeaderState {
   }
 
   /** Records a follower's fetch. Returns false if the broker is not a follower of the partition. */
-  fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): boolean {
+  fetchedBy(identity: FollowerIdentity, offsets: FollowerOffsets): boolean {
     const remote = this.remote
     const follower = remote?.find(identity.brokerId)
     if (remote === undefined || follower === undefined) return false
-    follower.logStartOffset = logStartOffset
+    follower.logStartOffset = offsets.logStartOffset
     if (!this.awaitingDeletion.isEmpty) this.#settleDeletions()
-    remote.fetched(follower, identity, fetchOffset)
+    remote.fetched(follower, identity, offsets)
     return true
   }
 

@@ -1,4 +1,5 @@
 import type { Partition } from './partition.ts'
+import type { FollowerIdentity } from './replication.ts'
 import type { ParkedFetch, WaitingFetch } from './waiting-fetches.ts'
 
 interface FetchWaiter extends ParkedFetch {
@@ -10,6 +11,8 @@ export interface FetchPosition {
   readonly partition: number
   readonly currentLeaderEpoch: number
   readonly fetchOffset: number
+  /** The offset below which the follower has synced its log, or -1 if that is `fetchOffset`. */
+  readonly durableOffset: number
   readonly lastFetchedEpoch: number
   /** Start of the follower's log; -1 for consumers. */
   readonly logStartOffset: number
@@ -31,6 +34,10 @@ export class PartitionFetch implements WaitingFetch {
   readonly byId: boolean
   readonly index: number
   fetchOffset = 0
+  /** The offset below which a follower's log is durable. It is at most `fetchOffset`. */
+  durableOffset = 0
+  /** True once the leader has found that the follower's log agrees with its own at this position. */
+  isVerified = false
   maxBytes = 0
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
@@ -78,8 +85,21 @@ export class PartitionFetch implements WaitingFetch {
     return this.waiter!.hasNews(this, this.partition!)
   }
 
+  /** Raises the durable offset. If the fetch has yet to verify the position, it counts then. */
+  synced(follower: FollowerIdentity, durableOffset: number): void {
+    if (durableOffset <= this.durableOffset || durableOffset > this.fetchOffset) return
+    this.durableOffset = durableOffset
+    const { partition } = this
+    if (this.isVerified && partition?.leaderEpoch === this.currentLeaderEpoch) {
+      partition.syncedBy(follower, durableOffset)
+    }
+  }
+
   update(position: FetchPosition): void {
-    this.fetchOffset = position.fetchOffset
+    const { fetchOffset, durableOffset } = position
+    this.fetchOffset = fetchOffset
+    this.durableOffset = durableOffset >= 0 ? Math.min(durableOffset, fetchOffset) : fetchOffset
+    this.isVerified = false
     this.maxBytes = Math.max(position.partitionMaxBytes, 0)
     if (position.currentLeaderEpoch !== this.currentLeaderEpoch) this.sentCleanedOffset = -1
     this.currentLeaderEpoch = position.currentLeaderEpoch

@@ -19,6 +19,7 @@ import { type AppendResult, refuseAppend } from '../log/writing/append-result.ts
 import type { PartitionImage } from '../metadata/image.ts'
 import { readWhole } from '../tiered/reading/whole-log.ts'
 import type { RemoteLog } from '../tiered/remote-log.ts'
+import type { FollowerOffsets } from './follower-state.ts'
 import { LeaderState } from './leader-state.ts'
 import { refusalOfMirror } from './mirror-refusal.ts'
 import type { PartitionOptions } from './partition-options.ts'
@@ -373,12 +374,15 @@ export class Partition {
 
   // The leader's side of replication.
 
-  /**
-   * Records a follower's fetch, which acknowledges that everything before `fetchOffset` is durable
-   * there.
-   */
-  fetchedBy(identity: FollowerIdentity, fetchOffset: number, logStartOffset: number): void {
-    if (!this.leaderState.fetchedBy(identity, fetchOffset, logStartOffset)) return
+  /** Records a follower's fetch, which acknowledges everything below its durable offset. */
+  fetchedBy(identity: FollowerIdentity, offsets: FollowerOffsets): void {
+    if (this.leaderState.fetchedBy(identity, offsets)) this.#advanceHighWatermark()
+  }
+
+  /** Records a durable offset that a follower has reported after its fetch. */
+  syncedBy(identity: FollowerIdentity, durableOffset: number): void {
+    if (this.refusal(-1, 'follower') !== ErrorCode.NONE) return
+    this.leaderState.remote?.synced(identity, durableOffset)
     this.#advanceHighWatermark()
   }
 

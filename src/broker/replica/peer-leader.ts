@@ -1,4 +1,4 @@
-import type { FetchRequestDraft, FetchResponse } from '#protocol'
+import type { FetchRequestDraft, FetchResponse, OttlaDurableOffsetsRequestDraft } from '#protocol'
 import type { MovingPeer } from '../peer/moving-peer.ts'
 import type { LeaderEndpoint } from './leader-endpoint.ts'
 
@@ -14,6 +14,10 @@ export class PeerLeader implements LeaderEndpoint {
 
   async fetch(request: FetchRequestDraft, timeoutMs: number): Promise<FetchResponse> {
     return this.#peer.current.request('Fetch', FETCH_VERSION, request, timeoutMs)
+  }
+
+  report(request: OttlaDurableOffsetsRequestDraft): void {
+    this.#peer.last?.notify('OttlaDurableOffsets', 0, request)
   }
 
   interrupt(): void {

@@ -63,7 +63,8 @@ export function readPartition(
   // offset has lost records, and must leave the ISR.
   if (follower !== undefined && fetch.isFirstRound && fetchOffset <= log.logEndOffset) {
     partition.leaderState.cleanedBy(follower, target.cleanedOffset)
-    partition.fetchedBy(follower, fetchOffset, target.logStartOffset)
+    partition.fetchedBy(follower, target)
+    target.isVerified = true
   }
   if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
     reportOutOfRange(fetch, target, partition)

@@ -2,7 +2,7 @@ import { ErrorCode, errorName } from '#protocol'
 import type { Log } from '../log/log.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import { type PartitionAltered, RECOVERED, RECOVERING } from '../metadata/partition-alteration.ts'
-import { FollowerState } from './follower-state.ts'
+import { type FollowerOffsets, FollowerState } from './follower-state.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 
 /** The partition as the state of its followers sees it. */
@@ -211,21 +211,31 @@ export class RemoteReplicas {
     return brokerEpoch !== -1 && this.#replication.eligibleEpoch(brokerId, isNeeded) === brokerEpoch
   }
 
-  /**
-   * Records a fetch, which acknowledges everything below `fetchOffset`, and proposes a change of
-   * the ISR if one is due.
-   */
-  fetched(follower: FollowerState, identity: FollowerIdentity, fetchOffset: number): void {
-    const { highWatermark, log } = this.#partition
+  /** Records a fetch, and proposes a change of the ISR if one is due. */
+  fetched(follower: FollowerState, identity: FollowerIdentity, offsets: FollowerOffsets): void {
+    const { log } = this.#partition
     const nowMs = this.#replication.clock.monotonicMs()
     follower.brokerEpoch = identity.brokerEpoch
-    follower.fetched(fetchOffset, log.writtenOffset, nowMs)
+    follower.fetched(offsets, log.writtenOffset, nowMs)
     // A follower that heals names no log start. The high watermark must not wait for it.
     if (follower.logStartOffset === -1) follower.fellBack()
+    this.#reviewMembership(follower, nowMs)
+  }
+
+  /** Records that a follower has synced more of what it had at its last fetch. */
+  synced({ brokerId, brokerEpoch }: FollowerIdentity, durableOffset: number): void {
+    const follower = this.find(brokerId)
+    if (follower?.brokerEpoch !== brokerEpoch) return
+    if (durableOffset <= follower.logEndOffset || durableOffset > follower.fetchOffset) return
+    follower.logEndOffset = durableOffset
+    this.#reviewMembership(follower, this.#replication.clock.monotonicMs())
+  }
+
+  #reviewMembership(follower: FollowerState, nowMs: number): void {
     if (this.#proposed !== undefined || nowMs < this.#silentUntilMs) return
     const isMember = this.#committed.includes(follower.brokerId)
     const mayLead = isMember || (this.isElrKnown && this.#isElectable(follower))
-    if (mayLead && fetchOffset < highWatermark) this.#expel(follower)
+    if (mayLead && follower.logEndOffset < this.#partition.highWatermark) this.#expel(follower)
     else if (!isMember && !this.isAskingFollowers && this.#mayJoin(follower)) {
       this.#propose([...this.#committed, follower.brokerId])
     }

@@ -25,7 +25,7 @@ export interface ApiEntry {
   readonly flexibleSince: number
   readonly nodesOnly: boolean
   readonly forwarding: Forwarding<ApiName> | undefined
-  readonly pipelined: 'always' | 'if short' | undefined
+  readonly pipelined: ApiRow<ApiName>['pipelined']
   readonly borrowsUpToBytes: number
   readonly outlivesFrame: boolean
   readonly heldPerByte: number

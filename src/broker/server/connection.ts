@@ -61,6 +61,8 @@ export class Connection implements SocketReceiver {
   readonly #responses: ResponseQueue
   /** True if the next request must wait for the latest one, although their API is pipelined. */
   #isAlone = false
+  /** True for a follower, which reports its syncs while its Fetch waits. They free memory. */
+  #sendsBehindAny = false
   /** True if a complete frame has arrived that may not start yet. */
   #frameWaiting = false
   /** True while the next request waits: for `admit`, or for a raw SASL token to be checked. */
@@ -392,6 +394,8 @@ export class Connection implements SocketReceiver {
     const { last } = this.#responses
     if (last === undefined) return true
     if (this.#isAlone || entry?.pipelined === undefined) return false
+    this.#sendsBehindAny ||= entry.pipelined === 'behind any'
+    if (entry.pipelined === 'behind any') return true
     // All pending requests are of the same API, so checking the last one is enough.
     if (last !== entry) return false
     return !isLong(entry, this.#decoder.end - this.#decoder.start)
@@ -551,7 +555,8 @@ export class Connection implements SocketReceiver {
    * which reconnects whenever it is disconnected, could stop all others.
    */
   get #mayBeginRequest(): boolean {
-    const isIdle = this.#responses.length === 0 && this.#decoder.partialBytes === 0
+    const isIdle =
+      this.#responses.length <= (this.#sendsBehindAny ? 1 : 0) && this.#decoder.partialBytes === 0
     return isIdle && !this.#frameWaiting && !this.#host.memory.isOverdrawn
   }
 

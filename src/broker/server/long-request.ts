@@ -21,7 +21,7 @@ const TICKS_FOR_OTHERS = 4
  * The next request of its connection has to wait, or it would overtake this one.
  */
 export function isLong({ pipelined }: ApiEntry, frameBytes: number): boolean {
-  return pipelined !== 'always' && frameBytes > LONG_REQUEST_BYTES
+  return frameBytes > LONG_REQUEST_BYTES && pipelined !== 'always' && pipelined !== 'behind any'
 }
 
 /**

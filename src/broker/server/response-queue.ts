@@ -1,5 +1,6 @@
 import { bigBuffers } from '../../base/big-buffers.ts'
 import type { FrameMemory } from '../../wire/frame-memory.ts'
+import { NO_RESPONSE } from '../api/request-context.ts'
 import type { Usage } from '../quota/usage.ts'
 import type { ApiEntry } from './api-entries.ts'
 import type { RequestDispatcher } from './request-dispatcher.ts'
@@ -65,7 +66,7 @@ export class ResponseQueue {
   ): void {
     const outcome = this.#dispatcher.encode(entry, version, correlationId, response, usage)
     if (this.#pending.length === 0) this.#receiver.deliver(outcome)
-    else {
+    else if (outcome !== NO_RESPONSE) {
       const frame = undefined
       const chargedBytes = 0
       this.#pending.push({ entry, version, correlationId, chargedBytes, frame, usage, outcome })

@@ -342,7 +342,15 @@ const OF_CLUSTER = [
   api('OttlaControl', 'super', ({ node }) => ({
     message: encodeControlRequest({ quorumState: {} }, node.clusterId, 7),
   })),
+  api('OttlaDurableOffsets', 'super', () => ({
+    replicaId: 7,
+    replicaEpoch: 1,
+    sessionId: 1,
+    topics: [],
+  })),
 ]
+
+const OF_NODES = ['OttlaControl', 'OttlaDurableOffsets']
 
 const OF_TOPICS = [
   ...configs('topic', 'topic', 2, ({ topic }) => topic),
@@ -485,8 +493,8 @@ export const eventHubs: Door = {
   name: 'eventhubs',
   without: ['reader', 'operator'],
   // Its listener is not for nodes.
-  operations: () => Object.keys(apis).filter((name) => name !== 'OttlaControl'),
-  rows: ROWS.filter(({ name }) => name !== 'OttlaControl').map((row) =>
+  operations: () => Object.keys(apis).filter((name) => !OF_NODES.includes(name)),
+  rows: ROWS.filter(({ name }) => !OF_NODES.includes(name)).map((row) =>
     rowOf(row, withConnectionString, 1),
   ),
 }

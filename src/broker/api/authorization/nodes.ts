@@ -34,3 +34,8 @@ export const controllerDescriptionAuthorization = clusterAuthorization<'Describe
     brokers: [],
   }),
 )
+
+export const durableOffsetsAuthorization = clusterAuthorization<'OttlaDurableOffsets'>(
+  Operation.CLUSTER_ACTION,
+  () => clusterRefused,
+)

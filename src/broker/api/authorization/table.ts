@@ -2,7 +2,7 @@ import { Operation } from '../../../security/acls/acl.ts'
 import { type Authorizations, clusterAuthorization, clusterRefused } from './authorization.ts'
 import { alterConfigsAuthorization, describeConfigsAuthorization } from './configs.ts'
 import { groupAuthorizations } from './groups.ts'
-import { ottlaControlAuthorization } from './nodes.ts'
+import { durableOffsetsAuthorization, ottlaControlAuthorization } from './nodes.ts'
 import { recordAuthorizations } from './records.ts'
 import { shareAuthorizations } from './shares.ts'
 import { topicAuthorizations } from './topics.ts'
@@ -110,6 +110,7 @@ export const authorizations: Authorizations = {
   })),
   ShareFetch: 'inside',
   OttlaControl: ottlaControlAuthorization,
+  OttlaDurableOffsets: durableOffsetsAuthorization,
   /** Requires Alter on the cluster for changes: a mirror writes topics, ACLs and offsets. */
   OttlaMirror(access, context, request, handle) {
     const onlyReads = request.action === 'describe' || request.action === 'status'

@@ -157,6 +157,7 @@ function respond(
     errorCode: ErrorCode.NONE,
     sessionId,
     responses: groupedByTopic(fetched),
+    takesDurableOffsets: context.broker.fetchSessions.find(sessionId)?.privileged === true,
   }
   if (context.apiVersion >= 16) return withLeaderHints(context, response, fetched)
   // Clients before v6 do not know KAFKA_STORAGE_ERROR.

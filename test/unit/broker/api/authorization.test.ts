@@ -395,6 +395,7 @@ const refusals: readonly Refusal[] = [
 /** These have separate tests. */
 const othersBelow: readonly ApiName[] = [
   'OttlaControl',
+  'OttlaDurableOffsets',
   'OttlaMirror',
   'OttlaReadKey',
   'OttlaDescribeBacklogs',
@@ -433,6 +434,14 @@ describe('a client without ACLs', () => {
     }
     expect(await codeFor('nobody')).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     expect(await codeFor('root')).not.toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+  })
+
+  it('cannot acknowledge records in the name of a follower', async () => {
+    const request = { replicaId: 7, replicaEpoch: 1, sessionId: 1, topics: [] }
+    const codeFor = async (who: string) =>
+      (await send(who, 'OttlaDurableOffsets', 0, request)).errorCode
+    expect(await codeFor('nobody')).toBe(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+    expect(await codeFor('root')).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
   })
 
   it('cannot become a super user by forging a forwarded request', async () => {

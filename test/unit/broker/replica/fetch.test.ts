@@ -204,8 +204,8 @@ it('verifies records that were written just now, if a follower asks for them aga
   const world = await World.with({}, { disk })
   await world.createShorthanded('t', {})
   append(world, 't', 'x'.repeat(200_000))
-  await turns()
   const { log } = world.partition('t')
+  await log.written()
   disk.flipBit(`${log.directory}/${'0'.repeat(20)}.log`, 1_000, 1)
   const options = { ...AT_ONCE, follower: FOLLOWER, sendsFiles: true }
   const fetch = () =>

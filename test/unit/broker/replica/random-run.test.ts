@@ -33,7 +33,14 @@ describe('random runs of replicas', () => {
   })
 
   it('detects followers that acknowledge records before they are durable', async () => {
-    vi.spyOn(Partition.prototype, 'isDurable', 'get').mockReturnValue(true)
+    const { fetchedBy } = Partition.prototype
+    vi.spyOn(Partition.prototype, 'fetchedBy').mockImplementation(function (
+      this: Partition,
+      follower,
+      offsets,
+    ) {
+      fetchedBy.call(this, follower, { ...offsets, durableOffset: offsets.fetchOffset })
+    })
     expect(await findingOf()).toMatch(/in-sync-is-durable|acked-is-durable/)
   })
 

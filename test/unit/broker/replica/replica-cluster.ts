@@ -1,7 +1,8 @@
-import type { FetchRequestDraft, FetchResponse } from '#protocol'
+import type { FetchRequestDraft, FetchResponse, OttlaDurableOffsetsRequest } from '#protocol'
 import { bigBuffers, POOLED_FROM_BYTES } from '../../../../src/base/big-buffers.ts'
 import { deleteRecords } from '../../../../src/broker/api/handlers/delete-records.ts'
 import { fetch } from '../../../../src/broker/api/handlers/fetch.ts'
+import { ottlaDurableOffsets } from '../../../../src/broker/api/handlers/ottla-durable-offsets.ts'
 import type { BrokerContext, RequestContext } from '../../../../src/broker/api/request-context.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
@@ -133,6 +134,7 @@ export class ReplicaNode {
   readonly config: BrokerConfig
   /** Frames of large responses to fetches. Their memory is reused. */
   readonly largeResponses: Buffer[] = []
+  pace = NORMAL_PACE
   readonly #cluster: ReplicaCluster
   #clock: SimClock
   #process: Process | undefined
@@ -148,7 +150,7 @@ export class ReplicaNode {
     this.config = BrokerConfig.of({ 'log.retention.ms': '-1', ...settings })
     this.logger = new SimLogger(() => world.nowMs)
     this.#clock = new SimClock(world, `node ${id}`)
-    this.disk = pacedDisk(world, `node ${id}`, () => NORMAL_PACE)
+    this.disk = pacedDisk(world, `node ${id}`, () => this.pace)
   }
 
   get isUp(): boolean {
@@ -266,6 +268,10 @@ export class ReplicaNode {
     })
   }
 
+  takeReport(request: OttlaDurableOffsetsRequest): void {
+    void ottlaDurableOffsets(this.#call(0, this.nextConnection()), request)
+  }
+
   #call(apiVersion: number, caller: TestCaller): RequestContext {
     const { metadata, replicas, sessions } = this.process
     const broker: Partial<BrokerContext> = {
@@ -334,6 +340,7 @@ class DirectLeader implements LeaderEndpoint {
   readonly #to: ReplicaNode
   #fail: ((error: NetworkError) => void) | undefined
   #closed = false
+  #lastArrival = Promise.resolve()
 
   constructor(cluster: ReplicaCluster, from: ReplicaNode, to: ReplicaNode) {
     this.#cluster = cluster
@@ -369,13 +376,29 @@ class DirectLeader implements LeaderEndpoint {
     })
   }
 
+  report(request: OttlaDurableOffsetsRequest): void {
+    const fail = this.#fail
+    void this.#travel().then(() => {
+      // A connection loses nothing without breaking.
+      if (this.#cluster.isCut(this.#from.id, this.#to.id)) this.#fail?.(lost('reset'))
+      else if (fail !== undefined && this.#to.isUp) this.#to.takeReport(request)
+    })
+  }
+
+  /** Requests arrive in the order in which they were sent. */
+  #travel(): Promise<void> {
+    const delay = this.#cluster.delay()
+    this.#lastArrival = this.#lastArrival.then(() => delay)
+    return this.#lastArrival
+  }
+
   /** Undefined if there will never be a response. */
   async #exchange(
     request: FetchRequestDraft,
     caller: TestCaller,
   ): Promise<FetchResponse | undefined> {
     const cluster = this.#cluster
-    await cluster.delay()
+    await this.#travel()
     if (cluster.isCut(this.#from.id, this.#to.id)) return undefined
     if (!this.#to.isUp) throw lost('refused')
     const { process } = this.#to

@@ -256,7 +256,13 @@ describe('replication', () => {
     void cluster.node(1).produce('t', ['not committed'])
     await cluster.pass(100)
     const { brokerEpoch } = cluster.node(1).process.metadata.current.brokers.get(3)!
-    cluster.node(1).find('t')!.fetchedBy({ brokerId: 3, brokerEpoch }, 0, 0)
+    cluster
+      .node(1)
+      .find('t')!
+      .fetchedBy(
+        { brokerId: 3, brokerEpoch },
+        { logStartOffset: 0, durableOffset: 0, fetchOffset: 0 },
+      )
     await cluster.pass(3_000)
     expect(inSync()).toEqual([1, 2, 3])
     await cluster.until(() => inSync().length === 1, 'both lag', 4_000)
