@@ -25,7 +25,7 @@ export interface DiskWatchOptions {
 }
 
 interface Observation {
-  /** True if a log has completed a sync since the last check. */
+  /** True if the disk has completed a sync since the last check. */
   hasSynced: boolean
   /**
    * The logs that wait for the disk, each with its first offset that is not stored. A pending check
@@ -38,7 +38,7 @@ interface Observation {
 
 /**
  * Sets `isHung` of the log directories. A directory hangs while a record or the periodic check of
- * the free space waits for it, and none of its logs completes a sync. A long sync that nobody waits
+ * the free space waits for it, and no sync of any of its files completes. A long sync that nobody waits
  * for does not count. It also notices afterwards that the event loop was blocked, as it is when a
  * synchronous call meets a disk that hangs.
  */
@@ -46,8 +46,8 @@ export class DiskWatch {
   /** How often a check came so late that a disk would have counted as hung. */
   blockedCount = 0
   readonly #options: DiskWatchOptions
-  /** The durable offset of each log when it was last looked at. */
-  readonly #durableOffsets = new WeakMap<object, number>()
+  /** The durable offset of each log, and the count of each directory's syncs, at the last look. */
+  readonly #progress = new WeakMap<object, number>()
   #last = new Map<LogDirectory, Observation>()
   #timer: Timer | undefined
 
@@ -106,7 +106,8 @@ export class DiskWatch {
     const { logs, replicas, metadataLog } = this.#options
     const observations = new Map<LogDirectory, Observation>()
     for (const directory of logs.directories) {
-      const observation: Observation = { hasSynced: false, waiting: new Map(), stuckMs: 0 }
+      const hasSynced = this.#hasSynced(directory, logs.disk.completedSyncs?.(directory.path) ?? 0)
+      const observation: Observation = { hasSynced, waiting: new Map(), stuckMs: 0 }
       const { pendingCheck } = directory.space
       if (pendingCheck !== undefined) observation.waiting.set(pendingCheck, 0)
       for (const log of directory.activeLogs) {
@@ -126,10 +127,10 @@ export class DiskWatch {
     return observations
   }
 
-  #hasSynced(log: object, durableOffset: number): boolean {
-    const before = this.#durableOffsets.get(log) ?? 0
-    this.#durableOffsets.set(log, durableOffset)
-    return durableOffset !== before
+  #hasSynced(watched: object, progress: number): boolean {
+    const before = this.#progress.get(watched) ?? 0
+    this.#progress.set(watched, progress)
+    return progress !== before
   }
 
   #set(directory: LogDirectory, isHung: boolean): void {

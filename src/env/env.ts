@@ -74,6 +74,10 @@ export interface Disk {
   remove(path: string): Promise<void>
   /** Makes file creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>
+  /** Lets the writes and syncs of this file, or of the files in this folder, go before all others. */
+  prioritize?(path: string): void
+  /** Returns how many syncs have completed below a locked directory. */
+  completedSyncs?(directory: string): number
   /** How many file descriptors this node may use in all. Absent where files take none. */
   descriptorLimit?(): number
   /** Reports whether a device is so slow at present that synchronous calls might wait for it. */

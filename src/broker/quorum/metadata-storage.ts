@@ -151,6 +151,7 @@ export class MetadataStorage {
    */
   async prepare(): Promise<DurableVote | undefined> {
     const { env, directory, clusterId } = this.#options
+    env.disk.prioritize?.(this.#path)
     const state = readQuorumState(env.disk, this.#path)
     if (state === undefined) {
       // The folder's name is made durable before anything is stored in it.

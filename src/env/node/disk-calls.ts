@@ -1,6 +1,7 @@
 import { NodeClock } from './clock.ts'
 
-export type CallKind = 'read' | 'write' | 'sync'
+/** A `priority` call is a write or sync of a path that `Disk.prioritize` has named. */
+export type CallKind = 'read' | 'write' | 'sync' | 'priority'
 
 /** A disk is slow while a call has been running for this long. */
 const SLOW_MS = 100
@@ -8,10 +9,11 @@ const SLOW_MS = 100
 const VERY_SLOW_MS = 1_000
 const REMEMBERED_MS = 10_000
 /** Threads that one kind of call leaves free: one for each other kind, and one for other work. */
-const SPARE_THREADS = 3
+const SPARE_THREADS = 4
 const NODE_THREADS = 4
 
 interface Queue {
+  readonly kind: CallKind
   running: number
   readonly waiting: (() => void)[]
 }
@@ -20,6 +22,7 @@ interface Queue {
  * Shares Node's thread pool among the calls that may wait for a device. Calls that hang would
  * otherwise take all threads, and with them other disks, name lookups and the hashing of passwords.
  * Each kind of call on each device may always have one thread, and more only below a common limit.
+ * Calls with priority get these first.
  */
 export class DiskCalls {
   readonly #nowMs: () => number
@@ -44,7 +47,7 @@ export class DiskCalls {
   /** Runs `call` when a thread is free. It must use one thread, and not wait for another call. */
   run<Result>(device: number, kind: CallKind, call: () => Promise<Result>): Promise<Result> {
     const key = kind + device
-    const queue = this.#queues.get(key) ?? { running: 0, waiting: [] }
+    const queue = this.#queues.get(key) ?? { kind, running: 0, waiting: [] }
     this.#queues.set(key, queue)
     if (this.#mayStart(queue)) return this.#start(queue, call)
     return new Promise((resolve) => queue.waiting.push(() => resolve(this.#start(queue, call))))
@@ -66,12 +69,14 @@ export class DiskCalls {
       if (nowMs - entry.startMs > VERY_SLOW_MS) this.#slowUntilMs = nowMs + REMEMBERED_MS
       queue.running--
       this.#running.delete(entry)
-      this.#startWaiting()
+      this.#startWaiting(true)
+      this.#startWaiting(false)
     }
   }
 
-  #startWaiting(): void {
+  #startWaiting(hasPriority: boolean): void {
     for (const queue of this.#queues.values()) {
+      if ((queue.kind === 'priority') !== hasPriority) continue
       while (queue.waiting.length > 0 && this.#mayStart(queue)) queue.waiting.shift()?.()
     }
   }
@@ -82,3 +87,38 @@ export const diskCalls = new DiskCalls(
   new NodeClock().monotonicMs,
   () => Number(process.env['UV_THREADPOOL_SIZE']) || NODE_THREADS,
 )
+
+/** Queues the calls for some paths of one device, and counts their syncs. */
+export class DeviceCalls {
+  readonly #device: number
+  readonly #hasPriority: boolean
+  readonly #counts: { syncs: number }
+
+  constructor(device: number, hasPriority = false, counts = { syncs: 0 }) {
+    this.#device = device
+    this.#hasPriority = hasPriority
+    this.#counts = counts
+  }
+
+  get completedSyncs(): number {
+    return this.#counts.syncs
+  }
+
+  /** Returns the calls for a path among these that has priority. Its syncs count here too. */
+  withPriority(): DeviceCalls {
+    return new DeviceCalls(this.#device, true, this.#counts)
+  }
+
+  run<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
+    return diskCalls.run(
+      this.#device,
+      this.#hasPriority && kind !== 'read' ? 'priority' : kind,
+      call,
+    )
+  }
+
+  /** Must follow a call that has reached the device. Others also complete while that hangs. */
+  noteSynced(): void {
+    this.#counts.syncs++
+  }
+}

@@ -2,7 +2,7 @@ import fs from 'node:fs'
 import { DiskError, type DiskFile } from '../env.ts'
 import { descriptorLimit } from './descriptor-limit.ts'
 import { DirectWriter } from './direct-writer.ts'
-import { type CallKind, diskCalls } from './disk-calls.ts'
+import type { CallKind, DeviceCalls } from './disk-calls.ts'
 import { systemCalls } from './system-calls.ts'
 
 /** Maximum number of buffers in one writev call (IOV_MAX). */
@@ -24,16 +24,16 @@ export interface SentPart {
 export class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #descriptor: number
-  readonly #device: number
+  readonly #calls: DeviceCalls
   #open = true
   #direct: DirectWriter | false | undefined
   /** The parts that sockets are sending. The descriptor stays open until they have been sent. */
   readonly #sentParts = new Set<SentPart>()
 
-  constructor(path: string, descriptor: number, device: number) {
+  constructor(path: string, descriptor: number, calls: DeviceCalls) {
     this.path = path
     this.#descriptor = descriptor
-    this.#device = device
+    this.#calls = calls
   }
 
   /** The file descriptor. It is valid until the file is closed and all parts are released. */
@@ -72,7 +72,7 @@ export class NodeDiskFile implements DiskFile {
 
   /** Runs a call when a thread is free, unless the descriptor was closed in the meantime. */
   async #call<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
-    return diskCalls.run(this.#device, kind, () =>
+    return this.#calls.run(kind, () =>
       this.#open || this.#sentParts.size > 0
         ? call()
         : Promise.reject(new DiskError('EBADF', this.path, kind)),
@@ -176,6 +176,7 @@ export class NodeDiskFile implements DiskFile {
   #sync(): Promise<void> {
     return new Promise((resolve, reject) => {
       fs.fdatasync(this.#descriptor, (error) => {
+        this.#calls.noteSynced()
         if (error === null) resolve()
         else reject(diskError(error, this.path, 'fdatasync'))
       })
@@ -186,7 +187,9 @@ export class NodeDiskFile implements DiskFile {
     this.#direct ??= DirectWriter.of(this.#descriptor) ?? false
     const direct = this.#direct
     try {
-      return direct && (await this.#call('write', () => direct.write(pages, position)))
+      const isDurable = direct && (await this.#call('write', () => direct.write(pages, position)))
+      if (isDurable) this.#calls.noteSynced()
+      return isDurable
     } catch (error) {
       throw diskError(error, this.path, 'write')
     }

@@ -12,7 +12,7 @@ import {
 import { BlockSizes } from './block-sizes.ts'
 import { descriptorLimit } from './descriptor-limit.ts'
 import { lockDirectory } from './directory-lock.ts'
-import { type CallKind, diskCalls } from './disk-calls.ts'
+import { type CallKind, DeviceCalls, diskCalls } from './disk-calls.ts'
 import { diskError, isSystemError, NodeDiskFile } from './disk-file.ts'
 import { fsync } from './file-sync.ts'
 import { readPart } from './read-part.ts'
@@ -21,15 +21,15 @@ const MAX_RENAMES = 100
 const RENAME_AGAIN_MS = 20
 const NO_SUCH_FOLDER = '.ottla-probe'
 /** Stands for the device of any path outside the locked directories. */
-const OTHER_DEVICE = 0
+const OTHER_DEVICE = new DeviceCalls(0)
 
 /** The disks that hold a lock. Each is that of one node, and they share the process's descriptors. */
 const inUse = new Set<NodeDisk>()
 
 /** The file systems of the machine, accessed with node:fs. */
 export class NodeDisk implements Disk {
-  /** The device of each directory that was locked. */
-  readonly #devices = new Map<string, number>()
+  /** The calls of each directory that was locked, and of each path with priority. */
+  readonly #calls = new Map<string, DeviceCalls>()
   readonly #blockSizes = new BlockSizes()
 
   makeDirectory(directory: string): boolean {
@@ -63,7 +63,7 @@ export class NodeDisk implements Disk {
 
   open(file: string, mode: 'create' | 'existing' | 'read'): NodeDiskFile {
     try {
-      return new NodeDiskFile(file, fs.openSync(file, OPEN_FLAGS[mode]), this.#deviceOf(file))
+      return new NodeDiskFile(file, fs.openSync(file, OPEN_FLAGS[mode]), this.#callsOf(file))
     } catch (error) {
       throw diskError(error, file, 'open')
     }
@@ -72,7 +72,7 @@ export class NodeDisk implements Disk {
   async create(file: string): Promise<NodeDiskFile> {
     try {
       const open = () => promisify(fs.open)(file, OPEN_FLAGS.create)
-      return new NodeDiskFile(file, await this.#callFor(file, 'write', open), this.#deviceOf(file))
+      return new NodeDiskFile(file, await this.#callFor(file, 'write', open), this.#callsOf(file))
     } catch (error) {
       throw diskError(error, file, 'open')
     }
@@ -106,6 +106,7 @@ export class NodeDisk implements Disk {
     const temporary = `${file}.tmp`
     try {
       await this.#callFor(file, 'sync', () => writeDurably(temporary, content))
+      this.#callsOf(file).noteSynced()
       if (process.platform === 'win32') renameWithRetries(temporary, file)
       else await this.#callFor(file, 'write', () => fs.promises.rename(temporary, file))
     } catch (error) {
@@ -140,10 +141,11 @@ export class NodeDisk implements Disk {
     // Windows cannot open directories for syncing, and NTFS journals file names itself.
     if (process.platform === 'win32') return
     try {
-      await diskCalls.run(this.#deviceOf(directory), 'sync', async () => {
+      await this.#callFor(directory, 'sync', async () => {
         const handle = await fs.promises.open(directory, 'r')
         try {
           await fsync(handle)
+          this.#callsOf(directory).noteSynced()
         } finally {
           await handle.close()
         }
@@ -152,6 +154,14 @@ export class NodeDisk implements Disk {
       // Some file systems, mostly read-only ones, have no sync for directories.
       if (!isSystemError(error, 'EINVAL')) throw diskError(error, directory, 'fsync')
     }
+  }
+
+  prioritize(target: string): void {
+    this.#calls.set(path.resolve(target), this.#callsOf(path.dirname(target)).withPriority())
+  }
+
+  completedSyncs(directory: string): number {
+    return this.#callsOf(directory).completedSyncs
   }
 
   descriptorLimit(): number {
@@ -165,11 +175,11 @@ export class NodeDisk implements Disk {
   async whenWritable(directory: string): Promise<void> {
     // Probe by setting a time, which needs the file system's journal, as creating a file does.
     const touch = () => new Promise((done) => fs.utimes(directory, new Date(), new Date(), done))
-    await diskCalls.run(this.#deviceOf(directory), 'write', touch)
+    await this.#callFor(directory, 'write', touch)
   }
 
   space(directory: string): Promise<DiskSpace> {
-    return diskCalls.run(this.#deviceOf(directory), 'write', async () => {
+    return this.#callFor(directory, 'write', async () => {
       // A frozen file system still answers statfs, but blocks this rmdir, which changes nothing.
       await new Promise((done) => fs.rmdir(path.join(directory, NO_SUCH_FOLDER), done))
       try {
@@ -184,7 +194,7 @@ export class NodeDisk implements Disk {
 
   async lockDirectory(directory: string): Promise<DirectoryLock> {
     try {
-      this.#devices.set(path.resolve(directory), fs.statSync(directory).dev)
+      this.#calls.set(path.resolve(directory), new DeviceCalls(fs.statSync(directory).dev))
     } catch (error) {
       throw diskError(error, directory, 'stat')
     }
@@ -207,14 +217,14 @@ export class NodeDisk implements Disk {
   }
 
   #callFor<Result>(file: string, kind: CallKind, call: () => Promise<Result>): Promise<Result> {
-    return diskCalls.run(this.#deviceOf(file), kind, call)
+    return this.#callsOf(file).run(kind, call)
   }
 
   /** Finds a path's device without a system call, since even a stat waits on a hung mount. */
-  #deviceOf(target: string): number {
+  #callsOf(target: string): DeviceCalls {
     for (let at = path.resolve(target); ; at = path.dirname(at)) {
-      const device = this.#devices.get(at)
-      if (device !== undefined || at === path.dirname(at)) return device ?? OTHER_DEVICE
+      const calls = this.#calls.get(at)
+      if (calls !== undefined || at === path.dirname(at)) return calls ?? OTHER_DEVICE
     }
   }
 }

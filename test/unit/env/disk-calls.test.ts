@@ -16,7 +16,7 @@ function pool(threads: number) {
 
 it('leaves a thread to others while all calls on one device hang', async () => {
   const { calls, started, hang } = pool(8)
-  const kinds = ['sync', 'write', 'read'] as const
+  const kinds = ['sync', 'write', 'read', 'priority'] as const
   const all = kinds.flatMap((kind) => Array.from({ length: 20 }, () => hang(kind)))
   expect(started).toHaveLength(7)
   expect(await calls.run(2, 'sync', async () => 'synced')).toBe('synced')
@@ -25,7 +25,18 @@ it('leaves a thread to others while all calls on one device hang', async () => {
     await new Promise(setImmediate)
   }
   await Promise.all(all)
-  expect(started).toHaveLength(60)
+  expect(started).toHaveLength(80)
+})
+
+it.each([4, 8])('lets calls with priority pass waiting syncs, with %d threads', async (threads) => {
+  const { calls, started, hang } = pool(threads)
+  for (let count = 0; count < 100; count++) void hang('sync')
+  expect(await calls.run(1, 'priority', async () => 'first')).toBe('first')
+  void hang('priority')
+  const second = calls.run(1, 'priority', async () => 'second')
+  for (const end of started.slice(0, 2)) end()
+  if (threads === 4) started[2]!()
+  expect(await second).toBe('second')
 })
 
 it('frees the thread of a call that fails', async () => {
