@@ -132,8 +132,8 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
       this.#options.failed(error)
       throw error
     }
-    if (!(response instanceof Parked)) return this.#release(response)
-    const reply = response.wait()
+    if (!(response instanceof Parked || decision.isProvisional)) return this.#release(response)
+    const reply = response instanceof Parked ? response.wait() : response
     this.#afterDecision()
     return reply
   }
@@ -178,6 +178,11 @@ export class CoordinatorContext<M extends CoordinatorShard<R>, R> implements Sha
    */
   read<Response>(read: (shard: M) => Response): Response | Promise<Response> {
     return this.#release(this.#guarded(() => read(this.shard)))
+  }
+
+  /** Like `read`, but answers at once. The caller must not pass on what is not committed. */
+  peek<Response>(read: (shard: M) => Response): Response {
+    return this.#guarded(() => read(this.shard))
   }
 
   drop(error: KafkaError): void {

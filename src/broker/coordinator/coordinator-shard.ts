@@ -42,6 +42,8 @@ export interface Decision<R, Response> {
    * With too few in-sync replicas, the request then fails without the shard being dropped.
    */
   readonly canBeRefused?: boolean
+  /** True if the response only asks for another attempt, so that it waits for no record. */
+  readonly isProvisional?: boolean
   /** The response, which is sent once the records and all earlier ones are committed. */
   readonly response: Response | Parked<Response>
 }

@@ -69,6 +69,11 @@ export class CoordinatorTopic<M extends CoordinatorShard<R>, R> {
     return this.runtime.read(this.partitionOf(key), read)
   }
 
+  /** See `CoordinatorContext.peek`. */
+  peek<Response>(key: string, read: (shard: M) => Response): Response {
+    return this.runtime.peek(this.partitionOf(key), read)
+  }
+
   /**
    * Returns the coordinator of a key; -1 if there is none at the moment. If it is this broker and
    * still loading, waits briefly. Creates the topic if it does not exist, and throws

@@ -112,6 +112,11 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
     return this.#active(partition).read(read)
   }
 
+  /** See `CoordinatorContext.peek`. */
+  peek<Response>(partition: number, read: (shard: M) => Response): Response {
+    return this.#active(partition).peek(read)
+  }
+
   /** Calls `read` for each partition that this broker coordinates, and skips those that move. */
   async readEach<Response>(read: (shard: M) => Response): Promise<Response[]> {
     const responses: Response[] = []

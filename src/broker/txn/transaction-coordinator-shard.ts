@@ -43,6 +43,8 @@ export interface PreparedTransaction {
   readonly coordinatorEpoch: number
   /** Returns true once this coordinator is no longer responsible for the transaction. */
   readonly isAbandoned: () => boolean
+  /** Returns true while a request waits for the transaction to be completed. */
+  readonly isAwaited: () => boolean
 }
 
 export interface TransactionCoordinatorShardOptions {
@@ -87,8 +89,8 @@ export interface TransactionListing {
   readonly durationMs: number
 }
 
-const NEEDS_ID = { records: [], response: 'needs a producer id' } as const
-const BEING_COMPLETED = { records: [], response: 'being completed' } as const
+const NEEDS_ID = { records: [], response: 'needs a producer id', isProvisional: true } as const
+const BEING_COMPLETED = { records: [], response: 'being completed', isProvisional: true } as const
 
 /** All transactional ids of one partition of `__transaction_state`. */
 export class TransactionCoordinatorShard implements CoordinatorShard<TransactionRecord> {
@@ -100,6 +102,8 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   readonly #ids: { count: number }
   readonly #finish: (prepared: PreparedTransaction) => void
   readonly #transactions = new Map<string, Transaction>()
+  /** The states of transactions whose record is not committed yet. */
+  readonly #uncommitted = new Set<Transaction>()
   /** When each ongoing transaction began, in monotonic ms. */
   readonly #ongoing = new Map<string, number>()
   /** Callbacks that wait for a transaction to be completed. */
@@ -135,7 +139,11 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     } else {
       this.#transactions.set(transactionalId, transaction)
       if (transaction.state !== 'Ongoing') this.#ongoing.delete(transactionalId)
-      if (!this.#isLoading) this.#begin(transaction)
+      if (!this.#isLoading) {
+        this.#uncommitted.add(transaction)
+        this.#host.whenCommitted(() => this.#uncommitted.delete(transaction))
+        this.#begin(transaction)
+      }
     }
     this.#ids.count += this.#transactions.size
     if (transaction === null || !isPrepared(transaction)) this.#wake(transactionalId)
@@ -174,8 +182,15 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
         coordinatorEpoch: this.#host.leaderEpoch,
         isAbandoned: () =>
           this.#isDropped || this.#transactions.get(transactionalId) !== transaction,
+        isAwaited: () => this.#waiting.has(transactionalId),
       }),
     )
+  }
+
+  /** Reports whether the id is known, and its latest record committed. */
+  isCommitted(transactionalId: string): boolean {
+    const transaction = this.#transactions.get(transactionalId)
+    return transaction !== undefined && !this.#uncommitted.has(transaction)
   }
 
   /**

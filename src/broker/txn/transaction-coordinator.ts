@@ -9,6 +9,7 @@ import { isStorableText } from '../coordinator/storable-text.ts'
 import type { JoinRequest } from './add-partitions.ts'
 import type { EndRequest } from './end-transaction.ts'
 import type { ProducerIdentity } from './epochs.ts'
+import { HeldCompletions } from './held-completions.ts'
 import { COMPLETION_WAIT_MS } from './limits.ts'
 import { exists, type MarkedPartition, type MarkerDestination, MarkerSender } from './markers.ts'
 import type { Transaction } from './transaction.ts'
@@ -46,12 +47,14 @@ export interface TransactionCoordinatorOptions extends CoordinatorOptions {
 export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions
   readonly #markers: MarkerSender
+  readonly #completions: HeldCompletions
   readonly #topic: CoordinatorTopic<TransactionCoordinatorShard, TransactionRecord>
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
     const { clock, config, logger, metadata, destination, retryClock = clock } = options
     this.#markers = new MarkerSender({ clock: retryClock, logger, metadata, destination })
+    this.#completions = new HeldCompletions(retryClock)
     const rules = transactionRulesOf(config)
     const ids = { count: 0 }
     const finish = (prepared: PreparedTransaction) => void this.#finish(prepared)
@@ -65,6 +68,7 @@ export class TransactionCoordinator {
   }
 
   stop(): void {
+    this.#completions.releaseAll()
     this.#topic.runtime.stop()
   }
 
@@ -131,8 +135,14 @@ export class TransactionCoordinator {
     request: ProducerIdentity & { readonly transactionalId: string },
     partitions: readonly MarkedPartition[],
   ): Promise<readonly ErrorCode[]> {
-    requireTransactionalId(request.transactionalId)
-    return this.#topic.read(request.transactionalId, (shard) => shard.verify(request, partitions))
+    const { transactionalId } = request
+    requireTransactionalId(transactionalId)
+    this.#completions.release(transactionalId)
+    const verify = (shard: TransactionCoordinatorShard) => shard.verify(request, partitions)
+    // The records of other producers need not be committed.
+    return this.#topic.peek(transactionalId, (shard) => shard.isCommitted(transactionalId))
+      ? this.#topic.peek(transactionalId, verify)
+      : this.#topic.read(transactionalId, verify)
   }
 
   /**
@@ -160,6 +170,7 @@ export class TransactionCoordinator {
     const startMs = clock.monotonicMs()
     let newProducerId: number | undefined
     for (;;) {
+      this.#completions.release(transactionalId)
       const attempt = await this.#topic.run(transactionalId, (shard) => ({
         ...decide(shard, newProducerId),
         canBeRefused: true,
@@ -182,7 +193,8 @@ export class TransactionCoordinator {
     })
     const timer = this.#options.clock.after(waitMs, resolve)
     try {
-      const takeBack = await this.#topic.read(transactionalId, (shard) =>
+      this.#completions.release(transactionalId)
+      const takeBack = this.#topic.peek(transactionalId, (shard) =>
         shard.whenCompleted(transactionalId, resolve),
       )
       await waited
@@ -197,8 +209,20 @@ export class TransactionCoordinator {
    * this is interrupted, the next coordinator does it again.
    */
   async #finish(prepared: PreparedTransaction): Promise<void> {
+    const { clock, retryClock = clock } = this.#options
+    const startMs = retryClock.monotonicMs()
     if (!(await this.#markers.send(prepared))) return
-    const { transaction, isAbandoned } = prepared
+    const complete = () => void this.#complete(prepared)
+    if (prepared.isAwaited()) complete()
+    else
+      this.#completions.hold(
+        prepared.transaction.transactionalId,
+        retryClock.monotonicMs() - startMs,
+        complete,
+      )
+  }
+
+  async #complete({ transaction, isAbandoned }: PreparedTransaction): Promise<void> {
     const { transactionalId } = transaction
     for (;;) {
       try {
@@ -227,6 +251,7 @@ export class TransactionCoordinator {
 
   async describe(transactionalId: string): Promise<Transaction> {
     requireTransactionalId(transactionalId)
+    this.#completions.release(transactionalId)
     const found = await this.#topic.read(transactionalId, (shard) =>
       shard.describe(transactionalId),
     )
@@ -236,6 +261,7 @@ export class TransactionCoordinator {
 
   /** Returns all transactional ids that this broker coordinates. */
   async list(): Promise<readonly TransactionListing[]> {
+    this.#completions.releaseAll()
     const listed = await this.#topic.runtime.readEach((shard) => shard.list())
     return listed.flat()
   }

@@ -534,3 +534,57 @@ it('transactions time out only once their coordinator has enough replicas', asyn
   await world.clock.advance(CHECK_MS)
   expect(await world.state()).toBe('CompleteAbort')
 })
+
+describe('the syncs that a transaction waits for', () => {
+  /** Commits a transaction whose markers take 18 ms. */
+  async function committedSlowly() {
+    const world = await TransactionWorld.open()
+    const producer = await world.producer()
+    await world.add(producer)
+    world.destination.holding = true
+    await world.end(producer, true)
+    await world.clock.advance(18)
+    world.destination.release()
+    await world.clock.settle()
+    expect(world.storedStates().at(-1)).toBe('PrepareCommit')
+    return { world, producer }
+  }
+
+  it('include none for the completion of the previous one', async () => {
+    const { world, producer } = await committedSlowly()
+    const adding = world.add(producer)
+    expect(world.storedStates().slice(-2)).toEqual(['CompleteCommit', 'Ongoing'])
+    expect(await adding).toBeUndefined()
+  })
+
+  it.each([
+    ['somebody asks', (world: TransactionWorld) => world.state()],
+    ['100 ms pass', (world: TransactionWorld) => world.clock.advance(100)],
+    ['the broker stops', (world: TransactionWorld) => world.transactions.stop()],
+  ])('leave no completion undone when %s', async (_, act) => {
+    const { world } = await committedSlowly()
+    await act(world)
+    expect(world.storedStates().at(-1)).toBe('CompleteCommit')
+  })
+
+  it('include those of its own partitions, and none of other producers', async () => {
+    const world = await TransactionWorld.open()
+    const own = { transactionalId: ID, ...(await world.producer()) }
+    const other = { transactionalId: 'other', ...(await world.producer('other')) }
+    await world.add(own)
+    world.store.holding = true
+    void world.transactions.add({
+      ...other,
+      partitions: new Map([['orders', new Set([0])]]),
+      clientVersion: 0,
+    })
+    const checks = [own, other].map((producer) =>
+      watch(world.transactions.verify(producer, [{ topic: 'orders', partition: 0 }])),
+    )
+    await world.clock.settle()
+    expect(checks.map(({ value }) => value)).toEqual([[ErrorCode.NONE], undefined])
+    world.store.commit()
+    await world.clock.settle()
+    expect(checks[1]!.value).toEqual([ErrorCode.NONE])
+  })
+})
