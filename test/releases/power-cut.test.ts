@@ -53,3 +53,18 @@ it('format 2 opens whole after a power cut, and a clean stop leaves what format 
   // Earlier releases ignore it.
   expect(newKinds()).toEqual(['log-summary-checkpoint'])
 }, 180_000)
+
+it('format 11 opens whole after a stop that kept the write-ahead log, and a power cut', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  extract('format-11', 'kept-wal', folder)
+  expect(kindsOfFiles(folder)).toContain('.ottla-stopped')
+  const deployment = await nodes(1, 'SIGTERM')(built, folder)
+  onTestFinished(() => deployment.end())
+  const consume = (words: string) => told(deployment, `consume ${words} --from start -e`)
+  const orders = linesOf(100, (index) => `order ${index}`)
+  expect((await consume('orders')).split('\n').sort()).toEqual(orders.split('\n').sort())
+  await resume(deployment)
+  await until('the commit', async () => (await consume('payments --committed')).includes('resumed'))
+  expect(await consume('payments --committed')).toBe('committed\nresumed\n')
+}, 180_000)

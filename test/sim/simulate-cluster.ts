@@ -13,7 +13,7 @@ import { FileDamage, strikeEachReplica } from './file-damage.ts'
 import { History } from './history.ts'
 import { likeOfSeed, likeSettings } from './like.ts'
 import { SimInternet } from './network.ts'
-import { NORMAL_PACE } from './paced-disk.ts'
+import { type DiskPace, NORMAL_PACE } from './paced-disk.ts'
 import { Recorder } from './recorder.ts'
 import type { SimulationResult } from './simulate.ts'
 import { isTieredSeed, Tiering } from './tiering.ts'
@@ -78,6 +78,8 @@ const WAL_LIMITS: readonly Settings[] = [
   { 'ottla.log.wal.max.bytes': '1048576' },
   { 'ottla.log.wal.max.bytes': '131072' },
 ]
+/** Every seventh seed has disks on which several frames of the write-ahead log are in flight. */
+const STEADY_PACE: DiskPace = { ...NORMAL_PACE, syncMaxMs: 1.5, syncExtraMs: 6 }
 const HOUR_MS = 3_600_000
 /** The scrub runs beside all other faults, none of which it must take for damage. */
 const SCRUB: Settings = {
@@ -159,6 +161,7 @@ class ClusterSimulation {
   readonly #cast: Cast
   readonly #faults: string[] = []
   readonly #settings: Settings
+  readonly #pace: DiskPace
   readonly #hasUpkeep: boolean
   readonly #blows: readonly Blow[]
   /** True if faults are short, and follow each other quickly. */
@@ -199,6 +202,8 @@ class ClusterSimulation {
     this.#internet = new SimInternet(world)
     const cluster = new SimCluster(world, this.#internet, this.#settings, tiering?.storeFor)
     this.#cluster = cluster
+    this.#pace = seed % 7 === 3 ? STEADY_PACE : NORMAL_PACE
+    for (const broker of cluster.brokers) broker.pace = this.#pace
     this.#scene = new Scene({
       world,
       internet: this.#internet,
@@ -404,7 +409,7 @@ class ClusterSimulation {
           broker.pace = { syncMaxMs: random.between(300, 20_000), otherMaxMs: 20 }
         }
         await world.sleep(random.between(10, 20_000))
-        for (const broker of victims) broker.pace = NORMAL_PACE
+        for (const broker of victims) broker.pace = this.#pace
       } else if (blow === 'clock') {
         const stepMs = random.pick([HOUR_MS, -24 * HOUR_MS, 1_000, -1_000])
         for (const broker of victims) broker.stepClock(stepMs)

@@ -32,6 +32,8 @@ export interface LogManagerOptions {
    * read so far.
    */
   readonly onProgress?: (opened: number, total: number, checkedBytes: number) => void
+  /** Called as logs are closed. */
+  readonly onClosed?: (closed: number, total: number) => void
   readonly onDirectoryFailed?: (directory: LogDirectory) => void
   /**
    * Starts the compaction thread. Undefined if other threads cannot access the disk, as with

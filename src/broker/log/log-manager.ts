@@ -218,6 +218,7 @@ export class LogManager {
 
   async #assignTopicId(log: Log, topicId: string): Promise<void> {
     try {
+      await this.directoryOf(log)?.forgetEarlier(log.topic, log.partition, topicId)
       await log.assignTopicId(topicId)
     } catch (error) {
       throw refusalOf(error, this.directoryOf(log))
@@ -360,8 +361,15 @@ export class LogManager {
     this.tasks.stop()
     await this.moves.close()
     await this.#cleaner.stop()
+    const total = [...this.all()].length
+    let closed = 0
+    const onClosed = () => this.#options.onClosed?.(++closed, total)
     for (const directory of this.directories) {
-      await directory.close(brokerEpoch, foreignClean && (wasInService || directory.wasClean))
+      await directory.close(
+        brokerEpoch,
+        foreignClean && (wasInService || directory.wasClean),
+        onClosed,
+      )
     }
   }
 }

@@ -147,8 +147,9 @@ export class Log {
 
   #joinWal(): void {
     const { wal } = this.#parts.home
-    if (wal === undefined || this.topicId === undefined) return
-    this.#writer.joinWal(wal, this.topicId, this.partition)
+    const { topic, topicId, partition } = this
+    if (wal === undefined || topicId === undefined) return
+    this.#writer.joinWal(wal, { topic, topicId, partition })
   }
 
   /**
@@ -164,7 +165,7 @@ export class Log {
     const indexIntervalBytes = config['index.interval.bytes']
     const found = await recoverLog({ context, directory, isNew, hints, indexIntervalBytes })
     const log = new Log(options, found)
-    await log.checkpoints.settleRecovered(found)
+    await log.checkpoints.settleRecovered(found, hints)
     context.producerIds.limit(found.producers)
     return log
   }
@@ -175,7 +176,7 @@ export class Log {
    */
   async assignTopicId(topicId: string): Promise<void> {
     assert(this.topicId === undefined, 'a topic id never changes')
-    await this.#parts.files.assignTopicId(topicId)
+    await this.#parts.files.folder.assignId(topicId, this.segmentCount > 0)
     this.topicId = topicId
     this.#joinWal()
   }
@@ -548,24 +549,16 @@ export class Log {
 
   /**
    * Writes everything to disk and closes the log. If it has failed or the disk is full, its files
-   * stay as after a crash.
+   * stay as after a crash. `checkpointed` is for `LogCheckpoints.finish`.
    */
-  async close(): Promise<void> {
+  async close(checkpointed?: number): Promise<void> {
     if (this.#refusal === isClosed) return
     this.#refuseForGood()
     await this.#parts.changes.idle()
     if (this.#keys.isUsed) await this.#keys.close(true)
     await this.#writer.settled()
-    try {
-      const isWhole = this.#truncator.cutOffset === Number.POSITIVE_INFINITY
-      if (this.failed === undefined && !this.#writer.isStalled && isWhole) {
-        await this.checkpoints.completeFiles()
-        this.isClean = true
-      }
-    } catch (error) {
-      const fields = { err: error, directory: this.directory }
-      this.#parts.context.env.logger.warn(fields, 'the log could not be closed cleanly')
-    }
+    const hasOpenGap = this.appends.firstOpenGap < Number.POSITIVE_INFINITY
+    this.isClean = await this.checkpoints.finish(hasOpenGap ? undefined : checkpointed)
     this.#writer.stop()
     await this.#parts.files.close()
     this.#closeFiles()

@@ -16,7 +16,7 @@ export async function stableRange(log: Log, baseOffset: number): Promise<StableR
   const isWhole = segment.baseOffset === baseOffset && endOffset === log.logEndOffset
   let sizeBytes = isWhole ? segment.sizeBytes : 0
   // The log is synced first, so that a power failure cannot take from it what the bucket has.
-  await log.flush()
+  if (log.durableOffset < endOffset) await log.flush()
   if (!isWhole) {
     for await (const { length } of batchesOf(log, { baseOffset, endOffset })) sizeBytes += length
   }

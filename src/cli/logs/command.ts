@@ -5,9 +5,11 @@ import { countWithNoun } from '../../base/plural.ts'
 import { pushAll } from '../../base/push-all.ts'
 import { Checkpoints } from '../../broker/log/checkpoints/checkpoints.ts'
 import { foreignEntryIn } from '../../broker/log/directories/meta-properties.ts'
-import { isPartition } from '../../broker/log/directories/own-files.ts'
 import { type Finding, offsetsText } from '../../broker/log/inspection/finding.ts'
-import { partitionFoldersAt } from '../../broker/log/inspection/partition-folders.ts'
+import {
+  partitionFoldersAt,
+  partitionTestFor,
+} from '../../broker/log/inspection/partition-folders.ts'
 import {
   type PartitionReport,
   reportPartition,
@@ -71,7 +73,7 @@ async function dump(
   out: Output,
 ): Promise<void> {
   const wals = new Map<string, WalReport>()
-  for (const { directory, folders, walFile } of targetsOf(world.disk, paths)) {
+  for (const { directory, folders, walFile } of await targetsOf(world.disk, paths)) {
     if (walFile !== undefined) {
       await new WalPage(world, out).show(walFile, detail)
       continue
@@ -153,7 +155,7 @@ async function verify(
       await out.line(`  ${KIND_TEXTS[kind]}  ${file}: ${text}`)
     }
   }
-  const targets = targetsOf(disk, paths)
+  const targets = await targetsOf(disk, paths)
   for (const { directory, walFile } of targets.filter(isCopy)) {
     if (walFile === undefined) continue
     const wal = await WalReport.ofCopy(disk, walFile)
@@ -184,10 +186,14 @@ async function verify(
 const KIND_TEXTS = { lost: 'LOST   ', rebuildable: 'damaged', note: 'note   ' } as const
 
 /** Throws `UsageError` if a repair would change files that only look like a broker's. */
-function requireOwn(disk: Disk, directory: string, targets: readonly Target[]): void {
-  const checkpoints = new Checkpoints(disk, directory)
+async function requireOwn(
+  disk: Disk,
+  directory: string,
+  targets: readonly Target[],
+): Promise<void> {
+  const isOwn = await partitionTestFor(disk, directory)
   const folders = targets.flatMap((target) => target.folders)
-  const other = folders.find((folder) => !isPartition(disk, folder, checkpoints))
+  const other = folders.find((folder) => !isOwn(basename(folder)))
   if (other !== undefined) {
     throw new UsageError(
       `${other} is no partition of its directory; name the folder of a partition`,
@@ -206,12 +212,12 @@ async function repair(
   { disk, style }: LogsWorld,
   out: Output,
 ): Promise<number> {
-  const targets = targetsOf(disk, paths)
+  const targets = await targetsOf(disk, paths)
   const copy = targets.find(isCopy)?.walFile
   if (copy !== undefined)
     throw new UsageError(`${copy.path} is not replayed by a start, so there is nothing to repair`)
   const directories = byDirectory(targets)
-  for (const [directory, inside] of directories) requireOwn(disk, directory, inside)
+  for (const [directory, inside] of directories) await requireOwn(disk, directory, inside)
   const options = { disk, giveUpDamaged, indexIntervalBytes: INDEX_INTERVAL_BYTES }
   const locks = []
   const repairs: Repair[] = []
@@ -251,17 +257,18 @@ interface Target {
   readonly walFile?: FoundWalFile
 }
 
-function targetsOf(disk: Disk, paths: readonly string[]): Target[] {
-  return paths.map((given) => {
+function targetsOf(disk: Disk, paths: readonly string[]): Promise<Target[]> {
+  const targets = paths.map(async (given) => {
     const path = resolve(given)
     const walFile = isWalPath(disk, path) ? walFileAt(disk, path) : undefined
     if (walFile !== undefined) return { directory: dirname(path), folders: [], walFile }
-    const folders = partitionFoldersAt(disk, path)
+    const folders = await partitionFoldersAt(disk, path)
     const [first] = folders
     if (first !== undefined) return { directory: dirname(first), folders }
     if (!path.endsWith('.wal')) throw new UsageError(`there are no partitions in ${given}`)
-    throw new UsageError(`there is no file ${given}; a clean stop removes the write-ahead log`)
+    throw new UsageError(`there is no file ${given}; a clean stop may remove the write-ahead log`)
   })
+  return Promise.all(targets)
 }
 
 /** For the metadata log, also checks that an intact snapshot covers all before the log start. */

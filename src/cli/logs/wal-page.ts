@@ -5,12 +5,8 @@ import { countWithNoun } from '../../base/plural.ts'
 import { offsetsText } from '../../broker/log/inspection/finding.ts'
 import { foldersByKey, isWalOutdated, OUTDATED } from '../../broker/log/inspection/wal-report.ts'
 import { walkWal } from '../../broker/log/inspection/wal-walk.ts'
-import {
-  batchesOf,
-  ENTRY_HEADER_BYTES,
-  FRAME_HEADER_BYTES,
-  type WalEntry,
-} from '../../broker/log/wal/format.ts'
+import { partitionOfFolder } from '../../broker/log/segments/file-names.ts'
+import { batchesOf, type WalEntry } from '../../broker/log/wal/format.ts'
 import type { FoundWalFile } from '../../broker/log/wal/reader.ts'
 import type { Disk } from '../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf, recordCountOf } from '../../records/batch.ts'
@@ -38,19 +34,26 @@ export class WalPage {
     await this.#out.line(`${this.#style.bold(basename(path))}  ${facts}`)
     if (isWalOutdated(this.#disk, dirname(path))) await this.#out.line(`  ! ${OUTDATED}`)
     const folders = foldersByKey(this.#disk, dirname(path))
-    for await (const { position, sizeBytes, entries } of walkWal(this.#disk, file)) {
+    for await (const { position, sizeBytes, entries, folders: created } of walkWal(
+      this.#disk,
+      file,
+    )) {
       if (entries === undefined) {
         await this.#out.line(`  ! ${sizeBytes} bytes at position ${position} cannot be read`)
         continue
       }
-      const content = `${countWithNoun(entries.length, 'entry', 'entries')}, ${sizeText(sizeBytes)}`
+      const content = `${countWithNoun(entries.length + created.length, 'entry', 'entries')}, ${sizeText(sizeBytes)}`
       await this.#out.line(`  ${this.#style.accent(`frame at ${position}  ${content}`)}`)
-      let at = position + FRAME_HEADER_BYTES
+      for (const { folder, topicId } of created) {
+        folders.set(
+          keyOfPartition(topicId, partitionOfFolder(folder)?.partition ?? -1),
+          escapeControls(folder),
+        )
+        await this.#out.line(`    ${escapeControls(`${folder}  has topic id ${topicId}`)}`)
+      }
       for (const entry of entries) {
         await this.#out.line(`    ${entryText(entry, folders)}`)
-        at += ENTRY_HEADER_BYTES
-        if (detail.batches) await this.#showBatches(entry, at, detail)
-        at += entry.batches.length
+        if (detail.batches) await this.#showBatches(entry, position + entry.at, detail)
       }
     }
   }

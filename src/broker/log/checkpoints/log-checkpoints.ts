@@ -1,18 +1,23 @@
+import { KafkaError } from '#protocol'
 import type { LogTruncator } from '../deletion/log-truncator.ts'
 import { storageError } from '../disk-errors.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
 import { encodeProducers } from '../producers/producer-snapshot.ts'
 import type { RecoveredLog } from '../recovery/recovered-log.ts'
+import type { LogHints } from '../recovery/recovery-options.ts'
+import { DeferredSyncs } from './deferred-syncs.ts'
 import { epochsChecksum, type LogBounds, type LogSummary, segmentsChecksum } from './log-summary.ts'
 
 /** Makes durable what the checkpoints of one log rely on. */
 export class LogCheckpoints {
+  readonly deferred: DeferredSyncs
   readonly #log: LogState
   readonly #parts: LogParts
   readonly #truncator: Pick<LogTruncator, 'cutOffset'>
 
   constructor(log: LogState, parts: LogParts, truncator: Pick<LogTruncator, 'cutOffset'>) {
+    this.deferred = new DeferredSyncs(log, parts)
     this.#log = log
     this.#parts = parts
     this.#truncator = truncator
@@ -22,10 +27,14 @@ export class LogCheckpoints {
    * Makes the recovered content durable before it is used. After a crash of the process alone, what
    * recovery reads may be in the page cache only.
    */
-  async settleRecovered(found: RecoveredLog): Promise<void> {
+  async settleRecovered(found: RecoveredLog, hints: LogHints): Promise<void> {
     const { files, segments, context, writer, home } = this.#parts
-    if (this.#log.topicId !== undefined) await files.assignTopicId(this.#log.topicId)
-    if (segments.count === 0) return
+    const { topicId } = this.#log
+    if (topicId !== undefined && hints.isIdLogged) await files.folder.assignLoggedId(topicId)
+    else if (topicId !== undefined) await files.folder.assignId(topicId, segments.count > 0)
+    // After a failed sync, the entry with the topic id may never reach the disk.
+    if (hints.syncFailed) await files.storeTopicId()
+    if (segments.count === 0 || this.deferred.deferAtStart(found, hints)) return
     for (const segment of segments) {
       if (segment.baseOffset < found.checkedFrom) continue
       await files.storeIndexes(segment)
@@ -52,17 +61,19 @@ export class LogCheckpoints {
   async prepareCheckpoint(): Promise<number | undefined> {
     const { segments, files, damaged, writer } = this.#parts
     if (this.#log.failed !== undefined || this.#log.isAbandoned) return undefined
-    const { recoveryPoint } = this.#log
     try {
+      if (this.deferred.arePending) await writer.syncWritten()
+      const { recoveryPoint } = this.#log
       const { active } = segments
       if (active !== undefined) await files.flushIndexes(active, true)
       // A log without records skips these files: it needs no leader epochs, and thousands of logs
       // may have been created at once.
       if (active !== undefined || !damaged.isEmpty) await files.storeRest()
       if (this.#log.isAbandoned) return undefined
+      this.deferred.arePending = false
       return Math.min(recoveryPoint, this.#log.recoveryPoint, this.#truncator.cutOffset)
     } catch (error) {
-      writer.tolerate(error)
+      if (!(error instanceof KafkaError)) writer.tolerate(error)
       return undefined
     }
   }
@@ -81,12 +92,14 @@ export class LogCheckpoints {
       epochs: epochsChecksum(this.#parts.epochs.entries, bounds),
       aborts,
       gaps: this.#parts.segments.gaps.filter(({ to }) => to > bounds.logStartOffset),
+      isBeingCut: this.#truncator.cutOffset < Number.POSITIVE_INFINITY || undefined,
+      stop: this.deferred.stop,
     }
   }
 
-  /** True if a full disk did not take all indexes, so that the next checkpoint must try again. */
+  /** True if a full disk or the start has left indexes for the next checkpoint to store. */
   get hasUnstoredIndexes(): boolean {
-    return this.#parts.files.hasUnstored
+    return this.#parts.files.hasUnstored || this.deferred.arePending
   }
 
   /** Checkpoints the recovery point of this log alone. */
@@ -96,10 +109,31 @@ export class LogCheckpoints {
     await this.#parts.writer.attempt(() => this.#parts.home.persistRecoveryPoint(this.#log, offset))
   }
 
+  /**
+   * Stores the files of a closed log, and resolves to whether all its records are durable. With
+   * `checkpointed`, they may be so in the write-ahead log only; see `DeferredSyncs.deferAtStop`.
+   */
+  async finish(checkpointed: number | undefined): Promise<boolean> {
+    const { context, writer } = this.#parts
+    const isWhole = this.#truncator.cutOffset === Number.POSITIVE_INFINITY
+    if (this.#log.failed !== undefined || writer.isStalled || !isWhole) return false
+    try {
+      const isDeferred =
+        checkpointed !== undefined && (await this.deferred.deferAtStop(checkpointed))
+      if (!isDeferred) await this.#completeFiles()
+      return true
+    } catch (error) {
+      const fields = { err: error, directory: this.#log.directory }
+      context.env.logger.warn(fields, 'the log could not be closed cleanly')
+      return false
+    }
+  }
+
   /** Flushes the log and stores its indexes and snapshot, so that the next start skips recovery. */
-  async completeFiles(): Promise<void> {
+  async #completeFiles(): Promise<void> {
     const { segments, files, producers, home } = this.#parts
     await this.#parts.writer.flush()
+    await files.storeTopicId()
     const { active } = segments
     if (active === undefined || !files.areOutdated) return
     active.completeTimeIndex()

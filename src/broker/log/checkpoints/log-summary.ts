@@ -27,6 +27,21 @@ export interface LogSummary {
    * leave them. Apart from these, each segment ends where the next begins.
    */
   readonly gaps: readonly OffsetRange[]
+  /** True during a truncation, of which a killed process may leave steps unsynced. */
+  readonly isBeingCut?: boolean | undefined
+  readonly stop?: UnsyncedStop | undefined
+}
+
+/** What a clean stop records of a log that it leaves to the write-ahead log. */
+export interface UnsyncedStop {
+  /** The offset below which the segments are synced. Their indexes may not be. */
+  readonly syncedOffset: number
+  /** The end of the log. All below it is durable. */
+  readonly endOffset: number
+  /** The checksum of the active segment's whole transaction index. */
+  readonly aborts: number
+  /** The leader epochs that begin at or above the checkpointed recovery point. */
+  readonly epochs: readonly EpochStart[]
 }
 
 /** Returns a checksum of the segments' base offsets, and of the sizes of sealed, durable ones. */

@@ -148,7 +148,7 @@ export class LogTrimmer {
     return this.#parts.changes.run(async () => {
       const next = part ?? this.nothingBelow(this.startOffset)
       if (next === this.remotePart) return
-      await files.prepareFolder()
+      await files.folder.prepare()
       await this.#noteRemote(next)
       epochs.prepend(part?.epochs ?? [], this.startOffset)
       epochs.truncateFromStart(this.totalStartOffset)

@@ -151,7 +151,7 @@ export class LogTruncator {
     await this.#insist(() => files.retire(removed, 0, kept))
     await this.#insist(() => files.removeSnapshots((snapshot) => snapshot !== kept))
     // The topic id is stored, or the new offset would pass to a later topic of the same name.
-    await this.#insist(async () => files.prepareFolder())
+    await this.#insist(async () => files.folder.prepare())
     await this.#insist(() => files.syncDirectories())
     if (history !== undefined) {
       files.snapshots.add(offset, history.producers)

@@ -6,33 +6,31 @@ import { endOfTurn } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { CheckpointWriter } from '../checkpoints/checkpoint-writer.ts'
 import { Checkpoints } from '../checkpoints/checkpoints.ts'
-import { OWN_CHECKPOINT, OwnCheckpoints } from '../checkpoints/own-checkpoints.ts'
+import { OWN_CHECKPOINT } from '../checkpoints/own-checkpoints.ts'
 import { isRetriable } from '../disk-errors.ts'
 import type { FlushPolicy, Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
 import { lostFolders, topicIdOf } from '../recovery/lost-folders.ts'
 import type { LogHints } from '../recovery/recovery-options.ts'
-import {
-  clearSyncFailure,
-  hasMarker,
-  hasSyncFailure,
-  markSyncFailure,
-  placeMarker,
-} from '../recovery/sync-failure-marker.ts'
+import { clearSyncFailure, markSyncFailure, placeMarker } from '../recovery/sync-failure-marker.ts'
 import {
   CLEAN_SHUTDOWN,
   deletedFolderName,
   folderName,
   isDeletedFolder,
+  STOPPED,
   strayFolderName,
   UNSYNCED,
 } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
-import { recoverWal, removeOutdatedWal } from '../wal/replay.ts'
+import { SerialQueue } from '../serial-queue.ts'
+import { recoverWal } from '../wal/replay.ts'
+import { storeTails } from '../wal/tails.ts'
 import { WriteAheadLog } from '../wal/write-ahead-log.ts'
 import type { Ballast } from './ballast.ts'
 import { FolderRemover } from './folder-remover.ts'
 import { FreeSpace } from './free-space.ts'
+import { LastRun } from './last-run.ts'
 import { LogFolders } from './log-folders.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { makeLogDirectory } from './make-directory.ts'
@@ -40,6 +38,12 @@ import { claimDirectory, ignoresCase } from './meta-properties.ts'
 
 /** Removed logs are collected for this many event loop turns, to share a checkpoint write. */
 const TURNS_PER_REMOVAL = 4
+
+/**
+ * A stop syncs at most this many changed logs, which takes about ten syncs each. If there are more,
+ * it keeps the write-ahead log instead.
+ */
+const MAX_SYNCED_AT_STOP = 8
 
 /** The write-ahead log takes at most this share of a volume. */
 const WAL_MAX_SHARE = 1 / 16
@@ -68,23 +72,24 @@ export class LogDirectory implements LogHome {
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
-  /** The checkpoints, once `readState` has read them. */
-  #read: Checkpoints | undefined
+  /** What `readState` has read. */
+  #read: { readonly checkpoints: Checkpoints; readonly lastRun: LastRun } | undefined
   /** Folders that had records and were missing at the start, with no sign of a deletion. */
   lostFolders: readonly string[] = []
   /** Folders of deleted logs that were found at the start. */
   #leftOvers: readonly string[] = []
   /** True if everything was on disk at the last shutdown. */
   wasClean = false
-  /** True if the clean-shutdown marker was found at the start, even without recovery points. */
-  #wasMarked = false
   /** True if records acknowledged before this start may be lost, because they were never synced. */
   mayHaveLost = false
-  /** True if the device failed under the previous process; see `sync-failure-marker.ts`. */
-  #hasSyncFailure = false
+  /** True if the start has left syncs to the first checkpoint. */
+  hasDeferredSyncs = false
+  /** The topic ids that the checkpoints on disk may have for folders that were found without one. */
+  readonly #listedIds = new Map<string, string>()
   readonly #writer: CheckpointWriter
   /** The write of checkpoints that the latest removals share. */
   #notingRemovals: Promise<void> | undefined
+  readonly #removals = new SerialQueue()
   readonly #remover: FolderRemover
   #isClosed = false
 
@@ -114,7 +119,12 @@ export class LogDirectory implements LogHome {
 
   get #checkpoints(): Checkpoints {
     assert(this.#read !== undefined, 'the checkpoints have been read')
-    return this.#read
+    return this.#read.checkpoints
+  }
+
+  get #lastRun(): LastRun {
+    assert(this.#read !== undefined, 'the markers have been read')
+    return this.#read.lastRun
   }
 
   /** Creates the directory if it is missing, and locks it. */
@@ -139,28 +149,25 @@ export class LogDirectory implements LogHome {
    */
   async readState(flushPolicy: FlushPolicy): Promise<string[]> {
     const checkpoints = new Checkpoints(this.#disk, this.path)
-    this.#read = checkpoints
+    const hasWal = this.wal?.isEnabled === true
+    const lastRun = new LastRun(this.#env, this.path, checkpoints, { flushPolicy, hasWal })
+    this.#read = { checkpoints, lastRun }
     const { recoveryPoints, logStarts, highWatermarks, cleaned, summaries } = checkpoints
     for (const file of checkpoints.damagedFiles) {
       this.#env.logger.warn({ directory: this.path, file }, 'a damaged checkpoint is ignored')
     }
-    const marker = `${this.path}/${CLEAN_SHUTDOWN}`
-    this.#wasMarked = hasMarker(this.#disk, marker)
-    this.wasClean = this.#wasMarked && checkpoints.hasRecoveryPoints
-    this.#hasSyncFailure = hasSyncFailure(this.#disk, this.path)
-    if (this.#hasSyncFailure) {
-      this.wasClean = false
-      checkpoints.distrustFiles()
-    }
-    if (this.wasClean) await removeOutdatedWal(this.#env, this.path)
-    await this.#disk.remove(marker)
-    await this.#noteFlushPolicy(flushPolicy)
-    await this.#disk.syncDirectory(this.path)
+    this.wasClean = lastRun.wasClean
+    this.mayHaveLost = lastRun.mayHaveLost
+    if (lastRun.hasSyncFailure) checkpoints.distrustFiles()
+    await lastRun.takeOver()
     const entries = this.#disk.list(this.path)
     const names = entries.filter(({ isDirectory }) => isDirectory).map(({ name }) => name)
     const folders = names.filter((name) => !isDeletedFolder(name))
     this.#leftOvers = names.filter(isDeletedFolder)
     this.lostFolders = lostFolders(checkpoints, names)
+    this.hasDeferredSyncs = lastRun.defersSyncs && folders.length > 0
+    // If this process is killed in its recovery, the next one cannot see what is left to sync.
+    if (this.hasDeferredSyncs) markSyncFailure(this.#disk, this.path)
     const found = new Set(folders)
     for (const offsets of [recoveryPoints, logStarts, highWatermarks, cleaned, summaries]) {
       for (const folder of offsets.keys()) if (!found.has(folder)) this.#writer.gone.add(folder)
@@ -170,7 +177,7 @@ export class LogDirectory implements LogHome {
 
   /** Returns the folders that hold logs, among those that are named like partitions. */
   partitionsAmong(folders: readonly string[]): string[] {
-    return this.folders.partitionsAmong(folders, this.#checkpoints)
+    return this.folders.partitionsAmong(folders, this.#checkpoints, this.#lastRun.logged.topicIds)
   }
 
   /** Creates a lost folder anew. Recovery then finds that it lacks the checkpointed offsets. */
@@ -183,7 +190,9 @@ export class LogDirectory implements LogHome {
   /** Returns the topic id of a folder that was found at the start. */
   async identify(folder: string): Promise<string | undefined> {
     const path = `${this.path}/${folder}`
-    const stored = parsePartitionMetadata(this.#disk.readWhole(`${path}/${PARTITION_METADATA}`))
+    const stored =
+      parsePartitionMetadata(this.#disk.readWhole(`${path}/${PARTITION_METADATA}`)) ??
+      this.#lastRun.logged.topicIds.get(folder)
     const { topicId, isReplaced } = topicIdOf(this.#checkpoints, folder, stored)
     if (!isReplaced) return topicId
     const target = strayFolderName(folder, this.#env.random.bytes(16).toString('hex'))
@@ -194,15 +203,6 @@ export class LogDirectory implements LogHome {
     await this.#disk.syncDirectory(this.path)
     await this.folders.returnOtherFiles([target])
     return topicId
-  }
-
-  /** Records the flush policy on disk, and sets `mayHaveLost` from that of the previous run. */
-  async #noteFlushPolicy(flushPolicy: FlushPolicy): Promise<void> {
-    const marker = `${this.path}/${UNSYNCED}`
-    const wasUnsynced = this.#disk.readWhole(marker) !== undefined
-    this.mayHaveLost = !this.wasClean && (wasUnsynced || flushPolicy === 'os')
-    if (flushPolicy === 'os' && !wasUnsynced) placeMarker(this.#disk, marker)
-    if (flushPolicy === 'sync' && wasUnsynced && this.wasClean) await this.#disk.remove(marker)
   }
 
   /** Creates the write-ahead log. Must be called before any log is opened. */
@@ -219,15 +219,23 @@ export class LogDirectory implements LogHome {
   /** Gives the recovered logs what only the write-ahead log has. */
   async replayWal(context: LogContext): Promise<void> {
     const { wal, path } = this
-    if (wal === undefined || this.wasClean) return
-    const { isDamaged } = await recoverWal(context, path, wal, [...this.logs.values()])
+    if (wal === undefined || !this.#lastRun.needsReplay) return
+    const logs = [...this.logs.values()]
+    const { isDamaged } = await recoverWal(context, path, wal, logs, this.hasDeferredSyncs)
     if (isDamaged) {
       this.mayHaveLost = true
       placeMarker(this.#disk, `${path}/${UNSYNCED}`)
       await this.#disk.syncDirectory(path)
     }
     if (!this.mayHaveLost) this.#reportCutLogs()
-    await wal.tryCheckpoint()
+    // Clients must notice lost records, as after a crash.
+    this.wasClean &&= !this.mayHaveLost
+    const isNeeded =
+      isDamaged || logs.some(({ checkpoints }) => checkpoints.deferred.awaitsCheckpoint)
+    if (isNeeded || !this.hasDeferredSyncs) await wal.tryCheckpoint()
+    if (!this.hasDeferredSyncs) return
+    await storeTails(wal, logs)
+    await this.#clearSyncFailure()
   }
 
   /**
@@ -246,28 +254,9 @@ export class LogDirectory implements LogHome {
     }
   }
 
-  hintsFor(folder: string): LogHints {
-    const recoveryPoint = this.#checkpoints.recoveryPoints.get(folder)
-    const logStartOffset = this.#checkpoints.logStarts.get(folder) ?? 0
-    const noted = {
-      // Without a checkpoint it is 0, until the leader or the followers say what is committed.
-      highWatermark: this.#checkpoints.highWatermarks.get(folder) ?? 0,
-      cleanedOffset: this.#checkpoints.cleaned.get(folder),
-      syncFailed: this.#hasSyncFailure,
-      summary: this.#checkpoints.summaries.get(folder),
-    }
-    if (recoveryPoint !== undefined) {
-      return { recoveryPoint, logStartOffset, clean: this.wasClean, ...noted }
-    }
-    // The folder's own checkpoint is read: it may have come from another directory just before a
-    // crash. For a new log, this directory may have recorded only the start offset.
-    const own = new OwnCheckpoints(this.#env, `${this.path}/${folder}`).read()
-    const startOffset = Math.max(own.logStartOffset, logStartOffset)
-    // The next checkpoint lists the recovery point, so it must list the log start, too.
-    if (startOffset > 0) this.#checkpoints.logStarts.set(folder, startOffset)
-    // A clean shutdown has synced all that is committed, so none of it is a torn write.
-    const synced = Math.max(own.recoveryPoint, this.#wasMarked ? noted.highWatermark : 0)
-    return { ...own, ...noted, logStartOffset: startOffset, recoveryPoint: synced }
+  /** `topicId` is for logs that the start has found, of which the write-ahead log may know. */
+  hintsFor(folder: string, topicId?: string): LogHints {
+    return this.#lastRun.hintsFor(folder, topicId)
   }
 
   add(log: Log): void {
@@ -276,6 +265,8 @@ export class LogDirectory implements LogHome {
     // Kafka does not checkpoint a log start that equals the base offset of the first segment.
     const { localLogStartOffset } = log
     if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
+    const listedId = this.#checkpoints.summaries.get(folder)?.topicId
+    if (log.topicId === undefined && listedId !== undefined) this.#listedIds.set(folder, listedId)
     if (!this.#checkpoints.summaries.delete(folder)) this.#writer.hasUnlisted = true
     // After a crash, it is unknown how far above the recovery point a damaged log went.
     if (!this.wasClean && log.hasLostEnd) this.mayHaveLost = true
@@ -283,8 +274,8 @@ export class LogDirectory implements LogHome {
 
   /**
    * Resolves once nothing on disk refers to an earlier log of this partition. After a crash, its
-   * checkpointed offsets would hide records of a new log, and its entries in the write-ahead log
-   * would be appended. Rejects if the disk is full.
+   * checkpointed offsets and topic id would hide records of a new log, and its entries in the
+   * write-ahead log would be appended. Rejects if the disk is full.
    */
   async forgetEarlier(
     topic: string,
@@ -292,7 +283,10 @@ export class LogDirectory implements LogHome {
     topicId: string | undefined,
   ): Promise<void> {
     const folder = folderName(topic, partition)
-    if (this.#writer.gone.has(folder)) await this.#writer.write()
+    if (this.#writer.gone.has(folder) || (this.#listedIds.get(folder) ?? topicId) !== topicId) {
+      await this.#writer.write()
+      this.#listedIds.clear()
+    }
     this.#checkpoints.summaries.delete(folder)
     if (topicId !== undefined) await this.wal?.forget(keyOfPartition(topicId, partition))
   }
@@ -360,18 +354,28 @@ export class LogDirectory implements LogHome {
 
   /** Called when all logs are open and what recovery found is durable. */
   async opened(): Promise<void> {
+    if (this.offline !== undefined) return
     // After a clean shutdown, or if there are no logs, a checkpoint is usually not needed.
-    const isNew = (log: Log) => !this.wasClean || this.#writer.hasUnlisted || log.damage.length > 0
-    const isDue =
-      this.#writer.gone.size > 0 || this.#hasSyncFailure || [...this.logs.values()].some(isNew)
-    if (isDue) await this.checkpoint()
+    const { needsReplay, hasSyncFailure } = this.#lastRun
+    const logs = [...this.logs]
+    const isNew = ([, log]: [string, Log]) =>
+      needsReplay || this.#writer.hasUnlisted || log.damage.length > 0
+    const isSynced = ([, log]: [string, Log]) =>
+      log.damage.length > 0 || !log.checkpoints.deferred.arePending
+    if (this.#writer.gone.size > 0 || hasSyncFailure || logs.some(isNew)) {
+      await this.#checkpointLogs(logs.filter(isSynced))
+    }
     // Folders of deleted logs are removed only now: while the checkpoints list a log, its renamed
     // folder is the proof that it was deleted, not lost.
     for (const name of this.#leftOvers) this.#remover.remove(name)
-    if (!this.#hasSyncFailure || this.offline !== undefined) return
+    if (hasSyncFailure) await this.#clearSyncFailure()
+  }
+
+  async #clearSyncFailure(): Promise<void> {
+    if (this.offline !== undefined) return
     try {
       await clearSyncFailure(this.#disk, this.path)
-      this.#hasSyncFailure = false
+      if (this.offline !== undefined) markSyncFailure(this.#disk, this.path)
     } catch (error) {
       this.#tolerate(error, 'the marker of a failed sync could not be removed')
     }
@@ -385,14 +389,19 @@ export class LogDirectory implements LogHome {
    */
   async checkpoint(): Promise<void> {
     if (this.offline !== undefined) return
-    await this.wal?.tryCheckpoint()
+    await this.wal?.checkpointInTurn()
+    await this.#checkpointLogs([...this.logs])
+  }
+
+  async #checkpointLogs(logs: readonly (readonly [string, Log])[]): Promise<void> {
     const budget = new TimeBudget(this.#env.clock)
-    for (const [folder, log] of [...this.logs]) {
+    for (const [folder, log] of logs) {
       if (budget.isOver()) await budget.pause()
+      if (this.#isClosed) return
       const isNoted = this.#checkpoints.recoveryPoints.get(folder) === log.recoveryPoint
       if (isNoted && !log.checkpoints.hasUnstoredIndexes) continue
       const offset = await log.checkpoints.prepareCheckpoint()
-      if (offset !== undefined && this.logs.has(folder))
+      if (offset !== undefined && this.logs.has(folder) && !this.#isClosed)
         this.#checkpoints.recoveryPoints.set(folder, offset)
     }
     // A closed directory may belong to another broker by now.
@@ -470,7 +479,7 @@ export class LogDirectory implements LogHome {
     try {
       this.folders.renameAway(folder, target)
       onRenamed?.()
-      this.#notingRemovals ??= this.#noteRemovals()
+      this.#notingRemovals ??= this.#removals.run(() => this.#noteRemovals())
       await this.#notingRemovals
       if (!this.#isClosed) await this.folders.returnOtherFiles([target])
     } catch (error) {
@@ -532,16 +541,29 @@ export class LogDirectory implements LogHome {
   // Closing.
 
   /** Closes all logs. With `marksClean` and if all succeeded, the next start needs no recovery. */
-  async close(brokerEpoch: number, marksClean: boolean): Promise<void> {
+  async close(brokerEpoch: number, marksClean: boolean, onClosed: () => void): Promise<void> {
     this.#isClosed = true
     this.#remover.close()
     const logs = [...this.logs]
+    const keepsWal = await this.#leaveToWal([...this.logs.values()])
     this.wal?.stop()
-    await Promise.all(logs.map(([, log]) => log.close()))
+    const checkpointed = (folder: string) =>
+      keepsWal ? (this.#checkpoints.recoveryPoints.get(folder) ?? 0) : undefined
+    await Promise.all(logs.map(([folder, log]) => log.close(checkpointed(folder)).then(onClosed)))
     await this.wal?.close()
     await this.ballast.close()
     if (this.offline === undefined) await this.#noteStop(logs, marksClean ? brokerEpoch : undefined)
     this.unlock()
+  }
+
+  /** Resolves to false if the stop is to sync each log. Otherwise all is made durable without that. */
+  async #leaveToWal(logs: readonly Log[]): Promise<boolean> {
+    const { wal } = this
+    const changed = logs.filter(({ checkpoints }) => checkpoints.deferred.hasChanged)
+    if (changed.length <= MAX_SYNCED_AT_STOP || this.offline !== undefined) return false
+    if (!wal?.isEnabled || wal.awaitsWipe) return false
+    await storeTails(wal, changed)
+    return true
   }
 
   /**
@@ -551,17 +573,19 @@ export class LogDirectory implements LogHome {
     logs: readonly (readonly [string, Log])[],
     brokerEpoch: number | undefined,
   ): Promise<void> {
+    let keepsWal = false
     for (const [folder, log] of logs) {
-      if (log.isClean) this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
+      if (log.checkpoints.deferred.stop !== undefined) keepsWal = true
+      else if (log.isClean) this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
     }
     try {
       await this.#writer.write()
       await this.folders.returnOtherFiles()
       if (!logs.every(([, log]) => log.isClean)) return
-      await this.wal?.remove()
+      if (!keepsWal) await this.wal?.remove()
       if (brokerEpoch === undefined) return
       const marker = Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))
-      await this.#disk.replaceWhole(`${this.path}/${CLEAN_SHUTDOWN}`, marker)
+      await this.#disk.replaceWhole(`${this.path}/${keepsWal ? STOPPED : CLEAN_SHUTDOWN}`, marker)
     } catch (error) {
       this.#tolerate(
         error,

@@ -28,12 +28,16 @@ export class LogFolders {
   }
 
   /** Returns the folders that hold logs, among those that are named like partitions. */
-  partitionsAmong(folders: readonly string[], checkpoints: Checkpoints): string[] {
+  partitionsAmong(
+    folders: readonly string[],
+    checkpoints: Checkpoints,
+    logged: ReadonlyMap<string, string>,
+  ): string[] {
     const { disk, logger } = this.#env
     const others: string[] = []
     const partitions = folders.filter((folder) => {
       const path = `${this.#path}/${folder}`
-      if (isPartition(disk, path, checkpoints)) return true
+      if (logged.has(folder) || isPartition(disk, path, checkpoints)) return true
       if (this.#isEmpty(path)) this.#empty.add(folder)
       else others.push(folder)
       return false

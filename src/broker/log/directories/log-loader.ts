@@ -116,7 +116,7 @@ export class LogLoader {
       const log = await Log.open({
         context,
         home: directory,
-        hints: directory.hintsFor(folder),
+        hints: directory.hintsFor(folder, topicId),
         directory: path,
         topic: name.topic,
         partition: name.partition,

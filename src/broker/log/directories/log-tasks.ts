@@ -8,6 +8,8 @@ import { Scrubber } from '../scrub/scrubber.ts'
 import type { LogDirectory } from './log-directory.ts'
 
 const SPACE_CHECK_MS = 2_000
+/** The syncs that a start has deferred wait this long, so that its first clients have the disk. */
+const DEFERRED_SYNCS_MS = 5_000
 const MIN_INTERVAL_MS = 100
 
 /**
@@ -55,7 +57,8 @@ export class LogTasks {
       const spaceMs = () => coalescedMs(env.clock, SPACE_CHECK_MS)
       this.#every(spaceMs, () => this.#checkSpace(directory))
       const checkpointMs = () => config.get('log.flush.offset.checkpoint.interval.ms')
-      this.#every(checkpointMs, () => directory.checkpoint())
+      const soonMs = directory.hasDeferredSyncs ? DEFERRED_SYNCS_MS : Number.POSITIVE_INFINITY
+      this.#every(checkpointMs, () => directory.checkpoint(), Math.min(soonMs, checkpointMs()))
       const highWatermarkMs = () => config.get('replica.high.watermark.checkpoint.interval.ms')
       this.#every(highWatermarkMs, () => directory.checkpointHighWatermarks())
     }

@@ -3,8 +3,9 @@ import { CLUSTER_METADATA_FOLDER } from '../../../config/internal-topics.ts'
 import type { Disk } from '../../../env/env.ts'
 import { Checkpoints } from '../checkpoints/checkpoints.ts'
 import { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
-import { epochsChecksum, subtractRanges } from '../checkpoints/log-summary.ts'
+import { epochsChecksum, subtractRanges, type UnsyncedStop } from '../checkpoints/log-summary.ts'
 import { OWN_CHECKPOINT, parseOwnCheckpoint } from '../checkpoints/own-checkpoints.ts'
+import { wasStoppedWithWal } from '../directories/last-run.ts'
 import { DamagedRun, readSample, readSummary } from '../keys/run-format.ts'
 import { runNamesIn } from '../keys/run-names.ts'
 import { RunScanner } from '../keys/run-scanner.ts'
@@ -12,7 +13,7 @@ import { decodeProducers } from '../producers/producer-snapshot.ts'
 import { TransactionIndex } from '../producers/transaction-index.ts'
 import { endsBatch, logStartOf } from '../recovery/log-start.ts'
 import { topicIdOf } from '../recovery/lost-folders.ts'
-import type { LogHints } from '../recovery/recovery-options.ts'
+import { type LogHints, syncedOffsetOf } from '../recovery/recovery-options.ts'
 import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../scrub/damaged-offsets.ts'
 import {
@@ -38,6 +39,7 @@ export interface PartitionReport {
   readonly logEndOffset: number
   /** Recovery point of the last checkpoint. */
   readonly recoveryPoint: number
+  readonly stop: UnsyncedStop | undefined
   readonly segments: readonly SegmentReport[]
   readonly holes: readonly Hole[]
   readonly replay: ReplayForecast
@@ -61,7 +63,7 @@ export async function reportPartition(
   const entries = isReplaced ? [] : disk.list(path)
   const names = entries.map(({ name }) => name)
   const epochs = LeaderEpochs.parse(disk.readWhole(`${path}/${LEADER_EPOCH_CHECKPOINT}`))
-  const hints = hintsOf(disk, path, checkpoints, names)
+  const hints = hintsOf(disk, path, checkpoints, names, logged.runs.length > 0)
   const bases = entries.flatMap(({ name, sizeBytes }) => {
     const baseOffset = offsetOfName(name, '.log')
     return baseOffset === undefined ? [] : [{ baseOffset, sizeBytes }]
@@ -104,6 +106,7 @@ export async function reportPartition(
     logStartOffset: check.logStartOffset,
     logEndOffset: check.logEndOffset,
     recoveryPoint: known.recoveryPoint,
+    stop: known.stop,
     segments,
     holes: check.holes,
     replay: check.replay,
@@ -120,14 +123,25 @@ const OF_ANOTHER_TOPIC: Finding = {
 }
 
 /** Returns what a start would know before it opens the folder. */
-function hintsOf(disk: Disk, path: string, checkpoints: Checkpoints, names: string[]): LogHints {
+function hintsOf(
+  disk: Disk,
+  path: string,
+  checkpoints: Checkpoints,
+  names: string[],
+  isLogged = false,
+): LogHints {
   const folder = basename(path)
-  const clean = disk.readWhole(`${dirname(path)}/${CLEAN_SHUTDOWN}`) !== undefined
+  const keptWal = wasStoppedWithWal(disk, dirname(path), checkpoints)
+  const stop = checkpoints.areSummariesCurrent ? checkpoints.summaries.get(folder)?.stop : undefined
+  const clean = keptWal
+    ? stop === undefined
+    : disk.readWhole(`${dirname(path)}/${CLEAN_SHUTDOWN}`) !== undefined
   const own = parseOwnCheckpoint(disk.readWhole(`${path}/${OWN_CHECKPOINT}`))
   if (own !== undefined) return { clean, ...own }
-  const knownEnd = names.length === 0 ? checkpoints.knownEndOf(folder) : 0
+  const knownEnd = names.length === 0 && !isLogged ? checkpoints.knownEndOf(folder) : 0
   return {
     clean,
+    stop,
     recoveryPoint: Math.max(checkpoints.recoveryPoints.get(folder) ?? 0, knownEnd),
     logStartOffset: checkpoints.logStarts.get(folder) ?? 0,
     cleanedOffset: checkpoints.cleaned.get(folder),
@@ -159,7 +173,7 @@ class PartitionCheck {
     this.logStartOffset = known.logStartOffset
     const endOffset = segments.at(-1)?.endOffset ?? 0
     this.logEndOffset = Math.max(endOffset, this.logStartOffset)
-    const floor = Math.max(known.recoveryPoint, known.cleanedOffset ?? 0, this.logStartOffset)
+    const floor = Math.max(syncedOffsetOf(known), known.cleanedOffset ?? 0, this.logStartOffset)
     this.holes = holesOf(segments, this.logStartOffset, floor)
     this.replay = forecastReplay(this.holes, logged.runs)
   }
@@ -215,7 +229,7 @@ class PartitionCheck {
   #checkBatches(segment: SegmentReport): void {
     const file = fileName(segment.baseOffset, '.log')
     for (const { position, sizeBytes, fromOffset, toOffset } of segment.damaged) {
-      const isCut = fromOffset >= Math.max(this.#known.recoveryPoint, this.logStartOffset)
+      const isCut = fromOffset >= Math.max(syncedOffsetOf(this.#known), this.logStartOffset)
       const danger = '; the next start of the broker would truncate the log there'
       const why = `${sizeBytes} bytes at position ${position} are damaged${isCut ? danger : ''}`
       this.#lost(file, fromOffset, toOffset, why)
@@ -284,9 +298,14 @@ class PartitionCheck {
     } else this.#lost(file, from, to, `they are missing ${where}`)
   }
 
+  /** The offset that the log has to reach, if need be with the write-ahead log. */
+  get #durableEnd(): number {
+    return this.#known.stop?.endOffset ?? this.#known.recoveryPoint
+  }
+
   #checkEnd({ baseOffset, endOffset, tailBytes, sizeBytes }: SegmentReport): void {
     const file = fileName(baseOffset, '.log')
-    const { recoveryPoint } = this.#known
+    const recoveryPoint = this.#durableEnd
     const position = sizeBytes - tailBytes
     if (endOffset < recoveryPoint) {
       const damage = `the ${tailBytes} bytes from position ${position} on are damaged`
@@ -301,7 +320,7 @@ class PartitionCheck {
   }
 
   #checkMissing(): void {
-    const { recoveryPoint } = this.#known
+    const recoveryPoint = this.#durableEnd
     if (recoveryPoint <= this.logStartOffset) return
     this.#lost(fileName(this.logStartOffset, '.log'), 0, recoveryPoint, 'the file is missing')
   }

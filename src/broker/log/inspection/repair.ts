@@ -17,6 +17,7 @@ import {
   fileName,
   LEADER_EPOCH_CHECKPOINT,
   offsetOfName,
+  STOPPED,
 } from '../segments/file-names.ts'
 import { NO_CHECKSUM } from '../segments/segment.ts'
 import { WAL_FILES } from '../wal/format.ts'
@@ -76,13 +77,14 @@ class PartitionRepair {
     if (giveUpDamaged) await removeRuns(disk, path)
     for (const segment of segments) await this.#repairBatches(segment)
     const lastChanged = segments.findLast((segment) => this.#damagedIn(segment).length > 0)
-    const raised = giveUpDamaged ? Math.max(gapsUpTo, lastChanged?.endOffset ?? 0) : 0
+    const changedUpTo = giveUpDamaged ? Math.max(gapsUpTo, lastChanged?.endOffset ?? 0) : 0
+    const raised = Math.max(changedUpTo, this.#syncedOffset)
     if (raised > recoveryPoint) await this.#completeBelow(raised)
     this.#noteMissing()
     await this.#repairEnd()
     if (giveUpDamaged) await writePlaceholders(this.#report, this.#epochs(), this.#options)
     // The recovery point is raised, since recovery accepts gaps only below it.
-    await this.#checkpoint(Math.max(recoveryPoint, raised))
+    await this.#checkpoint(raised)
     for (const finding of findings) {
       if (finding.kind === 'rebuildable') await this.#rebuild(finding)
     }
@@ -108,8 +110,16 @@ class PartitionRepair {
         this.#done(`../${name}`, `older than the last clean stop; renamed to ${target}`)
       }
     }
-    await disk.remove(`${directory}/${CLEAN_SHUTDOWN}`)
+    for (const marker of [CLEAN_SHUTDOWN, STOPPED]) await disk.remove(`${directory}/${marker}`)
     await disk.syncDirectory(directory)
+  }
+
+  /** The recovery point, or the later offset that a clean stop has recorded in its place. */
+  get #syncedOffset(): number {
+    const { recoveryPoint, stop } = this.#report
+    // What the write-ahead log has not restored by now is given up too.
+    const ofStop = this.#options.giveUpDamaged ? stop?.endOffset : stop?.syncedOffset
+    return Math.max(recoveryPoint, ofStop ?? 0)
   }
 
   #placeOf(baseOffset: number): SegmentPlace {
@@ -143,10 +153,10 @@ class PartitionRepair {
    * below the recovery point.
    */
   #damagedIn(segment: SegmentReport): DamagedBytes[] {
-    const { segments, recoveryPoint } = this.#report
+    const { segments } = this.#report
     const { damaged, tailBytes, sizeBytes, endOffset } = segment
     const next = segments[segments.indexOf(segment) + 1]
-    const toOffset = next?.baseOffset ?? recoveryPoint
+    const toOffset = next?.baseOffset ?? this.#syncedOffset
     if (tailBytes === 0 || endOffset >= toOffset) return damaged
     const position = sizeBytes - tailBytes
     return [...damaged, { position, sizeBytes: tailBytes, fromOffset: endOffset, toOffset }]
@@ -202,7 +212,8 @@ class PartitionRepair {
    */
   async #repairEnd(): Promise<void> {
     const { disk, giveUpDamaged } = this.#options
-    const { path, recoveryPoint, segments } = this.#report
+    const { path, segments } = this.#report
+    const recoveryPoint = this.#syncedOffset
     if (!giveUpDamaged) return
     if ((segments.at(-1)?.endOffset ?? 0) < recoveryPoint) {
       const file = fileName(recoveryPoint, '.log')

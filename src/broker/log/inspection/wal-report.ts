@@ -4,12 +4,13 @@ import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
 import { parseOffsets } from '../checkpoints/checkpoint-files.ts'
-import { RECOVERY_POINTS } from '../checkpoints/checkpoints.ts'
+import { Checkpoints, RECOVERY_POINTS } from '../checkpoints/checkpoints.ts'
 import { holdsLog } from '../directories/own-files.ts'
 import { hasSyncFailure } from '../recovery/sync-failure-marker.ts'
 import { CLEAN_SHUTDOWN, partitionOfFolder } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
 import { batchesOf, WAL_FILES } from '../wal/format.ts'
+import { LoggedFolders } from '../wal/logged-folders.ts'
 import { type FoundWalFile, findWalFiles } from '../wal/reader.ts'
 import type { Finding, OffsetRange } from './finding.ts'
 import { walkWal } from './wal-walk.ts'
@@ -33,6 +34,7 @@ export class WalReport {
   readonly files: FoundWalFile[] = []
   readonly findings: Finding[] = []
   readBytes = 0
+  readonly #logged = new LoggedFolders()
   readonly #runs = new Map<string, OffsetRange[]>()
   /** The `keyOfPartition` of each partition that has entries, by the path of its folder. */
   readonly #keys = new Map<string, string>()
@@ -47,7 +49,8 @@ export class WalReport {
     for (const file of files) await report.#read(disk, file)
     report.files.push(...files)
     if (report.#runs.size === 0) return report
-    for (const [key, folder] of foldersByKey(disk, directory)) {
+    report.#logged.dropReplaced(new Checkpoints(disk, directory))
+    for (const [key, folder] of foldersByKey(disk, directory, report.#logged.topicIds)) {
       if (report.#runs.has(key)) report.#keys.set(`${directory}/${folder}`, key)
     }
     return report
@@ -61,7 +64,9 @@ export class WalReport {
   }
 
   async #read(disk: Disk, file: FoundWalFile): Promise<void> {
-    for await (const { position, sizeBytes, entries } of walkWal(disk, file)) {
+    for await (const frame of walkWal(disk, file)) {
+      const { position, sizeBytes, entries } = frame
+      this.#logged.add(frame)
       this.readBytes += sizeBytes
       if (entries === undefined) {
         const what =
@@ -110,7 +115,7 @@ function extend(runs: OffsetRange[], batch: Buffer): void {
   else if (to > last.to) runs[runs.length - 1] = { from: last.from, to }
 }
 
-/** Whether a start would take the last stop for clean, as `LogDirectory.readState` decides. */
+/** Whether a start would remove the write-ahead log unread, as `LastRun` decides. */
 export function isWalOutdated(disk: Disk, directory: string): boolean {
   return (
     disk.readWhole(`${directory}/${CLEAN_SHUTDOWN}`) !== undefined &&
@@ -119,14 +124,22 @@ export function isWalOutdated(disk: Disk, directory: string): boolean {
   )
 }
 
-/** Returns the names of the partitions' folders by their `keyOfPartition`. */
-export function foldersByKey(disk: Disk, directory: string): Map<string, string> {
+/**
+ * Returns the names of the partitions' folders by their `keyOfPartition`.
+ * `logged` has the topic ids from the write-ahead log.
+ */
+export function foldersByKey(
+  disk: Disk,
+  directory: string,
+  logged?: ReadonlyMap<string, string>,
+): Map<string, string> {
   const folders = new Map<string, string>()
   for (const { name, isDirectory } of disk.list(directory)) {
     const partition = isDirectory ? partitionOfFolder(name)?.partition : undefined
-    if (partition === undefined || !holdsLog(disk, `${directory}/${name}`)) continue
+    if (partition === undefined || !(logged?.has(name) || holdsLog(disk, `${directory}/${name}`)))
+      continue
     const metadata = disk.readWhole(`${directory}/${name}/${PARTITION_METADATA}`)
-    const topicId = parsePartitionMetadata(metadata)
+    const topicId = parsePartitionMetadata(metadata) ?? logged?.get(name)
     if (topicId !== undefined) folders.set(keyOfPartition(topicId, partition), name)
   }
   return folders

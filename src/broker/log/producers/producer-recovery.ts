@@ -3,6 +3,7 @@ import type { LogHints } from '../recovery/recovery-options.ts'
 import type { DamagedOffsets } from '../scrub/damaged-offsets.ts'
 import type { Segment } from '../segments/segment.ts'
 import { canReplayFrom, type ProducersAt, replayProducers } from './producer-replay.ts'
+import { decodeProducers } from './producer-snapshot.ts'
 import type { ProducerState } from './producer-state.ts'
 import type { SnapshotFiles } from './snapshot-files.ts'
 
@@ -13,6 +14,7 @@ export interface CheckedLog {
   /** The oldest segment file. It is not among `segments` if it lies below the log start. */
   readonly firstSegment: Segment | undefined
   readonly snapshots: SnapshotFiles
+  readonly stopSnapshot: Buffer | undefined
   readonly damaged: DamagedOffsets
   /** Base offset of the first segment that had to be checked, or infinity. */
   readonly checkedFrom: number
@@ -26,6 +28,8 @@ export interface CheckedLog {
  */
 export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const { context, hints, segments, snapshots, damaged, checkedFrom, logEndOffset } = log
+  const atStop = producersAtStop(log)
+  if (atStop !== undefined) return atStop
   // Batches that are damaged or given up are not replayed across, or markers would be missed.
   const holes = [...damaged.ranges, ...(hints.summary?.gaps ?? [])]
   const hasHoles = holes.some(({ to }) => to >= checkedFrom)
@@ -54,6 +58,16 @@ export async function loadProducers(log: CheckedLog): Promise<ProducerState> {
   const complete = await replay(newest)
   complete.takeEndedOf(producers)
   return complete
+}
+
+/** Returns the producers as a clean stop has left them, if the files that it did not sync are whole. */
+function producersAtStop(log: CheckedLog): ProducerState | undefined {
+  const { context, hints, segments, stopSnapshot, checkedFrom, logEndOffset } = log
+  const active = segments.at(-1)
+  if (stopSnapshot === undefined || hints.stop?.endOffset !== logEndOffset) return undefined
+  if (active?.baseOffset !== checkedFrom) return undefined
+  const isWhole = active.loadTransactionIndex(context.env.disk)?.checksum() === hints.stop.aborts
+  return isWhole ? decodeProducers(stopSnapshot) : undefined
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   fileName,
   LEADER_EPOCH_CHECKPOINT,
   offsetOfName,
+  stopSnapshotName,
 } from '../segments/file-names.ts'
 import { Segment } from '../segments/segment.ts'
 import { finishSwaps } from '../segments/segment-swap.ts'
@@ -22,6 +23,8 @@ export interface FolderContent {
   readonly logStartOffset: number
   readonly segments: Segment[]
   readonly snapshots: SnapshotFiles
+  /** The producer snapshot that `UnsyncedStop` goes with. Its file is removed like any `.tmp`. */
+  readonly stopSnapshot: Buffer | undefined
   readonly damaged: DamagedOffsets
   readonly startMarkers: number[]
   /** Transaction indexes without their segment. */
@@ -49,6 +52,7 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
   const storedEpochs = read(LEADER_EPOCH_CHECKPOINT)
   const epochs = LeaderEpochs.parse(storedEpochs)
   const snapshots = new SnapshotFiles(disk, directory, names)
+  const stopSnapshot = hints.stop && read(stopSnapshotName(hints.stop.endOffset))
   const segments: Segment[] = []
   const bases = new Set<number>()
   for (const entry of entries) {
@@ -83,6 +87,7 @@ export async function readFolder(options: RecoveryOptions): Promise<FolderConten
     logStartOffset,
     segments,
     snapshots,
+    stopSnapshot,
     damaged,
     orphans,
     epochsAreWhole,

@@ -25,6 +25,10 @@ export interface RecoveredLog {
    * shutdown.
    */
   readonly checkedFrom: number
+  /** The size that the last segment had before its torn end was cut off; 0 if it had none. */
+  readonly uncutBytes: number
+  /** True if offsets are skipped above the recovery point. Replay would end there. */
+  readonly hasOpenGap: boolean
   /**
    * The producer snapshots. If a full disk did not take one, the segments that it was made from are
    * kept, below the log start.

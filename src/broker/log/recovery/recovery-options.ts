@@ -1,4 +1,4 @@
-import type { LogSummary } from '../checkpoints/log-summary.ts'
+import type { LogSummary, UnsyncedStop } from '../checkpoints/log-summary.ts'
 import type { LogContext } from '../log-context.ts'
 
 /** What the checkpoints say about one log. */
@@ -26,6 +26,24 @@ export interface LogHints {
    * Kafka or an earlier release has left.
    */
   readonly summary?: LogSummary | undefined
+  /** Set if the last process has stopped cleanly, and left this log to the write-ahead log. */
+  readonly stop?: UnsyncedStop | undefined
+  /** True if the write-ahead log has the folder's topic id. */
+  readonly isIdLogged?: boolean
+  /** Set if the start may leave the syncs of this log to the next checkpoint. */
+  readonly deferral?: SyncDeferral | undefined
+}
+
+export interface SyncDeferral {
+  /** The offset below which all is known to be durable, in segments or the write-ahead log. */
+  readonly durableOffset: number
+  /** True if the write-ahead log has batches of the log. */
+  readonly hasEntries: boolean
+}
+
+/** Returns the offset below which an invalid or missing batch is damage, and not a torn write. */
+export function syncedOffsetOf({ recoveryPoint, stop }: LogHints): number {
+  return Math.max(recoveryPoint, stop?.syncedOffset ?? 0)
 }
 
 export interface RecoveryOptions {

@@ -23,7 +23,7 @@ import { forEachBatchOf } from '../segments/segment-batches.ts'
 import { type FolderContent, readFolder } from './folder-content.ts'
 import { endsBatch } from './log-start.ts'
 import type { RecoveredLog } from './recovered-log.ts'
-import type { LogHints, RecoveryOptions } from './recovery-options.ts'
+import { type LogHints, type RecoveryOptions, syncedOffsetOf } from './recovery-options.ts'
 import { gapsBetween } from './segment-gaps.ts'
 
 const PROGRESS_BYTES = 16 * 1024 * 1024
@@ -62,6 +62,9 @@ class Recovery {
   #scannedBytes = 0
   #untoldBytes = 0
   #cutBytes = 0
+  #uncutBytes = 0
+  #hasOpenGap = false
+  readonly #syncedOffset: number
 
   constructor(options: RecoveryOptions, folder: FolderContent) {
     this.#options = {
@@ -69,6 +72,7 @@ class Recovery {
       hints: { ...options.hints, logStartOffset: folder.logStartOffset },
     }
     this.#folder = folder
+    this.#syncedOffset = syncedOffsetOf(options.hints)
     this.#segments = folder.segments
     this.#snapshots = folder.snapshots
     this.#damaged = folder.damaged
@@ -180,6 +184,7 @@ class Recovery {
       segments: this.#segments,
       firstSegment: this.#belowStart[0] ?? this.#segments[0],
       snapshots: this.#snapshots,
+      stopSnapshot: this.#folder.stopSnapshot,
       damaged: this.#damaged,
       checkedFrom: this.#checkedFrom,
       logEndOffset,
@@ -196,6 +201,8 @@ class Recovery {
       gaps: this.#gaps,
       startMarkers: this.#folder.startMarkers,
       tailIsDamaged: this.#tailIsDamaged,
+      uncutBytes: this.#uncutBytes,
+      hasOpenGap: this.#hasOpenGap,
       checkedFrom: this.#checkedFrom,
       snapshots: this.#snapshots,
       hasKeyIndexFiles: this.#folder.hasKeyIndexFiles,
@@ -223,7 +230,8 @@ class Recovery {
       scannedBytes: this.#scannedBytes,
       cutBytes: this.#cutBytes,
     }
-    const isAsExpected = this.#cutBytes === 0 && this.#endOffset === hints.recoveryPoint
+    const expectedEnd = hints.stop?.endOffset ?? hints.recoveryPoint
+    const isAsExpected = this.#cutBytes === 0 && this.#endOffset === expectedEnd
     context.env.logger[isAsExpected ? 'debug' : 'info'](fields, 'log recovered')
     if (this.#damaged.isEmpty) return
     const damage = { directory, damagedOffsets: this.#damaged.ranges }
@@ -304,8 +312,9 @@ class Recovery {
     const limit = this.#offsetLimitOf(segment)
     // Without a recovery point every gap is accepted: somebody may have removed the checkpoints,
     // and a lost write would not leave a valid batch right behind the previous one.
-    const { recoveryPoint, summary } = this.#options.hints
-    const gapsUpTo = recoveryPoint === 0 ? Number.POSITIVE_INFINITY : this.#gapsUpTo
+    const { recoveryPoint, summary, stop } = this.#options.hints
+    const isUnknown = recoveryPoint === 0 && stop === undefined
+    const gapsUpTo = isUnknown ? Number.POSITIVE_INFINITY : this.#gapsUpTo
     const batchEnd = endsBatch(this.#options.hints, this.#damaged.ranges) ? recoveryPoint : -1
     let expected = this.#endOffset
     const file = this.#open(segment)
@@ -319,10 +328,12 @@ class Recovery {
       if (lastOffsetOf(bytes, at) >= limit) return false
       const isVouched = lastOffsetOf(bytes, at) < recoveryPoint
       if (isGap && isVouched && overlapsNext(file, bytes, at, position)) return false
+      this.#hasOpenGap ||= isGap && !isVouched
       segment.sizeBytes = position
       segment.enter(bytes, at, indexIntervalBytes)
       // Below the recovery point the stored epochs count: unlike a batch's, they have a checksum.
-      if (!isVouched || summary === undefined) {
+      const isStored = summary !== undefined && (isVouched || baseOffset < (stop?.endOffset ?? 0))
+      if (!isStored) {
         this.#epochs.assign(leaderEpochOf(bytes, at), baseOffset)
       }
       expected = lastOffsetOf(bytes, at) + 1
@@ -356,6 +367,8 @@ class Recovery {
     const { hints } = this.#options
     await this.#dropBelowStart()
     this.#epochs.truncateFromEnd(hints.recoveryPoint)
+    for (const { epoch, startOffset } of hints.stop?.epochs ?? [])
+      this.#epochs.assign(epoch, startOffset)
     if (hints.recoveryPoint === 0) this.#epochsAreWhole = true
     const following = this.#segments.findIndex(({ baseOffset }) => baseOffset > hints.recoveryPoint)
     const behind = following === -1 ? this.#segments.length : following
@@ -434,7 +447,7 @@ class Recovery {
     this.#rewind(segment, hadIndexes ? hints.recoveryPoint : segment.baseOffset)
     const start = segment.sizeBytes
     let position = await this.#scan(segment, start, fileBytes, true)
-    while (position < fileBytes && this.#endOffset < hints.recoveryPoint) {
+    while (position < fileBytes && this.#endOffset < this.#syncedOffset) {
       position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
     }
     if (hints.syncFailed) await rewrite(this.#open(segment), start, position)
@@ -445,6 +458,7 @@ class Recovery {
     const isWhole = position >= fileBytes
     if (!isWhole) {
       this.#cutBytes += fileBytes - position
+      this.#uncutBytes = fileBytes
       this.#open(segment).truncate(position)
       segment.ownFromBytes = position
     }
@@ -467,15 +481,16 @@ class Recovery {
         firstOffset = baseOffsetOf(bytes, at)
         return false
       })
-      if (firstOffset < from || firstOffset > this.#options.hints.recoveryPoint) continue
+      if (firstOffset < from || firstOffset > this.#syncedOffset) continue
       if (firstOffset >= this.#offsetLimitOf(segment)) continue
       this.#damaged.add(from, firstOffset)
+      if (firstOffset > this.#gapsUpTo) this.#endOffset = firstOffset
       segment.sizeBytes = candidate
       return this.#scan(segment, candidate, fileBytes, true)
     }
     const next = this.#segments[this.#segments.indexOf(segment) + 1]
     this.#tailIsDamaged = next === undefined
-    const to = next?.baseOffset ?? this.#options.hints.recoveryPoint
+    const to = next?.baseOffset ?? this.#syncedOffset
     this.#damaged.add(from, to)
     this.#endOffset = Math.max(from, to)
     return fileBytes
@@ -501,11 +516,11 @@ class Recovery {
    * offsets.
    */
   #requireRecoveryPoint(): void {
-    const { recoveryPoint, logStartOffset } = this.#options.hints
-    if (this.#endOffset >= recoveryPoint) return
-    this.#damaged.add(this.#endOffset, recoveryPoint)
-    this.#tailIsDamaged = recoveryPoint > logStartOffset
-    this.#endOffset = recoveryPoint
+    const synced = this.#syncedOffset
+    if (this.#endOffset >= synced) return
+    this.#damaged.add(this.#endOffset, synced)
+    this.#tailIsDamaged = synced > this.#options.hints.logStartOffset
+    this.#endOffset = synced
   }
 
   /** Removes segments, last first, so that a crash in between leaves no gap. */

@@ -116,7 +116,17 @@ export function folderOfFuture(name: string): string | undefined {
   return /^(.+-\d+)\.[0-9a-f]{32}-future$/.exec(name)?.[1]
 }
 
+/** Returns the name of a snapshot that is not synced, and serves only the next start. */
+export function stopSnapshotName(offset: number): string {
+  return `${fileName(offset, '.snapshot')}.tmp`
+}
+
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
+/**
+ * A marker file in place of `CLEAN_SHUTDOWN`: the stop was clean, and the write-ahead log is still
+ * needed. Earlier releases take that for a crash, and replay it.
+ */
+export const STOPPED = '.ottla-stopped'
 /**
  * A marker file: acknowledged records may be unsynced. A start with flush policy `os` or a damaged
  * write-ahead log creates it, and a start with `sync` after a clean shutdown removes it.

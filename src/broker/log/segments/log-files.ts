@@ -1,4 +1,3 @@
-import { dirname } from 'node:path'
 import { DiskError, type Timer } from '../../../env/env.ts'
 import { endOfTurn, pause } from '../../../env/pause.ts'
 import type { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
@@ -17,12 +16,9 @@ import {
   type SegmentStage,
   type SegmentSuffix,
   START_SUFFIX,
+  stopSnapshotName,
 } from './file-names.ts'
-import {
-  formatPartitionMetadata,
-  PARTITION_METADATA,
-  parsePartitionMetadata,
-} from './partition-metadata.ts'
+import { LogFolder } from './log-folder.ts'
 import type { Segment } from './segment.ts'
 
 const RETIRED_AT_ONCE = 50
@@ -38,6 +34,7 @@ export class LogFiles {
    * write.
    */
   areOutdated: boolean
+  readonly folder: LogFolder
   readonly snapshots: SnapshotFiles
   /** The log start offsets that are recorded as empty `.start` files in the folder. */
   readonly startMarkers: number[]
@@ -53,94 +50,25 @@ export class LogFiles {
   #retired = 0
   readonly #turns = new SerialQueue()
   #isClosed = false
-  readonly #hadSegments: boolean
-  /** The topic id, until `partition.metadata` contains it durably. */
-  #unstoredTopicId: string | undefined
-  /** Whether the folder survives a power failure. */
-  #isFolderDurable: boolean
-  /** A mark of `FolderSyncs` from a time at which the folder existed. */
-  readonly #openedAt: number
 
   constructor(context: LogContext, directory: string, found: RecoveredLog) {
     this.#context = context
     this.#directory = directory
-    this.#openedAt = context.folderSyncs.mark()
     this.#epochs = found.epochs
     this.#damaged = found.damaged
     this.snapshots = found.snapshots
     this.startMarkers = found.startMarkers
     this.areOutdated = found.checkedFrom < Number.POSITIVE_INFINITY
-    this.#hadSegments = found.segments.length > 0
-    this.#isFolderDurable = this.#hadSegments && !this.areOutdated
+    this.folder = new LogFolder(context, directory, found.segments.length > 0 && !this.areOutdated)
   }
 
-  /**
-   * Stores the id in `partition.metadata`: at once if the log has segments, otherwise before the
-   * first one.
-   */
-  async assignTopicId(topicId: string): Promise<void> {
-    // The file is not trusted after its sync has failed, even though its content looks right.
-    const mayBeStored = this.#hadSegments && this.#unstoredTopicId === undefined
-    const path = `${this.#directory}/${PARTITION_METADATA}`
-    const isStored = () =>
-      parsePartitionMetadata(this.#context.env.disk.readWhole(path)) === topicId
-    if (mayBeStored && isStored()) return
-    this.#unstoredTopicId = topicId
-    if (!this.#hadSegments) return
-    await this.prepareFolder()
-    // Replay of the write-ahead log finds the folder by this file, so its name must be durable.
-    await this.syncDirectories()
+  /** Syncs a topic id that only the write-ahead log has durably. */
+  storeTopicId(): Promise<void> {
+    return this.#serially(() => this.folder.storeId())
   }
 
-  /**
-   * Stores the topic id, which must precede any segment. Returns undefined if it is stored.
-   * `durably` makes the folder durable at the same time.
-   */
-  prepareFolder(durably = false): Promise<void> | undefined {
-    const topicId = this.#unstoredTopicId
-    if (topicId === undefined) return undefined
-    return this.#context.openFiles.withSmallFile(() => this.#storeTopicId(topicId, durably))
-  }
-
-  /**
-   * Writes and syncs `partition.metadata`. If a power cut left records without their topic id, a
-   * later topic of the same name would adopt them.
-   */
-  async #storeTopicId(topicId: string, durably: boolean): Promise<void> {
-    const writable = this.#context.pace.whenWritable(this.#directory)
-    if (writable !== undefined) await writable
-    if (this.#isClosed) return
-    const file = this.#context.env.disk.open(`${this.#directory}/${PARTITION_METADATA}`, 'create')
-    try {
-      const content = formatPartitionMetadata(topicId)
-      file.writeSync(content, 0)
-      file.truncate(content.length)
-      await allDone([file.sync(), durably ? this.#syncNames() : undefined])
-    } finally {
-      file.close()
-    }
-    this.#unstoredTopicId = undefined
-    this.#isFolderDurable ||= durably
-  }
-
-  /** True once a power failure leaves the folder with its topic id, as replay needs it. */
-  get isFolderDurable(): boolean {
-    return this.#isFolderDurable
-  }
-
-  async syncDirectories(): Promise<void> {
-    await this.#syncNames()
-    this.#isFolderDurable = true
-  }
-
-  /** Syncs the folder and its parent at once, since file systems commit such syncs together. */
-  #syncNames(): Promise<void> {
-    const { env, folderSyncs } = this.#context
-    const parent = dirname(this.#directory)
-    return allDone([
-      env.disk.syncDirectory(this.#directory),
-      this.#isFolderDurable ? undefined : folderSyncs.since(this.#openedAt, parent),
-    ])
+  syncDirectories(): Promise<void> {
+    return this.folder.syncNames()
   }
 
   /**
@@ -198,6 +126,15 @@ export class LogFiles {
   writeFirstSnapshot(baseOffset: number): Promise<void> {
     this.snapshots.dropUnwrittenBelow(baseOffset)
     return this.#serially(() => this.snapshots.write(baseOffset))
+  }
+
+  writeStopSnapshot(offset: number, content: Buffer): Promise<void> {
+    const { env, openFiles } = this.#context
+    const path = `${this.#directory}/${stopSnapshotName(offset)}`
+    return openFiles.withSmallFile(async () => {
+      const file = (await env.disk.create?.(path)) ?? env.disk.open(path, 'create')
+      await file.write([content], 0).finally(() => file.close())
+    })
   }
 
   removeSnapshots(isUnwanted: (offset: number) => boolean): Promise<void> {
@@ -337,6 +274,7 @@ export class LogFiles {
    */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.folder.close()
     await this.#turns.idle()
     for (const [removal, { segments }] of this.#removals) {
       removal.cancel()
@@ -344,12 +282,5 @@ export class LogFiles {
       for (const segment of segments) this.#context.openFiles.close(segment)
     }
     this.#removals.clear()
-  }
-}
-
-/** Like `Promise.all`, but also a failure waits for the rest, whose files must stay open. */
-async function allDone(work: readonly (Promise<void> | undefined)[]): Promise<void> {
-  for (const result of await Promise.allSettled(work)) {
-    if (result.status === 'rejected') throw result.reason
   }
 }

@@ -38,7 +38,11 @@ export class WalFile {
   /** True if the next checkpoint of the file must zero its frames, and not only its header. */
   needsWipe = false
   readonly #context: LogContext
-  #file: DiskFile | undefined
+  /**
+   * The file, opened once for each frame in flight. The kernel reports a failure to one sync of a
+   * descriptor, and another one that runs at the same time would succeed.
+   */
+  readonly #descriptors = new Map<number, DiskFile>()
   #isNameDurable = false
   #salt: Buffer = Buffer.alloc(0)
   /** The file's header until it is written, together with the first frame. */
@@ -47,6 +51,7 @@ export class WalFile {
   constructor(context: LogContext, path: string) {
     this.#context = context
     this.path = path
+    context.env.disk.prioritize?.(path)
   }
 
   /** Takes over the file of an earlier process. */
@@ -67,42 +72,60 @@ export class WalFile {
     this.#header = encodeHeader({ sequence, salt: this.#salt })
   }
 
-  #opened(): DiskFile {
-    this.#file ??= this.#context.env.disk.open(this.path, 'create')
-    this.exists = true
-    return this.#file
+  /** Lets the synced file of an earlier process take further frames. */
+  resume(salt: Buffer, position: number): void {
+    this.state = 'open'
+    this.position = position
+    this.openedAtMs = this.#context.env.clock.monotonicMs()
+    this.#salt = salt
   }
 
-  /** Writes a frame, which may be repeated after a failure. Returns false if `sync` must follow. */
-  async write(frame: Frame, maxBytes: number): Promise<boolean> {
+  #opened(descriptor = 0): DiskFile {
+    const file =
+      this.#descriptors.get(descriptor) ?? this.#context.env.disk.open(this.path, 'create')
+    this.#descriptors.set(descriptor, file)
+    this.exists = true
+    return file
+  }
+
+  /** Reports whether the next frame is small, and changes nothing but its own pages. */
+  takesInPlace(frameBytes: number): boolean {
+    const isReady = this.#isNameDurable && this.#header === undefined
+    return (
+      isReady && frameBytes <= MAX_SYNC_WRITE_BYTES && this.position + frameBytes <= this.sizeBytes
+    )
+  }
+
+  /** Writes a frame at `position`, and advances that at once. Returns false if `sync` must follow. */
+  async write(frame: Frame, maxBytes: number, descriptor: number): Promise<boolean> {
+    const { position } = this
+    const end = position + frame.sizeBytes
+    this.position = end
     const { env, pace } = this.#context
     // The entries are counted before the write, since even a failed one may leave a valid frame.
-    for (const { client, sizeBytes } of frame.entries) this.#count(client, sizeBytes)
+    for (const { log, sizeBytes } of frame.entries) this.#count(log, sizeBytes)
     if (!this.exists) await pace.whenWritable(dirname(this.path))
-    const file = this.#opened()
+    const file = this.#opened(descriptor)
     if (!this.#isNameDurable) await env.disk.syncDirectory(dirname(this.path))
     this.#isNameDurable = true
     const pages = frame.seal(this.#salt)
-    const end = this.position + pages.length
     this.usedBytes = Math.max(this.usedBytes, end)
     const isWithin = this.#header === undefined && end <= this.sizeBytes
-    if (isWithin && file.overwrite !== undefined && (await file.overwrite(pages, this.position))) {
-      this.position = end
+    if (isWithin && file.overwrite !== undefined && (await file.overwrite(pages, position))) {
       return true
     }
     if (isWithin && pages.length <= MAX_SYNC_WRITE_BYTES && pace.writes.allowsSync) {
       const startMs = env.clock.monotonicMs()
-      file.writeSync(pages, this.position)
+      file.writeSync(pages, position)
       pace.writes.observe(startMs)
     } else {
       const sizeBytes = this.#grownTo(end, maxBytes)
       const chunks = [pages, ...zerosOf(sizeBytes > this.sizeBytes ? sizeBytes - end : 0)]
-      if (this.#header === undefined) await file.write(chunks, this.position)
+      if (this.#header === undefined) await file.write(chunks, position)
       else await file.write([this.#header, ...chunks], 0)
       this.#header = undefined
       this.sizeBytes = sizeBytes
     }
-    this.position = end
     return false
   }
 
@@ -123,8 +146,8 @@ export class WalFile {
     return Math.max(end, Math.min(wholePages(end + stepBytes), maxBytes))
   }
 
-  async sync(): Promise<void> {
-    await this.#opened().sync()
+  async sync(descriptor = 0): Promise<void> {
+    await this.#opened(descriptor).sync()
   }
 
   /** Zeroes the header, which voids all frames. `sync` must follow. */
@@ -152,8 +175,8 @@ export class WalFile {
   }
 
   close(): void {
-    this.#file?.close()
-    this.#file = undefined
+    for (const file of this.#descriptors.values()) file.close()
+    this.#descriptors.clear()
   }
 }
 

@@ -27,6 +27,12 @@ const CHECKSUM_AT = 28
 const HEADER_BYTES = 32
 const FRAME_SALT_AT = 4
 const FRAME_LENGTH_AT = 12
+// Entries without batches have partitions that no topic has, so earlier releases skip them.
+/** Added to the partition of an entry that has the name of its folder. */
+const FOLDER_FLAG = 2 ** 31
+/** The partition of the entry that a frame has if earlier frames were still in flight. */
+const OVERLAP_PARTITION = 2 ** 32 - 1
+export const OVERLAP_BYTES = 8
 
 /** The header of a file, which identifies one use of it, from its first frame to its checkpoint. */
 export interface WalHeader {
@@ -44,6 +50,21 @@ export interface WalEntry {
   readonly topicId: string
   readonly partition: number
   readonly batches: Buffer
+  /** The position of the batches in their frame. */
+  readonly at: number
+}
+
+/** The topic id of a new folder, whose `partition.metadata` may not be synced yet. */
+export interface WalFolder {
+  readonly topicId: string
+  readonly folder: string
+}
+
+export interface FrameContent {
+  readonly entries: WalEntry[]
+  readonly folders: WalFolder[]
+  /** The position of the oldest frame that was in flight when this one was written, if any was. */
+  readonly unsyncedFrom: number | undefined
 }
 
 export function wholePages(sizeBytes: number): number {
@@ -76,6 +97,18 @@ export function entryPrefix(topicId: string, partition: number): Buffer {
   prefix.write(topicId, 0, TOPIC_ID_BYTES, 'latin1')
   prefix.writeUInt32BE(partition, TOPIC_ID_BYTES)
   return prefix
+}
+
+/** Like `entryPrefix`, for the entry with the name of the partition's folder. */
+export function folderPrefix(topicId: string, partition: number): Buffer {
+  return entryPrefix(topicId, FOLDER_FLAG + partition)
+}
+
+/** Returns the prefix and the content of the entry for `FrameContent.unsyncedFrom`. */
+export function overlapEntry(unsyncedFrom: number): [prefix: Buffer, chunks: Buffer[]] {
+  const content = Buffer.alloc(OVERLAP_BYTES)
+  content.writeBigUInt64BE(BigInt(unsyncedFrom))
+  return [entryPrefix('', OVERLAP_PARTITION), [content]]
 }
 
 /** Writes an entry into a frame at `at`, and returns the position after it. */
@@ -113,22 +146,26 @@ export function frameLengthAt(bytes: Buffer, at: number, salt: Buffer): number |
 }
 
 /** Returns a frame's entries, which share its memory, or undefined if it is torn or damaged. */
-export function decodeFrame(frame: Buffer): WalEntry[] | undefined {
+export function decodeFrame(frame: Buffer): FrameContent | undefined {
   if (frame.readUInt32BE(0) !== crc32c(frame, FRAME_SALT_AT, frame.length)) return undefined
   const entries: WalEntry[] = []
+  const folders: WalFolder[] = []
+  let unsyncedFrom: number | undefined
   for (let at = FRAME_HEADER_BYTES; at < frame.length; ) {
     const start = at + ENTRY_HEADER_BYTES
     if (start > frame.length) return undefined
     const end = start + frame.readUInt32BE(start - 4)
     if (end > frame.length) return undefined
-    entries.push({
-      topicId: frame.toString('latin1', at, at + TOPIC_ID_BYTES),
-      partition: frame.readUInt32BE(at + TOPIC_ID_BYTES),
-      batches: frame.subarray(start, end),
-    })
+    const topicId = frame.toString('latin1', at, at + TOPIC_ID_BYTES)
+    const partition = frame.readUInt32BE(at + TOPIC_ID_BYTES)
+    const content = frame.subarray(start, end)
+    if (partition < FOLDER_FLAG) entries.push({ topicId, partition, batches: content, at: start })
+    else if (partition !== OVERLAP_PARTITION) folders.push({ topicId, folder: content.toString() })
+    else if (content.length !== OVERLAP_BYTES) return undefined
+    else unsyncedFrom = Number(content.readBigUInt64BE())
     at = end
   }
-  return entries
+  return { entries, folders, unsyncedFrom }
 }
 
 export function* batchesOf(batches: Buffer): Generator<Buffer> {

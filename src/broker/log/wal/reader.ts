@@ -2,10 +2,10 @@ import { type Disk, DiskError, type DiskFile } from '../../../env/env.ts'
 import {
   decodeFrame,
   decodeHeader,
+  type FrameContent,
   frameLengthAt,
   PAGE_BYTES,
   WAL_FILES,
-  type WalEntry,
   type WalHeader,
   wholePages,
 } from './format.ts'
@@ -18,10 +18,17 @@ export interface FoundWalFile {
   readonly header: WalHeader | 'empty' | 'damaged'
 }
 
+interface Pages {
+  readonly position: number
+  readonly sizeBytes: number
+}
+
+type ValidFrame = Pages & FrameContent
+
+/** A frame, or without `entries` bytes that had been synced and cannot be read. */
 export type WalFrame =
-  | { readonly position: number; readonly sizeBytes: number; readonly entries: WalEntry[] }
-  /** Bytes that had been synced and cannot be read. */
-  | { readonly position: number; readonly sizeBytes: number; readonly entries: undefined }
+  | ValidFrame
+  | (Pages & { readonly entries: undefined; readonly folders?: undefined })
 
 /** Returns the files of a log directory, oldest first. Throws for those of a later release. */
 export function findWalFiles(disk: Disk, directory: string): FoundWalFile[] {
@@ -50,34 +57,47 @@ function examine(disk: Disk, path: string): FoundWalFile | undefined {
 }
 
 /**
- * Yields the frames of a file in order. Each frame is synced before the next is written, so an
- * invalid one is a torn write if it is the last, and damage if a valid one follows. The memory of
- * the entries is not reused.
+ * Yields the frames of a file in order. An invalid frame is damage if a later one was written after
+ * its sync, and otherwise a torn write. The memory of the entries is not reused.
  */
 export async function* walFrames(disk: Disk, found: FoundWalFile): AsyncGenerator<WalFrame> {
+  if (found.header === 'damaged')
+    yield { position: 0, sizeBytes: found.sizeBytes, entries: undefined }
+  const undecided: ValidFrame[] = []
+  let expected = PAGE_BYTES
+  for await (const latest of validFrames(disk, found)) {
+    undecided.push(latest)
+    for (let next = undecided[0]; next !== undefined; next = undecided[0]) {
+      if (next.position > expected) {
+        if ((latest.unsyncedFrom ?? latest.position) <= expected) break
+        yield { position: expected, sizeBytes: next.position - expected, entries: undefined }
+      }
+      yield next
+      undecided.shift()
+      expected = next.position + next.sizeBytes
+    }
+  }
+  yield* undecided
+}
+
+async function* validFrames(disk: Disk, found: FoundWalFile): AsyncGenerator<ValidFrame> {
   const { path, sizeBytes, header } = found
-  if (header === 'damaged') yield { position: 0, sizeBytes, entries: undefined }
   if (typeof header === 'string') return
   const file = disk.open(path, 'read')
   try {
     const window = new Window(file, sizeBytes)
-    let expected = PAGE_BYTES
     for (let position = PAGE_BYTES; position < sizeBytes; ) {
       const page = window.held(position, PAGE_BYTES) ?? (await window.read(position, PAGE_BYTES))
       const length = frameLengthAt(page, 0, header.salt)
       const frame =
         length && (window.held(position, length) ?? (await window.read(position, length)))
-      const entries = frame && frame.length === length ? decodeFrame(frame) : undefined
-      if (length === undefined || entries === undefined) {
+      const content = frame && frame.length === length ? decodeFrame(frame) : undefined
+      if (length === undefined || content === undefined) {
         position += PAGE_BYTES
         continue
       }
-      if (position > expected) {
-        yield { position: expected, sizeBytes: position - expected, entries: undefined }
-      }
-      yield { position, sizeBytes: wholePages(length), entries }
+      yield { position, sizeBytes: wholePages(length), ...content }
       position += wholePages(length)
-      expected = position
     }
   } finally {
     file.close()

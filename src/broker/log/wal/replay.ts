@@ -2,7 +2,8 @@ import { KafkaError } from '#protocol'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
-import { batchesOf } from './format.ts'
+import { partitionOfFolder } from '../segments/file-names.ts'
+import { batchesOf, PAGE_BYTES } from './format.ts'
 import type { SyncedLog } from './frame.ts'
 import { type FoundWalFile, findWalFiles, walFrames } from './reader.ts'
 import type { WriteAheadLog } from './write-ahead-log.ts'
@@ -17,11 +18,13 @@ interface Replayed {
   readonly replayedBytes: number
   /** Bytes of the file that cannot be read. */
   readonly damagedBytes: number
+  /** The position after the last frame, or undefined if the frames have a gap. */
+  readonly endPosition: number | undefined
 }
 
 /**
- * Removes the files that are found after a clean shutdown, which leaves none: a release that
- * ignores them has used the directory since. They must be gone before the shutdown's marker is.
+ * Removes the files that are found beside `CLEAN_SHUTDOWN`. No stop leaves both, so a release that
+ * ignores the files has used the directory since. They must be gone before the marker is.
  */
 export async function removeOutdatedWal(
   { disk, logger }: LogEnv,
@@ -36,19 +39,28 @@ export async function removeOutdatedWal(
 
 /**
  * Replays the files that an earlier process has left in `directory`, and hands them to `wal`, whose
- * next checkpoint erases them.
+ * next checkpoint erases them. If `isTrusted`, their entries count as durable until then.
  */
 export async function recoverWal(
   context: LogContext,
   directory: string,
   wal: WriteAheadLog,
   recovered: readonly Log[],
+  isTrusted: boolean,
 ): Promise<{ readonly isDamaged: boolean }> {
   const { disk, logger } = context.env
   let isDamaged = false
-  for (const file of findWalFiles(disk, directory)) {
+  let position: number | undefined
+  const files = findWalFiles(disk, directory)
+  for (const file of files) {
     const { path } = file
-    const { logs, replayedBytes, damagedBytes } = await replay(context, file, recovered)
+    const { logs, replayedBytes, damagedBytes, endPosition } = await replay(
+      context,
+      file,
+      recovered,
+      isTrusted,
+    )
+    position = damagedBytes === 0 ? endPosition : undefined
     wal.adopt(file, logs)
     if (replayedBytes > 0) logger.info({ path, replayedBytes }, 'write-ahead log replayed')
     if (damagedBytes === 0) continue
@@ -56,6 +68,8 @@ export async function recoverWal(
     const message = 'the write-ahead log is damaged: after a power failure, records may be lost'
     logger.error({ path, damagedBytes }, message)
   }
+  if (isTrusted) await wal.resume(files, position)
+  for (const log of recovered) await log.written()
   return { isDamaged }
 }
 
@@ -68,6 +82,7 @@ async function replay(
   context: LogContext,
   file: FoundWalFile,
   recovered: readonly Log[],
+  isTrusted: boolean,
 ): Promise<Replayed> {
   const byKey = new Map<string, Log>()
   for (const log of recovered) {
@@ -78,15 +93,23 @@ async function replay(
   let replayedBytes = 0
   let damagedBytes = 0
   let readBytes = 0
-  for await (const { entries, sizeBytes } of walFrames(context.env.disk, file)) {
+  let endPosition: number | undefined = PAGE_BYTES
+  for await (const { entries, folders, position, sizeBytes } of walFrames(context.env.disk, file)) {
+    endPosition = position === endPosition ? position + sizeBytes : undefined
+    for (const { topicId, folder } of folders ?? []) {
+      keys.add(keyOfPartition(topicId, partitionOfFolder(folder)?.partition ?? -1))
+    }
     if (entries === undefined) damagedBytes += sizeBytes
     for (const { topicId, partition, batches } of entries ?? []) {
       const key = keyOfPartition(topicId, partition)
       keys.add(key)
       const log = byKey.get(key)
       if (log === undefined) continue
+      log.checkpoints.deferred.wal?.found()
       for (const batch of batchesOf(batches)) {
-        if (!log.appends.replay(batch)) continue
+        const isAppended = log.appends.replay(batch)
+        if (isTrusted) log.checkpoints.deferred.foundInWal(batch)
+        if (!isAppended) continue
         appended.add(log)
         replayedBytes += batch.length
       }
@@ -99,12 +122,13 @@ async function replay(
     appended.clear()
   }
   const logs = [...keys].map((key) => ({ key, sync: () => flushed(byKey.get(key)) }))
-  return { logs, replayedBytes, damagedBytes }
+  return { logs, replayedBytes, damagedBytes, endPosition }
 }
 
 async function flushed(log: Log | undefined): Promise<void> {
   try {
     await log?.flush()
+    await log?.checkpoints.deferred.wal?.sync()
   } catch (error) {
     if (!(error instanceof KafkaError && log?.isAbandoned)) throw error
   }

@@ -1,6 +1,6 @@
 import { KafkaError } from '#protocol'
 import { DiskError, type Timer } from '../../../env/env.ts'
-import { endOfTurn } from '../../../env/pause.ts'
+import { allDone } from '../all-done.ts'
 import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
 import { SerialQueue } from '../serial-queue.ts'
@@ -14,12 +14,13 @@ import {
 } from './checkpoint-timing.ts'
 import { WalFile } from './file.ts'
 import { MAX_FRAME_BYTES, PAGE_BYTES, WAL_FILES } from './format.ts'
-import { Frame, type SyncedLog, type WalClient } from './frame.ts'
+import type { Entry, Frame, SyncedLog } from './frame.ts'
+import { FrameWriter } from './frame-writer.ts'
 import type { FoundWalFile } from './reader.ts'
 
 /** From this size on, writing the bytes twice costs more than a sync of their segment. */
-const MAX_ENTRY_BYTES = 256 * 1024
-/** The most syncs that a checkpoint runs at a time, which leaves threads for those of producers. */
+export const MAX_ENTRY_BYTES = 256 * 1024
+/** The most syncs that a checkpoint runs at a time while somebody waits for it or for its file. */
 const SYNCS_AT_ONCE = 3
 /** If a log has more than this in the file, logs are synced one by one, with frames in between. */
 const SMALL_SYNC_BYTES = 1024 * 1024
@@ -50,15 +51,12 @@ export class WriteAheadLog {
   readonly #files: readonly WalFile[]
   #open: WalFile | undefined
   #sequence = 0
-  #collecting = new Frame()
-  #writing = new Frame()
-  /** True while frames are being written, one after another. */
-  #isBusy = false
-  /** Called when the frame that is being filled is durable, or could not be written. */
-  #frameWaiters: (() => void)[] = []
+  readonly #frames: FrameWriter
   readonly #checkpoints = new SerialQueue()
   /** The pauses of the latest checkpoint that is spread out. */
   #pauses: CheckpointPauses | undefined
+  /** True from a call of `forget` or a full file until a file is free. */
+  #isInHaste = false
   /** Runs after a lack of space or descriptors. No entries are taken until this timer fires. */
   #retryTimer: Timer | undefined
   /** When space or descriptors were last lacking; undefined once that is over. */
@@ -71,6 +69,12 @@ export class WriteAheadLog {
     this.#context = context
     this.#host = host
     this.#files = WAL_FILES.map((name) => new WalFile(context, `${host.path}/${name}`))
+    this.#frames = new FrameWriter(context.env.clock, {
+      fileFor: (frameBytes) => (this.#isStopped ? undefined : this.#fileFor(frameBytes)),
+      keeps: (file, frameBytes) => this.#keeps(file, frameBytes),
+      store: (file, frame, descriptor) => this.#store(file, frame, descriptor),
+      seal: (file) => this.#seal(file),
+    })
   }
 
   /** Takes over a file of an earlier process. The next checkpoint syncs `logs` and erases it. */
@@ -81,67 +85,60 @@ export class WriteAheadLog {
     if (typeof header !== 'string') this.#sequence = Math.max(this.#sequence, header.sequence)
   }
 
+  /**
+   * Syncs the adopted files, so that their entries count as durable without a checkpoint. The last
+   * one takes further frames at `position`, unless that is undefined.
+   */
+  async resume(found: readonly FoundWalFile[], position: number | undefined): Promise<void> {
+    for (const file of this.#files) {
+      const header = found.find(({ path }) => path === file.path)?.header
+      if (header === undefined) continue
+      await this.#sync(file)
+      if (header === 'empty') file.state = 'free'
+      if (typeof header === 'string' || position === undefined || header !== found.at(-1)?.header)
+        continue
+      file.resume(header.salt, position)
+      this.#open = file
+    }
+  }
+
+  /** False if the limit leaves no room for a frame. */
+  get isEnabled(): boolean {
+    return this.#maxFileBytes > PAGE_BYTES
+  }
+
+  /** True if the files have records that `wipeWithin` has yet to overwrite. */
+  get awaitsWipe(): boolean {
+    return this.#nextWipe !== undefined || this.#files.some(({ needsWipe }) => needsWipe)
+  }
+
   get #maxFileBytes(): number {
     return Math.floor(this.#host.maxBytes() / 2 / PAGE_BYTES) * PAGE_BYTES
   }
 
   // Frames.
 
-  /**
-   * Copies batches that the client has written to its segment. Returns false if it has to sync them
-   * itself.
-   */
-  add(
-    client: WalClient,
-    fromOffset: number,
-    endOffset: number,
-    chunks: readonly Buffer[],
-    sizeBytes: number,
-  ): boolean {
-    if (sizeBytes > MAX_ENTRY_BYTES || this.#isStopped || this.#retryTimer !== undefined)
+  /** Copies what a log has written to its own files. Returns false if it has to sync those. */
+  add(entry: Entry, chunks: readonly Buffer[]): boolean {
+    if (entry.sizeBytes > MAX_ENTRY_BYTES || this.#isStopped || this.#retryTimer !== undefined)
       return false
-    const roomBytes = Math.min(MAX_FRAME_BYTES, this.#maxFileBytes - PAGE_BYTES)
-    if (this.#collecting.sizeWith(sizeBytes) > roomBytes) return false
-    this.#collecting.add({ client, fromOffset, endOffset, sizeBytes }, chunks)
-    if (!this.#isBusy) {
-      this.#isBusy = true
-      this.#context.env.clock.endOfTick(this.#next)
-    }
-    return true
+    return this.#frames.add(
+      entry,
+      chunks,
+      Math.min(MAX_FRAME_BYTES, this.#maxFileBytes - PAGE_BYTES),
+    )
   }
 
-  readonly #next = (): void => {
-    void this.#writeFrame()
-  }
-
-  async #writeFrame(): Promise<void> {
-    const frame = this.#collecting
-    this.#collecting = this.#writing
-    this.#writing = frame
-    const waiters = this.#frameWaiters.splice(0)
-    const isLogged = frame.entries.length > 0 && (await this.#store(frame))
-    for (const { client, fromOffset, endOffset } of frame.clear()) {
-      if (isLogged) client.logged(fromOffset, endOffset)
-      else client.bypassed()
-    }
-    for (const resolve of waiters) resolve()
-    this.#isBusy = this.#collecting.entries.length > 0 || this.#frameWaiters.length > 0
-    if (!this.#isBusy) return
-    // Requests that have arrived in this turn are written at its end, and join the next frame.
-    await endOfTurn(this.#context.env.clock)
-    this.#context.env.clock.endOfTick(this.#next)
+  /** Resolves when all entries so far are durable, or left to the syncs of their logs. */
+  framesDone(): Promise<void> {
+    return this.#frames.done()
   }
 
   /** Writes and syncs a frame. Returns false if the frame is not durable. */
-  async #store(frame: Frame): Promise<boolean> {
-    const file = this.#isStopped ? undefined : this.#fileFor(frame.sizeBytes)
-    if (file === undefined) return false
-    const { clock } = this.#context.env
-    const startMs = clock.monotonicMs()
+  async #store(file: WalFile, frame: Frame, descriptor: number): Promise<boolean> {
     try {
-      const isDurable = await file.write(frame, this.#maxFileBytes)
-      if (!isDurable) await this.#sync(file)
-      file.busyMs += clock.monotonicMs() - startMs
+      const isDurable = await file.write(frame, this.#maxFileBytes, descriptor)
+      if (!isDurable) await this.#sync(file, descriptor)
       if (this.#idleTimer === undefined) this.#checkpointWhenIdle()
       if (this.#shortAtMs !== undefined) this.#reportRecovery(this.#shortAtMs)
       return true
@@ -152,9 +149,9 @@ export class WriteAheadLog {
   }
 
   /** Syncs a file. Any failure is final, since a repeated sync may falsely succeed. */
-  async #sync(file: WalFile): Promise<void> {
+  async #sync(file: WalFile, descriptor = 0): Promise<void> {
     try {
-      await file.sync()
+      await file.sync(descriptor)
     } catch (error) {
       if (error instanceof DiskError) this.#fail(error)
       throw error
@@ -172,6 +169,7 @@ export class WriteAheadLog {
     const free = this.#files.find(
       (file) => file.state === 'free' && this.#fits(file, PAGE_BYTES + frameBytes),
     )
+    this.#isInHaste ||= isFull && (open !== undefined || free === undefined)
     if (fits && free === undefined) return open
     if (open !== undefined)
       void this.tryCheckpoint(free === undefined ? 0 : spreadMsOf(open, nowMs))
@@ -184,10 +182,17 @@ export class WriteAheadLog {
     return end <= this.#maxFileBytes && (end <= file.sizeBytes || this.#host.mayGrow())
   }
 
-  /** Resolves when all entries so far are durable, or left to the syncs of their segments. */
-  #framesDone(): Promise<void> {
-    if (!this.#isBusy) return Promise.resolve()
-    return new Promise((resolve) => this.#frameWaiters.push(resolve))
+  #keeps(file: WalFile, frameBytes: number): boolean {
+    if (this.#isStopped || file !== this.#open || !this.#fits(file, file.position + frameBytes))
+      return false
+    const isDue = hasFullLog(file) || isDueEarly(file, this.#context.env.clock.monotonicMs())
+    return !isDue || this.#files.every(({ state }) => state !== 'free')
+  }
+
+  #seal(file: WalFile): void {
+    if (file !== this.#open) return
+    file.state = 'sealed'
+    this.#open = undefined
   }
 
   // Checkpoints.
@@ -197,9 +202,10 @@ export class WriteAheadLog {
    * Rejects while the disk is full.
    */
   async forget(key: string): Promise<void> {
-    const isPending = ({ entries }: Frame) => entries.some(({ client }) => client.key === key)
-    if (isPending(this.#collecting) || isPending(this.#writing)) await this.#framesDone()
-    if (this.has(key)) await this.#checkpoint(key)
+    if (this.#frames.has(key)) await this.framesDone()
+    if (!this.has(key)) return
+    this.#isInHaste = true
+    await this.#checkpoint(({ logs }) => logs.has(key))
   }
 
   /** Reports whether a file may have entries with this key. */
@@ -213,10 +219,18 @@ export class WriteAheadLog {
    */
   async tryCheckpoint(spreadMs = 0): Promise<void> {
     try {
-      await this.#checkpoint(undefined, spreadMs)
+      await this.#checkpoint(() => true, spreadMs)
     } catch (error) {
       this.#tolerate(error)
     }
+  }
+
+  /** Like `tryCheckpoint`, but frees one file after the other, so that frames always have one. */
+  async checkpointInTurn(): Promise<void> {
+    if (this.#open !== undefined && this.#files.some(({ state }) => state === 'sealed')) {
+      await this.#checkpoint(() => false).catch((error) => this.#tolerate(error))
+    }
+    await this.tryCheckpoint()
   }
 
   /**
@@ -248,22 +262,18 @@ export class WriteAheadLog {
     const { position } = open
     this.#idleTimer = this.#context.env.clock.after(IDLE_MS, () => {
       this.#idleTimer = undefined
-      const isIdle = !this.#isBusy && this.#open === open && open.position === position
+      const isIdle = !this.#frames.isBusy && this.#open === open && open.position === position
       if (isIdle) void this.tryCheckpoint()
       else this.#checkpointWhenIdle()
     })
   }
 
-  /** Frees the sealed files, and the open one too unless it lacks entries with `key`. */
-  #checkpoint(key?: string, spreadMs = 0): Promise<void> {
+  /** Frees the sealed files, and the open one too if `seals` says so. */
+  #checkpoint(seals: (open: WalFile) => boolean, spreadMs = 0): Promise<void> {
     this.#pauses?.end()
     const pauses = spreadMs > 0 ? new CheckpointPauses(this.#context.env, spreadMs) : undefined
     this.#pauses = pauses
-    const open = this.#open
-    if (open !== undefined && (key === undefined || open.logs.has(key))) {
-      open.state = 'sealed'
-      this.#open = undefined
-    }
+    if (this.#open !== undefined && seals(this.#open)) this.#seal(this.#open)
     const sealed = this.#files.filter(({ state }) => state === 'sealed')
     if (sealed.length === 0) return Promise.resolve()
     return this.#checkpoints.run(async () => {
@@ -274,18 +284,8 @@ export class WriteAheadLog {
 
   async #free(file: WalFile, pauses: CheckpointPauses | undefined): Promise<void> {
     // A frame may still be on its way into this file.
-    await this.#framesDone()
-    const logs = file.logs.values()
-    const work = async () => {
-      for (const { log } of logs) {
-        if (pauses !== undefined) await pauses.oneOf(file.logs.size)
-        if (!this.#isStopped) await log.sync()
-      }
-    }
-    const isOneByOne = pauses !== undefined || file.mostBytesOfLog > SMALL_SYNC_BYTES
-    const length = isOneByOne ? 1 : SYNCS_AT_ONCE
-    const results = await Promise.allSettled(Array.from({ length }, work))
-    for (const result of results) if (result.status === 'rejected') throw result.reason
+    await this.framesDone()
+    await this.#syncLogsOf(file, pauses)
     if (this.#isStopped) throw storageError()
     if (file.exists) {
       await file.erase()
@@ -298,6 +298,23 @@ export class WriteAheadLog {
     }
     file.logs.clear()
     file.state = 'free'
+    this.#isInHaste &&= this.#files.some(({ state }) => state === 'sealed')
+  }
+
+  /** Syncs one log at a time until there is haste: on many devices, frames wait for each sync. */
+  async #syncLogsOf(file: WalFile, pauses: CheckpointPauses | undefined): Promise<void> {
+    const logs = file.logs.values()
+    const work = async (isOver = () => false) => {
+      while (!isOver()) {
+        const { value } = logs.next()
+        if (value === undefined) return
+        if (pauses !== undefined) await pauses.oneOf(file.logs.size)
+        if (!this.#isStopped) await value.log.sync()
+      }
+    }
+    const mayHurry = pauses === undefined && file.mostBytesOfLog <= SMALL_SYNC_BYTES
+    await work(() => mayHurry && this.#isInHaste)
+    await allDone(Array.from({ length: SYNCS_AT_ONCE }, () => work()))
   }
 
   #tolerate(error: unknown): void {
@@ -347,7 +364,7 @@ export class WriteAheadLog {
 
   /** Resolves when nothing is in flight after `stop`, and closes the files. */
   async close(): Promise<void> {
-    await this.#framesDone()
+    await this.framesDone()
     await this.#checkpoints.idle()
     for (const file of this.#files) file.close()
   }

@@ -9,7 +9,7 @@ import type { LogContext } from '../log-context.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import { MAX_OFFSETS, Segment } from '../segments/segment.ts'
 import type { SegmentList } from '../segments/segment-list.ts'
-import { LogWalClient } from '../wal/client.ts'
+import { type LogIdentity, LogWalClient } from '../wal/client.ts'
 import { batchesOf } from '../wal/format.ts'
 import type { WriteAheadLog } from '../wal/write-ahead-log.ts'
 import { Appender, type WrittenBatches } from './appender.ts'
@@ -53,6 +53,7 @@ export class LogWriter {
   endOffset: number
   /** True after a write found no space. No batch is accepted until a retry has succeeded. */
   isStalled = false
+  wal: LogWalClient | undefined
   readonly #context: LogContext
   readonly #directory: string
   readonly #segments: SegmentList
@@ -60,7 +61,6 @@ export class LogWriter {
   readonly #host: WriterHost
   readonly #appender: Appender
   readonly #flusher: Flusher
-  #wal: LogWalClient | undefined
   /** True if a write since the last `#writesDone` is not in the write-ahead log. */
   #needsSync = false
   #hasStaleEntries = false
@@ -87,7 +87,7 @@ export class LogWriter {
     this.writtenOffset = endOffset
     this.endOffset = endOffset
     this.#appender = new Appender(context, {
-      prepareFolder: () => files.prepareFolder(this.#usesWal),
+      prepareFolder: () => files.folder.prepare(host.isOpen() ? this.wal : undefined),
       fileOf: (segment) => this.#fileOf(segment),
       written: (batches) => this.#written(batches),
       writesDone: () => this.#writesDone(),
@@ -104,22 +104,28 @@ export class LogWriter {
   }
 
   /** Lets the write-ahead log make small writes durable. */
-  joinWal(wal: WriteAheadLog, topicId: string, partition: number): void {
-    this.#wal = new LogWalClient(wal, topicId, partition, {
+  joinWal(wal: WriteAheadLog, identity: LogIdentity): void {
+    this.wal = new LogWalClient(wal, identity, {
       recoveryPoint: () => this.recoveryPoint,
       requestSync: () => this.#flusher.request('all'),
-      sync: () => this.syncWritten(),
+      sync: async (withBatches) => {
+        await this.#files.storeTopicId()
+        if (withBatches) await this.syncWritten()
+      },
       progress: () => this.#host.progress(),
     })
   }
 
-  get #usesWal(): boolean {
-    return this.#wal !== undefined && this.#host.flushPolicy() === 'sync'
+  /** Called at a start that leaves the active segment unsynced from `offset` on. */
+  foundUnsynced(active: Segment, offset: number): void {
+    this.recoveryPoint = offset
+    this.#flusher.wrote(active)
+    this.#flusher.directoriesChanged()
   }
 
   /** Erases this log's batches from the write-ahead log. The log must be paused. */
   async leaveWal(): Promise<void> {
-    await this.#wal?.forget()
+    await this.wal?.forget()
   }
 
   /** Called when replay finds a batch beyond the end of the log. */
@@ -132,13 +138,13 @@ export class LogWriter {
    * records must not fill the gap before them, or the next replay would append them.
    */
   get awaitsErase(): boolean {
-    this.#hasStaleEntries &&= this.#wal?.hasEntries === true
+    this.#hasStaleEntries &&= this.wal?.hasEntries === true
     return this.#hasStaleEntries
   }
 
   /** The offset below which all records are durable, in segments or the write-ahead log. */
   get durableOffset(): number {
-    return this.#wal === undefined ? this.recoveryPoint : this.#wal.durableOffset
+    return Math.min(this.wal?.durableOffset ?? this.recoveryPoint, this.writtenOffset)
   }
 
   get #sealedUpTo(): number {
@@ -233,7 +239,7 @@ export class LogWriter {
 
   /** Creates the file of an empty segment, so that the log end offset survives a restart. */
   async makeDurable(segment: Segment): Promise<void> {
-    await this.#files.prepareFolder()
+    await this.#files.folder.prepare()
     this.#fileOf(segment)
     await this.#files.syncDirectories()
   }
@@ -253,8 +259,8 @@ export class LogWriter {
     this.isStalled = false
     this.#flusher.wrote(segment)
     if (this.#host.flushPolicy() !== 'sync') return
-    const mayLog = this.#files.isFolderDurable && this.#host.isOpen()
-    if (!mayLog || !this.#wal?.add(fromOffset, endOffset, chunks, sizeBytes)) this.#needsSync = true
+    const mayLog = this.#files.folder.isDurable && this.#host.isOpen()
+    if (!mayLog || !this.wal?.add(fromOffset, endOffset, chunks, sizeBytes)) this.#needsSync = true
   }
 
   #writesDone(): void {

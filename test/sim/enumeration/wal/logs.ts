@@ -12,7 +12,7 @@ const WAL_BYTES = 48 * 1024
 export const LARGE_BYTES = WAL_BYTES / 2
 export const COMPACTED = 'compacted'
 
-const config = BrokerConfig.of({
+const SETTINGS = {
   'ottla.log.wal.max.bytes': String(WAL_BYTES),
   // The reserve would keep the files from meeting a full disk.
   'ottla.log.reserve.bytes': '0',
@@ -26,7 +26,8 @@ const config = BrokerConfig.of({
   'log.flush.offset.checkpoint.interval.ms': '3600000',
   'log.retention.check.interval.ms': '3600000',
   'log.initial.task.delay.ms': '3600000',
-})
+}
+const config = BrokerConfig.of(SETTINGS)
 
 /** The logs of one process. */
 export class Logs {
@@ -38,7 +39,8 @@ export class Logs {
     this.clock = clock
   }
 
-  static async start(world: World, disk: Disk): Promise<Logs> {
+  static async start(world: World, disk: Disk, walBytes = WAL_BYTES): Promise<Logs> {
+    const config = BrokerConfig.of({ ...SETTINGS, 'ottla.log.wal.max.bytes': String(walBytes) })
     const clock = new SimClock(world, 'machine')
     const env = { ...simEnv(world, disk), clock }
     const directories = ['/data', '/more']

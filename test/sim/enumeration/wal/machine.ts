@@ -26,6 +26,9 @@ export class Machine {
   readonly world: World
   readonly disk: SimulatedDisk
   readonly points: WalPoint[] = []
+  /** Replaces the small limit of the write-ahead log. */
+  walBytes: number | undefined
+  pace = NORMAL_PACE
   readonly #name: string
   readonly #seenBy: SeenBy
   readonly #replicas: Replica[] = []
@@ -34,7 +37,7 @@ export class Machine {
 
   constructor(world: World, name: string, seenBy: SeenBy) {
     this.world = world
-    this.disk = pacedDisk(world, 'machine', () => NORMAL_PACE)
+    this.disk = pacedDisk(world, 'machine', () => this.pace)
     this.#name = name
     this.#seenBy = seenBy
   }
@@ -54,7 +57,7 @@ export class Machine {
   }
 
   async #startProcess(): Promise<void> {
-    this.#logs = await Logs.start(this.world, this.#seenBy(this.disk))
+    this.#logs = await Logs.start(this.world, this.#seenBy(this.disk), this.walBytes)
     for (const replica of this.#replicas) await replica.open(this.#logs)
   }
 

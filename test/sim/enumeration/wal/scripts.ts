@@ -216,6 +216,53 @@ const withoutTopicId: Script = async (machine) => {
   await machine.step('append', () => machine.rounds(2))
 }
 
+/** So many logs have changed that each stop keeps the write-ahead log, and each start continues it. */
+const stopsWithWal: Script = async (machine) => {
+  machine.walBytes = 1024 * 1024
+  const [a, b] = await machine.start('a', 'b', ...'cdefghi')
+  for (const crash of ['kill', 'random', 'lost'] as const) {
+    await machine.step(`stop before ${crash}`, () => machine.logs.manager.close())
+    if (!machine.disk.files().includes('/data/.ottla-stopped')) throw new Error('all was synced')
+    await machine.step(`start after ${crash}`, () => machine.restart(crash))
+    await machine.step('append', () => machine.rounds(1, [a, b]))
+  }
+  await machine.step('truncate', () => a.truncate(2))
+  await machine.step('checkpoint', () => machine.logs.manager.checkpoint())
+}
+
+/** A start serves what only the page cache had, and a power cut must not take that away again. */
+const crashAfterCrash: Script = async (machine) => {
+  const { world } = machine
+  machine.walBytes = 1024 * 1024
+  const [a, b] = await machine.start('a', 'b')
+  for (const crash of ['kill', 'random', 'kill', 'zeroed'] as const) {
+    await machine.step(`unsynced batches and ${crash}`, async () => {
+      for (const replica of [b, a, a]) {
+        replica.append({ valueBytes: 1 })
+        await world.sleep(0.01)
+      }
+      await machine.restart(crash)
+    })
+    await machine.step('append', () => machine.rounds(1, [a]))
+  }
+}
+
+/** The disk is slow and syncs side by side, so that several frames are in flight. */
+const overlappingFrames: Script = async (machine) => {
+  machine.walBytes = 1024 * 1024
+  machine.pace = { syncMaxMs: 2, otherMaxMs: 0.1, syncExtraMs: 10 }
+  const replicas = await machine.start('a', 'b', 'c', 'd')
+  for (const crash of ['random', 'kill'] as const) {
+    await machine.step('without waiting', async () => {
+      for (let turn = 0; turn < 50; turn++) {
+        machine.world.random.pick(replicas).append({ valueBytes: 1 })
+        await machine.world.sleep(4)
+      }
+    })
+    await machine.step(`start after ${crash}`, () => machine.restart(crash))
+  }
+}
+
 /** The next process finds pages in the cache that never reach the disk. */
 function failure(fault: Omit<Fault, 'code' | 'times'>, during: 'appends' | 'checkpoint'): Script {
   return async (machine) => {
@@ -250,6 +297,9 @@ const failures = Object.entries({ 'first file': FIRST, 'second file': SECOND }).
 export const SCRIPTS: Readonly<Record<string, Script>> = {
   ...{ appends, truncation, restarts, deletions, trimming, compaction, moves, gaps },
   'light load': lightLoad,
+  'stops that keep the write-ahead log': stopsWithWal,
+  'crash after crash': crashAfterCrash,
+  'overlapping frames': overlappingFrames,
   'full disk': fullDisk(0),
   'nearly full disk': fullDisk(3_000),
   'full disk at the start': fullAtTheStart,

@@ -146,7 +146,7 @@ describe('a log', () => {
     const test = await underTest(seed, 'sync')
     for (let life = 0; life < 5; life++) {
       for (let steps = 20 + random.below(60); steps > 0; steps--) await test.step()
-      const durable = test.log.recoveryPoint
+      const durable = test.log.durableOffset
       test.cutPower()
       await test.start()
       await test.checkRecovered(durable)
@@ -196,7 +196,7 @@ describe('a log', () => {
       isOver = true
       // Let operations of the halted process end before the next one starts.
       await turn()
-      const durable = test.log.recoveryPoint
+      const durable = test.log.durableOffset
       test.cutPower()
       await test.start()
       await test.checkRecovered(durable)

@@ -164,7 +164,7 @@ export class LogUnderTest {
     expect(log.logStartOffset).toBeLessThanOrEqual(
       Math.max(this.startOffset, this.askedStartOffset),
     )
-    expect(log.recoveryPoint).toBe(log.logEndOffset)
+    expect(log.durableOffset).toBe(log.logEndOffset)
     this.startOffset = log.logStartOffset
     this.askedStartOffset = Math.max(this.askedStartOffset, this.startOffset)
     this.batches = this.batches.filter(({ lastOffset }) => lastOffset < log.logEndOffset)

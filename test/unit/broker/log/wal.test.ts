@@ -140,19 +140,6 @@ describe('syncs', () => {
     expect(await syncsPerRound(12, { [LIMIT]: '0' })).toBe(12)
   })
 
-  it('are two for each new partition, besides those that all share', async () => {
-    const machine = await Machine.start()
-    const logs = await Promise.all(Array.from({ length: 20 }, (_, at) => machine.open(at)))
-    machine.syncs.length = 0
-    for (const log of logs) await store(log, 'a')
-    expect(machine.syncs.filter((path) => path.startsWith('/data/t-7'))).toEqual([
-      '/data/t-7/partition.metadata',
-      '/data/t-7',
-    ])
-    // One is for the folders, and one for the file of the write-ahead log.
-    expect(machine.syncs.filter((path) => path === '/data')).toHaveLength(2)
-  })
-
   it('go to the segment for a large append, which is written only once', async () => {
     const machine = await Machine.start()
     const log = await machine.used()
@@ -205,7 +192,7 @@ describe('a start after a power cut', () => {
     machine.holdSyncs(/^$/)
     await machine.cutPower()
     const log = await machine.open()
-    expect([log.logEndOffset, log.recoveryPoint, log.epochAt(4)]).toEqual([5, 5, 5])
+    expect([log.logEndOffset, log.durableOffset, log.epochAt(4)]).toEqual([5, 5, 5])
     expect(log.append(idempotent(), 'client', 5)).toMatchObject({ duplicate: true, baseOffset: 4 })
   })
 

@@ -1,0 +1,300 @@
+import { describe, expect, it } from 'vitest'
+import type { FlushPolicy, Log } from '../../../../src/broker/log/log.ts'
+import { LogManager } from '../../../../src/broker/log/log-manager.ts'
+import { logsCommand } from '../../../../src/cli/logs/command.ts'
+import { parseLogs } from '../../../../src/cli/logs/options.ts'
+import { styleFor } from '../../../../src/cli/style.ts'
+import { BrokerConfig } from '../../../../src/config/broker-config.ts'
+import { buildMarker } from '../../../../src/records/transaction-marker.ts'
+import { SimClock } from '../../../sim/clock.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import type { LostWrite } from '../../../sim/disk-nodes.ts'
+import { World } from '../../../sim/world.ts'
+import { append, batchOf, NOW_MS, readAll, TOPIC_ID, testEnv, topicConfig } from './harness.ts'
+
+const SYNC_MS = 18
+const SEGMENT = '/data/t-0/00000000000000000000.log'
+const PRODUCER = { producerId: 7, producerEpoch: 0 }
+
+/** A log directory in virtual time, on a disk that counts its syncs. */
+class Machine {
+  readonly world = new World(1)
+  isSerial = true
+  syncs = 0
+  #freeAtMs = 0
+  readonly disk = new SimulatedDisk({
+    seed: 1,
+    later: (run, operation) => {
+      const { nowMs } = this.world
+      if (!operation.startsWith('sync')) return void this.world.schedule(0, operation, run)
+      this.syncs++
+      this.#freeAtMs = Math.max(nowMs, this.isSerial ? this.#freeAtMs : 0) + SYNC_MS
+      this.world.schedule(this.#freeAtMs - nowMs, operation, run)
+    },
+  })
+  env = this.#newEnv()
+  manager!: LogManager
+  logs: Log[] = []
+  readonly #partitions: number
+  readonly #policy: FlushPolicy
+
+  constructor(partitions: number, policy: FlushPolicy = 'sync') {
+    this.#partitions = partitions
+    this.#policy = policy
+  }
+
+  #newEnv() {
+    return { ...testEnv(this.disk), clock: new SimClock(this.world, 'machine') }
+  }
+
+  finish<Result>(work: Promise<Result>): Promise<Result> {
+    return this.world.finish(work, 600_000, 'a step')
+  }
+
+  async start(crash?: LostWrite, keys = {}, topicId = TOPIC_ID): Promise<Log> {
+    this.env.clock.stop()
+    if (crash === undefined) this.disk.killProcess()
+    else this.disk.cutPower(crash)
+    this.env = this.#newEnv()
+    const config = BrokerConfig.of({ 'ottla.flush.policy': this.#policy, ...keys })
+    const options = { env: this.env, config, directories: ['/data'], nodeId: 1 }
+    this.manager = await this.finish(LogManager.open(options))
+    const settings = topicConfig({ 'retention.ms': '-1' })
+    const owner = {
+      config: () => settings,
+      flushPolicy: () => this.#policy,
+      onProgress() {},
+      highWatermark: () => Number.POSITIVE_INFINITY,
+    }
+    const opening = Array.from({ length: this.#partitions }, (_, at) =>
+      this.manager.create('t', at, topicId, owner),
+    )
+    this.logs = await this.finish(Promise.all(opening))
+    return this.logs[0]!
+  }
+
+  stop(): Promise<void> {
+    return this.finish(this.manager.close())
+  }
+
+  /** Appends to each log, and waits until that could be acknowledged. */
+  write(value = 'a', logs = this.logs): Promise<void> {
+    for (const log of logs) append(log, value)
+    const field = this.#policy === 'os' ? 'writtenOffset' : 'durableOffset'
+    return this.world.runUntil(
+      () => logs.every((log) => log[field] === log.logEndOffset),
+      600_000,
+      'a write',
+    )
+  }
+
+  async syncsOf(step: () => Promise<unknown>): Promise<number> {
+    const before = this.syncs
+    await step()
+    return this.syncs - before
+  }
+
+  async expectRecords(count: number): Promise<void> {
+    for (const log of this.logs) {
+      expect([log.durableOffset, (await this.finish(readAll(log))).length]).toEqual([count, count])
+    }
+  }
+
+  async tool(line: string) {
+    let text = ''
+    const write = async (more: string) => {
+      text += more
+    }
+    const world = { disk: this.disk, style: styleFor(false), write }
+    const code = await this.finish(logsCommand(parseLogs(line.split(' ')), world))
+    return { code, text }
+  }
+}
+
+async function written(partitions = 10): Promise<Machine> {
+  const machine = new Machine(partitions)
+  await machine.start()
+  await machine.write()
+  return machine
+}
+
+it.each(['sync', 'os'] as const)(
+  '200 partitions take no more syncs than 20, with flush policy %s',
+  async (policy) => {
+    async function syncsOfLife(partitions: number) {
+      const machine = new Machine(partitions, policy)
+      await machine.start()
+      const firstWrite = await machine.syncsOf(() => machine.write())
+      const stop = await machine.syncsOf(() => machine.stop())
+      const start = await machine.syncsOf(() => machine.start('lost'))
+      expect([machine.manager.wasClean, machine.manager.mayHaveLost]).toEqual([true, false])
+      const nextWrite = await machine.syncsOf(() => machine.write())
+      const afterKill = await machine.syncsOf(() => machine.start())
+      expect(machine.manager.wasClean).toBe(false)
+      const afterPowerCut = await machine.syncsOf(() => machine.start('zeroed'))
+      await machine.expectRecords(2)
+      await machine.finish(machine.manager.checkpoint())
+      await machine.write()
+      const laterStop = await machine.syncsOf(() => machine.stop())
+      await machine.start('lost')
+      await machine.expectRecords(3)
+      const deletion = await machine.syncsOf(() =>
+        machine.finish(Promise.all(machine.logs.map((log) => machine.manager.delete(log)))),
+      )
+      expect(machine.env.lines).toEqual([])
+      return { firstWrite, stop, start, nextWrite, afterKill, afterPowerCut, laterStop, deletion }
+    }
+    const few = await syncsOfLife(20)
+    expect(await syncsOfLife(200)).toEqual(few)
+    expect(Math.max(...Object.values(few))).toBeLessThan(15)
+  },
+)
+
+it('a write waits for at most one sync of a periodic checkpoint', async () => {
+  const machine = await written(100)
+  void machine.manager.checkpoint()
+  // The first frame creates the other file.
+  await machine.write()
+  expect(await machine.syncsOf(() => machine.write())).toBeLessThanOrEqual(2)
+})
+
+it('a later topic of the same name adopts no records after a power cut', async () => {
+  const machine = await written()
+  await machine.finish(machine.logs[0]!.flush())
+  await machine.start('lost', {}, 'BBBBBBBBQACBBBBBBBBBBB')
+  await machine.expectRecords(0)
+})
+
+it.each([0, 6_000])(
+  'a topic that takes over an empty folder keeps records of %d ms ago',
+  async (ageMs) => {
+    const machine = new Machine(1)
+    await machine.start(undefined, {}, 'BBBBBBBBQACBBBBBBBBBBB')
+    await machine.stop()
+    await machine.start()
+    await machine.write()
+    await machine.finish(machine.world.sleep(ageMs))
+    await machine.start('lost')
+    await machine.expectRecords(1)
+  },
+)
+
+it('a batch that recovery has cut off does not return in place of a new one', async () => {
+  const machine = new Machine(1)
+  const before = await machine.start(undefined, { 'ottla.log.wal.max.bytes': '0' })
+  await machine.write()
+  await machine.finish(machine.manager.checkpoint())
+  for (const value of ['torn', 'old']) append(before, value)
+  await machine.finish(before.flush())
+  machine.disk.flipBit(SEGMENT, machine.disk.readWhole(SEGMENT)!.indexOf('torn'), 0)
+  await machine.start('lost')
+  machine.disk.cutPower('lost')
+  expect(machine.disk.readWhole(SEGMENT)!.includes('old')).toBe(false)
+})
+
+describe('a stop that keeps the write-ahead log', () => {
+  it.each([undefined, 'lost', 'zeroed', 'random'] as const)(
+    'keeps producers, aborts and epochs, with unsynced writes %s',
+    async (crash) => {
+      const machine = await written()
+      const before = machine.logs[0]!
+      const idempotent = () => batchOf(['b'], { ...PRODUCER, producerId: 8, baseSequence: 0 })
+      before.append(
+        batchOf(['c'], { ...PRODUCER, baseSequence: 0, transactional: true }),
+        'client',
+        3,
+      )
+      before.append(
+        buildMarker({ ...PRODUCER, committed: false, coordinatorEpoch: 0 }, NOW_MS),
+        'coordinator',
+        3,
+      )
+      before.append(idempotent(), 'client', 5)
+      await machine.stop()
+      const log = await machine.start(crash)
+      expect(log.epochs).toEqual(before.epochs)
+      expect(await log.abortedTransactions(0, 4)).toMatchObject([{ producerId: 7, firstOffset: 1 }])
+      expect(log.append(idempotent(), 'client', 5)).toMatchObject({
+        duplicate: true,
+        baseOffset: 3,
+      })
+    },
+  )
+
+  async function damagedAfterStop(): Promise<Machine> {
+    const machine = await written()
+    for (const value of ['large', 'later'])
+      await machine.write(value.padEnd(300_000), machine.logs.slice(0, 1))
+    await machine.stop()
+    expect(await machine.tool('verify --deep /data')).toMatchObject({ code: 0 })
+    machine.disk.flipBit(SEGMENT, machine.disk.readWhole(SEGMENT)!.indexOf('large'), 0)
+    return machine
+  }
+
+  it('does not let the next start take damage for a torn write', async () => {
+    const log = await (await damagedAfterStop()).start()
+    expect([log.logEndOffset, log.damage]).toEqual([3, [{ from: 1, to: 2 }]])
+  })
+
+  it('leaves damage to verify and repair', async () => {
+    const machine = await damagedAfterStop()
+    expect((await machine.tool('verify /data')).text).toContain('offset 1 cannot be read')
+    expect((await machine.tool('repair --give-up-damaged /data')).code).toBe(0)
+    const batches = await machine.finish(readAll(await machine.start('lost')))
+    expect(batches.map(({ baseOffset }) => baseOffset)).toEqual([0, 2])
+  })
+
+  it('is not clean if the write-ahead log is gone after a power cut', async () => {
+    const machine = await written()
+    await machine.stop()
+    machine.disk.cutPower('lost')
+    await machine.finish(machine.disk.remove('/data/ottla-0.wal'))
+    expect((await machine.tool('verify /data')).code).toBe(1)
+    await machine.start()
+    expect([machine.manager.wasClean, machine.manager.mayHaveLost]).toEqual([false, true])
+    expect(JSON.stringify(machine.env.lines)).toContain('lost committed records')
+  })
+
+  it('is completed by a start and a stop without one', async () => {
+    const machine = await written()
+    await machine.stop()
+    expect(machine.disk.files()).not.toContain('/data/.kafka_cleanshutdown')
+    await machine.start('lost', { 'ottla.log.wal.max.bytes': '0' })
+    await machine.stop()
+    expect(machine.disk.files()).toContain('/data/.kafka_cleanshutdown')
+    expect(machine.disk.files().filter((file) => /\.wal$|stopped$/.test(file))).toEqual([])
+    await machine.start('lost')
+    await machine.expectRecords(1)
+  })
+
+  it('is not made while compacted records wait to be wiped', async () => {
+    const machine = await written()
+    machine.manager.directories[0]!.wal!.wipeWithin(60_000)
+    await machine.stop()
+    expect(machine.disk.files()).not.toContain('/data/ottla-0.wal')
+  })
+})
+
+it.each([
+  ['side by side', false, 1.25],
+  ['one at a time', true, 1.75],
+])(
+  'one of 12 writers waits for few syncs on a disk that makes them %s',
+  async (_, isSerial, most) => {
+    const machine = await written(12)
+    const { world } = machine
+    machine.isSerial = isSerial
+    const waits: number[] = []
+    const writers = machine.logs.map(async (log) => {
+      while (waits.length < 1_000) {
+        await world.sleep(world.random.below(2 * SYNC_MS))
+        const startMs = world.nowMs
+        append(log, 'a')
+        while (log.durableOffset < log.logEndOffset) await world.sleep(1)
+        waits.push((world.nowMs - startMs) / SYNC_MS)
+      }
+    })
+    await machine.finish(Promise.all(writers))
+    expect(waits.sort((a, b) => a - b)[500]).toBeLessThan(most)
+  },
+)
