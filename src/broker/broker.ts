@@ -172,6 +172,7 @@ export class Broker {
 interface Parts extends ReturnType<typeof makeBrokerContext> {
   /** The clock for connections, which runs in real time. */
   readonly connectionClock: Clock
+  readonly onStopStep: BrokerOptions['onStopStep']
   readonly logs: LogManager
   readonly open: OpenListeners
   readonly backup: ClusterBackup | undefined
@@ -200,6 +201,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
     return {
       ...parts,
       connectionClock: options.connectionClock ?? options.env.clock,
+      onStopStep: options.onStopStep,
       logs,
       open,
       backup: makeBackup(options, parts),
@@ -238,6 +240,7 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
     },
     onProgress: (opened, total, checkedBytes) =>
       options.onProgress?.('opening logs', opened, total, checkedBytes),
+    onClosed: (done, total) => options.onStopStep?.('closing logs', { done, total }),
     onDirectoryFailed: () => {
       working--
       if (working === 0) fail(new NoDirectoryLeft())
@@ -352,18 +355,20 @@ async function stopParts(
   how: 'in order' | 'alone' | 'before service',
 ): Promise<void> {
   const { server, controllerServer, groups, transactions, replicas, controller, peers } = parts
-  const { logs, metadata, context, lifecycle, autoJoin } = parts
+  const { logs, metadata, context, lifecycle, autoJoin, onStopStep } = parts
   const startMs = parts.connectionClock.monotonicMs()
   autoJoin?.stop()
   parts.settingsWatch.stop()
   parts.replicaReview?.stop()
   context.mirrors?.stop()
   const handsOver = how === 'in order' && context.config.get('controlled.shutdown.enable')
+  onStopStep?.('handing over its partitions')
   replicas.prepareHandover()
   const leftInOrder = handsOver ? await lifecycle?.shutDown(STOP_DEADLINE_MS) : undefined
   lifecycle?.stop()
   parts.diskWatch.stop()
   if (leftInOrder === false) context.logger.warn({}, 'stopping before leadership was handed over')
+  onStopStep?.('answering the last requests')
   await server?.stop(STOP_DEADLINE_MS, () => {
     replicas.completeParkedFetches()
     replicas.checks?.stop()
@@ -376,15 +381,18 @@ async function stopParts(
   })
   if (replicas.remoteLogs !== undefined) {
     const stop = { startMs, isInOrder: how === 'in order', hasHandedOver: leftInOrder === true }
+    onStopStep?.('uploading to the bucket')
     await leaveBucket(replicas.remoteLogs, parts, stop)
   }
   replicas.stop()
   context.checkPool?.stop()
+  onStopStep?.('closing the metadata log')
   const isMetadataClean = await controller.stop()
   for (const each of peers) each.close()
   parts.timeouts?.stop()
   await controllerServer?.stop(STOP_DEADLINE_MS)
   const brokerEpoch = metadata.current.brokers.get(context.brokerId)?.brokerEpoch
+  onStopStep?.('closing logs')
   await logs.close(brokerEpoch, how !== 'before service', isMetadataClean)
 }
 

@@ -44,6 +44,11 @@ export interface BrokerOptions {
   readonly onProgress?: (step: string, done: number, total: number, checkedBytes: number) => void
   /** Says what the start does or waits for from now on, once the logs are open. */
   readonly onStep?: (step: string) => void
+  /** Says what a stop does or waits for from now on, and how far it has come with that. */
+  readonly onStopStep?: (
+    step: string,
+    count?: { readonly done: number; readonly total: number },
+  ) => void
   /** Called every few seconds while the start waits for other controllers. */
   readonly onWaiting?: OnWaiting | undefined
   /** Resolves to an error with which a start that is still going on shall fail. */

@@ -25,6 +25,7 @@ import type { RunningServices } from './service-host.ts'
 import type { ServiceSupervisor } from './service-process/supervisor.ts'
 import { serviceProcessFor, startServices } from './services.ts'
 import { StartProgress } from './start-progress.ts'
+import { StopProgress } from './stop-progress.ts'
 
 export const REHEARSAL =
   'the bucket is only read; no mirrors, connectors, webhooks or push subscriptions run'
@@ -35,7 +36,7 @@ export interface NodeHost {
   /** The machine's clock, which is that of `env` unless a test may move that one. */
   readonly machineClock: Clock
   /** The options that differ between a command, which owns its process, and the library. */
-  readonly broker: Omit<BrokerOptions, 'env' | 'config' | 'dataDirs' | 'apis'>
+  readonly broker: Omit<BrokerOptions, 'env' | 'config' | 'dataDirs' | 'apis' | 'onStopStep'>
   readonly apis: ApiTable | undefined
   readonly hasServiceProcess: boolean
   /** Keeps clients waiting in `apis` until `onDeclared` was called. */
@@ -89,16 +90,21 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
   let supervisor: ServiceSupervisor | undefined
   let services: RunningServices | undefined
   let broker: Broker | undefined
+  const stopping = new StopProgress(connectionClock, env.logger)
   const runBroker = async (disk: Disk) => {
-    broker = await keptAlive(startBroker(plan, host, { env: { ...env, disk }, config, apis }))
+    const options = { env: { ...env, disk }, config, apis, onStopStep: stopping.step }
+    broker = await keptAlive(startBroker(plan, host, options))
     host.onBroker(broker)
     return broker
   }
   const stop: StartedNode['stop'] = async (how) => {
     readiness.whyNotReady = () => ['the node is stopping']
     metrics?.serve(undefined)
-    await (supervisor ?? services)?.close()
-    await broker?.stop(how)
+    stopping.step('stopping its services')
+    await stopping.during(async () => {
+      await (supervisor ?? services)?.close()
+      await broker?.stop(how)
+    })
     await metrics?.close()
   }
   try {

@@ -43,6 +43,7 @@ async function startNode(...settings: string[]) {
   return {
     client,
     prints: (pattern: RegExp) => node.prints(pattern),
+    stop: () => node.process.kill('SIGTERM'),
     hang: (what: 'syncs' | 'writes') => writeFileSync(marker, what),
     recover: () => rmSync(marker),
     hungCalls: () => readFileSync(`${marker}.calls`, 'utf8').split('\n').slice(0, -1),
@@ -126,6 +127,15 @@ describe.skipIf(process.platform === 'win32')('a process whose disk hangs', () =
 
     node.recover()
     await node.prints(/the disk no longer hangs/)
+  })
+
+  it('says what its stop waits for', async () => {
+    const node = await startNode()
+    node.hang('syncs')
+    node.stop()
+    await node.prints(/closing the metadata log.*still stopping/)
+    node.recover()
+    await node.prints(/"stopped"/)
   })
 
   it('hands its partitions to the other nodes, and returns', { timeout: 120_000 }, async () => {
