@@ -51,9 +51,11 @@ export function writeDeclarations(
 /** Replaces the types that derive from the protocol by unions of their names. */
 function withNamesListed(declared: string): string {
   const unionOf = (names: object) => Object.keys(names).map((name) => `\n  | '${name}'`)
+  // Only followers send it, and a further name would break programs that list all of them.
+  const { OttlaDurableOffsets: _, ...apis } = ApiKey
   return declared
     .replace(/^import .*\r?\n/m, '')
-    .replace(/(type ApiName =).*/, `$1${unionOf(ApiKey).join('')}`)
+    .replace(/(type ApiName =).*/, `$1${unionOf(apis).join('')}`)
     .replace(/(type ErrorName =).*/, `$1${unionOf(ErrorCode).join('')}`)
 }
 
