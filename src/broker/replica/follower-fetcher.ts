@@ -464,6 +464,8 @@ export class FollowerFetcher {
       await work()
     } catch (error) {
       if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
+      // A stop of the broker interrupts the change, and the next start repeats it.
+      if (this.#stopped) return
       const { topic, index: partition } = followed.partition
       const { clock, config, logger } = this.#options
       followed.postpone(clock.monotonicMs(), config.get('replica.fetch.backoff.ms'))

@@ -79,3 +79,16 @@ it('a follower fetches no further ahead than the size of one response', async ()
   await send(10, 'x'.repeat(10_000))
   expect(copy.logEndOffset - copy.durableOffset).toBe(3)
 })
+
+it('a follower does not blame its disk for a truncation that its stop interrupts', async () => {
+  const { cluster, leader, send } = await withSlowFollower(1)
+  cluster.isolate(1)
+  await send(1)
+  leader.pace = { syncMaxMs: 0, otherMaxMs: 0, syncExtraMs: 100 }
+  cluster.controller.change('t', 0, { leaderId: 2, inSyncReplicas: [2] })
+  cluster.cut.clear()
+  await cluster.until(() => leader.find('t')!.log.isPaused, 'the truncation begins')
+  const warn = vi.spyOn(leader.logger, 'warn')
+  await cluster.finish(leader.stop(), 'the stop')
+  expect(warn).not.toHaveBeenCalled()
+})
