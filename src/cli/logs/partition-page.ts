@@ -27,7 +27,7 @@ export class PartitionPage {
     const report = await reportPartition(this.#disk, folder, false, logged)
     const { logStartOffset, logEndOffset, recoveryPoint, segments } = report
     const size = segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-    const offsets = `offsets ${logStartOffset} to ${logEndOffset} (durable up to ${recoveryPoint})`
+    const offsets = `offsets ${logStartOffset} to ${logEndOffset} (durable up to ${report.stop?.endOffset ?? recoveryPoint})`
     const facts = `${offsets}, ${countWithNoun(segments.length, 'segment')}, ${sizeText(size)}`
     await this.#out.line(`${this.#style.bold(basename(folder))}  ${facts}`)
     for (const segment of segments) {

@@ -142,6 +142,32 @@ function casesOf(state: State, isWanted: (damage: Damage) => boolean = () => tru
 }
 
 const killed = stateOf('killed')
+
+/** Stopped without the syncs of its logs. The recovery has changed so many that the stop does that. */
+async function unsyncedState(): Promise<State> {
+  const disk = new MemoryDisk(killed.image)
+  const plain = [...full.records.plain]
+  await withNode(killed, disk, async ({ broker, client }) => {
+    const { log } = broker.context.replicas.leaderOf('plain', 0)
+    await log.tiering.seal()
+    // The first is checkpointed, the second synced in its segment, and the third only logged.
+    for (const key of ['a', 'b', 'c']) {
+      const offset = await append(client, 'plain', key, key)
+      plain.push({ offset, key, value: key, isAborted: false })
+      if (key === 'a') await log.checkpoints.makeRecoveryPointDurable(log.logEndOffset)
+      if (key === 'b') await log.flush()
+    }
+  })
+  const records = { ...full.records, plain }
+  return {
+    ...killed,
+    name: 'stopped without syncs',
+    image: disk.image(),
+    earlier: killed.image,
+    records,
+  }
+}
+
 /** A start after a crash treats only the end of a log differently. */
 const isAtEnd = ({ path, kind }: Damage) =>
   ![...killed.image.keys()].some(
@@ -151,6 +177,10 @@ const usual = [...casesOf(stopped), ...casesOf(killed, isAtEnd)]
 const cases = [
   ...usual,
   ...casesOf(await busyState(), ({ path }) => /^\/data\/(plain-0|[^/]+$)/.test(path)),
+  ...casesOf(
+    await unsyncedState(),
+    (damage) => isAtEnd(damage) && /^\/data\/(plain-0|transactional-0|[^/]+$)/.test(damage.path),
+  ),
   ...casesOf(await wornState(), ({ kind }) => usual.every((other) => other.kind !== kind)),
 ]
 
@@ -303,8 +333,13 @@ it('names and repairs epochs of the metadata that begin after its log', async ()
   await expectRepaired(stopped, path, disk)
 })
 
+/** This segment has batches on both sides of each offset that a stop without syncs records. */
+const isOfUnsyncedEnd = ({ state, path }: (typeof cases)[number]) =>
+  state.name === 'stopped without syncs' && /plain-0.*\.log$/.test(path) && !killed.image.has(path)
+
 describe.each([...new Set(cases.map(({ state }) => state))])('a node that was $name', (state) => {
-  const own = sampleOf(cases).filter((damage) => damage.state === state)
+  const sample = new Set([...sampleOf(cases), ...cases.filter(isOfUnsyncedEnd)])
+  const own = [...sample].filter((damage) => damage.state === state)
   for (const damage of own) {
     const { path, fault } = damage
     it(`${path} ${fault}`, async () => {

@@ -77,7 +77,8 @@ export async function reportPartition(
   const explained = [...(known.summary?.gaps ?? []), ...(await swapsIn(disk, path, entries))]
   const segments: SegmentReport[] = []
   const { ranges } = DamagedOffsets.parse(disk.readWhole(`${path}/${DAMAGED_OFFSETS}`))
-  const recoveryPoint = endsBatch(known, ranges) ? known.recoveryPoint : undefined
+  const durable = { ...known, recoveryPoint: known.stop?.endOffset ?? known.recoveryPoint }
+  const recoveryPoint = endsBatch(durable, ranges) ? durable.recoveryPoint : undefined
   for (const [index, { baseOffset, sizeBytes }] of bases.entries()) {
     const limitOffset = bases[index + 1]?.baseOffset ?? Number.POSITIVE_INFINITY
     const input = {

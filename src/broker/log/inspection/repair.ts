@@ -82,7 +82,10 @@ class PartitionRepair {
     if (raised > recoveryPoint) await this.#completeBelow(raised)
     this.#noteMissing()
     await this.#repairEnd()
-    if (giveUpDamaged) await writePlaceholders(this.#report, this.#epochs(), this.#options)
+    if (giveUpDamaged) {
+      const report = { ...this.#report, recoveryPoint: this.#syncedOffset }
+      await writePlaceholders(report, this.#epochs(), this.#options)
+    }
     // The recovery point is raised, since recovery accepts gaps only below it.
     await this.#checkpoint(raised)
     for (const finding of findings) {

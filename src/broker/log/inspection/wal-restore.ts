@@ -1,3 +1,4 @@
+import { basename } from 'node:path'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
@@ -41,8 +42,14 @@ export async function restoreFromWal(
     const report = await reportOf(folder)
     const lastLogged = wal.offsetsOf(folder).runs.at(-1)?.to ?? 0
     if (lastLogged <= report.replay.cutOffset) continue
-    const hasGaps = giveUpDamaged && lastLogged > report.replay.endOffset
-    results.set(folder, { repairs: [], gapsUpTo: hasGaps ? lastLogged : 0 })
+    const skipped = giveUpDamaged ? lostBeforeLogged(report) : []
+    const hasGaps = giveUpDamaged && (lastLogged > report.replay.endOffset || skipped.length > 0)
+    const repairs = skipped.map((range) => ({
+      file: basename(folder),
+      text: `${rangesText([range])} given up`,
+      isDone: true,
+    }))
+    results.set(folder, { repairs, gapsUpTo: hasGaps ? lastLogged : 0 })
     const fillable = report.holes.filter(({ from, wantedFrom }) => from === wantedFrom)
     inPlace.set(
       folder,
@@ -77,6 +84,17 @@ export async function restoreFromWal(
     noteRestored(results.get(folder)?.repairs ?? [], written)
   }
   return results
+}
+
+/**
+ * Returns the offsets that a clean stop had synced, and that are missing right before those of the
+ * write-ahead log. Once these are restored, nothing shows the loss.
+ */
+function lostBeforeLogged({ stop, holes }: PartitionReport): OffsetRange[] {
+  if (stop === undefined) return []
+  return holes.flatMap(({ from, wantedFrom, sizeBytes }) =>
+    from < wantedFrom && sizeBytes === 0 ? { from, to: wantedFrom } : [],
+  )
 }
 
 function lacksLogged({ replay }: PartitionReport): boolean {
