@@ -91,14 +91,16 @@ async function joinGroup(client: BrokerClient) {
 describe.skipIf(process.platform === 'win32')('a process whose disk hangs', () => {
   it.each(['syncs', 'writes'] as const)('in %s holds up only its producers', async (what) => {
     const node = await startNode()
+    // Large appends to these are synced in their segments, while the others get their first files.
+    for (const name of UNUSED.slice(6)) await node.produce(name)
     node.hang('syncs')
     const waiting = [node.produce('written')]
     await expect.poll(node.hungCalls).not.toEqual([])
     await node.fetchNothing()
     node.hang(what)
     waiting.push(node.produce('small'), node.produce('rolling', 'x'.repeat(600_000)))
-    waiting.push(...UNUSED.map((name) => node.produce(name)))
-    await expect.poll(() => node.hungCalls().length).toBeGreaterThan(4)
+    waiting.push(...UNUSED.map((name) => node.produce(name, 'x'.repeat(300_000))))
+    await expect.poll(() => node.hungCalls().length).toBeGreaterThan(3)
     await node.fetchNothing()
 
     await node.expectAnswers()
@@ -158,11 +160,11 @@ describe.skipIf(process.platform === 'win32')('a process whose disk hangs', () =
   })
 
   it('in many syncs keeps a thread for writes that need none', async () => {
-    const node = await startNode('ottla.flush.policy=os')
+    const node = await startNode('ottla.flush.policy=os', 'ottla.log.wal.max.bytes=0')
     node.hang('syncs')
-    // The first record of a partition waits for a sync under both policies.
+    // Without a write-ahead log, the first record of each partition waits for a sync of its own.
     const waiting = UNUSED.map((name) => node.produce(name))
-    await expect.poll(() => node.hungCalls().length).toBeGreaterThan(4)
+    await expect.poll(() => node.hungCalls().length).toBeGreaterThan(3)
     await node.fetchNothing()
 
     expect(await node.produce('rolling', 'x'.repeat(600_000))).toBe(ErrorCode.NONE)

@@ -37,6 +37,8 @@ export class WalFile {
   usedBytes = 0
   /** True if the next checkpoint of the file must zero its frames, and not only its header. */
   needsWipe = false
+  /** True for the file of an earlier process, which may have had records to wipe. */
+  isAdopted = false
   readonly #context: LogContext
   /**
    * The file, opened once for each frame in flight. The kernel reports a failure to one sync of a
@@ -59,6 +61,7 @@ export class WalFile {
     this.exists = true
     this.sizeBytes = sizeBytes - (sizeBytes % PAGE_BYTES)
     this.usedBytes = sizeBytes
+    this.isAdopted = true
     this.state = 'sealed'
   }
 
@@ -172,6 +175,18 @@ export class WalFile {
       file.truncate(0)
       this.sizeBytes = 0
     }
+  }
+
+  /** Removes a file that is durably erased. Its next frame creates it again. */
+  async remove(): Promise<void> {
+    this.close()
+    await this.#context.env.disk.remove(this.path)
+    this.exists = false
+    this.#isNameDurable = false
+    this.isAdopted = false
+    this.needsWipe = false
+    this.sizeBytes = 0
+    this.usedBytes = 0
   }
 
   close(): void {

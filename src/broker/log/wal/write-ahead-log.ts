@@ -55,7 +55,7 @@ export class WriteAheadLog {
   readonly #checkpoints = new SerialQueue()
   /** The pauses of the latest checkpoint that is spread out. */
   #pauses: CheckpointPauses | undefined
-  /** True from a call of `forget` or a full file until a file is free. */
+  /** True from a call of `forget` or a full file until no file waits for its checkpoint. */
   #isInHaste = false
   /** Runs after a lack of space or descriptors. No entries are taken until this timer fires. */
   #retryTimer: Timer | undefined
@@ -77,7 +77,7 @@ export class WriteAheadLog {
     })
   }
 
-  /** Takes over a file of an earlier process. The next checkpoint syncs `logs` and erases it. */
+  /** Takes over a file of an earlier process. The next checkpoint syncs `logs` and removes it. */
   adopt({ path, sizeBytes, header }: FoundWalFile, logs: Iterable<SyncedLog>): void {
     const file = this.#files.find((each) => each.path === path)
     file?.found(sizeBytes)
@@ -94,7 +94,10 @@ export class WriteAheadLog {
       const header = found.find(({ path }) => path === file.path)?.header
       if (header === undefined) continue
       await this.#sync(file)
-      if (header === 'empty') file.state = 'free'
+      if (header === 'empty') {
+        await file.remove()
+        file.state = 'free'
+      }
       if (typeof header === 'string' || position === undefined || header !== found.at(-1)?.header)
         continue
       file.resume(header.salt, position)
@@ -291,6 +294,7 @@ export class WriteAheadLog {
       await file.erase()
       await this.#sync(file)
     }
+    if (file.isAdopted) await file.remove()
     // The frames are zeroed after the header: behind a valid header they would look like damage.
     if (file.needsWipe) {
       await file.wipe()

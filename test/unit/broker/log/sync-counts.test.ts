@@ -158,6 +158,19 @@ it('a write waits for at most one sync of a periodic checkpoint', async () => {
   expect(await machine.syncsOf(() => machine.write())).toBeLessThanOrEqual(2)
 })
 
+it('the first checkpoint after a crash leaves no record in the write-ahead log', async () => {
+  const machine = await written()
+  await machine.write('secret')
+  await machine.finish(machine.manager.checkpoint())
+  await machine.write('secret')
+  await machine.start()
+  await machine.finish(machine.world.sleep(10_000))
+  const holders = machine.disk
+    .files()
+    .filter((file) => machine.disk.readWhole(file)!.includes('secret'))
+  expect(holders.filter((file) => !file.endsWith('.log'))).toEqual([])
+})
+
 it('a later topic of the same name adopts no records after a power cut', async () => {
   const machine = await written()
   await machine.finish(machine.logs[0]!.flush())
