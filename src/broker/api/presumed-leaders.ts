@@ -1,8 +1,22 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import type { ClusterImage, PartitionImage, TopicImage } from '../metadata/image.ts'
+import { departsFor } from './departs-for.ts'
+import { isLibrdkafka } from './librdkafka.ts'
 import type { RequestContext } from './request-context.ts'
 
 const guesses = new WeakMap<ClusterImage, ClusterImage>()
+
+/**
+ * Reports whether this client is told the presumed leaders. If no election has taken place, other
+ * brokers contradict them. When a leader changes back before librdkafka has moved the partition, it
+ * takes the wrong broker for a preferred replica, and writes to it until the next election.
+ */
+export function presumesLeaders(context: RequestContext): boolean {
+  const { broker, caller } = context
+  return (
+    broker.replicas.isCutOff && !isLibrdkafka(caller) && departsFor(context, 'presumed leaders')
+  )
+}
 
 /**
  * Returns the context with the metadata that a broker cut off from the cluster should answer with:

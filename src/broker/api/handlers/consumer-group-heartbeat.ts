@@ -4,12 +4,10 @@ import { LEAVES } from '../../group/consumer/consumer-requests.ts'
 import { topicFilter } from '../authorization/authorization.ts'
 import { clientHostOf } from '../client-host.ts'
 import { hasLeft, leaveOnDisconnect } from '../leave-on-disconnect.ts'
+import { isLibrdkafka } from '../librdkafka.ts'
 import type { Handler } from '../request-context.ts'
 import { requireFeature } from '../required-feature.ts'
 import { errorFields } from '../responses.ts'
-
-/** The names under which librdkafka and its bindings announce themselves (KIP-511). */
-const LIBRDKAFKA = /rdkafka|^confluent-kafka-(?:python|go|dotnet|javascript)/
 
 // ConsumerGroupHeartbeat v0–1
 // Joins or leaves a consumer group, keeps the member's session alive, and reports its subscription
@@ -38,7 +36,7 @@ export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = async (
       subscribedTopicRegex: request.subscribedTopicRegex,
       serverAssignor: request.serverAssignor,
       owned: topicPartitions === null ? undefined : assignmentOf(topicPartitions),
-      timesOutAtInterval: LIBRDKAFKA.test(caller.software?.name ?? ''),
+      timesOutAtInterval: isLibrdkafka(caller),
       maySee: topicFilter(context),
     })
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = response

@@ -18,7 +18,7 @@ import {
 import { controllerForClients, reachableBrokers } from '../broker-endpoints.ts'
 import { departsFor } from '../departs-for.ts'
 import { areTooMany, inChunks } from '../in-chunks.ts'
-import { withPresumedLeaders } from '../presumed-leaders.ts'
+import { presumesLeaders, withPresumedLeaders } from '../presumed-leaders.ts'
 import type { Handler, RequestContext } from '../request-context.ts'
 import { partitionState, unknownTopicError } from '../topic-description.ts'
 
@@ -49,8 +49,7 @@ const MAX_RESPONSES_OF_IMAGE = 16
 // depend on its flags: it creates no topics, and with false flags it gets no authorized operations.
 export const metadata: Handler<'Metadata'> = (context, request) => {
   context.caller.metadataVersion = context.apiVersion
-  const presumes = context.broker.replicas.isCutOff && departsFor(context, 'presumed leaders')
-  return respond(presumes ? withPresumedLeaders(context) : context, request)
+  return respond(presumesLeaders(context) ? withPresumedLeaders(context) : context, request)
 }
 
 const respond: Handler<'Metadata'> = (context, request) => {

@@ -70,7 +70,11 @@ const second = { nodeId: 2, host: 'broker2', rack: 'rack 2' }
 describe('a broker that is cut off', () => {
   const cutOff = { isCutOff: true }
 
-  it('directs clients to the presumed leaders, and still lists itself', async () => {
+  it.each([
+    ['apache-kafka-java', 'the presumed leader', 2],
+    ['librdkafka', 'the leader that the other brokers name', 1],
+    ['confluent-kafka-python', 'the leader that the other brokers name', 1],
+  ])('directs %s to %s, and still lists itself', async (name, _, leaderId) => {
     const node = await fourBrokers()
     const moved = { type: 'PartitionChangeRecord', topicId: TOPIC_ID, partitionIndex: 0 } as const
     node.store.committed([{ ...moved, leaderId: 1 }], node.store.current.offset)
@@ -85,6 +89,7 @@ describe('a broker that is cut off', () => {
         context,
         {
           ...context,
+          caller: { ...context.caller, software: { name, version: '1' } },
           broker: { ...context.broker, replicas: cutOff as BrokerContext['replicas'] },
         },
       ].map((one) => metadata(one, { ...request, ...flags })),
@@ -98,7 +103,7 @@ describe('a broker that is cut off', () => {
     })
     expect(seen).toEqual([
       [[1, 2, 4], 1],
-      [[1, 2, 4], 2],
+      [[1, 2, 4], leaderId],
     ])
   })
 })
