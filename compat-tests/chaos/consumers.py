@@ -144,7 +144,8 @@ async def with_aiokafka(job):
                         for record in records:
                             await producer.send("out", record.value, record.key)
                         await producer.send_offsets_to_transaction(offsets, "billing")
-                elif job.mode not in WITHOUT_OWN_COMMITS:
+                # aiokafka rebalances in the background, also between two commits of this loop.
+                elif job.mode not in WITHOUT_OWN_COMMITS and partition in consumer.assignment():
                     await consumer.commit(offsets)
 
 
