@@ -546,7 +546,7 @@ export const suites: readonly Suite[] = [
     name: 'redelivery',
     what: 'consumers of stock clients that catch no error, under redelivery and member-join',
     limitMs: minutes(15),
-    lane: 'waiting',
+    // It has no lane: its 16 clusters share one thread, which needs a processor of its own.
     ownBroker: true,
     prepare() {
       requireProgram('java')
