@@ -17,8 +17,8 @@ import { inJava, inNode24, inPython, JobProcess } from './jobs.ts'
 const SEEDS = (process.env['CHAOS_SEEDS'] ?? '1,2,3').split(',').map(Number)
 const ONLY = process.env['CHAOS_ONLY'] ?? ''
 const LIMIT_MS = 40_000
-/** The checks mostly wait, so this many run at once. */
-const SIDE_BY_SIDE = 8
+/** The checks that run at once. Their clusters share one thread, and each has a deadline. */
+const SIDE_BY_SIDE = 5
 
 interface Copier {
   copy(kafka: EmbeddedKafka, mode: string): Promise<unknown>
