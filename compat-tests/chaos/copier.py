@@ -90,21 +90,40 @@ def kafka_python(servers, mode):
 
 
 async def with_aiokafka(servers, mode):
-    from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition, errors
+    from aiokafka import (
+        AIOKafkaConsumer,
+        AIOKafkaProducer,
+        ConsumerRebalanceListener,
+        TopicPartition,
+        errors,
+    )
+
+    in_transaction = asyncio.Lock()
+
+    class Listener(ConsumerRebalanceListener):
+        """Lets a rebalance wait for the open transaction, whose record would otherwise come again."""
+
+        async def on_partitions_revoked(self, _revoked):
+            async with in_transaction:
+                pass
+
+        def on_partitions_assigned(self, _assigned):
+            pass
 
     exact, copied = mode == "transaction", set()
     async with AIOKafkaProducer(bootstrap_servers=servers, enable_idempotence=exact) as producer:
         for key, value in NUMBERS:
             await producer.send_and_wait("in", value, key)
     producer = AIOKafkaProducer(bootstrap_servers=servers, transactional_id="copier" if exact else None)
-    consumer = AIOKafkaConsumer("in", bootstrap_servers=servers, group_id="copier",
+    consumer = AIOKafkaConsumer(bootstrap_servers=servers, group_id="copier",
                                 auto_offset_reset="earliest", enable_auto_commit=mode == "auto")
+    consumer.subscribe(["in"], listener=Listener())
     async with producer, consumer:
         while len(copied) < COUNT:
             record = await consumer.getone()
             offsets = {TopicPartition("in", record.partition): record.offset + 1}
             if exact:
-                async with producer.transaction():
+                async with in_transaction, producer.transaction():
                     await producer.send("out", record.value, record.key)
                     await producer.send_offsets_to_transaction(offsets, "copier")
             elif record.value not in copied:
