@@ -61,6 +61,7 @@ export class Fetches {
         if (position === undefined) continue
         position.start = Math.min(position.start ?? fetchOffset, fetchOffset)
         position.fetchOffset = fetchOffset
+        position.fetcher = context.caller
       }
     }
     const member = members.fetchingOver(context.caller)

@@ -15,6 +15,8 @@ export class Position {
   start: number | undefined
   /** The offset that was last asked for. */
   fetchOffset = -1
+  /** The connection that asked for it. Its later fetches in a session need not name the partition. */
+  fetcher: Caller | undefined
   /** The time until which the partition's next reader resumes after an event. */
   resumesUntilMs = -Infinity
   /** True from an assignment of the partition until the group's offset in it is asked for. */
@@ -130,7 +132,8 @@ export class Member {
   assigned: ReadonlySet<string> = new Set()
   /** When it last received an assignment. */
   assignedMs = -Infinity
-  fetchedMs = -Infinity
+  /** When it last fetched over each of its connections. */
+  readonly fetchedMs = new WeakMap<Caller, number>()
   isAimedAt = false
   /** True once chaos has removed it from its group. */
   isEvicted = false

@@ -92,12 +92,13 @@ export class Redelivery {
 
   /** Returns the partitions in which a member has had records only once. */
   dueOf(member: Member): string[] {
-    const isLate = member.fetchedMs - member.assignedMs > REREAD_MS
     return [...member.assigned].filter((partition) => {
       const position = member.group.at(partition)
       const passes = this.#passes.get(position)
       if (passes === undefined || !this.appliesTo(member, partition)) return false
       const isPast = position.fetchOffset > Math.min(passes.repeatedEnd, passes.committed)
+      const fetchedMs = position.fetcher && member.fetchedMs.get(position.fetcher)
+      const isLate = (fetchedMs ?? -Infinity) - member.assignedMs > REREAD_MS
       if (passes.isRereadDue && isLate && isPast) this.#giveUp(member, position, passes)
       if (passes.isRereadDue) return false
       const isSentOnce = position.recordsEnd > Math.max(passes.repeatedEnd, passes.rebalancedEnd)

@@ -174,7 +174,7 @@ export class Rejoins {
   /** Notes a fetch of a member. For kafkajs, which has then handled all records, it may fail. */
   noteFetch(context: RequestContext, member: Member): void {
     member.busy.delete(context.caller)
-    member.fetchedMs = this.#nowMs
+    member.fetchedMs.set(context.caller, this.#nowMs)
     if (member.client !== 'kafkajs' || !member.isIdle || !this.#begins(context, member, true))
       return
     member.failsNextFetch = true

@@ -187,6 +187,37 @@ describe('redelivery to a member that learns of rebalances from heartbeats', {
   })
 })
 
+it('waits for a partition whose connection comes back late, and gives up one that is read past its records', async () => {
+  const kafka = await started(['redelivery'], 1)
+  const own = ['orders', 'skipped']
+  await kafka.createTopics(own)
+  for (const topic of own) await kafka.produce(topic, ['a'])
+  const [member, late, skipping] = await Promise.all([1, 2, 3].map(() => Consumer.of(kafka)))
+  for (const each of [member, late, skipping]) await each.send('ApiVersions', 0, {})
+  const join = () => member.join({ topics: own, gives: { own, others: [] } })
+  const fetchBoth = (offset: number) =>
+    Promise.all([late.fetch(offset), skipping.fetch(offset, { topic: 'skipped' })])
+  await join()
+  await fetchBoth(0)
+  const answer = member.heartbeat()
+  await vi.waitFor(async () => {
+    await fetchBoth(0)
+    expect(kafka.chaos()?.deliveries).toHaveLength(2)
+  }, WAIT)
+  await fetchBoth(1)
+  expect(await answer).toBe(ErrorCode.REBALANCE_IN_PROGRESS)
+  await member.commit([1])
+  await join()
+  await vi.waitFor(async () => {
+    await skipping.fetch(1, { topic: 'skipped' })
+    await member.heartbeat()
+    expect(kafka.chaos()?.summary).toMatch(/did not read from its committed offsets/)
+  }, WAIT)
+  const request = { groupId: 'billing', topics: [{ name: 'orders', partitionIndexes: [0] }] }
+  const { topics } = await member.send('OffsetFetch', 5, request)
+  expect(topics[0].partitions[0].committedOffset).toBe(0)
+}, 60_000)
+
 it('lets only the last record wait for a member that may rejoin between two records', async () => {
   const kafka = await started(['redelivery'], 1)
   await kafka.createTopics(['orders'])
