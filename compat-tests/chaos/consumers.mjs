@@ -36,7 +36,10 @@ async function kafkajs({ brokers, mode, say, stopped }) {
     await consumer.connect()
     await consumer.subscribe({ topics: ['orders'], fromBeginning: mode !== 'latest' })
     await new Promise((resolve, reject) => {
-      consumer.on('consumer.crash', ({ payload }) => reject(payload.error))
+      consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
+        // A new cluster may still load its coordinator, and kafkajs waits for that by a restart.
+        if (!restart || error.type !== 'GROUP_LOAD_IN_PROGRESS') reject(error)
+      })
       consumer
         .run({ autoCommit: isAutomatic(mode), eachMessage })
         .then(() => stopped.then(resolve), reject)
