@@ -48,7 +48,7 @@ export async function runSuite(suite: Suite, program: Program): Promise<SuiteRes
   // A program that a crashed suite leaves behind would hold its pipes open.
   child.once('exit', killAll)
   const limit = setTimeout(() => {
-    trouble = `not finished within ${suite.limitMs / 1_000} s`
+    trouble = `no check has passed for ${suite.limitMs / 1_000} s`
     // Leaves the suite time to remove its brokers and their data.
     endGroup(child.pid, 'SIGTERM')
     setTimeout(killAll, 5_000).unref()
@@ -75,6 +75,7 @@ export async function runSuite(suite: Suite, program: Program): Promise<SuiteRes
     } else if (isLine(line)) {
       if ('client' in line) [client, version] = [line.client, line.version]
       else tests.push(line)
+      if ('passed' in line && line.passed) limit.refresh()
     }
   })
   const code = await new Promise<number | null>((resolve, reject) => {

@@ -60,6 +60,7 @@ export interface Program {
 export interface Suite {
   readonly name: string
   readonly what: string
+  /** The suite counts as hung if none of its checks passes for this long. */
   readonly limitMs: number
   /** True for suites that start their own brokers; the others get an address. */
   readonly ownBroker: boolean
