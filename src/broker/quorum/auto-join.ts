@@ -18,6 +18,8 @@ export class AutoJoin {
   readonly #metadataLog: Pick<RaftDriver, 'joinVoters'>
   #timer: Timer | undefined
   #stopped = false
+  /** True once a request has failed. The leader may have carried it out all the same. */
+  #hasAsked = false
 
   constructor(clock: Clock, logger: Logger, metadataLog: Pick<RaftDriver, 'joinVoters'>) {
     this.#clock = clock
@@ -37,10 +39,12 @@ export class AutoJoin {
   async #join(): Promise<void> {
     try {
       const outcome = await this.#metadataLog.joinVoters()
-      if (outcome === 'joined') this.#logger.info({}, 'this controller is now a voter')
+      const hasJoined = outcome === 'joined' || (outcome === 'already a voter' && this.#hasAsked)
+      if (hasJoined) this.#logger.info({}, 'this controller is now a voter')
       if (outcome !== 'nobody to ask') return
     } catch (error) {
       if (!(error instanceof KafkaError) && !(error instanceof NetworkError)) throw error
+      this.#hasAsked = true
       this.#logger.debug({ reason: error.message }, 'not a voter yet')
     }
     if (!this.#stopped) this.#timer = this.#clock.after(PAUSE_MS, () => void this.#join())
