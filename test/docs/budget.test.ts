@@ -1,15 +1,18 @@
 import { expect, it } from 'vitest'
 import { isInManual, pages } from './files.ts'
-import { readPage } from './markdown.ts'
+import { handWrittenProse, readPage } from './markdown.ts'
 
-/** Counts as `wc -w` does, with code and the marks of tables. */
-const wordsIn = (page: string) => readPage(page).trim().split(/\s+/).length
+/** Examples, diagrams and generated options are free, so that none is dropped to make room. */
+const wordsIn = (page: string) =>
+  handWrittenProse(readPage(page))
+    .split(/\s+/)
+    .filter((word) => /[\p{L}\p{N}]/u.test(word)).length
 const manual = pages.filter(isInManual)
 const guides = manual.filter((page) => !page.startsWith('docs/reference/'))
 const sumOf = (some: string[]) => some.map(wordsIn).reduce((sum, words) => sum + words)
 
-it('the manual has at most 80,000 words with its reference', () => {
-  expect(sumOf(manual)).toBeLessThanOrEqual(80_000)
+it('the manual has at most 56,000 words of hand-written prose', () => {
+  expect(sumOf(manual)).toBeLessThanOrEqual(56_000)
 })
 
 it('only pages of the reference have more than 2,500 words', () => {

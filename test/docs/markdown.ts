@@ -31,6 +31,12 @@ function withoutCodeBlocks(page: string): string {
   return page.replace(FENCED, '')
 }
 
+/** Returns what was written by hand, without code blocks, diagrams and generated parts. */
+export function handWrittenProse(page: string): string {
+  if (page.includes('Written by `npm run docs`')) return ''
+  return withoutCodeBlocks(page).replace(/<!--generated:[\s\S]*?<!--end-->/g, '')
+}
+
 const CODE_SPAN = /`([^`]+)`/g
 
 export function codeSpans(page: string): string[] {
