@@ -1,3 +1,4 @@
+import { devNull } from 'node:os'
 import { HOST } from '../host.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
 
@@ -37,7 +38,9 @@ export async function complaintAbout(
   command: string,
   options: string,
 ): Promise<string | undefined> {
-  const argv = `${command} ${options} ${UNKNOWN}`.split(/ +/)
+  // Node itself opens the file of this option, wherever the option stands.
+  const given = options.replace('--env-file X', `--env-file ${devNull}`)
+  const argv = `${command} ${given} ${UNKNOWN}`.split(/ +/)
   const program = command === 'run' ? ['--', 'true'] : []
   const { stderr } = await new OttlaProcess([...argv, ...program], '.', {}, main).end()
   return stderr.includes(`unknown option ${UNKNOWN}`) ? undefined : stderr
