@@ -4,7 +4,7 @@
  */
 export const SETS = {
   /** The packed package, and what earlier releases have promised and stored. */
-  release: ['test/{package,releases}/**/*.test.ts'],
+  release: ['test/{package,releases}/**/*.test.ts', 'test/docs/library-page.test.ts'],
   /** Long simulations, models, clusters of processes and walks through the manual. */
   slow: [
     'test/{cluster,operator,slow}/**/*.test.ts',
