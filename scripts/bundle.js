@@ -1,8 +1,7 @@
-// Bundles src/cli/main.ts into dist/ as a single CommonJS file, which starts in about half the time
-// of separate ES modules. A few lines in main.js select the program, and load.cjs runs it. Other
-// bundles: the client commands (src/cli/tools), which `serve` never loads; the library, which runs
-// the broker in other processes (src/embed), with its type declarations; and the integrations with
-// test runners.
+// Bundles the broker into dist/ as a single CommonJS file, which starts in about half the time of
+// separate ES modules. That file has two entries: the command (src/cli) and the library (src/embed).
+// A few lines in main.js select the program, and load.cjs runs it. Other bundles: the client commands
+// (src/cli/tools), which `serve` never loads; the services; and the integrations with test runners.
 import { createHash } from 'node:crypto'
 import {
   chmodSync,
@@ -51,7 +50,8 @@ const withoutExtras = {
 }
 /**
  * `serve` gives pino a stream. Loading the streams and threads that pino has itself would take 3 ms
- * at every start.
+ * at every start. Only the library's `logger` uses one of them, which is loaded then. It writes
+ * synchronously, since without `worker_threads` pino does not flush it at the exit.
  */
 const withoutPinoStreams = {
   name: 'without streams of pino',
@@ -61,6 +61,12 @@ const withoutPinoStreams = {
       ({ path, importer }) =>
         /[\\/]pino[\\/]/.test(importer) ? { path, namespace: 'unused' } : undefined,
     )
+    onLoad({ filter: /^sonic-boom$/, namespace: 'unused' }, () => ({
+      contents: `module.exports = function (options) {
+        return new (require('sonic-boom'))({ ...options, sync: true })
+      }`,
+      resolveDir: root,
+    }))
     onLoad({ filter: /^/, namespace: 'unused' }, () => ({ contents: 'module.exports = class {}' }))
   },
 }
@@ -295,7 +301,13 @@ const bundles = await Promise.all([
   build({
     ...program,
     plugins: [...options.plugins, withoutPinoStreams, firstPortApart],
-    entryPoints: ['src/cli/main.ts'],
+    stdin: {
+      // Only the entry decides whether the bundle is strict.
+      contents: `'use strict'
+        exports.command = () => require('./src/cli/main.ts')
+        exports.library = () => require('./src/embed/index.ts')`,
+      resolveDir: root,
+    },
     outfile: 'dist/ottla.js',
   }),
   build({
@@ -338,7 +350,6 @@ const bundles = await Promise.all([
       outfile: `dist/${name}-thread.js`,
     }),
   ),
-  build({ ...program, entryPoints: ['src/embed/index.ts'], outfile: 'dist/library.js' }),
   build({ ...runner, entryPoints: ['src/embed/runners/jest.ts'], outfile: 'dist/runner-jest.js' }),
   build({
     ...runner,
@@ -389,7 +400,7 @@ const packages = packagesOf(root, [...inputs])
 writeFileSync(`${root}/dist/LICENSES.txt`, licensesOf(packages, `${root}/scripts/notices`))
 writeFileSync(`${root}/dist/sbom.cdx.json`, JSON.stringify(sbomOf(manifest, packages), null, 2))
 const contents = createHash('sha256')
-for (const program of ['ottla', 'tools', 'library']) {
+for (const program of ['ottla', 'tools']) {
   contents.update(asciiOnly(`${root}/dist/${program}.js`))
 }
 const buildId = contents.digest('hex').slice(0, 16)
@@ -410,7 +421,7 @@ requireAllModules()
 /** The last line never runs: it declares the exported names for Node's ES module loader. */
 function index(names, build) {
   return `'use strict'
-const library = require('./load.js')('library', '${build}')
+const library = require('./load.js')('ottla', 'library-${build}', 'library')
 module.exports = library
 0 && (module.exports = { ${names.join(', ')} })
 `

@@ -51,17 +51,18 @@ const uncached = new Map()
 
 /**
  * `build` identifies the build. The modification time of a file does not: it loses its fraction in
- * a container image.
+ * a container image. `entry` names the export that runs one of several programs in the bundle.
  */
-module.exports = (program, build) => {
+module.exports = (program, build, entry) => {
   const filename = join(__dirname, `${program}.js`)
   const loaded = { exports: {} }
   const beganMs = Date.now()
   buildOfParts = build
   const { main, keepLater } = compiled(filename, `${program}-${build}`)
   main(loaded.exports, requireInBundle, loaded, filename, __dirname)
+  const exported = entry === undefined ? loaded.exports : loaded.exports[entry]()
   keepLater?.(Math.max(STARTED_MS, STARTED_LOADS * (Date.now() - beganMs)))
-  return loaded.exports
+  return exported
 }
 
 /** For a program that has only parts. */

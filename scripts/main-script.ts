@@ -32,7 +32,7 @@ const name = [first + ' ' + second, first].find((each) => clientCommands.has(eac
 const isClient = name === undefined ? first.startsWith('${KAFKA_PREFIX}') : clientCommands.has(name)
 const cache = isHelp ? 'help' : brokerCaches.get(name ?? '${DEFAULT_COMMAND}')
 // Loading takes a third of the start. Clients that connect meanwhile wait instead of being refused.
-const load = () => require('./load.js')('ottla', cache + '-${build}')
+const load = () => require('./load.js')('ottla', cache + '-${build}', 'command')
 if (isClient) require('./load.js')('tools', '${build}')
 else if (words[2] === 'serve') require('./first-port.js').openFirstPort(words.slice(3), process.env).then(load)
 else load()

@@ -289,7 +289,6 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         'load.js',
         'realm.js',
         'first-port.js',
-        'library.js',
         'runner-jest.js',
         'services-process.js',
       ],
@@ -301,6 +300,24 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     const code = readdirSync(inPackage('dist')).filter((name) => /\.(m?js|wasm)$/.test(name))
     // The build checks that the parts which these import are there.
     expect(code.filter((name) => !used.includes(name) && !name.startsWith('part-'))).toEqual([])
+  })
+
+  it('gets no warning from npm', () => {
+    // Other warnings are about the settings of this machine.
+    expect(readFileSync(project.path('warnings.txt'), 'utf8')).not.toMatch(
+      /ottla@|install-scripts|deprecated|EBADENGINE|ERESOLVE/,
+    )
+  })
+
+  it('has the broker once, in strict mode', () => {
+    const textOf = (name: string) => readFileSync(inPackage(`dist/${name}`), 'latin1')
+    const code = readdirSync(inPackage('dist')).filter((name) => /\.m?js$/.test(name))
+    expect(code.filter((name) => textOf(name).includes('ReplicaManager'))).toEqual(['ottla.js'])
+    expect(textOf('ottla.js').slice(0, 100)).toContain('{\n"use strict"')
+  })
+
+  it.each(['deploy/helm/ottla/files/rules.yaml', 'deploy/grafana/ottla.json'])('has %s', (path) => {
+    expect(readFileSync(inPackage(path), 'utf8')).toBe(readFileSync(`${root}/${path}`, 'utf8'))
   })
 
   it('loads native packages only where they are installed', async () => {

@@ -28,7 +28,7 @@ function unbuilt() {
 it.each([
   ['the command', ['scripts/entries/main.js']],
   ['an import', ['--input-type=module', '-e', "import { startBroker } from 'ottla'"]],
-  ['the script prepare', ['scripts/entries/not-built.js']],
+  ['the script postprepare', ['scripts/entries/not-built.js']],
 ])('%s says what to do if the package is not built', (_what, words) => {
   const { status, stderr } = unbuilt().node(...words)
   expect(stderr).toMatch(/Ottla is not built.*install the \.tgz file/s)

@@ -60,6 +60,14 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     expect(await node(write('use.cjs', code))).toBe('true 1')
   })
 
+  it('has written the log of `logger` when the process exits', async () => {
+    const code = `import { startBroker } from 'ottla'
+      const broker = await startBroker({ logger: 'info' })
+      await broker.createTopics(['the-last-one'])
+      process.exit()`
+    expect(await node(write('logger.mjs', code))).toMatch(/^\{"level":30,.*the-last-one/m)
+  })
+
   it('works in a program that has frozen the objects of the language', async () => {
     const file = write('frozen.mjs', `import { startBroker } from 'ottla'\n${USE}`)
     expect(await node('--frozen-intrinsics', file)).toBe('true 1')

@@ -103,8 +103,9 @@ async function installed(flags: readonly string[]): Promise<string> {
   const unfinished = mkdtempSync(join(shared, 'installing-'))
   writeFileSync(join(unfinished, 'package.json'), '{ "type": "module" }')
   // What `npm ci` has fetched is enough, where the cache still has it.
-  const quiet = ['--prefer-offline', '--no-audit', '--no-fund']
-  await npm(unfinished, 'install', await pack(unfinished), ...quiet, ...flags)
+  const quiet = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel=warn']
+  const { stderr } = await npm(unfinished, 'install', await pack(unfinished), ...quiet, ...flags)
+  writeFileSync(join(unfinished, 'warnings.txt'), stderr)
   try {
     renameSync(unfinished, folder)
   } catch (error) {
