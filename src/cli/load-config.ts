@@ -7,7 +7,13 @@ import type { Setting } from '../config/config-error.ts'
 import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type Variables } from '../config/environment.ts'
 import { PropertiesError } from '../config/properties.ts'
-import { fileSettings, flagSetting, unquote, withOldNames } from '../config/settings.ts'
+import {
+  fileSettings,
+  flagSetting,
+  optionSetting,
+  unquote,
+  withOldNames,
+} from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
 import { splitList } from '../config/value.ts'
 import type { UnusedVariables } from '../config/variable-names.ts'
@@ -108,11 +114,12 @@ function joiningSettings({ join, voter, host, port = CLIENT_PORT }: StartFlags):
   return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
 }
 
-function commandLineSettings({ users, overrides, set }: StartFlags): Setting[] {
+function commandLineSettings({ users, overrides, optionSettings, set }: StartFlags): Setting[] {
   // --set takes precedence over the mechanisms of --user.
   return [
     ...(users.length === 0 ? [] : userSettings(users, '--user')),
     ...overrides.map(overrideSetting),
+    ...optionSettings.map(optionSetting),
     ...set.map(flagSetting),
   ]
 }

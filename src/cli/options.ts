@@ -1,3 +1,4 @@
+import type { Setting } from '../config/config-error.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import type { UserPassword } from '../config/users.ts'
 import { OPTION_ROWS, type StartCommand } from '../launch/options.ts'
@@ -52,7 +53,9 @@ export interface StartFlags {
   readonly join: readonly string[]
   readonly voter: boolean
   readonly configFiles: readonly string[]
-  /** The values of --set, and of the options that stand for a key. */
+  /** The settings of the options that stand for a key, such as --chaos. */
+  readonly optionSettings: readonly Setting[]
+  /** The values of --set, which take precedence. */
   readonly set: readonly string[]
   /** Like `set`, but unknown keys are allowed. */
   readonly overrides: readonly string[]

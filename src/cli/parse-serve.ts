@@ -1,6 +1,7 @@
 // Parses the commands that start nodes.
 import { didYouMean } from '../base/nearest.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
+import type { Setting } from '../config/config-error.ts'
 import type { TopicToCreate } from '../config/environment.ts'
 import type { UserPassword } from '../config/users.ts'
 import { NODE_ACTIONS, type NodeAction } from '../launch/node-actions.ts'
@@ -147,8 +148,8 @@ function flagsOf(command: StartCommand, parsed: ParsedOptions): StartFlags {
     join: parsed.all('join').map(nodeAddress),
     voter: parsed.has('voter'),
     configFiles: parsed.all('config'),
+    optionSettings: OPTION_ROWS.flatMap(([name, row]) => settingOf(parsed, name, row)),
     set: [
-      ...OPTION_ROWS.flatMap(([name, row]) => settingOf(parsed, name, row)),
       ...parsed.all('set'),
       // No setting turns a rehearsal into a node that writes to the bucket.
       ...(parsed.has('rehearse') ? ['ottla.rehearsal=true'] : []),
@@ -190,8 +191,8 @@ function requireFitting(command: StartCommand, parsed: ParsedOptions, nodeCount:
   }
 }
 
-/** Returns KEY=VALUE if the option is given, and stands for a key. */
-function settingOf(parsed: ParsedOptions, name: string, row: OptionRow): string[] {
+/** Returns a setting if the option is given, and stands for a key. */
+function settingOf(parsed: ParsedOptions, name: string, row: OptionRow): Setting[] {
   const { key, argument, values } = row
   if (key === undefined || !parsed.has(name)) return []
   const given = () => {
@@ -201,7 +202,7 @@ function settingOf(parsed: ParsedOptions, name: string, row: OptionRow): string[
     return parsed.choice(name, values)
   }
   const value = given()
-  return value === undefined ? [] : [`${key}=${value}`]
+  return value === undefined ? [] : [{ key, value: String(value), source: `--${name}` }]
 }
 
 /** The folder of `ottla cluster` also has its logs, but the other commands keep only data there. */

@@ -40,6 +40,11 @@ export function flagSetting(text: string): Setting {
   throw new ConfigError(setting.key, '', reason, setting.source)
 }
 
+/** Like `commandLineSetting`, for an option that stands for a key. */
+export function optionSetting(typed: Setting): Setting {
+  return { ...typed, value: unquote(typed.value) }
+}
+
 const KAFKAS_VALIDATORS =
   /^(org\.apache\.kafka\.common\.security\.oauthbearer\.(Default|Broker)JwtValidator)?$/
 

@@ -17,7 +17,7 @@ export function unheededOptions(spec: ClusterSpec, configs: readonly BrokerConfi
     [`log.dirs has no effect; use ${entry.words.dataDir}`]:
       hasFolder && (entry.isLibrary || (entry === ENTRIES.run && isInMemory)),
     '--write has no effect without --with console':
-      !hasConsole && configs.some((it) => it.sourceOf('ottla.console.write') === '--set'),
+      !hasConsole && configs.some((it) => it.sourceOf('ottla.console.write').startsWith('--')),
   }
   return Object.entries(warnings).flatMap(([text, applies]) => (applies ? `warning: ${text}` : []))
 }

@@ -42,7 +42,10 @@ export async function planComposed(
   const names = settingVariables().join(', ')
   if (names !== '') note(`the nodes get ${names} only if the Compose file passes them on`)
   // The nodes have the settings, the services and the topics of the flags already.
-  const bare = await configure({ ...flags, set: [], services: [], topics: [] }, {})
+  const bare = await configure(
+    { ...flags, optionSettings: [], set: [], services: [], topics: [] },
+    {},
+  )
   const planned: Planned[] = []
   for (const { nodes, topics, users: scramUsers, rules, initFile, registries } of clusters) {
     const placed = nodes.map((node) => (isOneCluster ? node : { ...node, folder: node.service }))

@@ -6,7 +6,7 @@ import { BrokerConfig } from '../../config/broker-config.ts'
 import { ConfigError, type Setting } from '../../config/config-error.ts'
 import type { TopicToCreate } from '../../config/create-topics.ts'
 import { listenersOf, usesSasl, usesTls } from '../../config/listeners.ts'
-import { flagSetting } from '../../config/settings.ts'
+import { flagSetting, optionSetting } from '../../config/settings.ts'
 import type { Variables } from '../../config/variable-reader.ts'
 import type { Clock, Network, Random } from '../../env/env.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
@@ -49,6 +49,8 @@ export interface ComposeWorld {
 export interface ComposeRequest extends ProjectChoice {
   /** The values of --set, for all nodes. The ports of services go to the first broker alone. */
   readonly set: readonly string[]
+  /** The settings of the options that stand for a key, for all nodes. */
+  readonly optionSettings: readonly Setting[]
   /** The names after --with, for the first broker. */
   readonly services: readonly string[]
   readonly portOf: (service: Service) => number
@@ -155,8 +157,8 @@ function scriptWorld({ clock, listFolder }: ComposeWorld): SetupWorld {
   return { clock, listFolder, deadline: clock.monotonicMs() + MAX_SCRIPT_MS }
 }
 
-function givenSettings({ set, services, portOf }: ComposeRequest): Setting[] {
-  const settings = set.map(flagSetting)
+function givenSettings({ optionSettings, set, services, portOf }: ComposeRequest): Setting[] {
+  const settings = [...optionSettings.map(optionSetting), ...set.map(flagSetting)]
   const refused = settings.find(({ key }) => OF_THE_PLAN.test(key) || /^log\.dirs?$/.test(key))
   if (refused !== undefined) {
     throw new ConfigError(refused.key, '', 'cannot be set together with --compose', '--set')

@@ -47,6 +47,7 @@ const nothing: StartFlags = {
   join: [],
   voter: false,
   configFiles: [],
+  optionSettings: [],
   set: [],
   overrides: [],
   topics: [],

@@ -110,6 +110,10 @@ describe('loadConfig', () => {
     ['-c nowhere', 'cannot read the configuration file nowhere: no such file or directory'],
     ['-c broken.properties', 'broken.properties line 3: \\u needs four hexadecimal digits'],
     ['--set num.partitions=x', '--set: num.partitions=x must be a whole number'],
+    ['--chaos-only redeliver', '--chaos-only: ottla.chaos.only=redeliver '],
+    ['--check --check-fail twice', '--check-fail: ottla.check.fail=twice has an unknown kind'],
+    ['--seed 1', '--seed: ottla.chaos.seed=1 needs --chaos'],
+    ['--chaos-only backlog --set ottla.chaos.only=x', '--set: ottla.chaos.only=x '],
     ['--data-dir a,b', '--data-dir: log.dirs=a,b contains a comma'],
     [
       '-p 1 --set listeners=A://:1,B://:2',

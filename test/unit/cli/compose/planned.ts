@@ -44,7 +44,14 @@ export async function planned(text: string | Buffer, surroundings: Surroundings 
       ? undefined
       : below.map((it) => it.slice(folder.length).split('/')[0]!)
   }
-  const usual = { set: [], services: [], topics: [], portOf: () => 0, isOneCluster: false }
+  const usual = {
+    optionSettings: [],
+    set: [],
+    services: [],
+    topics: [],
+    portOf: () => 0,
+    isOneCluster: false,
+  }
   const { clusters, notes } = await planCompose(
     { composeFiles: ['/app/compose.yaml'], ...usual, ...request },
     {
