@@ -114,6 +114,7 @@ async function getsAllTwice(name: string, { kafka, until, send }: Scene, mode: M
     } else {
       // This is how the guide says to wait. A client reports a record before it commits it.
       await kafka.caughtUp('billing', { timeoutMs: LIMIT_MS })
+      deepEqual(kafka.chaos()?.warnings, [], 'the group had caught up, and still owed a repeat')
       const caughtUpMs = performance.now()
       await until('each record came twice', () => records.every((times) => times().length > 1))
       ok(

@@ -22,6 +22,7 @@ export const CHECK_KINDS = [
   'unsafe-idempotence',
   'stopped-consumer',
   'backward-commit',
+  'no-redelivery',
 ] as const
 
 export type CheckKind = (typeof CHECK_KINDS)[number]

@@ -11,11 +11,18 @@ import { writeArtefact } from '../env/node/artefact.ts'
 import { NodeRandom } from '../env/node/random.ts'
 import { warn } from '../env/node/warning.ts'
 import { othersTurn } from '../env/pause.ts'
+import { Aim } from './chaos/aim.ts'
 import { Chaos } from './chaos/chaos.ts'
 import { type ChaosFacts, reportOf, sumOfFacts } from './chaos/chaos-facts.ts'
 import type { ChaosReport } from './chaos/chaos-report.ts'
 import { EventFile } from './chaos/event-file.ts'
 import { chaosLines, summaryLines, warningLines } from './chaos/lines.ts'
+import {
+  isNothingRepeated,
+  namesNoRedelivery,
+  nothingRepeated,
+  owedRepeats,
+} from './chaos/no-redelivery.ts'
 import { aclLines, Check, checkLines } from './check/check.ts'
 import { identityOf } from './check/finding-list.ts'
 import type { CheckReport } from './check/findings.ts'
@@ -51,6 +58,8 @@ export class ChaosAndCheck {
   readonly #config: BrokerConfig
   readonly #clock: Clock
   readonly #isSeedDrawn: boolean
+  /** True with `--check-fail no-redelivery`. Without it, the report of chaos only warns. */
+  readonly #demandsRepeats: boolean
   /** Those of the brokers that the admin port has added, which count in every report. */
   readonly #further = new Set<ChaosAndCheck>()
   /** What added brokers have reported before they closed. */
@@ -61,6 +70,8 @@ export class ChaosAndCheck {
   readonly #eventFile = new EventFile()
   #isSeedFetched = false
   #hasBegun = false
+  /** True if the report of another broker tells what chaos has done here. */
+  #isChaosAdopted = false
 
   /** Throws `ConfigError` if the file for the report cannot be written. */
   constructor(config: BrokerConfig, faults: FaultRules, clock: Clock, givenSeed?: number) {
@@ -73,8 +84,9 @@ export class ChaosAndCheck {
     this.#config = config
     this.#clock = clock
     this.#isSeedDrawn = given === undefined
+    this.#demandsRepeats = config.get('ottla.check.fail').some(namesNoRedelivery)
     this.chaos = config.get('ottla.chaos')
-      ? new Chaos({ seed, kinds, patterns, faults, clock })
+      ? new Chaos({ seed, kinds, aim: new Aim(patterns), faults, clock })
       : undefined
     this.check = config.get('ottla.check')
       ? new Check({ allow, fail: config.get('ottla.check.fail'), clock })
@@ -93,8 +105,8 @@ export class ChaosAndCheck {
 
   /** Must be called when the data of the cluster has been deleted or replaced. */
   reset(): void {
+    this.check?.reset(this.#demandsRepeats ? owedRepeats(this.chaos?.facts()) : [])
     this.chaos?.reset()
-    this.check?.reset()
   }
 
   /** Returns what chaos has done, also as text, or undefined without chaos. */
@@ -129,13 +141,19 @@ export class ChaosAndCheck {
   async report(): Promise<WholeReport> {
     // A request with acks=0 may still be in its socket, and that may not even be accepted yet.
     for (let turn = 0; turn < READING_TURNS; turn++) await othersTurn(this.#clock)
-    const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient })
+    const facts = this.chaos?.facts()
+    const ofChaos = this.#demandsRepeats ? [...owedRepeats(facts), ...nothingRepeated(facts)] : []
+    const own = await this.check?.report({ hasServiceHadClient: this.hasHadOtherClient }, ofChaos)
     const { findings = [], notes = [], untested = [] } = own ?? {}
     const acls = this.check?.neededAcls() ?? []
     const further = await Promise.all([...this.#further].map((other) => other.#unjudged()))
     const ofOwn = { hasFailed: findings.some(failsRun), findings, notes, untested, acls }
-    const chaos = this.#wholeChaos()
-    return { ...[ofOwn, this.#ofClosed, ...further].reduce(sumOfReports), ...(chaos && { chaos }) }
+    const sum = [ofOwn, this.#ofClosed, ...further].reduce(sumOfReports)
+    const chaos = this.#chaosFacts()
+    if (chaos === undefined) return sum
+    // One broker that has repeated a record is enough for the run.
+    const left = sum.findings.filter((it) => !(chaos.hasRepeated && isNothingRepeated(it)))
+    return { ...sum, hasFailed: left.some(failsRun), findings: left, chaos: reportOf(chaos) }
   }
 
   /** Returns the report for a test that judges it itself. `conclude` then leaves its content out. */
@@ -157,6 +175,7 @@ export class ChaosAndCheck {
     this.#ofClosed = sumOfReports(this.#ofClosed, last)
     this.#chaosOfClosed = sumOfFacts(this.#chaosOfClosed, other.chaos?.facts())
     this.#further.delete(other)
+    other.#isChaosAdopted = true
     // Without a check here, the other's own check keeps its verdict.
     if (this.check !== undefined) await other.fetch()
   }
@@ -190,7 +209,7 @@ export class ChaosAndCheck {
   async concludeInLibrary(): Promise<Error | undefined> {
     const { hasFailed, lines, isClean } = await this.conclude({ tellsUntested: false })
     const isSeedUnknown = this.#hasBegun && this.#isSeedDrawn && !this.#isSeedFetched
-    const report = this.#hasBegun ? this.#wholeChaos() : undefined
+    const report = this.#hasBegun && !this.#isChaosAdopted ? this.#wholeChaos() : undefined
     const ofPassed = report && (isSeedUnknown ? chaosLines : warningLines)(report)
     const chaos = hasFailed ? this.explainChaos() : ofPassed?.join('\n')
     const text = [...(isClean ? [] : lines), ...(chaos ? [chaos] : [])].join('\n')

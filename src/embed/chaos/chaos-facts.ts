@@ -1,13 +1,19 @@
 // Adds up what chaos has done on a broker and on those of its admin port, and judges the whole.
 import { groupBy } from '../../base/group-by.ts'
 import type { ChaosKind } from '../../config/chaos-kinds.ts'
-import type { ChaosEvent, ChaosReport } from './chaos-report.ts'
-import { WARNINGS } from './notes.ts'
+import type { ChaosDelivery, ChaosEvent, ChaosReport } from './chaos-report.ts'
+import { SPARED, WARNINGS } from './notes.ts'
 
 export const MAX_EVENTS = 100_000
 const EVENTS_OF_KIND = 100
 /** The most names that one sentence of the report has. */
 const NAMES_OF_SENTENCE = 5
+/** The reasons for which a group that was sent records owes no repeat. */
+const EXEMPTIONS: readonly string[] = [
+  SPARED.transactions,
+  SPARED.ownProtocol,
+  SPARED.otherProcesses,
+]
 
 /** A sentence about a client, a group or a topic. */
 export interface Statement {
@@ -19,6 +25,8 @@ export interface Statement {
 export interface ChaosFacts extends Omit<ChaosReport, 'spared' | 'untested' | 'warnings'> {
   readonly kinds: readonly ChaosKind[]
   readonly unusedPatterns: readonly string[]
+  /** True if a record has been repeated under `redelivery`, also before a reset. */
+  readonly hasRepeated: boolean
   readonly spared: readonly Statement[]
   readonly untested: readonly Statement[]
   readonly warnings: readonly Statement[]
@@ -46,6 +54,7 @@ export function sumOfFacts(one?: ChaosFacts, other?: ChaosFacts): ChaosFacts | u
     subjects: newest(one.subjects, other.subjects),
     deliveries: newest(one.deliveries, other.deliveries),
     unusedPatterns: one.unusedPatterns.filter((pattern) => other.unusedPatterns.includes(pattern)),
+    hasRepeated: one.hasRepeated || other.hasRepeated,
     spared: newest(one.spared, other.spared),
     untested: newest(one.untested, other.untested),
     warnings: newest(one.warnings, other.warnings),
@@ -54,7 +63,7 @@ export function sumOfFacts(one?: ChaosFacts, other?: ChaosFacts): ChaosFacts | u
 }
 
 export function reportOf(facts: ChaosFacts): ChaosReport {
-  const { kinds, unusedPatterns, ...rest } = facts
+  const { kinds, unusedPatterns, hasRepeated: _, ...rest } = facts
   const missing = kinds.filter((kind) => facts.counts[kind] === undefined)
   const unused = unusedPatterns.map((pattern) => ({
     name: named('pattern', pattern),
@@ -75,13 +84,19 @@ export function reportOf(facts: ChaosFacts): ChaosReport {
   }
 }
 
+/** Returns the deliveries of which `redelivery` has yet to repeat a record. */
+export function unfinishedDeliveries({ deliveries, spared }: ChaosFacts): ChaosDelivery[] {
+  const exempt = new Set(spared.flatMap((it) => (EXEMPTIONS.includes(it.sentence) ? it.name : [])))
+  return deliveries.filter(
+    ({ group, records, repeated }) => repeated < records && !exempt.has(named('group', group)),
+  )
+}
+
 /** Names the groups that have not got every record twice, unless the report has a reason. */
-function missedRedeliveries({ deliveries, spared, warnings }: ChaosFacts): string[] {
-  if (deliveries.length === 0) return [WARNINGS.noDelivery]
-  const explained = new Set([...spared, ...warnings].map(({ name }) => name))
-  const names = deliveries
-    .filter(({ records, repeated }) => repeated < records)
-    .map(({ group }) => named('group', group))
+function missedRedeliveries(facts: ChaosFacts): string[] {
+  if (facts.deliveries.length === 0 && !facts.hasRepeated) return [WARNINGS.noDelivery]
+  const explained = new Set(facts.warnings.map(({ name }) => name))
+  const names = unfinishedDeliveries(facts).map(({ group }) => named('group', group))
   return sentences(
     names
       .filter((name) => !explained.has(name))

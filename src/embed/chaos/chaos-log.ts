@@ -14,6 +14,11 @@ const MAX_TEXT = 500
 
 type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] }
 
+interface Delivery extends Mutable<ChaosDelivery> {
+  /** How many of the repeated records the group has committed, once it commits in this topic. */
+  committed?: number
+}
+
 /** The group and the topic that an event concerns, as far as it has them. */
 export interface Place {
   readonly group?: string | undefined
@@ -46,7 +51,7 @@ export class ChaosLog {
   readonly #counts: Record<string, number> = {}
   readonly #events = new Set<ChaosEvent>()
   readonly #subjects = new Map<string, Mutable<ChaosSubject>>()
-  readonly #deliveries = new Map<string, Mutable<ChaosDelivery>>()
+  readonly #deliveries = new Map<string, Delivery>()
   readonly #notes = new Set<string>()
 
   constructor(clock: Clock) {
@@ -80,6 +85,12 @@ export class ChaosLog {
     delivery.repeated += repeated
   }
 
+  /** Counts records that a group has committed after their repeat. From now on only these count. */
+  countCommit(groupId: string, topic: string, count: number): void {
+    const delivery = this.#deliveries.get(`${topic} ${shortened(groupId)}`)
+    if (delivery !== undefined) delivery.committed = (delivery.committed ?? 0) + count
+  }
+
   #entry<Entry>(entries: Map<string, Entry>, key: string, make: () => Entry): Entry {
     const entry = getOrMake(entries, key, make)
     if (entries.size > MAX_NAMES)
@@ -92,12 +103,15 @@ export class ChaosLog {
     this.#notes.add(text)
   }
 
-  facts(): Omit<ChaosFacts, 'seed' | 'kinds' | 'unusedPatterns'> {
+  facts(): Omit<ChaosFacts, 'seed' | 'kinds' | 'unusedPatterns' | 'hasRepeated'> {
     return {
       counts: { ...this.#counts },
       events: [...this.#events],
       subjects: [...this.#subjects.values()].map((subject) => ({ ...subject })),
-      deliveries: [...this.#deliveries.values()].map((delivery) => ({ ...delivery })),
+      deliveries: [...this.#deliveries.values()].map(({ committed, ...delivery }) => ({
+        ...delivery,
+        repeated: committed ?? delivery.repeated,
+      })),
       spared: this.spared.all(),
       untested: this.untested.all(),
       warnings: this.warnings.all(),

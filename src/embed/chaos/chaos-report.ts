@@ -31,7 +31,10 @@ export interface ChaosDelivery {
   readonly group: string
   readonly topic: string
   readonly records: number
-  /** How many of the records chaos has made come again. */
+  /**
+   * How many of the records chaos has made come again. If the group commits, a record counts only
+   * once the group has committed its repeat.
+   */
   readonly repeated: number
 }
 

@@ -29,7 +29,7 @@ function newRound(options: ChaosOptions, hasAllNodes: boolean) {
   const rejoins = new Rejoins(disturber, members, rebalances, redelivery)
   const offsets = new Offsets(disturber, members, redelivery)
   const groups = new Groups(disturber, coordinators, members, redelivery)
-  const fetches = new Fetches(disturber, { members, groups, rejoins, redelivery })
+  const fetches = new Fetches(disturber, { members, groups, rebalances, rejoins, redelivery })
   const producers = new Producers(disturber)
   const topics = new LateTopics(disturber)
   const apis: Disturbances = {
@@ -87,6 +87,7 @@ export class Chaos {
   #round: ReturnType<typeof newRound>
   #isActive = false
   #hasAllNodes = false
+  #hasRepeatedBeforeReset = false
 
   constructor(options: ChaosOptions) {
     this.#options = options
@@ -132,7 +133,11 @@ export class Chaos {
   facts(): ChaosFacts {
     const { seed, kinds } = this.#options
     const { aim, log } = this.#round.disturber
-    return { ...log.facts(), seed, kinds, unusedPatterns: aim.unused }
+    const facts = log.facts()
+    const hasRepeated =
+      this.#hasRepeatedBeforeReset ||
+      (kinds.includes('redelivery') && facts.deliveries.some(({ repeated }) => repeated > 0))
+    return { ...facts, seed, kinds, unusedPatterns: aim.unused, hasRepeated }
   }
 
   get seed(): number {
@@ -146,6 +151,7 @@ export class Chaos {
 
   /** Forgets all events, so that the next test meets what the first one did. */
   reset(): void {
+    this.#hasRepeatedBeforeReset = this.facts().hasRepeated
     this.#round = newRound(this.#options, this.#hasAllNodes)
   }
 

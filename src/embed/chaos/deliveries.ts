@@ -9,7 +9,7 @@ import {
 } from '../../records/batch.ts'
 import { visibleBatches } from '../check/batches.ts'
 import type { ChaosLog } from './chaos-log.ts'
-import type { Member } from './group-state.ts'
+import type { Member, Position } from './group-state.ts'
 import type { Reading } from './reading.ts'
 
 /** The first version of Fetch whose records are in batches. */
@@ -48,10 +48,22 @@ export function countDelivery(
   const repeated = between(repeatsFrom, Math.min(repeatsUpTo, sentEnd))
   position.sentEnd = Math.max(sentEnd, end)
   if (repeated > 0) position.repeatsFrom = Math.min(repeatsUpTo, sentEnd, end)
+  position.uncommittedRepeats += repeated
   if (records + repeated > 0) log.countDelivery(member.groupId, topic, records, repeated)
   // Markers and aborted records are no reason for a rebalance.
   if (records > 0) position.recordsEnd = batches.at(-1)!.to
   return records > 0
+}
+
+/**
+ * Takes the records below a committed offset from those that were sent again, and returns their
+ * number. A gap in the offsets above it, as from a marker, leaves a record to a later commit.
+ */
+export function takeCommittedRepeats(position: Position, offset: number): number {
+  const { uncommittedRepeats, repeatsFrom, recordsEnd } = position
+  const above = Math.max(Math.min(repeatsFrom, recordsEnd) - offset, 0)
+  position.uncommittedRepeats = Math.min(uncommittedRepeats, above)
+  return uncommittedRepeats - position.uncommittedRepeats
 }
 
 /** Returns the offset after the last whole batch. */

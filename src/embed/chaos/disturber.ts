@@ -6,14 +6,13 @@ import type { ChaosKind } from '../../config/chaos-kinds.ts'
 import type { Clock } from '../../env/env.ts'
 import type { FaultAction } from '../contract.ts'
 import type { FaultRules } from '../faults/fault-rules.ts'
-import { Aim } from './aim.ts'
+import type { Aim } from './aim.ts'
 import { ChaosLog, MAX_NAMES } from './chaos-log.ts'
 
 export interface ChaosOptions {
   readonly seed: number
   readonly kinds: readonly ChaosKind[]
-  /** The patterns of `--chaos-on`. */
-  readonly patterns: readonly string[]
+  readonly aim: Aim
   readonly faults: FaultRules
   /** The machine's clock. */
   readonly clock: Clock
@@ -86,7 +85,7 @@ export class Disturber {
     this.hasAllNodes = hasAllNodes
     this.#options = options
     this.clock = options.clock
-    this.aim = new Aim(options.patterns)
+    this.aim = options.aim
     this.log = new ChaosLog(options.clock)
   }
 

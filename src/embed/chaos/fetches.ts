@@ -10,6 +10,7 @@ import { clientOf, isCluster } from './clients.ts'
 import { Delays } from './delays.ts'
 import { countDelivery, FIRST_VERSION_WITH_BATCHES } from './deliveries.ts'
 import { type Call, type Disturber, type Outcome, runThen, topicNameOf } from './disturber.ts'
+import type { FeignedRebalances } from './feigned-rebalances.ts'
 import { firstRecords } from './first-records.ts'
 import type { Member } from './group-state.ts'
 import type { Groups } from './groups.ts'
@@ -30,6 +31,7 @@ const WITHOUT_SESSION = -1
 interface Parts {
   readonly members: Members
   readonly groups: Groups
+  readonly rebalances: FeignedRebalances
   readonly rejoins: Rejoins
   readonly redelivery: Redelivery
 }
@@ -70,7 +72,8 @@ export class Fetches {
       member.failsNextFetch = false
       return this.#disturber.apply({ error: 'NOT_LEADER_OR_FOLLOWER' }, call)
     }
-    const isShort = member !== undefined && this.#mayHaveToRejoin(member)
+    const isShort =
+      member !== undefined && this.#mayHaveToRejoin(member) && !this.#risksSession(member, call)
     const waitMs = Math.min(request.maxWaitMs, isShort ? SHORT_WAIT_MS : Infinity)
     return this.#answer(call, member, this.#disturber.clock.monotonicMs() + waitMs)
   }
@@ -78,6 +81,15 @@ export class Fetches {
   #mayHaveToRejoin(member: Member): boolean {
     const mayBeEvicted = member.isAimedAt && this.#disturber.isOn('rebalance')
     return this.#parts.rejoins.concerns(member) || (member.client === 'kafkajs' && mayBeEvicted)
+  }
+
+  /**
+   * Reports whether the wait of a fetch may cost a member its session, which a shorter wait would
+   * hide. kafkajs sends no heartbeat meanwhile, and may let two fetches pass without one.
+   */
+  #risksSession(member: Member, { request }: Call<'Fetch'>): boolean {
+    if (member.client !== 'kafkajs') return false
+    return 2 * request.maxWaitMs > this.#parts.rebalances.sessionMsOf(member)
   }
 
   #answer(
@@ -159,6 +171,7 @@ export class Fetches {
       log.untested.add('topic', topic, UNTESTED.onePartition)
     }
     if (member === undefined) return
+    member.group.at(name).fetcher ??= context.caller
     groups.noteSent(member)
     redelivery.noteSending(member, name, fetchOffset)
     const isNew = countDelivery(log, context, member, reading)

@@ -9,13 +9,18 @@ const ASKING_MS = 1_000
 
 /** Where a group is in a partition. */
 export class Position {
+  /** The id that the topic had when the partition was last assigned. */
+  topicId: string | undefined
   /** The committed offset, or undefined if there is none. */
   committed: number | undefined
   /** The offset from which a member began to read. */
   start: number | undefined
   /** The offset that was last asked for. */
   fetchOffset = -1
-  /** The connection that asked for it. Its later fetches in a session need not name the partition. */
+  /**
+   * The connection that asked for it. Its later fetches in a session need not name the partition.
+   * After a member's leave, there is none until its successor fetches.
+   */
   fetcher: Caller | undefined
   /** The time until which the partition's next reader resumes after an event. */
   resumesUntilMs = -Infinity
@@ -28,6 +33,15 @@ export class Position {
   /** The records from the first of these offsets to the second count as repeated if they are sent. */
   repeatsFrom = 0
   repeatsUpTo = 0
+  /** How many records were sent again, and have not been committed since. */
+  uncommittedRepeats = 0
+
+  /** Forgets the reader that has left, so that no event decides where its successor starts. */
+  forgetReader(): void {
+    this.start = undefined
+    this.fetcher = undefined
+    this.resumesUntilMs = -Infinity
+  }
 }
 
 /**
@@ -56,7 +70,7 @@ export class GroupState {
   lostCommit: string | undefined
   /** Members whose connection chaos has closed, and who must not leave for that. */
   readonly disconnected = new Set<string>()
-  /** The positions in the partitions that are assigned, by names such as `orders-0`. */
+  /** The positions in the partitions that have been assigned, by names such as `orders-0`. */
   readonly positions = new Map<string, Position>()
   readonly #disturber: Disturber
 
@@ -151,11 +165,6 @@ export class Member {
     this.clientId = context.clientId
     this.client = clientOf(context)
     this.caller = context.caller
-  }
-
-  /** False if it has gone without a word. kafka-go closes all connections in each rebalance. */
-  get isPresent(): boolean {
-    return !this.caller.closed || this.client === 'kafka-go'
   }
 
   /** True if it has asked for more after all records that it was sent. */

@@ -5,6 +5,7 @@ import type { Caller, RequestContext } from '../../broker/api/request-context.ts
 import { orKafkaError } from '../../broker/api/responses.ts'
 import { clientOf, isCluster, loseResponse, losesConnection } from './clients.ts'
 import type { Coordinators } from './coordinators.ts'
+import { takeCommittedRepeats } from './deliveries.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
 import { type GroupState, type Member, topicIn } from './group-state.ts'
 import type { Members } from './members.ts'
@@ -91,7 +92,7 @@ export class Groups {
     const group = this.#members.groupOf(groupId)
     group.changes++
     for (const member of memberIds.flatMap((id) => group.members.get(id) ?? []))
-      this.#members.leave(member)
+      this.#members.leave(member, (partition) => this.#redelivery.appliesTo(member, partition))
   }
 
   /** Consumers that commit by a timer are evicted at a heartbeat after they got records. */
@@ -155,6 +156,9 @@ export class Groups {
       position.committed = offset < 0 ? undefined : offset
       if (isOfMember && offset > (position.start ?? offset)) group.commitsBy ??= 'OffsetCommit'
       this.#redelivery.noteCommit(position, offset, isOfMember && offset >= 0)
+      if (!isOfMember || group.commitsBy === undefined || position.fetcher === undefined) continue
+      const count = takeCommittedRepeats(position, this.#redelivery.offsetIn(position) ?? offset)
+      this.#disturber.log.countCommit(request.groupId, topicIn(partition), count)
     }
   }
 

@@ -44,6 +44,7 @@ export class Members {
     }
     const gained = [...assigned].filter((it) => protocol === 'eager' || !member.assigned.has(it))
     Object.assign(member, { protocol, assigned })
+    noteTopics(context, group, assigned)
     this.noteGain(member, gained)
     member.isAimedAt = this.#disturber.aim.includes(
       member.clientId,
@@ -67,11 +68,14 @@ export class Members {
     }
   }
 
-  /** Forgets a member with its positions, so that its successor starts as on a calm broker. */
-  leave(member: Member): void {
+  /** Forgets a member, and those of its positions that the group does not keep. */
+  leave(member: Member, isKept: (partition: string) => boolean): void {
     // kafka-go leaves on its way back into the group.
     if (member.isEvicted && member.client === 'kafka-go') return
-    for (const partition of member.assigned) member.group.positions.delete(partition)
+    for (const partition of member.assigned) {
+      if (isKept(partition)) member.group.at(partition).forgetReader()
+      else member.group.positions.delete(partition)
+    }
     this.#forget(member)
   }
 
@@ -130,6 +134,15 @@ export class Members {
     member.fetchers.set(partition, caller)
     this.#fetchingFor.set(caller, member)
   }
+}
+
+/** Notes the ids of the assigned topics, and forgets the positions in topics that were deleted. */
+function noteTopics({ broker }: RequestContext, group: GroupState, assigned: Iterable<string>) {
+  const { topicsById, topicsByName } = broker.metadata.current
+  for (const [partition, { topicId }] of group.positions)
+    if (topicId !== undefined && !topicsById.has(topicId)) group.positions.delete(partition)
+  for (const partition of assigned)
+    group.at(partition).topicId = topicsByName.get(topicIn(partition))?.topicId
 }
 
 /** Reports whether a member reads the partition over another open connection to the same node. */

@@ -79,7 +79,7 @@ export const WARNINGS = {
   notReread:
     'it did not read from its committed offsets after a rebalance, so it got no record again. It may keep its offsets itself.',
   notRepeated:
-    'not every record came again. Let each test wait until the group has no lag, and only then check its results and close the consumer. Some consumers get a record again only after they have committed it.',
+    'not every record came again and was handled. Let each test wait until the group has no lag, and only then check its results and close the consumer. Some consumers get a record again only after they have committed it.',
   lateTransaction:
     'records came again before it showed that it uses transactions, so it may have written their results twice.',
   noDelivery: 'No member of a chosen group was sent a record, so none came again.',

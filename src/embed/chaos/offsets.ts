@@ -42,8 +42,10 @@ export class Offsets {
           for (const partition of topic.partitions ?? []) {
             const { partitionIndex: index, committedOffset: stored = -1, errorCode } = partition
             const owner = owners.get(`${name}-${index}`)
-            if (errorCode !== ErrorCode.NONE || owner === undefined) continue
-            const offset = this.#offsetFor(context, owner, `${name}-${index}`, stored)
+            if (errorCode !== ErrorCode.NONE) continue
+            const offset = owner
+              ? this.#offsetFor(context, owner, `${name}-${index}`, stored)
+              : Math.min(this.#offsetWithoutOwner(groupId, `${name}-${index}`) ?? stored, stored)
             const told = { committedOffset: offset, committedLeaderEpoch: -1, metadata: '' }
             if (offset !== stored) Object.assign(partition, told)
           }
@@ -60,6 +62,11 @@ export class Offsets {
     )
   }
 
+  #offsetWithoutOwner(groupId: string, partition: string): number | undefined {
+    const position = this.#members.groupOf(groupId).positions.get(partition)
+    return position && this.#redelivery.offsetIn(position)
+  }
+
   /** Returns the offset to answer with. `stored` is the coordinator's, or -1. */
   #offsetFor(
     { caller, clientId }: RequestContext,
@@ -70,6 +77,8 @@ export class Offsets {
     const { group } = owner
     const position = group.at(partition)
     position.committed = stored < 0 ? undefined : stored
+    // Without a commit to take back, a successor starts by its `auto.offset.reset`.
+    if (stored < 0 && position.fetcher === undefined) this.#redelivery.forget(position)
     const isOwn = caller === owner.caller
     const isResuming = clientId === owner.clientId && group.isResuming(position)
     if (position.isNewlyAssigned && clientId === owner.clientId) {
@@ -88,10 +97,14 @@ export class Offsets {
 
   /** Reports whether a group has committed records that have yet to come again. */
   awaitsRedelivery(groupId: string, topic: string | undefined): boolean {
-    return [...this.#ownersIn(groupId)].some(([partition, owner]) => {
-      const { committed = -1 } = owner.group.at(partition)
-      const isMeant = owner.isPresent && (topic ?? topicIn(partition)) === topicIn(partition)
-      return isMeant && (this.#redelivery.offsetOf(owner, partition) ?? committed) < committed
+    const owners = this.#ownersIn(groupId)
+    return [...this.#members.groupOf(groupId).positions].some(([partition, { committed = -1 }]) => {
+      const owner = owners.get(partition)
+      const offset = owner
+        ? this.#redelivery.offsetOf(owner, partition)
+        : this.#offsetWithoutOwner(groupId, partition)
+      const isMeant = (topic ?? topicIn(partition)) === topicIn(partition)
+      return isMeant && (offset ?? committed) < committed
     })
   }
 

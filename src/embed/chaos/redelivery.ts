@@ -32,7 +32,8 @@ interface Passes {
 /**
  * Decides which records a group must get again. All its commits are stored, but after a rebalance
  * its member is told the offset from before them, as if they had been lost. So a record comes again
- * only after the client has said that it is done with it, and a member that leaves owes nothing.
+ * only after the client has said that it is done with it. The group owes the repeat until it has
+ * committed it, also if the member leaves.
  */
 export class Redelivery {
   /** True once any producer has begun to use transactions. */
@@ -86,8 +87,15 @@ export class Redelivery {
 
   noteCommit(position: Position, offset: number, isOfMember: boolean): void {
     const passes = this.#passes.get(position)
-    if (!isOfMember) this.#passes.delete(position)
+    // The admin client of kafkajs sets offsets as a member that never fetches.
+    const isOfTool = position.fetcher === undefined && offset !== passes?.committed
+    if (!isOfMember || isOfTool) this.forget(position)
     else if (passes !== undefined) Object.assign(passes, { committed: offset, hasCommitted: true })
+  }
+
+  /** Lets the next reader of a partition start as on a calm broker. */
+  forget(position: Position): void {
+    this.#passes.delete(position)
   }
 
   /** Returns the partitions in which a member has had records only once. */
@@ -122,12 +130,17 @@ export class Redelivery {
     }
   }
 
-  /** Returns the offset up to which the owner of a partition has committed records in both passes. */
-  offsetOf(member: Member, partition: string): number | undefined {
-    const passes = this.#passes.get(member.group.at(partition))
-    if (passes === undefined || !this.appliesTo(member, partition)) return undefined
-    const isOnlyMarkers = member.group.at(partition).recordsEnd <= passes.repeatedEnd
+  /** Returns the offset up to which a group has committed records in both passes. */
+  offsetIn(position: Position): number | undefined {
+    const passes = this.#passes.get(position)
+    if (passes === undefined) return undefined
+    const isOnlyMarkers = position.recordsEnd <= passes.repeatedEnd
     return isOnlyMarkers ? passes.committed : Math.min(passes.committed, passes.repeatedEnd)
+  }
+
+  /** Like `offsetIn`, for a partition that has an owner. */
+  offsetOf(member: Member, partition: string): number | undefined {
+    return this.appliesTo(member, partition) ? this.offsetIn(member.group.at(partition)) : undefined
   }
 
   /** Returns the offset that a member would have, if the commits that were taken back were lost. */
@@ -147,6 +160,8 @@ export class Redelivery {
     passes.rebalancedEnd = passes.hasCommitted ? passes.repeatedEnd : position.sentEnd
     passes.hasCommitted = false
     passes.wasRewound ||= passes.isRereadDue
+    // The successor of a member that has left must read the records again too.
+    passes.isRereadDue ||= position.fetcher === undefined && offset < passes.repeatedEnd
     position.repeatsUpTo =
       member.group.commitsBy === undefined ? position.sentEnd : passes.repeatedEnd
   }
@@ -157,6 +172,7 @@ export class Redelivery {
     if (group.commitsBy === undefined && hasRewound)
       this.#disturber.log.warnings.add('group', groupId, WARNINGS.lateTransaction)
     group.commitsBy = 'TxnOffsetCommit'
+    for (const position of group.positions.values()) this.forget(position)
   }
 
   /** Turns the first acceptance of each record of a share group into a release. */

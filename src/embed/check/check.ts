@@ -238,13 +238,16 @@ export class Check {
   }
 
   /** Judges the clients as if the run ended now. */
-  async report({ hasServiceHadClient }: { hasServiceHadClient: boolean }): Promise<CheckReport> {
+  async report(
+    { hasServiceHadClient }: { hasServiceHadClient: boolean },
+    ofChaos: readonly Observation[] = [],
+  ): Promise<CheckReport> {
     await Promise.all(this.#background)
     await Promise.all(this.#rules.map((rule) => rule.settle?.().catch(this.#failed)))
     const deferred = this.#judged([this.#topics, ...this.#rules])
     const list = new FindingList(this.#choices, this.#found)
     const nowMs = this.#host.clock.now()
-    for (const observation of deferred) list.add(observation, nowMs)
+    for (const observation of [...deferred, ...ofChaos]) list.add(observation, nowMs)
     const seesAll = this.#seesAll()
     if (seesAll && !this.#hasHadClient && !hasServiceHadClient) {
       list.add({ kind: 'no-client', clientId: null, what: 'No client sent a request.' }, nowMs)
@@ -278,8 +281,8 @@ export class Check {
   }
 
   /** Judges what has happened so far for good, since the data that it concerns is gone. */
-  reset(): void {
-    for (const observation of this.#judged(this.#rules)) this.#add(observation)
+  reset(ofChaos: readonly Observation[]): void {
+    for (const observation of [...this.#judged(this.#rules), ...ofChaos]) this.#add(observation)
     this.#rules = rulesOf(this.#host)
   }
 }

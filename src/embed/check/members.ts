@@ -174,15 +174,8 @@ export class MemberRule implements Rule {
     const member = this.#members.get(keyOf(group, memberId))
     if (member === undefined) return
     const { clock } = this.#host
-    const { heard, sessionMs, subscription } = member
-    if (subscription !== undefined) subscription.to = this.#counter++
-    // On another connection, the member may have been unable to reach its coordinator.
-    const sinceMs = Math.max(heard?.atMs ?? 0, this.#heldUntilMs.get(member.clientId ?? '') ?? 0)
-    const silentMs = heard?.connectionId === connectionId ? clock.monotonicMs() - sinceMs : 0
-    if (silentMs > sessionMs) {
-      const what = `It sent no heartbeat for ${Math.round(silentMs)} ms, and its session lasts ${sessionMs} ms.`
-      this.#timedOut(member, what)
-    }
+    const { heard } = member
+    this.#judgeSilence(member, connectionId)
     member.heard = onResponse ? undefined : heard && { atMs: clock.monotonicMs(), connectionId }
     onResponse?.((response) => {
       const code = response?.errorCode
@@ -191,10 +184,23 @@ export class MemberRule implements Rule {
     })
   }
 
+  #judgeSilence(member: Member, connectionId: number, { isLeave = false } = {}): void {
+    const { heard, sessionMs, subscription } = member
+    if (subscription !== undefined) subscription.to = this.#counter++
+    // On another connection, the member may have been unable to reach its coordinator.
+    if (heard?.connectionId !== connectionId) return
+    const sinceMs = Math.max(heard.atMs, this.#heldUntilMs.get(member.clientId ?? '') ?? 0)
+    const silentMs = this.#host.clock.monotonicMs() - sinceMs
+    if (silentMs <= sessionMs) return
+    const what = `It sent no heartbeat for ${Math.round(silentMs)} ms${isLeave ? ' before it left' : ''}, and its session lasts ${sessionMs} ms.`
+    // A member that only leaves has lost no commit. Its service may be slow to shut down.
+    this.#timedOut(member, what, { isAdvice: isLeave })
+  }
+
   #leaves(context: RequestContext, group: string, memberId: string, reason: string | null): void {
-    this.#speaks(context, group, memberId)
     const member = this.#members.get(keyOf(group, memberId))
     if (member === undefined) return
+    this.#judgeSilence(member, context.caller.connectionId, { isLeave: true })
     member.heard = undefined
     const { pollMs, joinedMs } = member
     const isLate = pollMs > 0 && this.#host.clock.monotonicMs() - joinedMs >= pollMs

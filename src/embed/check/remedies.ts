@@ -126,7 +126,7 @@ const EXPLANATIONS: Readonly<Record<CheckKind, Explanation>> = {
     remedy: 'Give each set of topics a group id of its own',
   },
   'member-timeout': {
-    consequence: 'The group rebalances, the commit fails, and the records are processed again.',
+    consequence: 'The group rebalances, and records that were not committed are processed again.',
     remedy: 'Do less work between two polls, or allow more time',
     setting: {
       java: 'max.poll.records, max.poll.interval.ms, session.timeout.ms',
@@ -174,6 +174,11 @@ const EXPLANATIONS: Readonly<Record<CheckKind, Explanation>> = {
   'no-client': {
     consequence: 'The tests were skipped or used another Kafka, so they show nothing.',
     remedy: 'Give the program the address of this broker',
+  },
+  'no-redelivery': {
+    consequence: 'Records come twice, and this run has not shown that the handler copes with that.',
+    remedy:
+      'Name the group in --chaos-on, and let each test wait until the group has no lag. If the lag stays, see whether the handler fails at the repeat',
   },
   'internal-error': {
     consequence: 'The check may have missed something. The request itself was served.',

@@ -25,6 +25,28 @@ const SENDER = `
   process.exit(Number(code))`
 writeFileSync(join(directory, 'send.mjs'), SENDER)
 
+/** Sends a record, and reads it in the group `billing` until that has no lag. */
+const READER = `
+  import kafkajs from ${JSON.stringify(import.meta.resolve('kafkajs'))}
+  let servers = process.env.KAFKA_BROKERS
+  // With an admin port, only the last of three brokers is used.
+  for (const _ of process.env.OTTLA_ADMIN_URL ? [1, 2] : []) {
+    const request = { method: 'POST', body: '{"topics":["orders"]}' }
+    const added = await fetch(process.env.OTTLA_ADMIN_URL + '/v1/test/brokers', request)
+    servers = (await added.json()).bootstrapServers
+  }
+  const kafka = new kafkajs.Kafka({ brokers: servers.split(','), logLevel: 0 })
+  const [producer, admin] = [kafka.producer(), kafka.admin()]
+  await producer.connect()
+  await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] })
+  const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 50 })
+  await consumer.subscribe({ topic: 'orders', fromBeginning: true })
+  await consumer.run({ eachMessage: async () => {} })
+  const committed = () => admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] })
+  while ((await committed())[0].partitions[0].offset !== '1');
+  process.exit()`
+writeFileSync(join(directory, 'read.mjs'), READER)
+
 function started(line: string, variables = {}): OttlaProcess {
   const child = new OttlaProcess(
     line.split(' ').map((word) => (word === 'node' ? process.execPath : word)),
@@ -53,6 +75,22 @@ describe('ottla run', () => {
     const { code, stderr } = await run('--check --check-fail acks-one:sh*', '1')
     expect(stderr).toMatch(/^fault acks-one: client "shop", at /m)
     expect(code).toBe(1)
+  })
+
+  it.each([
+    ['--chaos-on billing', 0],
+    ['--chaos-on billing --nodes 3', 0],
+    ['--chaos-on billing --admin-port 0', 0],
+    ['--chaos-on biling', 1],
+    ['--chaos-on biling --admin-port 0', 1],
+  ])('--check-fail no-redelivery %s exits with %i', async (options, expected) => {
+    const demand = '--chaos-only redelivery --check --check-fail no-redelivery'
+    const { code, stderr } = await started(
+      `run -t orders ${demand} ${options} -- node read.mjs`,
+    ).end()
+    if (expected === 0) expect(stderr).not.toMatch(/no-redelivery|warning: (chaos|pattern|group)/i)
+    else expect(stderr).toMatch(/^fault no-redelivery: the run/m)
+    expect(code).toBe(expected)
   })
 
   it('keeps the exit code of a program that fails, and writes the findings as JSON', async () => {

@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import type { Admin } from 'kafkajs'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { alterConfigs, ResourceType } from '../../../../src/client/configs.ts'
@@ -82,6 +83,56 @@ describe('redelivery', { timeout: 60_000 }, () => {
     const { batches } = await consuming(kafka, ['t'], { fromBeginning: false, autoCommit: false })
     await kafka.produce('t', ['a'])
     await vi.waitFor(() => expect(batches).toEqual([['a'], ['a']]), WAIT)
+  })
+
+  it('counts only the repeats that the group has committed', async () => {
+    const kafka = await started(['redelivery'], 1)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', ['a', 'b', 'c'])
+    const consumer = await connected(clientOf(kafka).consumer({ groupId: 'g' }))
+    const offsets = ['3', '1']
+    await consumer.subscribe({ topics: ['t'], fromBeginning: true })
+    await consumer.run({
+      autoCommit: false,
+      async eachBatch() {
+        await consumer.commitOffsets([{ topic: 't', partition: 0, offset: offsets[0] }])
+        offsets.shift()
+      },
+    })
+    await vi.waitFor(() => expect(offsets).toEqual([]), WAIT)
+    expect(kafka.chaos()?.summary).toMatch(/got 1 of 3 records.*\n.*not every record came again/)
+  })
+
+  it.each<[string, string, (admin: Admin) => Promise<unknown>]>([
+    ['nothing else', 'bb', async () => {}],
+    ['the deletion of its group', 'abab', (admin) => admin.deleteGroups(['g'])],
+    [
+      'a reset of its offsets',
+      'abab',
+      (admin) =>
+        admin.setOffsets({ groupId: 'g', topic: 't', partitions: [{ partition: 0, offset: '0' }] }),
+    ],
+    [
+      'a new topic of the same name',
+      'bb',
+      async (admin) => {
+        await admin.deleteTopics({ topics: ['t'] })
+        await admin.createTopics({ topics: [{ topic: 't' }] })
+      },
+    ],
+  ])('repeats the records of a successor that comes after %s', async (_, values, change) => {
+    const kafka = await started(['redelivery'], 1)
+    await kafka.createTopics(['t'])
+    await kafka.produce('t', ['a'])
+    const { consumer } = await consuming(kafka, ['t'])
+    await kafka.caughtUp('g')
+    await consumer.disconnect()
+    await change(await connected(clientOf(kafka).admin()))
+    await kafka.produce('t', ['b'])
+    const { batches } = await consuming(kafka, ['t'])
+    await kafka.caughtUp('g')
+    expect(batches.flat().join('')).toBe(values)
+    expect(kafka.chaos()).toMatchObject({ deliveries: [{ records: 2, repeated: 2 }], warnings: [] })
   })
 
   it('keeps a pipeline with transactions exact, and says that it has spared it', async () => {
@@ -178,12 +229,31 @@ describe('redelivery to a member that learns of rebalances from heartbeats', {
     expect([member.member.generationId, await offsetTold()]).toEqual([generationId + 1, 0])
   })
 
-  it('keeps the commit of a member that leaves first, and warns', async () => {
+  it('keeps the lag of a group whose members leave, until one commits the repeat', async () => {
+    const { kafka, member, hasRecordAt, offsetTold } = await withOneRecord()
+    const observer = await Consumer.of(kafka, 'test')
+    for (const _ of ['before the repeat', 'during the repeat']) {
+      await member.leave()
+      expect(await offsetTold(observer)).toBe(0)
+      await expect(kafka.caughtUp('billing', { timeoutMs: 50 })).rejects.toThrow('come again')
+      await member.join({ gives })
+      expect([await offsetTold(), await hasRecordAt(0)]).toEqual([0, true])
+      expect(kafka.chaos()?.summary).toMatch(/got 0 of 1 record.*\n.*not every record came again/)
+    }
+    await member.commit([1])
+    await member.leave()
+    expect(await offsetTold(observer)).toBe(1)
+    expect(kafka.chaos()).toMatchObject({ deliveries: [{ records: 1, repeated: 1 }], warnings: [] })
+  })
+
+  it('lets a tool set the offset of a group that owes a repeat, and still warns', async () => {
     const { kafka, member, offsetTold } = await withOneRecord()
     await member.leave()
+    await kafka.produce('orders', ['skipped'])
+    await member.commit([2])
     await member.join({ gives })
-    expect(await offsetTold()).toBe(1)
-    expect(kafka.chaos()?.summary).toMatch(/got 0 of 1 record.*\n.*not every record came again/)
+    expect(await offsetTold()).toBe(2)
+    expect(kafka.chaos()?.summary).toMatch(/not every record came again/)
   })
 })
 

@@ -284,7 +284,7 @@ describe('mixed-subscriptions', () => {
 describe('member-timeout', () => {
   const TIMEOUT = ['member-timeout app billing']
 
-  it('finds a member that speaks again after its session, and not one that has ended', async () => {
+  async function afterSilentSession() {
     const broker = await checked({ properties: { 'group.min.session.timeout.ms': '1' } })
     const consumer = await (await Consumer.of(broker)).join({ sessionTimeoutMs: 300 })
     await broker.waitForGroup('billing', 'Empty')
@@ -292,10 +292,34 @@ describe('member-timeout', () => {
     // Once another member's session is over too, both have seen a whole session of silence.
     await (await Consumer.of(broker)).join({ sessionTimeoutMs: 300 })
     await broker.waitForGroup('billing', 'Empty')
+    return { broker, consumer }
+  }
+
+  it('finds a member that speaks again after its session, and not one that has ended', async () => {
+    const { broker, consumer } = await afterSilentSession()
     expect(await faultsOf(broker)).toEqual([])
     expect(await consumer.heartbeat()).toBe(ErrorCode.UNKNOWN_MEMBER_ID)
     expect(await faultsOf(broker)).toEqual(TIMEOUT)
   })
+
+  it('advises a member that only leaves after its session', async () => {
+    const { broker, consumer } = await afterSilentSession()
+    await consumer.leave()
+    expect(await broker.findings()).toMatchObject([{ kind: 'member-timeout', severity: 'advice' }])
+  })
+
+  it.each(['rebalance', 'redelivery'])(
+    'finds a fetch of kafkajs that outlasts its session under the chaos of %s',
+    async (kind) => {
+      const properties = { 'group.min.session.timeout.ms': '1' }
+      const broker = await checked({ chaos: { only: [kind] }, seed: 1, properties })
+      const times = { maxWaitTimeInMs: 1_200, sessionTimeout: 1_000, heartbeatInterval: 50 }
+      const consumer = await connected(kafkajs(broker).consumer({ groupId: 'billing', ...times }))
+      await consumer.subscribe({ topic: 'orders' })
+      await consumer.run({ eachMessage: async () => {} })
+      await expect.poll(() => faultsOf(broker), { timeout: 10_000 }).toEqual(TIMEOUT)
+    },
+  )
 
   it('spares a member that is silent while the response to its fetch is held back', async () => {
     const broker = await checked({ properties: { 'group.min.session.timeout.ms': '1' } })
