@@ -18,8 +18,8 @@ it('other files have the version of package.json; `npm run docs` writes it', () 
   expect(JSON.parse(read('package-lock.json')).version).toBe(version)
 })
 
-it('the page on upgrading has the steps of this release, and names each recorded one', () => {
-  const page = read('docs/operating/upgrading.md')
-  expect(page).toContain(`\n## Steps for ${version}\n`)
+it('the changelog has a section for this release, and names each recorded one', () => {
+  const page = read('CHANGELOG.md')
+  expect(page).toContain(`\n## ${version}\n`)
   expect(RELEASES.filter((commit) => !page.includes(commit))).toEqual([])
 })
