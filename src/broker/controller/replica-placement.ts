@@ -36,12 +36,15 @@ export function placeReplicas(
   }
   if (living.length === 0 || replicationFactor > openCount) {
     const advice = image.brokers.size === 1 ? `; ${CAP_ADVICE}` : ''
+    const cordonedCount = image.brokers.size - openCount
+    const uncounted =
+      cordonedCount > 0 ? `cordoned brokers, which do not count: ${cordonedCount}; ` : ''
     const reason =
       living.length === 0
         ? 'no broker that may get replicas is in service'
         : phrased(
             Phrase.tooFewBrokers(replicationFactor, openCount),
-            `the replication factor is ${replicationFactor}, but the number of brokers that are not cordoned is ${openCount}${advice}`,
+            `${uncounted}lower the factor or add brokers${advice}`,
           )
     throw new KafkaError(ErrorCode.INVALID_REPLICATION_FACTOR, reason)
   }

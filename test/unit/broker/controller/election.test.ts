@@ -250,6 +250,15 @@ describe('a broker without disk space', () => {
   })
 })
 
+it('too high a replication factor blames cordoned brokers only if there are some', () => {
+  const cluster = new DecidedCluster().withBrokers(1, 2)
+  const place = () => placeReplicas(cluster.image, 1, 3, 0)
+  expect(place).toThrow('only 2 broker(s) are registered (lower the factor or add brokers)')
+  const type = 'BrokerRegistrationChangeRecord'
+  cluster.write({ type, brokerId: 1, brokerEpoch: cluster.epochOf(1), isCordoned: true })
+  expect(place).toThrow('only 1 broker(s) are registered (cordoned brokers, which do not count: 1;')
+})
+
 it('a cordoned broker stays cordoned while it restarts', () => {
   const cluster = new DecidedCluster().withBrokers(1)
   const brokerEpoch = cluster.epochOf(1)
