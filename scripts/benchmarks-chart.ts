@@ -1,7 +1,7 @@
 // Draws Ottla's rate as a multiple of Kafka's: a panel for each comparison, and a bar for each load.
 import { COMPARISONS, type Comparison, type LoadResult } from '../bench/kafka-results.ts'
 
-export const CHART_TITLE = "Ottla's rate as a multiple of Kafka's"
+export const CHART_TITLE = "Ottla's throughput as a multiple of Kafka's"
 
 const MARGIN = 20
 const LABELS_WIDTH = 215

@@ -58,19 +58,19 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'sql', program: 'client', words: '[QUERY]', summary: 'query topics with SQL' },
   { name: 'console', program: 'client', summary: 'look into a cluster with a browser' },
   { name: 'topic', program: 'client', summary: 'manage topics' },
-  { name: 'group', program: 'client', summary: 'manage consumer groups and their offsets' },
+  { name: 'group', program: 'client', summary: 'manage groups and offsets, show consumer lag' },
   { name: 'schema', program: 'client', summary: 'register, check and compare schemas' },
   { name: 'config', program: 'client', summary: 'configure topics, brokers and groups' },
-  { name: 'acl', program: 'client', summary: 'manage access control lists (ACLs)' },
+  { name: 'acl', program: 'client', summary: 'manage permissions: access control lists (ACLs)' },
   { name: 'user', program: 'client', summary: 'manage users for SCRAM authentication' },
-  { name: 'quota', program: 'client', summary: 'manage limits for clients' },
+  { name: 'quota', program: 'client', summary: 'limit the throughput and requests of clients' },
   { name: 'subscription', program: 'client', summary: 'manage webhooks' },
   { name: 'query', program: 'client', summary: 'manage continuous queries in SQL' },
   {
     name: 'connect',
     program: 'client',
     words: '[FILE…]',
-    summary: 'run connectors for Postgres and for files',
+    summary: 'run connectors: change data capture (CDC), Postgres and file sinks',
   },
   { name: 'connector', program: 'client', summary: 'manage connectors, also of Kafka Connect' },
   { name: 'device', program: 'client', summary: 'manage devices of IoT Hub' },
@@ -94,12 +94,16 @@ export const COMMANDS: readonly CommandRow[] = [
     words: 'DIRECTORY…',
     summary: 'copy the data of a stopped Apache Kafka',
   },
-  { name: 'mirror', program: 'client', summary: 'copy topics from a running Kafka or Ottla' },
+  {
+    name: 'mirror',
+    program: 'client',
+    summary: 'copy a running Kafka or Ottla, for migration or disaster recovery',
+  },
   {
     name: 'restore',
     program: 'client',
     words: 'URL',
-    summary: 'make a cluster from its bucket, after its disks are lost',
+    summary: 'disaster recovery: make a cluster from the backup in its bucket',
   },
   {
     name: 'completion',
@@ -157,7 +161,7 @@ export const COMMANDS: readonly CommandRow[] = [
   {
     name: 'kafka-consumer-perf-test',
     program: 'client',
-    summary: 'measure how fast records can be consumed',
+    summary: 'measure the throughput of a consumer',
   },
   {
     name: 'kafka-delegation-tokens',
@@ -195,7 +199,7 @@ export const COMMANDS: readonly CommandRow[] = [
   {
     name: 'kafka-producer-perf-test',
     program: 'client',
-    summary: 'measure how fast records can be produced',
+    summary: 'measure the throughput and latency of a producer',
   },
   {
     name: 'kafka-reassign-partitions',

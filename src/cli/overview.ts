@@ -11,7 +11,7 @@ export function overview(style: Style, version: string): string {
     {
       heading: 'Examples',
       rows: [
-        ['ottla', 'a durable broker on 127.0.0.1:9092, with its data in ./data'],
+        ['ottla', 'a durable (fsync) broker on 127.0.0.1:9092, data in ./data'],
         ['ottla serve --memory -p 0', 'a temporary broker on any free port'],
         ['ottla serve -c server.properties', 'a broker with the settings of an existing Kafka'],
         ['ottla run -- npm test', 'a broker for the duration of the tests'],

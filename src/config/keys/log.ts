@@ -53,7 +53,7 @@ export const logKeys = {
     default: 'sync',
     values: ['sync', 'os'],
     odd: ['os'],
-    doc: 'When a record is acknowledged. sync: once it is on disk (fdatasync, one call for many records), so that a power failure loses no acknowledged record. os: once it has been passed to the operating system, as in Kafka.',
+    doc: 'When a record is acknowledged. sync: once it is on disk (one fsync for many records), so that a power failure loses no acknowledged record. os: once it has been passed to the operating system, as in Kafka.',
   },
   'ottla.log.wal.max.bytes': {
     type: 'long',
@@ -225,7 +225,7 @@ export const logKeys = {
     dynamic: 'cluster',
     topicKey: 'flush.messages',
     odd: [1],
-    doc: 'Number of records after which a log is synced to disk with flush policy os.',
+    doc: 'Number of records after which a log is synced to disk (fsync) with flush policy os.',
   },
   'log.flush.interval.ms': {
     type: 'long',
@@ -236,7 +236,7 @@ export const logKeys = {
     topicKey: 'flush.ms',
     synonyms: [{ key: 'log.flush.scheduler.interval.ms', factor: 1 }],
     odd: [10],
-    doc: 'Time after which records are synced to disk with flush policy os.',
+    doc: 'Time after which records are synced to disk (fsync) with flush policy os.',
   },
   'log.flush.scheduler.interval.ms': {
     type: 'long',

@@ -248,7 +248,7 @@ export const securityKeys = {
     default: 'none',
     values: ['required', 'requested', 'none'],
     dynamic: 'broker',
-    doc: 'Whether clients must present a certificate (required), may do so (requested), or are not asked (none). The first two need a trust store.',
+    doc: 'Mutual TLS (mTLS): whether clients must present a certificate (required), may do so (requested), or are not asked (none). The first two need a trust store.',
   },
   'ssl.endpoint.identification.algorithm': {
     type: 'string',

@@ -34,7 +34,10 @@ export const command: BrokerCommand = {
       rows: [
         ['kill NODE', 'end the node at once, like a crash'],
         ['pause NODE, resume NODE', 'suspend and continue the node'],
-        ['restart NODE', 'stop the node cleanly if it is running, and start it'],
+        [
+          'restart NODE',
+          'stop the node cleanly if it is running, and start it, as in a rolling upgrade',
+        ],
         [
           'isolate NODE, heal NODE',
           'disconnect the node from clients and other nodes, and reconnect it',

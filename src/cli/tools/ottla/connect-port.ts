@@ -13,7 +13,7 @@ const DEFAULT_PORT = 8083
 export const portOptions: OptionTable = {
   port: { argument: 'PORT', doc: `port of the REST API, 0 for any (default: ${DEFAULT_PORT})` },
   host: { argument: 'HOST', doc: `address to listen on (default: ${DEFAULT_HOST})` },
-  users: { argument: 'FILE', doc: 'ask for a login; each line is NAME=PASSWORD' },
+  users: { argument: 'FILE', doc: 'require authentication; each line is NAME=PASSWORD' },
   tls: { doc: 'serve HTTPS, with --set ssl.keystore.location=FILE' },
   'no-login': { doc: 'let everybody who reaches --host use the port' },
 }

@@ -106,11 +106,11 @@ export const command: ClientCommand = {
     pause: halting('PUT', '/pause', 'paused', 'suspend a connector'),
     resume: starting('PUT', '/resume', 'resumed', 'go on after pause or stop'),
     stop: halting('PUT', '/stop', 'stopped', 'end its task, so that its offsets can be changed'),
-    restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'start its task anew'),
-    adopt: starting('POST', '/adopt', 'adopted', 'become its owner, whose rights it has'),
+    restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'restart its task'),
+    adopt: starting('POST', '/adopt', 'adopted', 'become its owner, whose permissions it has'),
     delete: halting('DELETE', '', 'deleted', 'delete a connector, but not what it has written'),
-    offsets: verb('CONNECTOR', [1, 1], 'show how far it is, or change that', offsets, {
-      reset: { doc: 'forget them, so that it begins anew' },
+    offsets: verb('CONNECTOR', [1, 1], "show or change a connector's offsets", offsets, {
+      reset: { doc: 'delete the offsets, so that the connector starts over' },
       set: { argument: 'FILE', doc: 'offsets as -o json prints them; - for stdin' },
     }),
     validate: verb('FILE [KEY=VALUE…]', [0, MANY], 'check a config', validate, fileOption),

@@ -144,7 +144,7 @@ export const command: ClientCommand = {
     }),
     list: verb('', [0, 0], 'list devices', list),
     delete: verb('DEVICE…', [1, Infinity], 'delete devices, and disconnect them', remove),
-    adopt: verb('DEVICE…', [1, Infinity], 'become their owner, whose rights they have', adopt),
+    adopt: verb('DEVICE…', [1, Infinity], 'become their owner, whose permissions they have', adopt),
     'connection-string': verb('DEVICE', [1, 1], 'print its connection string', connectionString, {
       secondary: { doc: 'with the secondary key' },
       ...hostOption,

@@ -32,7 +32,7 @@ export const command: ClientCommand = {
     list: {
       words: '',
       wordCount: [0, 0],
-      summary: 'list groups, and how many records each has yet to read',
+      summary: 'list groups with their consumer lag',
       options: {},
       async run(client) {
         const groups = await listGroups(client)
@@ -50,7 +50,7 @@ export const command: ClientCommand = {
     describe: {
       words: 'GROUP…',
       wordCount: [1, Infinity],
-      summary: 'show members, offsets and lag of groups',
+      summary: 'show members, offsets and consumer lag of groups',
       options: {},
       async run(client, options) {
         const groups = await describeAnyGroups(client, options.words)

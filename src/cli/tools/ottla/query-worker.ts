@@ -16,7 +16,7 @@ export const worker: Command = {
     port: { argument: 'PORT', doc: `port of the service, 0 for any (default: ${DEFAULT_PORT})` },
     host: {
       argument: 'HOST',
-      doc: `address to listen on; it asks for no login (default: ${DEFAULT_HOST})`,
+      doc: `address to listen on; it has no authentication (default: ${DEFAULT_HOST})`,
     },
     'metrics-port': { argument: 'PORT', doc: 'serve /metrics for Prometheus' },
     set: { argument: 'KEY=VALUE', doc: 'a key such as ottla.sql.memory.bytes; repeatable' },

@@ -67,7 +67,7 @@ export const command: ClientCommand = {
     start: verb('NAME', 'go on where it has stopped, or retry at once', async (call, name) =>
       done(`started ${name}`, await call('POST', '/start')),
     ),
-    adopt: verb('NAME', 'become its owner, whose rights it has', async (call, name) =>
+    adopt: verb('NAME', 'become its owner, whose permissions it has', async (call, name) =>
       done(`adopted ${name}`, await call('POST', '/adopt')),
     ),
     delete: verb('NAME', 'delete a query and its state, but not its output', async (call, name) => {

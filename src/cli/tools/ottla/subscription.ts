@@ -79,7 +79,7 @@ export const command: ClientCommand = {
     resume: verb('NAME', 'go on sending, also after the status 410', async (subscriptions, name) =>
       done(`resumed ${name}`, await subscriptions.resume(name)),
     ),
-    adopt: verb('NAME', 'become its owner, whose rights it has', async (subscriptions, name) =>
+    adopt: verb('NAME', 'become its owner, whose permissions it has', async (subscriptions, name) =>
       done(`adopted ${name}`, await subscriptions.adopt(name)),
     ),
     redrive: verb('NAME', 'send each dead letter once more', redrive, {
