@@ -1,7 +1,7 @@
 // Turns the options of `startBroker` and `startCluster` into the description of a cluster.
 import { commandLineSetting, withOldNames } from '../config/settings.ts'
 import { userSettings } from '../config/users.ts'
-import { NodeClock } from '../env/node/clock.ts'
+import { machineNow } from '../env/node/clock.ts'
 import { type ClusterSpec, ENTRIES } from '../launch/cluster-spec.ts'
 import { LOOPBACK } from '../launch/node-settings.ts'
 import type { StartClusterOptions } from './contract.ts'
@@ -90,5 +90,5 @@ async function ownCertificate(host: string) {
   // The module is imported on demand, since few tests use TLS.
   const { selfSigned } = await import('../security/self-signed.ts')
   // Clients check the certificate by the machine's clock.
-  return selfSigned([...new Set([host, 'localhost', '127.0.0.1', '::1'])], new NodeClock().now())
+  return selfSigned([...new Set([host, 'localhost', '127.0.0.1', '::1'])], machineNow())
 }

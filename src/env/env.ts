@@ -21,6 +21,8 @@ export interface Env {
 export interface Clock {
   /** Wall-clock time in ms since 1970. Only for record timestamps, retention and expiry dates. */
   now(): number
+  /** How far a test that fakes `Date` has set `now` back. Native clients keep the real date. */
+  fakedBackMs?(): number
   /** Monotonic time in ms. For all timeouts and measured durations. */
   monotonicMs(): number
   /** Runs `run` once after `delayMs`. A pending timer does not keep the process alive. */

@@ -8,6 +8,8 @@ const TURNS_PER_LEAP = 2
 const LAST_TURNS = 8
 /** Tolerance for rounding errors in sums of fractional milliseconds. */
 const ROUNDING_MS = 1e-3
+/** The time of day may differ this much from the monotonic time without being faked. */
+const DRIFT_MS = 60_000
 
 interface SetTimer {
   readonly dueMs: number
@@ -34,6 +36,7 @@ type Follower = (state: ClockState) => Promise<number>
  */
 export class ControllableClock implements Clock {
   readonly #inner: Clock
+  readonly #realNow: () => number
   /** The pending timers, sorted by due time, then by creation. */
   readonly #timers: SetTimer[] = []
   #order = 0
@@ -50,13 +53,20 @@ export class ControllableClock implements Clock {
   #advancedMs = 0
   readonly #followers = new Set<Follower>()
 
-  constructor(inner: Clock) {
+  /** `realNow` tells the time even if a test has faked the date of `inner`. */
+  constructor(inner: Clock, realNow = () => inner.now()) {
+    this.#realNow = realNow
     this.#inner = inner
   }
 
   now(): number {
     const innerMs = this.#frozen?.wallMs ?? this.#inner.now()
     return Math.round(innerMs + this.#aheadMs - this.#setBackMs)
+  }
+
+  fakedBackMs(): number {
+    const behindMs = this.#realNow() - this.#inner.now()
+    return behindMs > DRIFT_MS ? behindMs : 0
   }
 
   /** How far the wall-clock time is ahead of that of the inner clock. */
@@ -94,8 +104,11 @@ export class ControllableClock implements Clock {
 
   resume(): void {
     if (this.#frozen === undefined) return
+    const stoppedAtMs = this.now()
     this.#aheadMs -= this.#inner.monotonicMs() - this.#frozen.monotonicMs
     this.#frozen = undefined
+    // The inner clock's two times may have moved apart, as at a breakpoint.
+    this.#setBackMs += this.now() - stoppedAtMs
     this.#setAlarm()
     void this.#tellFollowers()
   }

@@ -11,6 +11,11 @@ const monotonicMs = performance.now.bind(performance)
 /** Maximum delay of setTimeout. Longer delays are split. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1
 
+/** Returns the machine's time, even if a test has faked `Date`. It misses the time of a sleep. */
+export function machineNow(): number {
+  return Math.round(performance.timeOrigin + monotonicMs())
+}
+
 /**
  * The system clock. All `endOfTick` callbacks of a turn share two setImmediate calls. In the first
  * one, logs write and the fetches that this wakes read. Both produce responses through promises,

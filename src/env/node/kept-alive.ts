@@ -1,3 +1,7 @@
+import timers from 'node:timers'
+
+// Fake timers of a test framework replace these functions later.
+const { clearInterval, setInterval } = timers
 const HALF_A_DAY_MS = 12 * 60 * 60 * 1_000
 
 /**

@@ -58,6 +58,8 @@ const FAST_QUICKLY_CHECKED_BYTES = 4 * 1024 * 1024
 export interface AppendRules {
   config: TopicConfig
   nowMs: number
+  /** As in `Clock`. A record with the real date is not from the future. */
+  fakedBackMs?: number | undefined
   readonly limits: DecompressionLimits
   readonly validatesCompressed: boolean
 }
@@ -272,14 +274,14 @@ function admitTimestamps(
   latestMs: number,
   rules: AppendRules,
 ): Buffer | BatchDefect {
-  const { config, nowMs } = rules
+  const { config, nowMs, fakedBackMs = 0 } = rules
   if (config['message.timestamp.type'] === 'LogAppendTime') {
     stampLogAppendTime(batch, nowMs)
     stampCrc(batch)
     return batch
   }
   const earliestAllowedMs = nowMs - config['message.timestamp.before.max.ms']
-  const latestAllowedMs = nowMs + config['message.timestamp.after.max.ms']
+  const latestAllowedMs = nowMs + fakedBackMs + config['message.timestamp.after.max.ms']
   if (earliestMs < earliestAllowedMs || latestMs > latestAllowedMs) {
     const batchIndexes = recordsOutside(batch, earliestAllowedMs, latestAllowedMs, rules)
     // Records without a timestamp look too early, but are allowed.

@@ -72,6 +72,7 @@ export class LogAppends {
       ...this.#rules,
       config: this.#log.owner.config(),
       nowMs: this.#parts.context.env.clock.now(),
+      fakedBackMs: this.#parts.context.env.clock.fakedBackMs?.(),
     }
   }
 
@@ -81,6 +82,7 @@ export class LogAppends {
     const nowMs = this.#parts.context.env.clock.now()
     rules.config = config
     rules.nowMs = nowMs
+    rules.fakedBackMs = this.#parts.context.env.clock.fakedBackMs?.()
     const admitted = checked === undefined ? admit(batch, rules) : admitAgain(checked, nowMs)
     if (!Buffer.isBuffer(admitted)) return refusedFor(admitted)
     this.#keys.follow(config, this.#log.owner.keySource)
