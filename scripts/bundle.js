@@ -358,6 +358,14 @@ const bundles = await Promise.all([
     outfile: 'dist/testcontainers.js',
   }),
   build({ ...runner, entryPoints: ['src/embed/runners/matchers.ts'], outfile: 'dist/matchers.js' }),
+  build({
+    ...runner,
+    entryPoints: ['src/embed/runners/broker-process.ts'],
+    outfile: 'dist/broker-process.js',
+  }),
+  ...['http-thread', 'watchdog-thread'].map((name) =>
+    build({ ...options, entryPoints: [`src/env/node/${name}.ts`], outfile: `dist/${name}.js` }),
+  ),
   // Vitest exists only as an ES module.
   ...['vitest', 'vitest-setup'].map((name) =>
     build({
@@ -365,6 +373,10 @@ const bundles = await Promise.all([
       entryPoints: [`src/embed/runners/${name}.ts`],
       outfile: `dist/${name}.mjs`,
       format: 'esm',
+      // The global setup finds the script of its broker with `require`.
+      banner: {
+        js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);",
+      },
       supported: {},
     }),
   ),
@@ -412,7 +424,10 @@ writeFileSync(
   `${root}/dist/services-main.js`,
   `'use strict'\nrequire('./load.js').cacheParts('${buildId}')\nrequire('./services-process.js')\n`,
 )
-writeFileSync(`${root}/dist/index.js`, index(['startBroker', 'startCluster'], buildId))
+writeFileSync(
+  `${root}/dist/index.js`,
+  index(['connectBroker', 'startBroker', 'startCluster'], buildId),
+)
 chmodSync(`${root}/dist/main.js`, 0o755)
 // The package is an ES module; without this file, Node would treat the bundles as ES modules too.
 writeFileSync(`${root}/dist/package.json`, '{ "type": "commonjs" }\n')

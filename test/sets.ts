@@ -47,7 +47,8 @@ export const SETS = {
       'cli/**': 'first-node-down,join,node-down',
       client: 'kafka-client,leases,share-consumer,transactional-producer',
       config: 'bitnami',
-      embed: 'admin-port,compiled-code,faults,gateways,reset,slips,sql,start-cluster',
+      embed:
+        'admin-port,compiled-code,controls,faults,gateways,rejoins,reset,slips,sql,start-cluster,test-process',
       'embed/chaos': 'chaos',
       'embed/check': 'acls,consumers',
       'embed/init': 'acls,init-file,loading,yaml-file',

@@ -1,5 +1,6 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { Kafka, logLevel } from 'kafkajs'
+import { connectBroker } from 'ottla'
 import { OttlaContainer } from 'ottla/testcontainers'
 import { Network } from 'testcontainers'
 import { root } from '../../test/repository/sources.ts'
@@ -49,6 +50,20 @@ export async function ottlaContainer(): Promise<void> {
     const container = await new OttlaContainer(image, options).start()
     try {
       deepEqual(await throughGateways(container.env), THROUGH_GATEWAYS)
+    } finally {
+      await container.stop()
+    }
+  })
+
+  await check('admin', 'connectBroker controls an OttlaContainer', async () => {
+    const container = await new OttlaContainer(image, { adminPort: true }).start()
+    try {
+      const broker = await connectBroker({ adminUrl: container.adminUrl })
+      deepEqual(broker.brokers, container.brokers)
+      await writeAndRead(broker.bootstrapServers, 'orders')
+      equal((await broker.waitForRecords('orders'))[0]?.offset, 0)
+      await broker.reset()
+      await rejects(broker.records('orders'), /there is no topic orders/)
     } finally {
       await container.stop()
     }

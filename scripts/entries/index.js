@@ -1,7 +1,7 @@
 'use strict'
-const { startBroker, startCluster } = loadLibrary()
+const { connectBroker, startBroker, startCluster } = loadLibrary()
 // Node's ES module loader reads the exported names from this line.
-module.exports = { startBroker, startCluster }
+module.exports = { connectBroker, startBroker, startCluster }
 
 function loadLibrary() {
   try {

@@ -83,11 +83,10 @@ export function isWait({ method, path }: HttpRequest): boolean {
   return method === 'POST' && (path.endsWith('/wait') || path.endsWith('/caught-up'))
 }
 
-function forBroker(prefix: string, { method, path, fields, handle }: AdminRoute): PortRoute {
+function forBroker(prefix: string, { path, handle, ...route }: AdminRoute): PortRoute {
   return {
-    method,
+    ...route,
     path: prefix + path,
-    fields,
     async handle(brokers, given, { broker: id, name = '' }) {
       const broker = id === undefined ? brokers.main : brokers.find(id)
       const result = await handle({ broker, snapshots: brokers.snapshots, name, given })
@@ -97,8 +96,9 @@ function forBroker(prefix: string, { method, path, fields, handle }: AdminRoute)
 }
 
 /** Returns the checked query of a GET, or body of any other request. Refuses the other part. */
-async function givenIn(request: HttpRequest, { method, path, fields }: PortRoute): Promise<object> {
-  const [query, body] = [Object.fromEntries(request.query), await bodyOf(request)]
+async function givenIn(request: HttpRequest, route: PortRoute): Promise<object> {
+  const { method, path, fields } = route
+  const [query, body] = [Object.fromEntries(request.query), await bodyOf(request, route)]
   const call = `${method} ${path}`
   const [given, other] = method === 'GET' ? [query, body] : [body, query]
   if (Object.keys(other).length > 0) {
@@ -108,10 +108,10 @@ async function givenIn(request: HttpRequest, { method, path, fields }: PortRoute
   return given
 }
 
-async function bodyOf(request: HttpRequest): Promise<object> {
-  const text = await readText(request)
+async function bodyOf(request: HttpRequest, { limits }: PortRoute): Promise<object> {
+  const text = await readText(request, limits?.bytes)
   if (text.trim() === '') return {}
-  const value = jsonOfBody(text)
+  const value = jsonOfBody(text, limits?.values)
   if (value === undefined) throw new HttpError(400, 'the body is not JSON')
   if (!isObject(value)) throw new HttpError(400, 'the body is not a JSON object')
   // Null fields are dropped, since many languages write null for a field that is not set.

@@ -18,7 +18,7 @@ import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
 import { adminApi, isWait } from './admin-api.ts'
-import { AdminBrokers, LENDING_KEYS } from './admin-brokers.ts'
+import { AdminBrokers, type AdministeredKafka, LENDING_KEYS } from './admin-brokers.ts'
 import type { NodesHere } from './cluster/nodes-here.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import type { StartOptions } from './contract.ts'
@@ -69,7 +69,7 @@ export class AdminPort {
   }
 
   /** Resolves to the URL. Rejects with `ConfigError`, or `NetworkError` if the port is in use. */
-  async open(logger: Logger, { nodes }: NodesHere): Promise<string> {
+  async open(logger: Logger, { nodes }: NodesHere, onlyHost?: string): Promise<string> {
     warnOfOpenPorts(checkPort(this.#config, 'admin'), logger)
     // A node that a test has stopped does not keep the others from being ready.
     const whyNotReady = () => {
@@ -88,7 +88,7 @@ export class AdminPort {
     this.#audit.isEnabled = this.#config.get(AUDIT)
     const audited = { logger, http: this.#audit.http(nodeHttp, isWait) }
     return openProbePort(this.#config, async (place) => {
-      const options = { ...place, host: host ?? place.host, tls, port: this.#port }
+      const options = { ...place, host: onlyHost ?? host ?? place.host, tls, port: this.#port }
       this.#http = await openHttpPort(audited, api, options)
       return this.#http.url
     })
@@ -112,6 +112,19 @@ export class AdminPort {
     firstClient: FirstClient | undefined,
   ) {
     const { instruments } = this
+    const { host = '127.0.0.1' } = here.brokers[0]?.broker?.listeners[0] ?? {}
+    const named = topics.map(({ partitionCount: partitions, configs: configEntries, ...topic }) => {
+      return { ...topic, partitions, configEntries }
+    })
+    const declared = { topics: named, init }
+    const parts = { here, instruments, declared, host, access: {} }
+    const main = here.nodes.length > 1 ? new RunningCluster(parts) : new RunningBroker(parts)
+    await this.control(main, here, firstClient)
+  }
+
+  /** Like `serve`, for nodes that have their controls already. */
+  async control(main: AdministeredKafka, here: NodesHere, firstClient: FirstClient | undefined) {
+    const { instruments } = this
     let latest = here.brokers[0]!.broker!
     // Any broker can check a login. While all are stopped, the one that ran last does so.
     const broker = () => {
@@ -129,12 +142,6 @@ export class AdminPort {
       await this.#security.open(async () => http)
     }
     const { host = '127.0.0.1' } = broker().listeners[0] ?? {}
-    const named = topics.map(({ partitionCount: partitions, configs: configEntries, ...topic }) => {
-      return { ...topic, partitions, configEntries }
-    })
-    const declared = { topics: named, init }
-    const parts = { here, instruments, declared, host, access: {} }
-    const main = here.nodes.length > 1 ? new RunningCluster(parts) : new RunningBroker(parts)
     this.#brokers = new AdminBrokers(main, (options) =>
       startKafka(this.#inheriting({ host, ...options }), firstClient),
     )

@@ -8,6 +8,8 @@ import type { EmbeddedBroker, FaultRule, GroupState, NewTopic, StoredRecord } fr
 import { RULE_FIELDS } from './faults/rule-fields.ts'
 import type { KeptSnapshots } from './kept-snapshots.ts'
 import { decodedOf } from './records/decoded-part.ts'
+import { MAX_CALL_BYTES } from './remote/admin-client.ts'
+import { answerCall } from './remote/calls.ts'
 import { RunningKafka, requireCheck } from './running-kafka.ts'
 import {
   CAUGHT_UP,
@@ -19,6 +21,8 @@ import {
   WAIT_FOR_RECORDS,
 } from './signatures.ts'
 import { TOPICS } from './topic-fields.ts'
+
+const MAX_CALL_VALUES = 5_000_000
 
 export interface AdminRequest<Given> {
   readonly broker: AdministeredKafka
@@ -34,6 +38,8 @@ export interface AdminRoute {
   readonly path: string
   /** The fields that the request's query or body may have. */
   readonly fields: Readonly<Record<string, Kind>>
+  /** Limits for the body, if not those of all HTTP ports. */
+  readonly limits?: { readonly bytes: number; readonly values: number } | undefined
   /** Returns the response: a text, or a value that is sent as JSON. */
   handle(request: AdminRequest<object>): unknown
 }
@@ -130,6 +136,15 @@ export const brokerRoutes: readonly AdminRoute[] = [
   }),
   route('GET', '/recorder', {}, ({ broker }) => broker.recorder.toJsonLines()),
   route('DELETE', '/recorder', {}, ({ broker }) => broker.recorder.clear()),
+  {
+    limits: { bytes: MAX_CALL_BYTES, values: MAX_CALL_VALUES },
+    ...route<{ name: string; arguments?: unknown[] }>(
+      'POST',
+      '/calls',
+      { name: required(TEXT), arguments: { is: 'a list', accepts: Array.isArray } },
+      ({ broker, given }) => answerCall(broker, given.name, given.arguments ?? []),
+    ),
+  },
 ]
 
 function single(kafka: AdministeredKafka): EmbeddedBroker {

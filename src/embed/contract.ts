@@ -119,9 +119,9 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /** Creates the topics that do not exist yet. Resolves when clients can use all of them. */
   createTopics(topics: readonly NewTopic[]): Promise<void>
   /**
-   * Deletes all topics, records, groups, committed offsets and altered configs. Takes milliseconds;
-   * connections stay open. Group members rejoin, and clients find recreated topics with their next
-   * metadata refresh. It resolves when what `kinesis` and `pubsub` declare exists again.
+   * Deletes all topics, records, groups, committed offsets and altered configs. Connections stay
+   * open, and running consumers join again with their next heartbeat. It resolves when what
+   * `kinesis` and `pubsub` declare exists again.
    */
   reset(): Promise<void>
   /** Like `reset()`, and also resets what the options name. */
@@ -129,6 +129,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /**
    * Stores records without a client, and resolves to their positions when consumers can read them.
    * Faults, logins and a stopped clock do not affect it. A text or bytes stand for `{ value }`.
+   * It first waits for consumers of the topic that are joining their group, for at most 10 s, so
+   * that they do not start behind the records.
    */
   produce(
     topic: string,
@@ -156,8 +158,9 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    */
   sql<Row = Record<string, unknown>>(query: string): Promise<Row[]>
   /**
-   * Resolves when the group is in this state; a group that does not exist is 'Dead'. The error
-   * after a timeout names its actual state.
+   * Resolves when the group is in this state; a group that does not exist is 'Dead'. With
+   * 'Stable', it also waits until the members know where they start, so that they get all later
+   * records. The error after a timeout names the actual state.
    */
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot>
   /**
@@ -194,8 +197,9 @@ export interface Reports {
    */
   chaos(): (ChaosReport & { readonly text: string; readonly summary: string }) | undefined
   /**
-   * Returns the text to show after a failed test: what `like` has refused, and what `chaos` has
-   * done. It writes all events of chaos to a temporary file, which the text names.
+   * Returns the text to show after a failed test: the waits that have not ended, what `like` has
+   * refused, and what `chaos` has done. It writes all events of chaos to a temporary file, which
+   * the text names.
    */
   explain(): string
 }
@@ -211,9 +215,10 @@ export interface EmbeddedBroker extends EmbeddedKafka, Reports {
    */
   snapshot(): Buffer
   /**
-   * Replaces everything that the broker stores with a snapshot of this or another broker. Takes
-   * milliseconds. The address stays the same; connections close, and clients reconnect by
-   * themselves. Does not affect the clock, the fault rules or the recorder.
+   * Replaces everything that the broker stores with a snapshot of this or another broker. The
+   * address stays the same; connections close, and clients reconnect by themselves. It resolves when
+   * running consumers have joined again, at the restored offsets. Does not affect the clock, the
+   * fault rules or the recorder.
    */
   restore(snapshot: Buffer): Promise<void>
 }
@@ -262,7 +267,7 @@ export interface StartOptions extends ServiceOptions {
    * broker. They get one on each, which then satisfies their `min.insync.replicas`.
    */
   readonly anyReplicationFactor?: boolean
-  /** Like `--dev`: an idle kafkajs consumer disconnects at once, instead of after 5 s. */
+  /** Like `--dev`: no fetch waits longer than 100 ms, so that any consumer disconnects at once. */
   readonly dev?: boolean
   /** Like `--like`: offers what this release of Kafka offers, and refuses what it refuses. */
   readonly like?: 'kafka-4.4' | 'kafka-4.0' | 'kafka-3.9' | 'kafka-3.6'
@@ -348,7 +353,8 @@ export interface ResetOptions {
   /**
    * Creates again what was given at the start: `topics`, `groups`, the topics, schemas and records
    * of `init`, and the webhooks of the key `ottla.webhooks.subscriptions`. The content of a
-   * `snapshot` does not come back.
+   * `snapshot` does not come back. The reset then also waits until running consumers have joined
+   * again.
    */
   readonly declared?: boolean
 }
@@ -679,3 +685,45 @@ export type StartCluster = (options?: StartClusterOptions) => Promise<EmbeddedCl
 
 /** Starts a broker in this process. Resolves when clients can produce and consume. */
 export type StartBroker = (options?: StartBrokerOptions) => Promise<EmbeddedBroker>
+
+/** What a test can do with a broker in this process and with one in another. */
+export type BrokerControls = Pick<
+  EmbeddedKafka,
+  | 'bootstrapServers'
+  | 'brokers'
+  | 'clusterId'
+  | 'clock'
+  | 'faults'
+  | 'recorder'
+  | 'createTopics'
+  | 'reset'
+  | 'produce'
+  | 'records'
+  | 'get'
+  | 'history'
+  | 'waitForRecords'
+  | 'waitForGroup'
+  | 'caughtUp'
+>
+
+/**
+ * A broker or a cluster in another process. What is synchronous in `startBroker`, such as
+ * `faults.add`, is synchronous here too.
+ */
+export interface RemoteBroker extends BrokerControls, AsyncDisposable {
+  readonly adminUrl: string
+  /** Ends the waits of this object, and leaves the broker running. A test need not call it. */
+  close(): Promise<void>
+}
+
+export interface ConnectBrokerOptions {
+  /** The URL of the admin port. Default: the variable OTTLA_ADMIN_URL. */
+  readonly adminUrl?: string
+  /** The PEM certificate to trust, if the admin port has TLS. */
+  readonly ca?: string
+  /** The user to authenticate as, if the admin port asks for one. */
+  readonly user?: { readonly username: string; readonly password: string }
+}
+
+/** Connects to the admin port of a broker in another process. Rejects if that does not answer. */
+export type ConnectBroker = (options?: ConnectBrokerOptions) => Promise<RemoteBroker>

@@ -1,4 +1,5 @@
 import { nodeHttp } from '../env/node/http.ts'
+import { ThreadedHttp } from '../env/node/threaded-http.ts'
 
 /** How to reach a gateway that has TLS or users. All certificates and keys are PEM. */
 export interface GatewayAccess {
@@ -9,6 +10,8 @@ export interface GatewayAccess {
     | { readonly username: string; readonly password: string }
     | { readonly token: string }
     | undefined
+  /** True in the process of a test, where msw or nock would intercept the call. */
+  readonly evadesMocks?: boolean
 }
 
 export class GatewayRefusal extends Error {
@@ -31,13 +34,14 @@ const MAX_BYTES = 256 * 1024 * 1024
  */
 export async function callGateway(
   httpUrl: string,
-  { ca, identity, verifiesHostName, user }: GatewayAccess,
+  { ca, identity, verifiesHostName, user, evadesMocks }: GatewayAccess,
   method: string,
   path: string,
   json: object | undefined,
   timeoutMs = TIMEOUT_MS,
 ): Promise<unknown> {
-  const http = await nodeHttp.client({ trusted: ca, identity, verifiesHostName })
+  const options = { trusted: ca, identity, verifiesHostName }
+  const http = evadesMocks ? new ThreadedHttp(options) : await nodeHttp.client(options)
   try {
     const { status, body, header } = await http.request({
       method,
@@ -58,7 +62,7 @@ export async function callGateway(
   }
 }
 
-function loginOf(user: GatewayAccess['user']): Record<string, string> {
+export function loginOf(user: GatewayAccess['user']): Record<string, string> {
   if (user === undefined) return {}
   if ('token' in user) return { authorization: `Bearer ${user.token}` }
   const credentials = Buffer.from(`${user.username}:${user.password}`).toString('base64')

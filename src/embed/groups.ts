@@ -46,6 +46,21 @@ export async function createGroup(view: ClusterView, spec: GroupSpec): Promise<v
   }
 }
 
+/**
+ * Removes the consumers that a snapshot has brought along. One that still runs would keep its
+ * position from before the restore, and one that does not would hold up the next rebalance.
+ */
+export async function removeMembers(view: ClusterView): Promise<void> {
+  const { groups } = view.newest
+  const listed = await view.until(undefined, async () => {
+    return (await unlessRefused(groups.list())) ?? new NotYet('the groups are not loaded')
+  })
+  for (const { groupId, protocolType, state } of listed) {
+    if (protocolType !== 'consumer' || state === 'Empty') continue
+    await groups.leave(groupId, (await describeGroup(groups, groupId))?.members ?? [])
+  }
+}
+
 export async function groupIn(
   view: ClusterView,
   groupId: string,
@@ -53,7 +68,7 @@ export async function groupIn(
 ): Promise<GroupSnapshot | NotYet> {
   const groups = await coordinatorOf(view, groupId)
   if (groups instanceof NotYet) return groups
-  const group = groups && (await describe(groups, groupId))
+  const group = groups && (await describeGroup(groups, groupId))
   if (group?.state === state) return group
   if (group === undefined && state === 'Dead' && !(groups && (await isListed(groups, groupId)))) {
     return { groupId, state, protocolType: '', members: [] }
@@ -120,7 +135,7 @@ async function* lagIn(view: ClusterView, name: string, offsets: ReadonlyMap<numb
 }
 
 /** Finds the group's coordinator. Resolves to undefined if there are no groups at all. */
-async function coordinatorOf(
+export async function coordinatorOf(
   view: ClusterView,
   groupId: string,
 ): Promise<GroupCoordinator | NotYet | undefined> {
@@ -136,7 +151,7 @@ function noCoordinator(groupId: string): NotYet {
 }
 
 /** A group of the consumer protocol (KIP-848) gets the state names of the classic one. */
-async function describe(
+export async function describeGroup(
   groups: GroupCoordinator,
   groupId: string,
 ): Promise<GroupSnapshot | undefined> {

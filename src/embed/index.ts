@@ -1,12 +1,17 @@
-import { BYTES, COUNT, listOf, objectOf, TEXT } from './checked-options.ts'
+import { watchForStarvation } from '../env/node/starvation.ts'
+import { BYTES, COUNT, listOf, objectOf, required, TEXT } from './checked-options.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import type {
+  ConnectBroker,
+  ConnectBrokerOptions,
+  EmbeddedKafka,
   StartBroker,
   StartBrokerOptions,
   StartCluster,
   StartClusterOptions,
 } from './contract.ts'
 import { RunningBroker } from './running-broker.ts'
+import type { KafkaParts } from './running-kafka.ts'
 import { checkedArguments } from './signatures.ts'
 import { startParts } from './start-kafka.ts'
 import { START_OPTIONS } from './start-options.ts'
@@ -20,15 +25,38 @@ const OF_CLUSTER = objectOf<StartClusterOptions>({
   replicationFactor: COUNT,
   ...START_OPTIONS,
 })
+const OF_CONNECTION = objectOf<ConnectBrokerOptions>({
+  adminUrl: TEXT,
+  ca: TEXT,
+  user: objectOf({ username: required(TEXT), password: required(TEXT) }),
+})
 
 /** Starts a broker in this process. When the promise resolves, clients can produce and consume. */
 export const startBroker: StartBroker = async (...given) => {
   const [options = {}] = checkedArguments('startBroker', { options: OF_BROKER }, given)
-  return new RunningBroker(await startParts(options))
+  return startHere(RunningBroker, options)
 }
 
 /** Starts a cluster in this process. When the promise resolves, all nodes are in service. */
 export const startCluster: StartCluster = async (...given) => {
   const [options = {}] = checkedArguments('startCluster', { options: OF_CLUSTER }, given)
-  return new RunningCluster(await startParts({ ...options, brokers: options.brokers ?? 3 }))
+  return startHere(RunningCluster, { ...options, brokers: options.brokers ?? 3 })
+}
+
+/** Connects to the admin port of a broker in another process, and resolves to its controls. */
+export const connectBroker: ConnectBroker = async (...given) => {
+  const [options = {}] = checkedArguments('connectBroker', { options: OF_CONNECTION }, given)
+  return (await import('./remote/connect-broker.ts')).connectTo(options)
+}
+
+/** Starts nodes in the thread of a test, which may starve them. */
+async function startHere<Kafka extends EmbeddedKafka>(
+  Running: new (parts: KafkaParts) => Kafka,
+  options: StartBrokerOptions & StartClusterOptions,
+): Promise<Kafka> {
+  const parts = await startParts(options)
+  const kafka = new Running(parts)
+  const hasFiles = typeof options.storage === 'object'
+  kafka.on('closed', watchForStarvation(parts.instruments.machineClock, hasFiles))
+  return kafka
 }

@@ -3,8 +3,11 @@ import { apis } from '../broker/api/table.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ControllableClock } from '../env/controllable/clock.ts'
 import type { Clock, Http } from '../env/env.ts'
+import { machineNow } from '../env/node/clock.ts'
 import { observedHttp } from '../launch/observed-http.ts'
 import type { ChaosAndCheck } from './chaos-and-check.ts'
+import { KnownConsumers } from './consumers/known-consumers.ts'
+import { watchingConsumers, withShortIdleFetches } from './consumers/watched-consumers.ts'
 import { EarlyExpiry } from './early-expiry.ts'
 import { FaultRules } from './faults/fault-rules.ts'
 import { RequestRing } from './flight-recorder.ts'
@@ -15,6 +18,8 @@ export interface InstrumentOptions {
   readonly recordedRequests?: number | undefined
   /** True if requests between nodes bypass faults and the recorder, as in a whole cluster. */
   readonly sparesNodes?: boolean
+  /** True in the library, where an idle kafkajs consumer has to disconnect quickly. */
+  readonly shortensIdleFetches?: boolean
 }
 
 /** What tests control and observe nodes with: clock, faults, recorder, chaos and the check. */
@@ -26,6 +31,7 @@ export class Instruments {
   readonly clusterClock: Clock
   readonly faults: FaultRules
   readonly recorder: RequestRing
+  readonly consumers: KnownConsumers
   /** The APIs for the nodes to serve. `configure` may replace them. */
   apis: ApiTable
   /** Undefined unless the configuration switches one of them on. */
@@ -38,7 +44,7 @@ export class Instruments {
     const { seed = 1, recordedRequests } = options
     this.#options = options
     this.machineClock = machineClock
-    this.clock = new ControllableClock(machineClock)
+    this.clock = new ControllableClock(machineClock, machineNow)
     this.clusterClock = {
       now: () => this.clock.now(),
       monotonicMs: () => machineClock.monotonicMs(),
@@ -47,6 +53,7 @@ export class Instruments {
     }
     this.faults = new FaultRules(Object.keys(apis), seed)
     this.recorder = new RequestRing(machineClock, recordedRequests)
+    this.consumers = new KnownConsumers(machineClock)
     this.apis = this.#watched()
   }
 
@@ -61,19 +68,26 @@ export class Instruments {
     if (config.get('ottla.eventhubs.port') !== null) this.noteOtherClient()
   }
 
+  /** Must follow a reset or a restore of the data. */
+  reset(): void {
+    this.chaosAndCheck?.reset()
+    this.consumers.reset()
+  }
+
   /** Tells the check that a client has come, although perhaps not to a Kafka port of these nodes. */
   noteOtherClient(): void {
     if (this.chaosAndCheck !== undefined) this.chaosAndCheck.hasHadOtherClient = true
   }
 
   #watched(): ApiTable {
-    const { faults, recorder, machineClock: clock } = this
-    const { sparesNodes = false } = this.#options
+    const { faults, recorder, consumers, machineClock: clock } = this
+    const { sparesNodes = false, shortensIdleFetches } = this.#options
     const { chaos, check } = this.chaosAndCheck ?? {}
     const handlers = noticing(new EarlyExpiry(this.clock))
     const checked = check?.inside(handlers) ?? handlers
-    const disturbed = chaos?.around(checked) ?? checked
-    const watched = watchedApis(disturbed, { faults, recorder, clock, sparesNodes })
+    const disturbed = watchingConsumers(chaos?.around(checked) ?? checked, consumers)
+    const served = shortensIdleFetches ? withShortIdleFetches(disturbed, consumers) : disturbed
+    const watched = watchedApis(served, { faults, recorder, clock, sparesNodes })
     return check?.outside(watched) ?? watched
   }
 }

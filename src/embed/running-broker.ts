@@ -2,10 +2,14 @@ import { hostPort } from '../base/host-port.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import { packImage, unpackImage } from '../env/memory/disk-image.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
+import { LOOPBACK } from '../launch/node-settings.ts'
 import { MEMORY_DIRECTORY } from '../launch/plan-cluster.ts'
+import type { AdminPort } from './admin-port.ts'
 import type { RunningNode } from './cluster/running-node.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { EmbeddedBroker } from './contract.ts'
+import { removeMembers } from './groups.ts'
+import { OPEN_ADMIN_PORT } from './open-admin-port.ts'
 import { type KafkaParts, RunningKafka } from './running-kafka.ts'
 import { BROKER, checkingCalls } from './signatures.ts'
 
@@ -15,10 +19,15 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly host: string
   readonly port: number
   readonly #node: RunningNode
+  readonly #parts: KafkaParts
+  #clusterId: string
+  #adminPort: AdminPort | undefined
   #restored: Promise<unknown> = Promise.resolve()
 
   constructor(parts: KafkaParts) {
     super(parts)
+    this.#parts = parts
+    this.#clusterId = this.view.image.clusterId
     this.#node = parts.here.nodes[0]!
     this.host = parts.host
     this.port = this.#node.broker?.listeners[0]?.port ?? 0
@@ -36,7 +45,7 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   }
 
   get clusterId(): string {
-    return this.view.image.clusterId
+    return this.#clusterId
   }
 
   /**
@@ -68,9 +77,29 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
     if (node.plan.dataDirs[0] !== MEMORY_DIRECTORY) {
       throw new Error('this broker cannot be restored; start another one from the snapshot')
     }
-    await node.replaceDisk(new MemoryDisk(unpackImage(snapshot)))
-    RunningKafka.chaosAndCheckOf(this)?.reset()
+    const disk = new MemoryDisk(unpackImage(snapshot))
+    const { here, instruments } = this.#parts
+    // No member may commit its old position before it is removed.
+    await here.hold.during(async () => {
+      instruments.consumers.expectReconnects()
+      await node.replaceDisk(disk)
+      this.#clusterId = this.view.image.clusterId
+      await removeMembers(this.view)
+      instruments.reset()
+    })
     await this.restoreServices({ withWebhooks: false })
+    await this.consumers.ofGroups()
+  }
+
+  async [OPEN_ADMIN_PORT](): Promise<string> {
+    const { AdminPort } = await import('./admin-port.ts')
+    const { here, instruments } = this.#parts
+    const { config, logger } = this.view.newest
+    const port = new AdminPort(0, config, instruments)
+    this.#adminPort = port
+    const url = await port.open(logger, here, LOOPBACK)
+    await port.control(this, here, undefined)
+    return url
   }
 
   protected override emptied(): Promise<void> {
@@ -79,6 +108,8 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
 
   protected override async stopNodes(): Promise<void> {
     await this.#restored
+    await this.#adminPort?.stopServing()
+    await this.#adminPort?.close()
     await super.stopNodes()
   }
 }

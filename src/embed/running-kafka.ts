@@ -1,11 +1,11 @@
 import { warn } from '../env/node/warning.ts'
 import { endOfTurn, within } from '../env/pause.ts'
-import { NotYet } from '../env/until.ts'
 import type { Restoring } from '../services/service.ts'
 import type { ChaosAndCheck } from './chaos-and-check.ts'
 import type { NodesHere } from './cluster/nodes-here.ts'
 import type { RunningNode } from './cluster/running-node.ts'
 import type { ClusterView } from './cluster-view.ts'
+import { ReadyConsumers } from './consumers/ready-consumers.ts'
 import type {
   BrokerEvents,
   EmbeddedKafka,
@@ -33,10 +33,11 @@ import { durationMs } from './duration.ts'
 import { Events } from './events.ts'
 import type { FaultRules } from './faults/fault-rules.ts'
 import type { GatewayAccess } from './gateway-call.ts'
-import { caughtUp, createGroup, groupIn } from './groups.ts'
+import { createGroup } from './groups.ts'
 import type { Init } from './init/init-host.ts'
 import { fill } from './init-option.ts'
 import type { Instruments } from './instruments.ts'
+import { localProbes } from './local-probes.ts'
 import { nodesInProcess } from './nodes-in-process.ts'
 import { TopicRecords } from './records/topic-records.ts'
 import { watchRefusals } from './refusals-of-like.ts'
@@ -44,6 +45,7 @@ import { addressesOf, envOf } from './service-options.ts'
 import { CLOCK, checkingCalls, SUBSCRIPTIONS } from './signatures.ts'
 import { type Subscriptions, subscriptionsAt } from './subscriptions.ts'
 import { allServed, createTopics } from './topics.ts'
+import { type Probes, Waits } from './waits.ts'
 
 /** How long a reset or a restore waits for the services. */
 const SERVICES_MS = 10_000
@@ -76,6 +78,10 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
   readonly #view: ClusterView
   readonly #envOf: () => Record<string, string>
   readonly #records: TopicRecords
+  readonly #instruments: Instruments
+  readonly #consumers: ReadyConsumers
+  readonly #probes: Probes
+  readonly #waits: Waits
   readonly #events = new Events()
   readonly #declared: Declared
   readonly #chaosAndCheck: ChaosAndCheck | undefined
@@ -97,14 +103,22 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     this.#declared = declared
     this.#chaosAndCheck = chaosAndCheck
     this.#refusals = watchRefusals(here.nodes)
-    this.#records = new TopicRecords(view, clock)
+    this.#instruments = instruments
+    this.#consumers = new ReadyConsumers(view, instruments.consumers)
+    this.#records = new TopicRecords(view, clock, this.#consumers)
+    this.#probes = localProbes(view, this.#records, this.#consumers, instruments)
+    this.#waits = new Waits(view.clock, this.#probes)
     this.faults = faults
     this.recorder = recorder
     if (access.ca !== undefined) this.ca = access.ca
-    const { adopt: _, ...subscriptions } = subscriptionsAt(() => {
+    const httpUrl = () => {
       view.requireOpen()
       return here.nodes.find((it) => it.status === 'running' && it.isBroker)?.services?.urls.http
-    }, access)
+    }
+    const { adopt: _, ...subscriptions } = subscriptionsAt(httpUrl, {
+      ...access,
+      evadesMocks: true,
+    })
     this.subscriptions = subscriptions
     this.clock = {
       now: () => clock.now(),
@@ -130,12 +144,22 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     return #here in kafka ? kafka.#here.nodes : []
   }
 
+  /** Returns what the waits of `connectBroker` ask, for the admin port. */
+  static probesOf(kafka: EmbeddedKafka): Probes {
+    if (#probes in kafka) return kafka.#probes
+    throw new TypeError('this broker does not run here')
+  }
+
   get env(): Record<string, string> {
     return this.#envOf()
   }
 
   protected get view(): ClusterView {
     return this.#view
+  }
+
+  protected get consumers(): ReadyConsumers {
+    return this.#consumers
   }
 
   protected get events(): Events {
@@ -170,7 +194,8 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     const refill = async () => {
       await view.change(({ controller }) => controller.removeEverything())
       for (const { controller } of view.running) controller.topics.deletedNames.clear()
-      this.#chaosAndCheck?.reset()
+      this.#instruments.reset()
+      this.#records.written.clear()
       await this.emptied()
       await createTopics(view, topics)
       await fill(view, this.clock, init)
@@ -179,6 +204,8 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     // Neither clients nor services may come first, and create a declared topic with the defaults.
     await (options.declared ? this.#here.hold.during(refill) : refill())
     await this.restoreServices({ withWebhooks: options.declared === true })
+    // Otherwise the topics are gone, and `produce` waits when it has created one.
+    if (options.declared) await this.#consumers.ofGroups()
     if (options.recorder) this.recorder.clear()
   }
 
@@ -225,7 +252,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     topic: string,
     options: WaitForRecordsOptions = {},
   ): Promise<StoredRecord[]> {
-    return this.#reading(topic).waitFor(topic, options)
+    return this.#waits.forRecords(topic, options)
   }
 
   /** Tells the check that the test reads a topic, and returns the means to do so. */
@@ -249,7 +276,8 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
   }
 
   explain(): string {
-    return [this.#refusals(), this.#chaosAndCheck?.explainChaos()].filter(Boolean).join('\n')
+    const texts = [...this.#waits.unfinished, this.#refusals(), this.#chaosAndCheck?.explainChaos()]
+    return texts.filter(Boolean).join('\n')
   }
 
   async sql<Row = Record<string, unknown>>(query: string): Promise<Row[]> {
@@ -259,24 +287,12 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     return (await queryTopics(nodesInProcess(this.#view), query)) as Row[]
   }
 
-  async waitForGroup(
-    groupId: string,
-    state: GroupState,
-    { timeoutMs }: WaitOptions = {},
-  ): Promise<GroupSnapshot> {
-    return this.#view.until(timeoutMs, () => groupIn(this.#view, groupId, state))
+  waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot> {
+    return this.#waits.forGroup(groupId, state, options)
   }
 
-  async caughtUp(
-    groupId: string,
-    { timeoutMs, topic }: WaitOptions & { readonly topic?: string } = {},
-  ): Promise<void> {
-    await this.#view.until(timeoutMs, async () => {
-      const result = await caughtUp(this.#view, groupId, topic)
-      if (result !== true || !this.#chaosAndCheck?.chaos?.awaitsRedelivery(groupId, topic))
-        return result
-      return new NotYet(`group ${groupId} has not caught up with the records that come again`)
-    })
+  caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void> {
+    return this.#waits.caughtUp(groupId, options)
   }
 
   on<Name extends keyof BrokerEvents>(

@@ -89,7 +89,7 @@ export const PRODUCE: OptionKinds<Api.ProduceOptions> = { keySchema: SCHEMA, val
 const GET: OptionKinds<Api.GetOptions> = { asOf: TIME, keySchema: SCHEMA }
 const KEY = required({ is: 'a key', accepts: (value) => value !== undefined && value !== null })
 
-const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports> = {
+export const CONTROLS: Signatures<Api.BrokerControls> = {
   createTopics: { takes: { topics: required(TOPICS) } },
   reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
   produce: {
@@ -115,15 +115,19 @@ const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports> = {
       options: objectOf<Api.WaitForRecordsOptions>({ where: FUNCTION, ...WAIT_FOR_RECORDS }),
     },
   },
+  waitForGroup: {
+    takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
+  },
+  caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
+}
+
+const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports> = {
+  ...CONTROLS,
   findings: NOTHING,
   neededAcls: NOTHING_SYNC,
   chaos: NOTHING_SYNC,
   explain: NOTHING_SYNC,
   sql: { takes: { query: NAME } },
-  waitForGroup: {
-    takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
-  },
-  caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
   on: {
     takes: {
       name: required(oneOf('topicCreated', 'topicDeleted', 'failed', 'closed')),

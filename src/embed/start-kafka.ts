@@ -13,7 +13,7 @@ import { planCluster } from '../launch/plan-cluster.ts'
 import { NodesHere } from './cluster/nodes-here.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import type { StartBrokerOptions, StartClusterOptions } from './contract.ts'
-import { createGroup } from './groups.ts'
+import { createGroup, removeMembers } from './groups.ts'
 import { nodeInitOf, readInitOption } from './init-option.ts'
 import { Instruments } from './instruments.ts'
 import { librarySpec } from './library-spec.ts'
@@ -51,9 +51,15 @@ export async function startParts(
     notice(`${spec.entry.name}: ${note.replace(/^warning: /, '')}`)
   }
   const isCluster = plan.whole !== undefined
-  const clock = isCluster ? new PauseAwareClock(new NodeClock()) : new NodeClock()
+  // Time at a breakpoint counts neither for waits nor for sessions.
+  const clock = new PauseAwareClock(new NodeClock())
   const { seed, recordedRequests } = options
-  const instruments = new Instruments(clock, { seed, recordedRequests, sparesNodes: isCluster })
+  const instruments = new Instruments(clock, {
+    seed,
+    recordedRequests,
+    sparesNodes: isCluster,
+    shortensIdleFetches: true,
+  })
   await instruments.configure(new BrokerConfig(plan.nodes[0]!.settings))
   const newDisk = () =>
     storage === 'memory' ? new MemoryDisk(snapshot && unpackImage(snapshot)) : new NodeDisk()
@@ -63,7 +69,8 @@ export async function startParts(
     earlyPorts: undefined,
     hasServiceProcess: false,
     isControlled: true,
-    declares: groups.length > 0,
+    // A restore holds the clients of a single broker too.
+    declares: groups.length > 0 || !isCluster,
     init: init && nodeInitOf(init),
     warn,
     notice,
@@ -77,6 +84,7 @@ export async function startParts(
   })
   await here.start(async () => {
     if (!isCluster) await prepareGroups(here.view)
+    if (snapshot !== undefined) await removeMembers(here.view)
     for (const group of groups) await createGroup(here.view, group)
   })
   instruments.chaosAndCheck?.begin({ hasAllNodes: isCluster })

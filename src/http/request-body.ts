@@ -49,9 +49,9 @@ export async function readText(request: HttpRequest, maxBytes?: number): Promise
 }
 
 /** Parses a body; undefined if it is not JSON. Throws `HttpError` beyond the JSON limits. */
-export function jsonOfBody(body: string): Json | undefined {
+export function jsonOfBody(body: string, maxValues?: number): Json | undefined {
   try {
-    return parseJson(body)
+    return parseJson(body, maxValues)
   } catch (error) {
     if (error instanceof JsonLimitError) throw new HttpError(400, `the body ${error.message}`)
     return undefined

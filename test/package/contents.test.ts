@@ -292,6 +292,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         'runner-jest.js',
         'services-process.js',
       ],
+      ...['broker-process.js', 'http-thread.js', 'watchdog-thread.js'],
       ...['cleaner-thread.js', 'checker-thread.js', 'snappyjs.js', 'fzstd.js', 'zstd.wasm'],
       ...Object.values<{ default?: string }>(exports).map((each) =>
         each.default?.split('/').at(-1),

@@ -81,6 +81,7 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     write(
       'broker.check.mjs',
       `import { Kafka, logLevel } from 'kafkajs'
+       import { connectBroker } from 'ottla'
        import { expect, inject } from 'vitest'
        import { test } from 'ottla/vitest'
        async function send(brokers, value) {
@@ -92,10 +93,12 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
        test('of the run', async () => {
          expect(process.env.KAFKA_BROKERS).toBe(inject('ottla').bootstrapServers)
          await send(inject('ottla').brokers, 'a')
+         await expect(await connectBroker()).toReceiveRecord('orders', { value: 'a' })
        })
        const own = test.extend({ brokerOptions: { topics: ['orders'] } })
        for (const value of ['one', 'at the same time']) {
-         own.concurrent(value, async ({ broker, expect }) => {
+         own.concurrent(value, async ({ broker, expect, onTestFinished }) => {
+           onTestFinished(() => broker.records('orders'))
            await send(broker.brokers, value)
            const records = await broker.waitForRecords('orders')
            expect(records.map((record) => record.text())).toEqual([value])
@@ -205,6 +208,8 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
         const socket = require('node:net').connect(port, host)
         await new Promise((resolve) => socket.once('connect', resolve))
         socket.destroy()
+        // This blocks the thread until the broker has answered.
+        ;(await require('ottla').connectBroker()).clock.freeze()
         await teardown()
         console.log('done')
       })()`

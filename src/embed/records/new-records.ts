@@ -71,6 +71,30 @@ export function encodedRecords(
   })
 }
 
+/** Returns the records with bytes for all that needs no schema. Throws as `encodedRecords` does. */
+export function withPlainDataEncoded(
+  records: readonly (NewRecord | string | Uint8Array)[],
+  options: ProduceOptions,
+): NewRecord[] {
+  const [skipKey, skipValue] = schemasIn(options).map((schema) => schema && (() => Buffer.alloc(0)))
+  return encodedRecords(records, skipKey, skipValue).map((encoded, index) => {
+    const record = checkedRecord(records[index]!, 'produce')
+    const { partition, timestamp, expectedOffset } = record
+    const headers = Object.entries(record.headers ?? {}).map(([name, values]) => [
+      name,
+      [values].flat().map((each) => (each === undefined || each === null ? null : bytesOf(each))),
+    ])
+    return {
+      key: (skipKey ? record : encoded).key,
+      value: (skipValue ? record : encoded).value,
+      headers: Object.fromEntries(headers),
+      ...(partition !== undefined && { partition }),
+      ...(timestamp !== undefined && { timestamp }),
+      ...(expectedOffset !== undefined && { expectedOffset }),
+    }
+  })
+}
+
 function checkedRecord(given: NewRecord | string | Uint8Array, name: string): NewRecord {
   if (typeof given === 'string' || ArrayBuffer.isView(given)) return { value: given }
   const form = `a record is { ${Object.keys(FIELDS).join(', ')} }, with its data in value`

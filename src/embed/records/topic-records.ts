@@ -1,9 +1,11 @@
 import { ErrorCode } from '#protocol'
+import { keepNewest } from '../../base/keep-newest.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import type { ControllableClock } from '../../env/controllable/clock.ts'
 import { NotYet } from '../../env/until.ts'
 import { schemaIdOf } from '../../services/schemas/wire-format.ts'
 import type { ClusterView } from '../cluster-view.ts'
+import type { ReadyConsumers } from '../consumers/ready-consumers.ts'
 import type {
   HistoryOptions,
   NewRecord,
@@ -11,12 +13,12 @@ import type {
   ReadOptions,
   RecordPosition,
   StoredRecord,
-  WaitForRecordsOptions,
 } from '../contract.ts'
 import { expiryText } from '../early-expiry.ts'
 import { tailText } from '../failure-text.ts'
 import { refusal } from '../refusal.ts'
 import { createTopics } from '../topics.ts'
+import type { TopicState } from '../waits.ts'
 import { queryOf, readKey, requireKeyIndex } from './key-reader.ts'
 import { bytesOf, encodedRecords, schemasIn } from './new-records.ts'
 import { type Reading, type ReadRecords, type RecordFields, RecordReader } from './record-reader.ts'
@@ -24,19 +26,24 @@ import { RecordWriter } from './record-writer.ts'
 import { DecodedRecord } from './stored-record.ts'
 import { TopicSchemas } from './topic-schemas.ts'
 
+const REMEMBERED_TOPICS = 5
 const HIDDEN =
   "it also has open or aborted transactions; isolationLevel: 'read_uncommitted' shows their records"
 
-/** Implements the test API's methods that store records, read them, and wait for them. */
+/** Implements the test API's methods that store and read records. */
 export class TopicRecords {
+  /** The last topics to which the test has written, for the error of a wait. */
+  readonly written = new Set<string>()
   readonly #view: ClusterView
+  readonly #consumers: ReadyConsumers
   readonly #clock: ControllableClock
   readonly #reader: RecordReader
   readonly #schemas: TopicSchemas
   /** The latest unfinished call of `produce` for each topic. */
   readonly #producing = new Map<string, Promise<unknown>>()
 
-  constructor(view: ClusterView, clock: ControllableClock) {
+  constructor(view: ClusterView, clock: ControllableClock, consumers: ReadyConsumers) {
+    this.#consumers = consumers
     this.#view = view
     this.#clock = clock
     this.#reader = new RecordReader(view)
@@ -78,6 +85,8 @@ export class TopicRecords {
     }
     const mayCreate = view.newest.config.get('auto.create.topics.enable')
     if (mayCreate && !view.image.topicsByName.has(topic)) await createTopics(view, [topic])
+    await this.#consumers.ofTopic(view.topic(topic).name)
+    keepNewest(this.written.add(topic), REMEMBERED_TOPICS)
     return new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
   }
 
@@ -106,27 +115,16 @@ export class TopicRecords {
     })
   }
 
-  waitFor(topic: string, options: WaitForRecordsOptions): Promise<StoredRecord[]> {
-    const { count = 1, where = () => true, timeoutMs } = options
-    const { partition, limit, isolationLevel = 'past open transactions' } = options
-    const reading: Reading = { partition, limit, isolationLevel }
+  async stateOf(topic: string, reading: Reading): Promise<TopicState | NotYet> {
     const view = this.#view
-    const lacking = (found: number, state: () => string) =>
-      new NotYet(() => `${found} of ${count} records arrived in ${topic}; ${state()}`)
-    return view.until<StoredRecord[]>(timeoutMs, async () => {
-      if (view.isStopped) return lacking(0, () => 'all nodes are stopped')
-      if (!view.image.topicsByName.has(topic)) {
-        return count > 0
-          ? lacking(0, () => `there is no such topic${view.nearestTopic(topic)}`)
-          : []
-      }
-      const read = await this.#read(topic, reading)
-      if (read instanceof NotYet) return lacking(0, read.complaint)
-      const found = read.records.filter((...given) =>
-        matches(Reflect.apply(where, undefined, given)),
-      )
-      return found.length >= count ? found : lacking(found.length, () => this.#state(topic, read))
-    })
+    if (view.isStopped) return new NotYet('all nodes are stopped')
+    if (!view.image.topicsByName.has(topic)) {
+      const hint = () => (view.isStopped ? '' : view.nearestTopic(topic))
+      return { records: [], text: () => `there is no such topic${hint()}` }
+    }
+    const read = await this.#read(topic, reading)
+    if (read instanceof NotYet) return read
+    return { records: read.records, text: () => this.#state(topic, read) }
   }
 
   #state(
@@ -151,12 +149,6 @@ export class TopicRecords {
     if (schemas instanceof NotYet) return schemas
     return records.map((fields) => new DecodedRecord(fields, schemas))
   }
-}
-
-/** Turns the result of `where` into a boolean. Throws for a promise, which would count as true. */
-function matches(result: unknown): boolean {
-  if (typeof Object(result).then !== 'function') return Boolean(result)
-  throw new TypeError('waitForRecords: where must return true or false, not a Promise')
 }
 
 function hasSchema(bytes: Buffer | null): boolean {

@@ -1,6 +1,6 @@
-import { type EmbeddedBroker, type StartBrokerOptions, startBroker } from 'ottla'
-import { closeAfterRun } from './after-run.ts'
-import { exportAddresses } from './variables.ts'
+import type { StartBrokerOptions } from 'ottla'
+import { closeAfterRun, startForRun } from './global-setup.ts'
+import type { SharedBroker } from './shared-broker.ts'
 
 /** The part of Jest's configuration of a project that is used here. */
 export interface ProjectConfig {
@@ -8,20 +8,21 @@ export interface ProjectConfig {
 }
 
 /** The broker is kept here, since Jest runs setup and teardown in the same process. */
-let broker: EmbeddedBroker | undefined
+let broker: SharedBroker | undefined
 
 /**
  * For `globalSetup: 'ottla/jest'`. Starts one broker for the whole run, with the options in
- * `globals: { ottla: { topics: ['orders'] } }`. Sets KAFKA_BROKERS, BOOTSTRAP_SERVERS and the
- * variables of its services.
+ * `globals: { ottla: { topics: ['orders'] } }`. Sets KAFKA_BROKERS, BOOTSTRAP_SERVERS, the
+ * variables of its services, and OTTLA_ADMIN_URL for `connectBroker`.
  */
 export async function setup(_globalConfig?: unknown, project?: ProjectConfig): Promise<void> {
-  broker = await startBroker(project?.globals?.ottla)
-  exportAddresses(broker)
+  broker = await startForRun(project?.globals?.ottla)
 }
 
 /** For `globalTeardown: 'ottla/jest-teardown'`. */
 export async function teardown(): Promise<void> {
+  const running = broker
+  broker = undefined
   // Jest does not tell its teardown whether the tests have passed.
-  if (broker !== undefined) await closeAfterRun(broker, false)
+  if (running !== undefined) await closeAfterRun(running, false)
 }

@@ -1,6 +1,6 @@
-import type { EmbeddedKafka, StoredRecord, WaitForRecordsOptions, WaitOptions } from 'ottla'
+import type { BrokerControls, StoredRecord, WaitForRecordsOptions, WaitOptions } from 'ottla'
 import { ANYTHING, objectOf, required, TEXT } from '../checked-options.ts'
-import { recordLine } from '../failure-text.ts'
+import { COMMITS_LATER, recordLine } from '../failure-text.ts'
 import { CAUGHT_UP, checkedArguments, WAIT_FOR_RECORDS } from '../signatures.ts'
 import type { Equals } from './differences.ts'
 import { requireComparable } from './expected-fields.ts'
@@ -25,8 +25,9 @@ export interface BrokerMatchers {
     options?: Omit<WaitForRecordsOptions, 'where'>,
   ): Promise<void>
   /**
-   * Passes if the group has committed the end of its topics, or does so within `timeoutMs`
-   * (default: 4 s). The failure message shows what is missing.
+   * Passes if the group has committed the end of its topics, or does so within `timeoutMs`. The
+   * default is 4 s for kafkajs, and 12 s for other clients, most of which commit every 5 s. The
+   * failure message shows what is missing.
    */
   toHaveCaughtUp(
     groupId: string,
@@ -57,6 +58,8 @@ interface Verdict {
  * show its message.
  */
 const TIMEOUT_MS = 4_000
+/** A client that commits every 5 s does so twice in this time. */
+const COMMIT_TIMEOUT_MS = 12_000
 const NAME = required(TEXT)
 const RECEIVING = { topic: NAME, expected: ANYTHING, options: objectOf(WAIT_FOR_RECORDS) }
 const CATCHING_UP = { groupId: NAME, options: objectOf(CAUGHT_UP) }
@@ -65,7 +68,7 @@ const CATCHING_UP = { groupId: NAME, options: objectOf(CAUGHT_UP) }
 type Implementations = {
   [Name in keyof BrokerMatchers]: (
     this: MatcherContext,
-    broker: EmbeddedKafka,
+    broker: BrokerControls,
     ...parameters: Parameters<BrokerMatchers[Name]>
   ) => Promise<Verdict>
 }
@@ -106,10 +109,15 @@ const implementations: Implementations = {
     const [groupId, options] = checkedArguments('toHaveCaughtUp', CATCHING_UP, given)
     const { timeoutMs = this.isNot ? 0 : TIMEOUT_MS, topic } = options ?? {}
     const check = async (): Promise<Verdict> => {
-      const verdict = await verdictOf(
-        broker.caughtUp(groupId, { ...options, timeoutMs }),
-        this.isNot,
-      )
+      const within = (timeoutMs: number) =>
+        verdictOf(broker.caughtUp(groupId, { ...options, timeoutMs }), this.isNot)
+      let verdict = await within(timeoutMs)
+      const isDefault = !this.isNot && options?.timeoutMs === undefined
+      if (isDefault && verdict.message().includes(COMMITS_LATER)) {
+        const { pass, message } = await within(COMMIT_TIMEOUT_MS - TIMEOUT_MS)
+        const lead = `after ${COMMIT_TIMEOUT_MS}`
+        verdict = { pass, message: () => message().replace(/^after \d+/, lead) }
+      }
       if (verdict.pass) return { pass: true, message: () => `group ${groupId} has caught up` }
       // This throws if the topic does not exist, where `not` would always pass.
       if (this.isNot && topic !== undefined) await broker.records(topic, { limit: 0 })
@@ -138,7 +146,9 @@ export const matchers = implementations as Record<
 function requireKafka(matcher: string, received: unknown): void {
   const { records, waitForRecords, caughtUp } = Object(received)
   if ([records, waitForRecords, caughtUp].some((each) => typeof each === 'function')) return
-  throw new TypeError(`${matcher} needs what startBroker or startCluster resolves to in expect()`)
+  throw new TypeError(
+    `${matcher} needs what startBroker or startCluster resolves to in expect(), or connectBroker`,
+  )
 }
 
 /**

@@ -60,6 +60,8 @@ export interface OttlaContainerOptions
    * containers.
    */
   readonly schemaRegistry?: boolean
+  /** Opens the admin port, for `connectBroker({ adminUrl: container.adminUrl })`. Default: false. */
+  readonly adminPort?: boolean
 }
 
 /** The services that have an option here, with the schemes of their URLs. */
@@ -72,6 +74,7 @@ const OPTIONS: OptionKinds<OttlaContainerOptions> = {
   properties: PROPERTIES,
   port: COUNT_OR_DIGITS,
   schemaRegistry: FLAG,
+  adminPort: FLAG,
   kinesis: KINESIS,
   pubsub: PUBSUB,
   mqtt: FLAG,
@@ -80,6 +83,7 @@ const OPTIONS: OptionKinds<OttlaContainerOptions> = {
   ...TEST_OPTIONS,
 }
 const PORT = 9092
+const ADMIN_PORT = 9644
 const ATTEMPTS = 5
 const PORT_TAKEN = /port is already allocated|address already in use/i
 const LAST_WORDS = 2_000
@@ -103,6 +107,7 @@ export class OttlaContainer extends GenericContainer {
     this.withCommand(argumentsOf(options))
     this.#options = options
     this.withExposedPorts(...namesIn(options).map(portOf))
+    if (options.adminPort) this.withExposedPorts(ADMIN_PORT)
     // The broker logs this once all listeners are open. Published ports accept connections earlier.
     this.withWaitStrategy(Wait.forLogMessage('Kafka Server started'))
   }
@@ -196,6 +201,12 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
     return stopped
   }
 
+  /** With `adminPort`: the URL for `connectBroker`. Throws without. */
+  get adminUrl(): string {
+    if (!this.#options.adminPort) throw new Error('adminUrl needs the option adminPort: true')
+    return `http://${this.getHost()}:${this.getMappedPort(ADMIN_PORT)}`
+  }
+
   /** With `schemaRegistry`: the URL of the Schema Registry. Throws without. */
   get schemaRegistryUrl(): string {
     return this.#urlOf('registry')
@@ -235,7 +246,10 @@ export class StartedOttlaContainer extends AbstractStartedContainer {
     const urls: ServiceUrls = Object.fromEntries(
       namesIn(options).map((name) => [name, this.#urlOf(name)]),
     )
-    return brokerVariables(this.bootstrapServers, urls, factsOf(options), environmentVariables())
+    return {
+      ...brokerVariables(this.bootstrapServers, urls, factsOf(options), environmentVariables()),
+      ...(options.adminPort && { OTTLA_ADMIN_URL: this.adminUrl }),
+    }
   }
 
   #urlOf(name: Name): string {
@@ -279,6 +293,7 @@ function argumentsOf(options: OttlaContainerOptions): string[] {
     ...Object.entries(settingsOf(options)).map(([key, value]) => `--set=${key}=${value}`),
     ...users.map(({ username, password }) => `--user=${username}:${password}`),
     ...topics.map(topicArgument),
+    ...(options.adminPort ? [`--admin-port=${ADMIN_PORT}`] : []),
   ]
 }
 

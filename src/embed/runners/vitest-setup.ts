@@ -1,8 +1,6 @@
-import { type ServiceAddresses, type StartBrokerOptions, startBroker } from 'ottla'
+import type { ServiceAddresses, StartBrokerOptions } from 'ottla'
 import type {} from 'vitest'
-import { SERVICES } from '../../launch/table.ts'
-import { closeAfterRun } from './after-run.ts'
-import { exportAddresses } from './variables.ts'
+import { closeAfterRun, startForRun } from './global-setup.ts'
 
 /** The part of Vitest's global setup context that is used here. */
 export interface SetupContext {
@@ -23,32 +21,17 @@ declare module 'vitest' {
   }
 }
 
-const OPTIONAL = [
-  'ca',
-  'pubsubEmulatorHost',
-  'eventHubsBootstrapServers',
-  'eventHubsConnectionString',
-] as const
-
 /**
  * Creates a global setup that starts one broker for the whole run: `export default
- * brokerForAllTests({ topics: ['orders'] })`. Sets KAFKA_BROKERS, BOOTSTRAP_SERVERS and the
- * variables of its services, and provides `ottla`.
+ * brokerForAllTests({ topics: ['orders'] })`. Sets KAFKA_BROKERS, BOOTSTRAP_SERVERS, the
+ * variables of its services and OTTLA_ADMIN_URL for `connectBroker`, and provides `ottla`.
  */
 export function brokerForAllTests(
   options: StartBrokerOptions = {},
 ): (context: SetupContext) => Promise<() => Promise<void>> {
   return async (context) => {
-    const broker = await startBroker(options)
-    const { bootstrapServers, brokers } = broker
-    const optional = [...OPTIONAL, ...SERVICES.map(({ option }) => `${option}Url` as const)]
-    const present = optional.flatMap((name) => (broker[name] ? [[name, broker[name]]] : []))
-    exportAddresses(broker)
-    context.provide('ottla', {
-      bootstrapServers,
-      brokers: [...brokers],
-      ...Object.fromEntries(present),
-    })
+    const broker = await startForRun(options)
+    context.provide('ottla', broker.addresses)
     // Vitest has set the exit code by then, if a test has failed.
     return () => closeAfterRun(broker, !process.exitCode)
   }

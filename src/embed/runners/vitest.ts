@@ -30,41 +30,59 @@ type ClusterFixtures = { clusterOptions: StartClusterOptions; cluster: EmbeddedC
  */
 export const test: TestAPI<Fixtures> = base.extend<Fixtures>({
   brokerOptions: {},
-  broker: async ({ brokerOptions, task, onTestFailed }, use) => {
-    const broker = await startBroker(brokerOptions)
-    onTestFailed(() => explain(broker, task))
-    await use(broker)
-    await finish(broker, task)
-  },
+  broker: async ({ brokerOptions, task, signal, onTestFailed, onTestFinished }, use) =>
+    lend(await startBroker(brokerOptions), { task, signal, onTestFailed, onTestFinished }, use),
 })
 
 /** Like `test`, with a `cluster`. Its options for `startCluster` are `clusterOptions`. */
 export const clusterTest: TestAPI<ClusterFixtures> = base.extend<ClusterFixtures>({
   clusterOptions: {},
-  cluster: async ({ clusterOptions, task, onTestFailed }, use) => {
-    const cluster = await startCluster(clusterOptions)
-    onTestFailed(() => explain(cluster, task))
-    await use(cluster)
-    await finish(cluster, task)
-  },
+  cluster: async ({ clusterOptions, task, signal, onTestFailed, onTestFinished }, use) =>
+    lend(await startCluster(clusterOptions), { task, signal, onTestFailed, onTestFinished }, use),
 })
 
-async function finish(kafka: EmbeddedKafka & Reports, task: TestContext['task']): Promise<void> {
-  try {
-    // A failed test's matchers are not awaited, since one that timed out may still be waiting.
-    if (task.result?.state !== 'fail') await finishMatchers(kafka)
-  } finally {
+/** Vitest has the signal from 3.2 on. */
+type Context = Pick<TestContext, 'task' | 'onTestFailed' | 'onTestFinished'> & {
+  readonly signal: AbortSignal | undefined
+}
+
+async function lend<Kafka extends EmbeddedKafka & Reports>(
+  kafka: Kafka,
+  { task, signal, onTestFailed, onTestFinished }: Context,
+  use: (kafka: Kafka) => Promise<void>,
+): Promise<void> {
+  // A test that times out is explained at once, before its cleanup stops the consumers.
+  let atTimeout: string | undefined
+  signal?.addEventListener('abort', () => {
+    atTimeout = kafka.explain()
+  })
+  onTestFailed(() => {
+    explain(atTimeout ?? kafka.explain(), task)
+    keepRecording(kafka, task)
+  })
+  // The broker closes after the fixture's end and all callbacks of `onTestFinished`, of which the
+  // first runs last. Only with `aroundEach` does the fixture end later than they.
+  let holders = 2
+  const release = async () => {
+    if (--holders > 0) return
     // The seed is worth a line only if the test fails, which `explain` then sees to.
     kafka.chaos()
     await kafka.close()
   }
+  onTestFinished(release)
+  await use(kafka)
+  try {
+    // A failed test's matchers are not awaited, since one that timed out may still be waiting.
+    if (task.result?.state !== 'fail') await finishMatchers(kafka)
+  } finally {
+    await release()
+  }
 }
 
-/** Adds what `like` and chaos did to the error of a failed test, and keeps its recording. */
-function explain(kafka: EmbeddedKafka & Reports, task: TestContext['task']): void {
-  const [text, error] = [kafka.explain(), task.result?.errors?.[0]]
+/** Adds a text to the error of a failed test. */
+function explain(text: string, task: TestContext['task']): void {
+  const error = task.result?.errors?.[0]
   if (text !== '' && error?.message.includes(text) === false) error.message += `\n${text}`
-  keepRecording(kafka, task)
 }
 
 /**

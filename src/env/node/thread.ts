@@ -1,7 +1,9 @@
+import type { Worker } from 'node:worker_threads'
 import type { StartThread } from '../env.ts'
+import { warn } from './warning.ts'
 
 /** Loads the module on first use: most brokers never start a thread, and it takes 0.4 MB. */
-const workerThreads = () => process.getBuiltinModule('node:worker_threads')
+export const workerThreads = () => process.getBuiltinModule('node:worker_threads')
 
 /** Returns a function that starts threads with this script. They do not keep the process alive. */
 export function threadsOf(script: string): StartThread {
@@ -26,6 +28,15 @@ export function threadsOf(script: string): StartThread {
       },
     }
   }
+}
+
+/** Starts a thread without the loaders and mocks of this one. It does not keep the process alive. */
+export function startBareThread(script: string, workerData?: unknown): Worker {
+  const { NODE_OPTIONS: _, ...env } = process.env
+  const worker = new (workerThreads().Worker)(script, { env, execArgv: [], workerData })
+  worker.on('error', ({ message }) => warn(`the thread of ${script} has failed: ${message}`))
+  worker.unref()
+  return worker
 }
 
 /** Connects the script of a thread with the thread that started it. */

@@ -36,6 +36,7 @@ const OF_BROKER: HttpRow[] = [
   // The node has neither a check nor chaos.
   ['GET /findings', 'cluster', undefined, { served: 400 }],
   ['GET /chaos', 'cluster', undefined, { served: 400 }],
+  ['POST /calls', 'cluster', { name: 'describe' }],
   ['GET /recorder', 'cluster'],
   ['DELETE /recorder', 'cluster'],
   ['POST /snapshots', 'cluster', { name: '$id' }],

@@ -119,7 +119,7 @@ describe('toReceiveRecord', () => {
 
   it('says what was expected of a topic that does not exist', async () => {
     expect(await failure('none', { key: 'a' })).toMatch(
-      /no such topic\n\nExpected.*\n {2}key: "a"$/,
+      /no such topic\n.*subscribes\n\nExpected.*\n {2}key: "a"$/,
     )
   })
 

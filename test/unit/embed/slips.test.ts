@@ -271,6 +271,7 @@ describe('the admin port', () => {
     'POST /groups/:name/caught-up': { topic: 'other', ...WAIT },
     'POST /snapshots': { name: 'orders' },
     'POST /faults': RULE,
+    'POST /calls': { name: 'describe' },
   }
 
   async function openPort() {

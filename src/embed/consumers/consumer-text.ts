@@ -1,0 +1,73 @@
+// Says what the broker knows of consumers, for the error of a wait.
+import { COMMITS_LATER, shortLine } from '../failure-text.ts'
+import type { KnownConsumers, KnownGroup } from './known-consumers.ts'
+
+const SHOWN_LINES = 8
+
+/** Returns a line for each trouble of a group, or else of the newest groups. */
+export function consumerLines(known: KnownConsumers, groupId?: string): string[] {
+  const missed = [...known.missedTopics.keys()].flatMap((it) => missedText(known, it) ?? [])
+  return [...groupLines(known, groupId), ...missed].slice(0, SHOWN_LINES)
+}
+
+/** Returns a text if a consumer will not notice that its topic is there. */
+export function missedText(known: KnownConsumers, topic: string): string | undefined {
+  const caller = known.missedTopics.get(topic)
+  if (caller === undefined || caller.closed || !known.ofConsumers.has(caller)) return undefined
+  return `a librdkafka consumer asked for ${shortLine(topic)} while that topic did not exist, and may ask again only in 5 minutes. Create the topic before you start the consumer, as with the option topics.`
+}
+
+function groupLines(known: KnownConsumers, groupId: string | undefined): string[] {
+  const all = [...known.groups.values()].reverse()
+  if (groupId === undefined) return all.flatMap((it) => linesOf(known, it))
+  const group = known.groups.get(groupId)
+  if (group === undefined) {
+    // NestJS, for one, adds a suffix to the name in its configuration.
+    const names = all.slice(0, SHOWN_LINES).map((each) => shortLine(each.groupId))
+    const others = names.length === 0 ? '' : `; consumers have joined ${names.join(', ')}`
+    return [`group ${groupId} has no member that this broker has seen${others}`]
+  }
+  return linesOf(known, group)
+}
+
+/** Returns a line if the members of a group may just not have come to their next commit. */
+export function commitLines(known: KnownConsumers, groupId: string): string[] {
+  const group = known.groups.get(groupId)
+  const members = group === undefined ? [] : known.liveMembersOf(group)
+  return members.some(({ isKafkajs }) => !isKafkajs) ? [COMMITS_LATER] : []
+}
+
+/** Returns a line if no group reads some of the topics to which the test has written. */
+export function unreadLines(known: KnownConsumers, written: readonly string[]): string[] {
+  const members = [...known.groups.values()].flatMap((group) => [...group.members])
+  const read = new Set(members.flatMap(({ topics }) => topics))
+  const unread = written.filter((topic) => !read.has(topic))
+  if (unread.length === 0) return []
+  return [`the test has written to ${unread.join(', ')}, to which no member of a group subscribes`]
+}
+
+export function startText({ groupId }: KnownGroup, partition: string, offset: number): string {
+  return `group ${shortLine(groupId)} started behind the records of ${partition}, at offset ${offset}, and skips them. Await waitForGroup(group, 'Stable') before you write.`
+}
+
+function linesOf(known: KnownConsumers, group: KnownGroup): string[] {
+  const { startedAt, committed } = group
+  const subject = `group ${shortLine(group.groupId)}`
+  const lines = [...startedAt].slice(0, 1).map((start) => startText(group, ...start))
+  const connected = [...group.members].filter(({ caller }) => !caller?.closed)
+  if (connected.length === 0) lines.push(`${subject} has no member`)
+  else if (connected.some(({ state }) => state !== 'assigned')) {
+    lines.push(`${subject} has a member that is still joining`)
+  } else if (known.liveMembersOf(group).length < connected.length) {
+    lines.push(`${subject} has a member whose heartbeats are late`)
+  }
+  const uncommitted = connected.flatMap(({ assigned, client }) =>
+    [...assigned.keys()].filter((name) => {
+      const offset = Math.max(committed.get(name) ?? 0, startedAt.get(name) ?? 0)
+      return (client.fetchedTo.get(name) ?? 0) > offset
+    }),
+  )
+  if (uncommitted.length === 0) return lines
+  const names = uncommitted.slice(0, SHOWN_LINES).join(', ')
+  return [...lines, `${subject} has fetched records of ${names}, and has not committed them`]
+}

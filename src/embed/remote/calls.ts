@@ -1,0 +1,99 @@
+// What `connectBroker` asks of the admin port. A later release must still answer each call.
+import { getOrMake } from '../../base/get-or-make.ts'
+import { hostPort } from '../../base/host-port.ts'
+import { keepNewest } from '../../base/keep-newest.ts'
+import { NotYet } from '../../env/until.ts'
+import { listenerForUsers } from '../../launch/access-rule.ts'
+import type { ActiveFault, EmbeddedKafka, FaultRule } from '../contract.ts'
+import { DecodedRecord } from '../records/stored-record.ts'
+import { RunningKafka } from '../running-kafka.ts'
+import type { Probes } from '../waits.ts'
+import { type SentError, sentError } from './sent-error.ts'
+import { tagged, untagged } from './tagged-json.ts'
+
+const MAX_FAULTS = 10_000
+
+/** The rules that callers have added to each broker, by ids that no reset repeats. */
+const addedFaults = new WeakMap<EmbeddedKafka, Map<number, ActiveFault>>()
+let lastFaultId = 0
+
+export type Calls = ReturnType<typeof callsOf>
+export type Answer = { readonly result: unknown } | { readonly error: SentError }
+
+/** Makes a call. Its error is part of the answer, so that the caller can throw the same one. */
+export async function answerCall(
+  kafka: EmbeddedKafka,
+  name: string,
+  given: readonly unknown[],
+): Promise<Answer> {
+  const calls = callsOf(kafka)
+  if (!Object.hasOwn(calls, name)) throw new TypeError('this release of Ottla has no such call')
+  try {
+    return { result: tagged(await Reflect.get(calls, name)(...given.map(untagged))) }
+  } catch (error) {
+    return { error: sentError(error) }
+  }
+}
+
+function callsOf(kafka: EmbeddedKafka) {
+  const { clock, faults, recorder } = kafka
+  const probes = RunningKafka.probesOf(kafka)
+  const added = getOrMake(addedFaults, kafka, () => new Map())
+  const faultOf = (id: number): ActiveFault => {
+    const fault = added.get(id)
+    if (fault !== undefined) return fault
+    throw new RangeError(`the admin port knows only the last ${MAX_FAULTS} fault rules`)
+  }
+  type Given<Name extends 'records' | 'get' | 'history'> = Parameters<EmbeddedKafka[Name]>
+  return {
+    describe: () => ({ brokers: brokersOf(kafka), clusterId: kafka.clusterId }),
+    createTopics: kafka.createTopics.bind(kafka),
+    reset: kafka.reset.bind(kafka),
+    produce: kafka.produce.bind(kafka),
+    records: async (...given: Given<'records'>) =>
+      (await kafka.records(...given)).map(DecodedRecord.toSent),
+    history: async (...given: Given<'history'>) =>
+      (await kafka.history(...given)).map(DecodedRecord.toSent),
+    async get(...given: Given<'get'>) {
+      const record = await kafka.get(...given)
+      return record && DecodedRecord.toSent(record)
+    },
+    async 'probes.topic'(...given: Parameters<Probes['topic']>) {
+      const state = orComplaint(await probes.topic(...given))
+      if (typeof state === 'string') return state
+      return { records: state.records.map(DecodedRecord.toSent), text: state.text() }
+    },
+    'probes.group': async (...given: Parameters<Probes['group']>) =>
+      orComplaint(await probes.group(...given)),
+    'probes.caughtUp': async (...given: Parameters<Probes['caughtUp']>) =>
+      orComplaint(await probes.caughtUp(...given)),
+    'clock.now': clock.now,
+    'clock.freeze': clock.freeze,
+    'clock.resume': clock.resume,
+    'clock.reset': clock.reset,
+    'clock.advance': clock.advance,
+    'faults.add'(rule: FaultRule) {
+      keepNewest(added.set(++lastFaultId, faults.add(rule)), MAX_FAULTS)
+      return lastFaultId
+    },
+    'faults.fired': (id: number) => faultOf(id).fired,
+    'faults.remove': (id: number) => faultOf(id).remove(),
+    'faults.clear': () => faults.clear(),
+    'faults.log': () => faults.log,
+    'recorder.requests': () => recorder.requests,
+    'recorder.clear': () => recorder.clear(),
+    'recorder.toJsonLines': () => recorder.toJsonLines(),
+  }
+}
+
+function orComplaint<Value>(found: Value | NotYet): Value | string {
+  return found instanceof NotYet ? found.complaint() : found
+}
+
+/** A broker in a container is reached at the port that is published for it. */
+function brokersOf(kafka: EmbeddedKafka): string[] {
+  const [node, other] = RunningKafka.nodesOf(kafka)
+  const listener = node?.broker && listenerForUsers(node.broker.context.config)
+  const outside = other === undefined ? listener?.published : undefined
+  return outside === undefined ? kafka.brokers : [hostPort(outside.host, outside.port)]
+}

@@ -1,0 +1,127 @@
+import { NodeClock } from '../../env/node/clock.ts'
+import { keptAlive } from '../../env/node/kept-alive.ts'
+import { environmentVariables } from '../../env/node/variables.ts'
+import { PauseAwareClock } from '../../env/pause-aware-clock.ts'
+import { NotYet } from '../../env/until.ts'
+import type * as Api from '../contract.ts'
+import { requireWellFormed } from '../faults/rule-fields.ts'
+import { bytesOf, withPlainDataEncoded } from '../records/new-records.ts'
+import { DecodedRecord } from '../records/stored-record.ts'
+import { ACTIVE_FAULT, CLOCK, CONTROLS, checkingCalls, FAULTS, RECORDER } from '../signatures.ts'
+import { type Probes, Waits } from '../waits.ts'
+import { AdminClient } from './admin-client.ts'
+
+const NO_URL =
+  'connectBroker: OTTLA_ADMIN_URL is not set. Run the tests under `ottla run --admin-port 0`, use the global setup ottla/vitest-setup or ottla/jest, or pass { adminUrl }.'
+
+/** Returns the controls of the broker behind an admin port. The options must be checked. */
+export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Api.RemoteBroker> {
+  const { adminUrl = environmentVariables()['OTTLA_ADMIN_URL'] } = options
+  if (!adminUrl) throw new Error(NO_URL)
+  if (!/^https?:\/\//.test(adminUrl) || !URL.canParse(adminUrl)) {
+    throw new TypeError('connectBroker: adminUrl must be a URL such as http://127.0.0.1:9644')
+  }
+  const admin = new AdminClient(adminUrl, options)
+  const described = await admin.call('describe')
+  // A broker that listens on all interfaces is reached where its admin port is.
+  const { hostname } = new URL(adminUrl)
+  const brokers = described.brokers.map((it) => it.replace(/^(0\.0\.0\.0|\[::\]|)(?=:)/, hostname))
+  const waits = new Waits(new PauseAwareClock(new NodeClock()), probesOf(admin))
+  const close = async () => admin.close()
+  const broker: Api.RemoteBroker = {
+    adminUrl,
+    brokers,
+    bootstrapServers: brokers.join(','),
+    clusterId: described.clusterId,
+    clock: checkingCalls(clockOf(admin), CLOCK),
+    faults: checkingCalls(faultsOf(admin), FAULTS),
+    recorder: checkingCalls(recorderOf(admin), RECORDER),
+    createTopics: (topics) => admin.call('createTopics', topics),
+    reset: (how?: Api.ResetOptions) => admin.call('reset', how),
+    waitForRecords: (...given) => keptAlive(waits.forRecords(...given)),
+    waitForGroup: (...given) => keptAlive(waits.forGroup(...given)),
+    caughtUp: (...given) => keptAlive(waits.caughtUp(...given)),
+    close,
+    [Symbol.asyncDispose]: close,
+    ...recordsOf(admin),
+  }
+  return checkingCalls(broker, CONTROLS)
+}
+
+function recordsOf(
+  admin: AdminClient,
+): Pick<Api.RemoteBroker, 'produce' | 'records' | 'get' | 'history'> {
+  const keyOf = (key: unknown, options?: Api.GetOptions) =>
+    options?.keySchema ? key : bytesOf(key)
+  // Records are stored in the order of the calls, even if the test does not await them.
+  let produced: Promise<unknown> = Promise.resolve()
+  return {
+    produce(topic, records, options = {}) {
+      const encoded = withPlainDataEncoded(records, options)
+      const producing = produced.then(() => admin.call('produce', topic, encoded, options))
+      produced = Promise.allSettled([producing])
+      return producing
+    },
+    records: async (...given) => (await admin.call('records', ...given)).map(DecodedRecord.ofSent),
+    async get(topic, key, options) {
+      const record = await admin.call('get', topic, keyOf(key, options), options)
+      return record && DecodedRecord.ofSent(record)
+    },
+    history: async (topic, key, options) =>
+      (await admin.call('history', topic, keyOf(key, options), options)).map(DecodedRecord.ofSent),
+  }
+}
+
+function probesOf(admin: AdminClient): Probes {
+  const orNotYet = <Value>(found: Value | string) =>
+    typeof found === 'string' ? new NotYet(found) : found
+  return {
+    async topic(...given) {
+      const state = orNotYet(await admin.call('probes.topic', ...given))
+      if (state instanceof NotYet) return state
+      return { records: state.records.map(DecodedRecord.ofSent), text: () => state.text }
+    },
+    group: async (...given) => orNotYet(await admin.call('probes.group', ...given)),
+    caughtUp: async (...given) => orNotYet(await admin.call('probes.caughtUp', ...given)),
+  }
+}
+
+function clockOf(admin: AdminClient): Api.ResettableClock {
+  return {
+    now: () => admin.callSync('clock.now'),
+    freeze: () => admin.callSync('clock.freeze'),
+    resume: () => admin.callSync('clock.resume'),
+    reset: () => admin.call('clock.reset'),
+    advance: (duration) => admin.call('clock.advance', duration),
+  }
+}
+
+function faultsOf(admin: AdminClient): Api.Faults {
+  return {
+    add(rule: Api.FaultRule) {
+      requireWellFormed(rule)
+      const id = admin.callSync('faults.add', rule)
+      const active = {
+        get fired() {
+          return admin.callSync('faults.fired', id)
+        },
+        remove: () => admin.callSync('faults.remove', id),
+      }
+      return checkingCalls(active, ACTIVE_FAULT)
+    },
+    clear: () => admin.callSync('faults.clear'),
+    get log() {
+      return admin.callSync('faults.log')
+    },
+  }
+}
+
+function recorderOf(admin: AdminClient): Api.FlightRecorder {
+  return {
+    get requests() {
+      return admin.callSync('recorder.requests')
+    },
+    clear: () => admin.callSync('recorder.clear'),
+    toJsonLines: () => admin.callSync('recorder.toJsonLines'),
+  }
+}

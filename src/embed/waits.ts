@@ -1,0 +1,85 @@
+import type { Clock } from '../env/env.ts'
+import { NotYet, type Probe, until } from '../env/until.ts'
+import type {
+  GroupSnapshot,
+  GroupState,
+  StoredRecord,
+  WaitForRecordsOptions,
+  WaitOptions,
+} from './contract.ts'
+import type { Reading } from './records/record-reader.ts'
+
+export interface TopicState {
+  readonly records: readonly StoredRecord[]
+  /** Describes the topic, for the error of a wait. */
+  readonly text: () => string
+}
+
+/** What the waits ask a broker again and again, in this process or in another. */
+export interface Probes {
+  topic(topic: string, reading: Reading): Promise<TopicState | NotYet>
+  group(groupId: string, state: GroupState): Promise<GroupSnapshot | NotYet>
+  caughtUp(groupId: string, topic: string | undefined): Promise<true | NotYet>
+}
+
+/** The waits of the test API. They run in the process of the test, as its `where` must. */
+export class Waits {
+  readonly #clock: Clock
+  readonly #probes: Probes
+  /** What each running wait has found last. */
+  readonly #running = new Map<object, NotYet>()
+
+  constructor(clock: Clock, probes: Probes) {
+    this.#clock = clock
+    this.#probes = probes
+  }
+
+  /** Describes the running waits, for a test whose own time limit came first. */
+  get unfinished(): string[] {
+    return [...this.#running.values()].map((it) => `A wait has not ended: ${it.complaint()}`)
+  }
+
+  forRecords(topic: string, options: WaitForRecordsOptions = {}): Promise<StoredRecord[]> {
+    const { count = 1, where = () => true, timeoutMs } = options
+    const { partition, limit, isolationLevel = 'past open transactions' } = options
+    const lacking = (found: number, text: () => string) =>
+      new NotYet(() => `${found} of ${count} records arrived in ${topic}; ${text()}`)
+    return this.#until<StoredRecord[]>(timeoutMs, async () => {
+      const state = await this.#probes.topic(topic, { partition, limit, isolationLevel })
+      if (state instanceof NotYet) return lacking(0, state.complaint)
+      const found = state.records.filter((...given) =>
+        matches(Reflect.apply(where, undefined, given)),
+      )
+      return found.length >= count ? found : lacking(found.length, state.text)
+    })
+  }
+
+  forGroup(groupId: string, state: GroupState, options: WaitOptions = {}): Promise<GroupSnapshot> {
+    return this.#until(options.timeoutMs, () => this.#probes.group(groupId, state))
+  }
+
+  async caughtUp(
+    groupId: string,
+    { timeoutMs, topic }: WaitOptions & { readonly topic?: string } = {},
+  ): Promise<void> {
+    await this.#until(timeoutMs, () => this.#probes.caughtUp(groupId, topic))
+  }
+
+  async #until<Value>(timeoutMs: number | undefined, probe: Probe<Value>): Promise<Value> {
+    try {
+      return await until<Value>(this.#clock, timeoutMs, async () => {
+        const found = await probe()
+        if (found instanceof NotYet) this.#running.set(probe, found)
+        return found
+      })
+    } finally {
+      this.#running.delete(probe)
+    }
+  }
+}
+
+/** Turns the result of `where` into a boolean. Throws for a promise, which would count as true. */
+function matches(result: unknown): boolean {
+  if (typeof Object(result).then !== 'function') return Boolean(result)
+  throw new TypeError('waitForRecords: where must return true or false, not a Promise')
+}

@@ -1,0 +1,28 @@
+import { Kafka, logLevel } from 'kafkajs'
+import { onTestFinished } from 'vitest'
+import { startBroker } from '../../../src/embed/index.ts'
+import { connected } from '../../connected.ts'
+
+export const PATIENT = { timeoutMs: 30_000 }
+
+export async function started(options = {}, start = startBroker) {
+  const broker = await start({ topics: ['orders'], ...options })
+  onTestFinished(() => broker.close())
+  return broker
+}
+
+export function clientOf({ brokers }, options = {}) {
+  return new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000, ...options })
+}
+
+/** Runs a consumer of `orders`, which starts at the end of the topic as by default. */
+export async function billing(broker, { autoCommit = true, ...options } = {}) {
+  const handled: string[] = []
+  const consumer = await connected(clientOf(broker).consumer({ groupId: 'billing', ...options }))
+  await consumer.subscribe({ topic: 'orders' })
+  await consumer.run({
+    autoCommit,
+    eachMessage: async ({ message }) => void handled.push(String(message.value)),
+  })
+  return { consumer, handled }
+}

@@ -1,0 +1,75 @@
+import { describe, expect, it } from 'vitest'
+import { connected } from '../../connected.ts'
+import { billing, clientOf, PATIENT, started } from './billing.ts'
+
+const AT_ONCE = { timeoutMs: 0 }
+
+describe('a consumer with its defaults', () => {
+  it('gets what produce stores at once, also beside a group with the same client id', async () => {
+    const broker = await started({ topics: [{ name: 'orders', partitions: 2 }] })
+    await billing(broker, { groupId: 'audit' })
+    await broker.waitForGroup('audit', 'Stable', PATIENT)
+    broker.faults.add({ api: 'ListOffsets', action: { delayMs: 300 } })
+    const { handled } = await billing(broker)
+    await broker.produce('orders', ['tea', 'rum'])
+    await expect.poll(() => handled.toSorted()).toEqual(['rum', 'tea'])
+  })
+
+  it('gets what a client sends after the wait for a stable group', async () => {
+    const broker = await started()
+    const producer = await connected(clientOf(broker).producer())
+    broker.faults.add({ api: 'ListOffsets', action: { delayMs: 300 } })
+    const { handled } = await billing(broker)
+    await broker.waitForGroup('billing', 'Stable', PATIENT)
+    await producer.send({ topic: 'orders', messages: [{ value: 'tea' }] })
+    await expect.poll(() => handled).toEqual(['tea'])
+  })
+
+  it('does not hold produce while it is paused, and gets the record afterwards', async () => {
+    const broker = await started()
+    const { consumer, handled } = await billing(broker, { maxWaitTimeInMs: 100 })
+    consumer.pause([{ topic: 'orders' }])
+    await broker.produce('orders', ['tea'])
+    consumer.resume([{ topic: 'orders' }])
+    await expect.poll(() => handled).toEqual(['tea'])
+  })
+})
+
+describe('a wait that fails', () => {
+  it('says that a group started behind the record, and that it has no member', async () => {
+    const broker = await started()
+    await broker.produce('orders', ['tea'])
+    await expect(broker.waitForRecords('invoices', AT_ONCE)).rejects.toThrow(
+      'has written to orders, to which no member of a group subscribes',
+    )
+    const { consumer } = await billing(broker)
+    await broker.waitForGroup('billing', 'Stable', PATIENT)
+    const behind = 'group billing started behind the records of orders-0, at offset 1'
+    await expect(broker.waitForRecords('invoices', AT_ONCE)).rejects.toThrow(behind)
+    await expect(broker.caughtUp('billing', AT_ONCE)).rejects.toThrow(behind)
+    await consumer.disconnect()
+    await expect(broker.caughtUp('billing', AT_ONCE)).rejects.toThrow('billing has no member')
+  })
+
+  it('says that a group has fetched and not committed, until it commits', async () => {
+    const broker = await started({ topics: ['orders', 'invoices'] })
+    const { consumer, handled } = await billing(broker, { autoCommit: false })
+    await broker.produce('orders', ['tea'])
+    await expect.poll(() => handled).toEqual(['tea'])
+    await expect(broker.caughtUp('billing', AT_ONCE)).rejects.toThrow(
+      'group billing has fetched records of orders-0, and has not committed them',
+    )
+    await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1' }])
+    await expect(broker.waitForRecords('invoices', AT_ONCE)).rejects.toThrow(/it is empty$/)
+  })
+
+  it('names the groups that there are, also before it has ended', async () => {
+    const broker = await started()
+    await billing(broker, { groupId: 'billing-server' })
+    const waiting = broker.waitForGroup('billing', 'Stable', PATIENT)
+    await expect.poll(() => broker.explain()).toMatch(/not ended.*have joined billing-server/s)
+    await billing(broker)
+    await waiting
+    expect(broker.explain()).toBe('')
+  })
+})
