@@ -7,10 +7,10 @@ export async function startBilling(brokers) {
     idempotent: true,
     createPartitioner: Partitioners.DefaultPartitioner,
   })
-  const consumer = kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
+  const consumer = kafka.consumer({ groupId: 'billing' })
   await producer.connect()
   await consumer.connect()
-  await consumer.subscribe({ topic: 'orders', fromBeginning: true })
+  await consumer.subscribe({ topic: 'orders' })
   await consumer.run({
     async eachMessage({ message }) {
       const { id, quantity, price } = JSON.parse(message.value)

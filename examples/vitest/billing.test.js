@@ -9,6 +9,7 @@ let stopBilling
 beforeEach(async () => {
   broker = await startBroker({ topics: ['orders', 'invoices'] })
   stopBilling = await startBilling(broker.brokers)
+  await broker.waitForGroup('billing', 'Stable')
 })
 
 afterEach(async () => {
