@@ -1,0 +1,3 @@
+import { brokerForAllTests } from 'ottla/vitest-setup'
+
+export default brokerForAllTests({ topics: ['orders', 'invoices'] })
