@@ -12,7 +12,7 @@ def start_mailer(test, sent):
     consumer.subscribe(["mails"], on_revoke=lambda *_: queue.clear())
 
     def step():
-        records = poll(consumer)
+        records = poll(consumer, seconds=1)
         queue.extend(records)
         if records and not test.mended:
             consumer.commit()

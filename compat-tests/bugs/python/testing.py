@@ -47,9 +47,9 @@ class Test(ExitStack):
         return sorted(values)
 
 
-def poll(consumer):
+def poll(consumer, seconds=0.05):
     """Returns the next record in a list, or an empty list. The client recovers from most errors."""
-    record = consumer.poll(0.05)
+    record = consumer.poll(seconds)
     if record is not None and record.error() and record.error().fatal():
         raise KafkaException(record.error())
     return [] if record is None or record.error() else [record]
