@@ -7,7 +7,11 @@ import { machineNow } from '../env/node/clock.ts'
 import { observedHttp } from '../launch/observed-http.ts'
 import type { ChaosAndCheck } from './chaos-and-check.ts'
 import { KnownConsumers } from './consumers/known-consumers.ts'
-import { watchingConsumers, withShortIdleFetches } from './consumers/watched-consumers.ts'
+import {
+  watchingConsumers,
+  withJoinsAfterAdvance,
+  withShortIdleFetches,
+} from './consumers/watched-consumers.ts'
 import { EarlyExpiry } from './early-expiry.ts'
 import { FaultRules } from './faults/fault-rules.ts'
 import { RequestRing } from './flight-recorder.ts'
@@ -83,7 +87,7 @@ export class Instruments {
     const { faults, recorder, consumers, machineClock: clock } = this
     const { sparesNodes = false, shortensIdleFetches } = this.#options
     const { chaos, check } = this.chaosAndCheck ?? {}
-    const handlers = noticing(new EarlyExpiry(this.clock))
+    const handlers = withJoinsAfterAdvance(noticing(new EarlyExpiry(this.clock)), this.clock)
     const checked = check?.inside(handlers) ?? handlers
     const disturbed = watchingConsumers(chaos?.around(checked) ?? checked, consumers)
     const served = shortensIdleFetches ? withShortIdleFetches(disturbed, consumers) : disturbed

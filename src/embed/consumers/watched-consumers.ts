@@ -4,6 +4,7 @@ import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { onResponse } from '../../broker/api/responses.ts'
 import { isOwnRequest } from '../../broker/api/services-of-nodes.ts'
+import type { ControllableClock } from '../../env/controllable/clock.ts'
 import type { OnResponse, Watch, Watches } from '../check/rule.ts'
 import type { KnownConsumers } from './known-consumers.ts'
 import { MemberWatch } from './member-watch.ts'
@@ -34,6 +35,20 @@ export function watchingConsumers(apis: ApiTable, known: KnownConsumers): ApiTab
     }
     return { ...row, handle }
   })
+}
+
+/**
+ * Holds a JoinGroup while the clock advances. Each step of the clock would end the new session, and
+ * kafkajs crashes after a few of those.
+ */
+export function withJoinsAfterAdvance(apis: ApiTable, clock: ControllableClock): ApiTable {
+  const { JoinGroup: row } = apis
+  if (row === undefined) return apis
+  const handle: typeof row.handle = (context, request) => {
+    const join = () => row.handle(context, request)
+    return isOwnRequest(context) ? join() : (clock.advancing?.then(join, join) ?? join())
+  }
+  return { ...apis, JoinGroup: { ...row, handle } }
 }
 
 /**

@@ -50,6 +50,7 @@ export class ControllableClock implements Clock {
   #alarm: Timer | undefined
   #alarmMs = Number.POSITIVE_INFINITY
   #moving: Promise<void> = Promise.resolve()
+  #advances = 0
   #advancedMs = 0
   readonly #followers = new Set<Follower>()
 
@@ -118,9 +119,15 @@ export class ControllableClock implements Clock {
    * became due has had its turns.
    */
   advance(durationMs: number): Promise<void> {
-    const move = this.#moving.then(() => this.#move(durationMs))
+    this.#advances++
+    const move = this.#moving.then(() => this.#move(durationMs)).finally(() => this.#advances--)
     this.#moving = move
     return move
+  }
+
+  /** Settles when the current calls of `advance` have ended. Undefined if there is none. */
+  get advancing(): Promise<void> | undefined {
+    return this.#advances > 0 ? this.#moving : undefined
   }
 
   /** Resumes the clock at the inner clock's wall-clock time. Timers keep their delays. */

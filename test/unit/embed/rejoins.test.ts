@@ -58,6 +58,22 @@ it('produce gives up on a member that is stuck, and warns if that skips the reco
     .toMatch(/stopped waiting.*billing started behind/)
 })
 
+it('a member that joins while the clock advances keeps its new id', async () => {
+  const broker = await started()
+  const client = await HostileClient.connect(broker.port)
+  onTestFinished(() => client.raw.destroy())
+  const join = (memberId: string) =>
+    client.send('JoinGroup', 5, {
+      ...{ groupId: 'billing', memberId, sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 },
+      ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: Buffer.alloc(0) }] },
+    })
+  const [{ errorCode }] = await Promise.all([
+    join('').then(({ memberId }) => join(memberId)),
+    broker.clock.advance('1d'),
+  ])
+  expect(errorCode).toBe(0)
+})
+
 it('produce waits for the first fetch of a share group', async () => {
   const broker = await started()
   const client = await HostileClient.connect(broker.port)

@@ -31,6 +31,8 @@ it('a breakpoint counts neither for a wait, nor for a session', async () => {
   const before = await broker.waitForGroup('billing', 'Stable', PATIENT)
   const waiting = broker.waitForRecords('invoices', { timeoutMs: 3_000 })
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_200)
+  // The timers that are due run meanwhile.
+  await connected(clientOf(broker).admin())
   await broker.produce('invoices', ['tea'])
   expect(await waiting).toHaveLength(1)
   expect(await broker.waitForGroup('billing', 'Stable', PATIENT)).toEqual(before)
