@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module'
 import { test as base, clusterTest } from 'ottla/vitest'
 import { vi } from 'vitest'
 import { startApp } from './apps.cjs'
@@ -35,7 +36,29 @@ base.extend({ brokerOptions: { http: true } })('msw', ({ broker, expect }) =>
 )
 
 if (process.env.APP === 'confluent') {
-  base(
+  const { Kafka } = createRequire(import.meta.url)('@confluentinc/kafka-javascript').KafkaJS
+  test.concurrent('a new topic and a reset with the consumer protocol', async ({
+    broker,
+    expect,
+    onTestFinished,
+  }) => {
+    const kafka = new Kafka({ 'bootstrap.servers': broker.bootstrapServers })
+    const consumer = kafka.consumer({ 'group.id': 'audit', 'group.protocol': 'consumer' })
+    const handled = []
+    await consumer.connect()
+    onTestFinished(() => consumer.disconnect())
+    await consumer.subscribe({ topics: ['orders', 'refunds'] })
+    await consumer.run({ eachMessage: async ({ message }) => handled.push(`${message.value}`) })
+    await broker.waitForGroup('audit', 'Stable')
+    await broker.produce('refunds', ['tea'])
+    await expect(broker).toHaveCaughtUp('audit')
+    await broker.reset({ declared: true })
+    await broker.produce('orders', ['rum'])
+    await expect(broker).toHaveCaughtUp('audit')
+    expect(handled).toEqual(['tea', 'rum'])
+  })
+
+  base.concurrent(
     'a wait names a topic that the consumer lacks',
     async ({ broker, expect, onTestFinished }) => {
       onTestFinished((await startApp(broker.brokers)).stop)

@@ -413,11 +413,6 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return { records: [], response: leaving.map(() => ErrorCode.UNKNOWN_MEMBER_ID) }
   }
 
-  rebalance(groupId: string): Decision<GroupRecord, undefined> {
-    const group = groupOf(this.#groups, 'classic', groupId)
-    return { records: group ? this.#classic.rebalance(group) : [], response: undefined }
-  }
-
   // Offsets
 
   /** Returns the group, if it exists. Throws for a share group, which has no committed offsets. */

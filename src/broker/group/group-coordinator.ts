@@ -173,11 +173,6 @@ export class GroupCoordinator {
     return this.#topic.run(groupId, (shard) => shard.leave(groupId, leaving))
   }
 
-  /** Starts a rebalance of a classic group, as a member that joins and leaves would. */
-  async rebalance(groupId: string): Promise<void> {
-    return this.#topic.run(groupId, (shard) => shard.rebalance(groupId))
-  }
-
   // Members of consumer groups (KIP-848)
 
   /** Handles a heartbeat. Throws `KafkaError` with a message for the client if it is refused. */

@@ -55,8 +55,6 @@ export class KnownGroup {
   /** The end of each partition at which the group started, for lack of a committed offset. */
   readonly startedAt = new Map<string, number>()
   readonly committed = new Map<string, number>()
-  /** Subscribed topics that did not exist when the leader assigned the partitions. */
-  readonly missingTopics = new Set<string>()
   /** Topics to which the test has written although the group was not ready for them. */
   readonly unreadyTopics = new Set<string>()
   type: 'classic' | 'consumer' | 'share' = 'classic'

@@ -114,10 +114,6 @@ export class MemberWatch {
       if (member.isCooperative && before.some((name) => !member.assigned.has(name))) {
         member.state = 'joining'
       }
-      for (const topic of member.topics) {
-        const exists = context.broker.metadata.current.topicsByName.has(topic)
-        if (!exists) keepNewest(group.missingTopics.add(topic), MAX_KNOWN)
-      }
     })
   }
 
@@ -203,7 +199,6 @@ export class MemberWatch {
     const kept = member.isCooperative ? member.assigned : undefined
     member.assigned = new Map()
     for (const { topic, partitions } of assignment) {
-      if (partitions.length > 0) group.missingTopics.delete(topic)
       for (const name of partitions.map((partition) => partitionName(topic, partition))) {
         member.assigned.set(name, kept?.get(name) ?? { topic, lookUps: undefined })
       }

@@ -90,16 +90,12 @@ export class ReadyConsumers {
 
   /** Finds out whether the coordinator has given the partitions to the members that are known. */
   async #assignment(group: KnownGroup, isWanted: TopicFilter): Promise<Readiness> {
-    const { groupId, missingTopics } = group
+    const { groupId } = group
     const coordinator = await coordinatorOf(this.#view, groupId)
     if (coordinator === undefined || coordinator instanceof NotYet) {
       return this.#view.hasQuorum ? 'awaited' : 'late'
     }
     if (group.type === 'share') return this.#startOffsets(coordinator, group, isWanted)
-    // A classic member would notice a new topic only when it refreshes its metadata, in minutes.
-    const created = [...missingTopics].filter(isWanted)
-    for (const topic of created) missingTopics.delete(topic)
-    if (created.length > 0) await unlessRefused(coordinator.rebalance(groupId))
     const described = await describeGroup(coordinator, groupId)
     const ids = new Set(described?.members.map(({ memberId }) => memberId))
     const live = this.#known.liveMembersOf(group)

@@ -292,11 +292,6 @@ export class ClassicProtocol {
 
   // The join phase
 
-  /** Makes the members of a stable group join again. */
-  rebalance(group: ClassicGroup): Records {
-    return group.state === 'Stable' ? this.#prepareRebalance(group, 'a test asked') : NOTHING
-  }
-
   #rebalance(group: ClassicGroup, reason: string): Records {
     return group.state === 'PreparingRebalance'
       ? this.#completeJoinIfAllHere(group)
