@@ -1,4 +1,4 @@
-# Runs every turn of .ci/run each night, and so every test and suite.
+# Runs every test and suite each night.
 name: All checks
 on:
   schedule:
@@ -7,13 +7,13 @@ on:
 permissions:
   contents: read
 jobs:
-  turn:
+  part:
     strategy:
       fail-fast: false
       matrix:
-        turn: [1, 2, 3, 4, 5, 6, 7, 8]
+        part: [1, 2, 3, 4, 5, 6, 7, 8]
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
@@ -35,4 +35,4 @@ jobs:
           cache: false
       - uses: mamba-org/setup-micromamba@v2
       # Root installs packages, mounts small volumes, and cuts the network between nodes.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run --turn ${{ matrix.turn }}
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run --all ${{ matrix.part }}/${{ strategy.job-total }}

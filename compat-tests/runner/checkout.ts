@@ -1,13 +1,17 @@
 // What git says about this checkout.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
+import type { Changes, Committed } from './plan.ts'
+import { RESULT_FILES } from './results.ts'
 import { compatFolder } from './toolchains.ts'
 
 export const root = join(compatFolder, '..')
 
-function git(...words: string[]): string {
-  return execFileSync('git', words, { cwd: root, encoding: 'utf8', stdio: 'pipe' })
+function gitIn(cwd: string, ...words: string[]): string {
+  return execFileSync('git', words, { cwd, encoding: 'utf8', stdio: 'pipe' })
 }
+
+const git = (...words: string[]) => gitIn(root, ...words)
 
 export const headCommit = (): string => git('rev-parse', 'HEAD').slice(0, 8)
 
@@ -30,4 +34,24 @@ export function changedSince(revision: string): string[] | undefined {
   const changed = git('diff', '--name-only', '--no-renames', '-z', commit)
   const added = git('ls-files', '--others', '--exclude-standard', '-z')
   return `${changed}${added}`.split('\0').filter((path) => path !== '')
+}
+
+/** Reads what a plan depends on. Files that are not committed do not count. */
+export function readCommitted(names: readonly string[], clone = root): Committed {
+  const ask = (...words: string[]) => gitIn(clone, ...words).trim()
+  const changesAfter = (commit: string): Changes | undefined => {
+    try {
+      // A commit that was rebased away is still in one clone, but in no other.
+      ask('merge-base', '--is-ancestor', commit, 'HEAD')
+    } catch {
+      return undefined
+    }
+    const files = ask('diff', '--name-only', '--no-renames', '-z', commit, 'HEAD').split('\0')
+    const commits = Number(ask('rev-list', '--count', `${commit}..HEAD`))
+    return { commits, files: files.slice(0, -1) }
+  }
+  const results: Committed['results'] = JSON.parse(ask('show', `HEAD:${RESULT_FILES[0]}`))
+  const recorded = new Set(Object.values(results).map(({ commit }) => commit))
+  const changes = new Map([...recorded].map((commit) => [commit, changesAfter(commit)]))
+  return { head: ask('rev-parse', 'HEAD'), names, results, changes }
 }

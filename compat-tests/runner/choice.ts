@@ -1,14 +1,14 @@
 // The command line of the runner, and the suites that it chooses.
 import { parseArgs } from 'node:util'
-import { changedSince } from './checkout.ts'
+import { changedSince, readCommitted } from './checkout.ts'
 import { guardsOf } from './guards.ts'
+import { describePlan, EVERY_RUN, planOf } from './plan.ts'
 import { suites } from './suites.ts'
-import { EVERY_RUN, TURNS } from './turns.ts'
 
 const USAGE = `usage: compat-tests/run [OPTION...] [SUITE...]
 Runs the suites that are named or chosen. Without any, it runs ${EVERY_RUN.join(', ')}.
   --changed REV  chooses the suites that guard a file which differs from that revision of git
-  --turn N       chooses the suites that .ci/run has in this turn, from 1 to ${TURNS.length}
+  --ci           chooses the suites that .ci/run has for this commit, and says why
   --all          chooses all suites
   --list         only shows the chosen suites, or all of them
   --prepare      only installs what the suites need, for runs without a network
@@ -25,7 +25,7 @@ function parse(args: string[]) {
   const flag = { type: 'boolean', default: false } as const
   const options = {
     changed: { type: 'string' },
-    turn: { type: 'string' },
+    ci: flag,
     all: flag,
     list: flag,
     prepare: flag,
@@ -40,9 +40,10 @@ function parse(args: string[]) {
   }
 }
 
-function suitesOfTurn(turn: string): string[] {
-  const names = TURNS[Number(turn) - 1] ?? refuse(`--turn takes a number from 1 to ${TURNS.length}`)
-  return [...EVERY_RUN, ...names]
+function suitesOfCi(all: readonly string[]): string[] {
+  const plan = planOf(readCommitted(all))
+  process.stderr.write(`${describePlan(plan)}\n`)
+  return [...EVERY_RUN, ...plan.chosen.map(({ name }) => name)]
 }
 
 function suitesThatGuardChanges(revision: string): string[] {
@@ -62,7 +63,7 @@ export function readChoice(args: string[]) {
   const choices = [
     ...positionals.map((name) => [name]),
     ...(flags.all ? [all] : []),
-    ...(flags.turn === undefined ? [] : [suitesOfTurn(flags.turn)]),
+    ...(flags.ci ? [suitesOfCi(all)] : []),
     ...(flags.changed === undefined ? [] : [suitesThatGuardChanges(flags.changed)]),
   ]
   if (choices.length === 0) choices.push(flags.list ? all : [...EVERY_RUN])

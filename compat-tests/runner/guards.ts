@@ -1,5 +1,7 @@
-// The files that each suite guards. `compat-tests/run --changed REV` runs a suite if one of them
-// has changed. Each entry is the start of a path: a folder, a file, or the names of several files.
+// The files that each suite guards. `.ci/run` and `compat-tests/run --changed REV` choose a suite if
+// one of them has changed. Each entry is the start of a path: a folder, a file, or the names of
+// several files. A suite of `test-groups.ts` also guards its own part of `test/`.
+import { testGroupOf } from './test-groups.ts'
 
 const below = (folder: string, ...entries: string[]) => entries.map((entry) => `${folder}/${entry}`)
 const broker = (...entries: string[]) => below('src/broker', ...entries)
@@ -22,7 +24,11 @@ const KAFKA_TESTS = [
   ...broker('share/', 'txn/', 'controller/', 'quota/'),
   ...own('java/kafka-tests'),
 ]
-const PACKAGE = ['package.json', 'package-lock.json', 'scripts/bundle.js', 'scripts/entries/']
+const PACKAGE = [
+  'package.json',
+  'package-lock.json',
+  ...below('scripts', 'bundle.js', 'entries/', 'load.cjs', 'realm.cjs', 'main-script.ts'),
+]
 const CODECS = ['src/records/', ...broker('log/cleaner/'), ...PACKAGE, ...own('codecs/')]
 const IMAGE = ['Dockerfile', 'deploy/docker/', 'src/cli/image/', ...own('containers/')]
 const KINESIS = ['src/gateways/kinesis/', ...own('kinesis/')]
@@ -45,6 +51,12 @@ const YEAR = [
 const BUCKET = [...broker('tiered/'), 'src/env/node/stores/', ...own('servers/seaweed.ts')]
 const MIRROR = ['src/mirror/', ...broker('mirror/'), 'src/cli/tools/mirror/', ...own('mirror/')]
 const RELEASE = [...PACKAGE, 'test/releases/', ...own('last-release/')]
+const LOG = [...broker('log/'), 'src/records/']
+const CRASHES = [...LOG, ...REPLICATION, ...broker('tiered/'), 'test/sim/']
+const SIMULATED = ['src/broker/', 'test/sim/']
+const SERVICES = below('src', 'services/', 'client/', 'launch/')
+const GATEWAYS = below('src', 'gateways/', 'http/', 'client/')
+const REAL_FILES = [...LOG, 'src/env/node/', 'test/disk/']
 
 export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   kafkajs: [
@@ -174,10 +186,59 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'event-hubs-go': EVENT_HUBS,
   mqtt: ['src/gateways/mqtt/', ...own('mqtt/')],
   'iot-hub': ['src/gateways/mqtt/', ...own('iot-hub/')],
+
+  'tests-enumeration': CRASHES,
+  'tests-sim': SIMULATED,
+  'tests-sim-breakages': SIMULATED,
+  'tests-sim-cluster': CRASHES,
+  'tests-sim-services': [...SERVICES, ...GATEWAYS, 'test/sim/'],
+  'tests-log': LOG,
+  'tests-replication': [...LOG, ...REPLICATION],
+  'tests-broker': ['protocol/', ...below('src', 'broker/', 'security/', 'wire/')],
+  'tests-storage': [...LOG, ...BUCKET, ...broker('backup/', 'replica/')],
+  'tests-damage': [...LOG, ...BUCKET, ...broker('backup/', 'replica/', 'quorum/')],
+  'tests-operator': [...REPLICATION, 'src/cli/', 'docs/operating/'],
+  'tests-hostile': [...CLIENT, ...SERVICES, ...GATEWAYS, 'src/security/', 'src/embed/admin-'],
+  'tests-cli': [...below('src', 'cli/', 'config/', 'embed/', 'launch/'), ...PACKAGE],
+  'tests-tools': below('src', 'cli/tools/', 'cli/restore/', 'client/'),
+  'tests-options': below('src', 'cli/', 'config/', 'embed/', 'launch/'),
+  'tests-embed': ['src/embed/', 'src/launch/', ...PACKAGE],
+  'tests-docs': ['README.md', 'docs/', 'examples/', 'src/cli/', 'src/embed/', ...PACKAGE],
+  'tests-mirror': ['src/mirror/', ...broker('mirror/'), 'src/client/'],
+  'tests-services': SERVICES,
+  'tests-year': [...SERVICES, ...GATEWAYS],
+  'tests-connect': [...WORKERS, 'src/services/connect/'],
+  'tests-sql': below('src/services', 'sql/', 'tables/', 'jobs/', 'state/'),
+  'tests-gateways': [...GATEWAYS, ...below('src/services', 'push/', 'webhooks/')],
+  'tests-protocols': GATEWAYS,
+  'tests-kinesis': ['src/gateways/kinesis/'],
+  'tests-pubsub': ['src/gateways/pubsub/', 'src/services/push/'],
+  'tests-mqtt': ['src/gateways/mqtt/'],
+  'tests-others': [
+    'protocol/',
+    ...below('src', 'base/', 'client/', 'config/', 'env/', 'http/'),
+    ...below('src', 'launch/', 'records/', 'security/'),
+  ],
+  'sim-broker': SIMULATED,
+  'sim-cluster': SIMULATED,
+  'sim-power-cuts': CRASHES,
+  'sim-damage': CRASHES,
+  'sim-services': [...SERVICES, ...GATEWAYS, 'test/sim/'],
+  'sim-appends': CRASHES,
+  'disk-kill': REAL_FILES,
+  'disk-full': REAL_FILES,
+  'from-git': [...PACKAGE, ...own('install')],
+  'go-vet': own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
+}
+
+export function isGuarding(suite: string, path: string): boolean {
+  if (path.endsWith('/README.md') && !path.startsWith('examples/')) return false
+  return (
+    testGroupOf(path) === suite || (GUARDS[suite] ?? []).some((start) => path.startsWith(start))
+  )
 }
 
 /** Returns the names of the suites that guard a file. */
 export function guardsOf(path: string): string[] {
-  if (path.endsWith('/README.md') && !path.startsWith('examples/')) return []
-  return Object.keys(GUARDS).filter((name) => GUARDS[name]?.some((start) => path.startsWith(start)))
+  return Object.keys(GUARDS).filter((suite) => isGuarding(suite, path))
 }

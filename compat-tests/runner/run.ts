@@ -1,6 +1,9 @@
+import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { buildIfOutdated } from '../../test/build.ts'
 import { isSecured, nodeCount } from '../servers/nodes.ts'
+import { ottlaMain } from '../servers/ottla.ts'
 import { target } from '../servers/server.ts'
 import { changedSince, headCommit, root } from './checkout.ts'
 import { readChoice, refuse } from './choice.ts'
@@ -47,10 +50,17 @@ if (chosen.length === 0) {
 const isUsualBroker = target() === 'ottla' && nodeCount() === 1 && !isSecured()
 const isOwnBuild = process.env['OTTLA_MAIN'] === undefined
 
+/** True if OTTLA_MAIN is in a copy of this checkout's build, as it is under `.ci/run`. */
+function isSameBuild(): boolean {
+  buildIfOutdated(root)
+  const folders = [dirname(ottlaMain), join(root, 'dist')]
+  return spawnSync('diff', ['-rq', '-x', '.compile-cache', ...folders]).status === 0
+}
+
 /** A recorded result names its commit, so nothing else may have run. */
 function commitToRecord(): string {
-  if (!isUsualBroker || !isOwnBuild) {
-    refuse('--record does not go with KAFKA, NODES, SECURED or OTTLA_MAIN')
+  if (!isUsualBroker || !(isOwnBuild || isSameBuild())) {
+    refuse('--record does not go with KAFKA, NODES, SECURED or another build in OTTLA_MAIN')
   }
   const changed = (changedSince('HEAD') ?? []).filter(
     (path) => !RESULT_FILES.some((own) => own === path),

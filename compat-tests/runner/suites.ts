@@ -21,6 +21,7 @@ import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
 import { kafkaStoreJars } from '../servers/tiered-kafka.ts'
 import { springRepository } from '../spring/toolchain.ts'
+import { ownSuites } from './own-suites.ts'
 import {
   avroJars,
   chromium,
@@ -54,7 +55,8 @@ import {
 export interface Program {
   readonly command: string
   readonly parameters: readonly string[]
-  readonly environment?: Readonly<Record<string, string>>
+  /** A variable that is undefined here is not inherited. */
+  readonly environment?: Readonly<Record<string, string | undefined>>
 }
 
 export interface Suite {
@@ -1135,4 +1137,5 @@ export const suites: readonly Suite[] = [
     ownBroker: false,
     prepare: () => ({ command: rustProgram(), parameters: [] }),
   },
+  ...ownSuites,
 ]

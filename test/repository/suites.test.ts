@@ -3,10 +3,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { parse } from 'yaml'
 import { GUARDS, guardsOf } from '../../compat-tests/runner/guards.ts'
+import { EVERY_RUN, ON_EVERY_CHANGE } from '../../compat-tests/runner/plan.ts'
 import { readResults, withTable } from '../../compat-tests/runner/results.ts'
-import { EVERY_RUN, TURNS } from '../../compat-tests/runner/turns.ts'
+import { TEST_GROUPS } from '../../compat-tests/runner/test-groups.ts'
 import { importsOf, root, sourcesBelow } from './sources.ts'
 
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
@@ -26,7 +26,9 @@ describe('guards', () => {
       const folder = join(root, start.slice(0, at))
       return existsSync(folder) && readdirSync(folder).some((n) => n.startsWith(start.slice(at)))
     }
-    expect([...new Set(Object.values(GUARDS).flat())].filter((each) => !matches(each))).toEqual([])
+    const ofTests = Object.values(TEST_GROUPS).flatMap((all) => all.map((each) => `test/${each}`))
+    const starts = new Set([...Object.values(GUARDS).flat(), ...ofTests])
+    expect([...starts].filter((each) => !matches(each))).toEqual([])
   })
 
   it('a suite or a test guards each folder of src', () => {
@@ -49,21 +51,13 @@ describe('guards', () => {
   })
 })
 
-describe('turns', () => {
-  it('each suite is in every run, or in exactly one turn', () => {
-    expect([...EVERY_RUN, ...TURNS.flat()].sort()).toEqual(names)
-  })
-
-  it('.ci/run and the scheduled workflow know all turns', () => {
-    expect(read('.ci/run')).toContain(`\nturn_count=${TURNS.length}\n`)
-    const { matrix } = parse(read('.github/workflows/all-checks.yml')).jobs.turn.strategy
-    expect(matrix.turn).toEqual(TURNS.map((_, index) => index + 1))
-  })
+it('the suites that the plan names exist', () => {
+  expect(names).toEqual(expect.arrayContaining([...EVERY_RUN, ...ON_EVERY_CHANGE]))
 })
 
 describe('results', () => {
-  it('each suite has a recorded one', () => {
-    expect(Object.keys(readResults()).sort()).toEqual(names)
+  it('each one belongs to a suite', () => {
+    expect(Object.keys(readResults()).filter((name) => !names.includes(name))).toEqual([])
   })
 
   it('the README shows them', () => {

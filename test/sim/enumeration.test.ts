@@ -18,12 +18,15 @@ const points = await logPoints()
 const metadata = await metadataLogPoints()
 const compaction = await compactionPoints()
 
+/** In CI it follows from the commit. */
+const SEED = Number(process.env['OTTLA_TEST_SEED'] ?? 0)
+
 /**
- * Returns a different sample of the points for each variant. `npm run sim -- --crash-points` tests
- * all of them.
+ * Returns a different sample of the points for each variant and seed.
+ * `npm run sim -- --crash-points` tests all of them.
  */
 function some<Point>(all: readonly Point[], variant: LostWrite, oneIn = 6): Point[] {
-  const first = VARIANTS.indexOf(variant)
+  const first = (VARIANTS.indexOf(variant) + SEED) % oneIn
   return all.filter((_, index) => index % oneIn === first)
 }
 
@@ -47,7 +50,7 @@ test('a log survives a crash during the recovery from a crash', async () => {
   const broken: string[] = []
   // Recovery would create a topic again that is being deleted.
   const living = points.filter(({ promises }) => !promises.isDeleted)
-  for (const point of living.filter((_, index) => index % 60 === 0)) {
+  for (const point of living.filter((_, index) => index % 60 === SEED % 60)) {
     for (const again of some(await pointsOfRecovery(point, 'torn'), 'torn')) {
       broken.push(...(await brokenBy(again, 'torn')))
     }

@@ -7,7 +7,7 @@ import { groups } from './workload/groups.ts'
 import { records } from './workload/records.ts'
 import { transactions } from './workload/transactions.ts'
 
-/** `.ci/run --all` runs 15 seeds, `npm run sim -- --seeds N` any number. */
+/** The suite `sim-broker` runs more seeds, `npm run sim -- --seeds N` any number. */
 const SEEDS = Array.from({ length: 3 }, (_, index) => index + 1)
 const TRANSACTION_SEEDS = SEEDS.slice(0, 2)
 const CLUSTER_SEEDS = [1]
