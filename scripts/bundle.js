@@ -413,7 +413,10 @@ writeFileSync(`${root}/dist/LICENSES.txt`, licensesOf(packages, `${root}/scripts
 writeFileSync(`${root}/dist/sbom.cdx.json`, JSON.stringify(sbomOf(manifest, packages), null, 2))
 const contents = createHash('sha256')
 for (const program of ['ottla', 'tools']) {
-  contents.update(asciiOnly(`${root}/dist/${program}.js`))
+  const path = `${root}/dist/${program}.js`
+  const code = withOneKeyForModules(asciiOnly(path))
+  writeFileSync(path, code)
+  contents.update(code)
 }
 const buildId = contents.digest('hex').slice(0, 16)
 for (const name of ['load', 'realm']) {
@@ -454,6 +457,14 @@ function requireAllModules() {
     peerDependencies: Object.keys(peerDependencies),
   })
   if (missing.length > 0) throw new Error(`the package is incomplete:\n${missing.join('\n')}`)
+}
+
+/**
+ * esbuild wraps each module that runs on demand in an object whose key is the module's path. V8
+ * makes a hidden class for each of those keys, which takes a tenth of the start.
+ */
+function withOneKeyForModules(code) {
+  return code.replace(/\b(__esm|__commonJS)\(\{\s*"[^"]+"\(/g, '$1({load(')
 }
 
 /**
