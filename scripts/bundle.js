@@ -461,7 +461,7 @@ function requireAllModules() {
 
 /**
  * esbuild wraps each module that runs on demand in an object whose key is the module's path. V8
- * makes a hidden class for each of those keys, which takes a tenth of the start.
+ * makes a hidden class for each of those keys, which takes up to a tenth of a start.
  */
 function withOneKeyForModules(code) {
   return code.replace(/\b(__esm|__commonJS)\(\{\s*"[^"]+"\(/g, '$1({load(')

@@ -20,7 +20,7 @@ const INSTALLATION_SECONDS: readonly (readonly [RegExp, number])[] = [
   [/^(tests|sim|disk)-/, 0],
   [/^containers-(go|rust)$/, 540],
   [/^containers/, 400],
-  [/^(go-vet|redelivery|confluent-rust)$/, 270],
+  [/^(go-vet|redelivery|confluent-rust|node-apps)$/, 270],
   [/-go$|^(sarama|chaos|manual)$/, 150],
   [/^/, 45],
 ]

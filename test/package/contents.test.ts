@@ -317,9 +317,12 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     expect(textOf('ottla.js').slice(0, 100)).toContain('{\n"use strict"')
   })
 
-  it.each(['deploy/helm/ottla/files/rules.yaml', 'deploy/grafana/ottla.json'])('has %s', (path) => {
-    expect(readFileSync(inPackage(path), 'utf8')).toBe(readFileSync(`${root}/${path}`, 'utf8'))
-  })
+  it.each(['CHANGELOG.md', 'deploy/helm/ottla/files/rules.yaml', 'deploy/grafana/ottla.json'])(
+    'has %s',
+    (path) => {
+      expect(readFileSync(inPackage(path), 'utf8')).toBe(readFileSync(`${root}/${path}`, 'utf8'))
+    },
+  )
 
   it('loads native packages only where they are installed', async () => {
     const native = ['@node-rs/crc32', 'lz4-napi', 'snappy']
