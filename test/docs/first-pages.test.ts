@@ -1,5 +1,5 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { devNull, tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { reservedPorts } from '../../src/env/free-ports.ts'
@@ -22,13 +22,16 @@ it.each(['README.md', 'docs/getting-started.md'])('%s works', { timeout }, async
   onTestFinished(() => rmSync(home, { recursive: true }))
   const clone = join(home, 'ottla')
   mkdirSync(clone)
-  // The global installation goes to this folder, with the settings of the usual one.
-  const settings = await new ShellCommand('npm config get globalconfig', home).output()
+  const usual = async (key: string) =>
+    (await new ShellCommand(`npm config get ${key}`, home).output()).trim()
+  // Like a user who is not root, the reader cannot write to npm's own prefix.
   await follow([SUITE, ...stepsOf(readPage(page))], clone, {
-    ...withPath(join(home, 'bin')),
-    npm_config_prefix: home,
-    NPM_CONFIG_PREFIX: home,
-    npm_config_globalconfig: settings.trim(),
+    HOME: home,
+    npm_config_prefix: devNull,
+    NPM_CONFIG_PREFIX: devNull,
+    npm_config_globalconfig: await usual('globalconfig'),
+    npm_config_userconfig: await usual('userconfig'),
+    npm_config_cache: await usual('cache'),
   })
 })
 

@@ -20,9 +20,10 @@ const IN_THE_CLONE = 'npm ci'
 export async function follow(
   steps: readonly Step[],
   folder: string,
-  variables: Record<string, string>,
+  given: Record<string, string>,
 ): Promise<void> {
   expect(steps).not.toEqual([])
+  const variables = { ...given }
   let cwd = folder
   let server: ShellCommand | undefined
   // Nothing listens on port 0: a command that comes before the broker fails.
@@ -40,6 +41,12 @@ export async function follow(
       address = await addressOf(server)
     } else if (line.startsWith('cd ')) {
       cwd = join(cwd, line.slice('cd '.length))
+    } else if (line.startsWith('export PATH=')) {
+      variables['PATH'] = await new ShellCommand(
+        `${line}; printf %s "$PATH"`,
+        cwd,
+        variables,
+      ).output()
     } else if (line === 'npm pack') {
       await pack(cwd)
     } else if (line !== IN_THE_CLONE) {
