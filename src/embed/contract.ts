@@ -131,6 +131,10 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * Faults, logins and a stopped clock do not affect it. A text or bytes stand for `{ value }`.
    * It first waits for consumers of the topic that are joining their group, for at most 10 s, so
    * that they do not start behind the records.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea', { key: 'ann', value: { id: 1 } }])
+   * ```
    */
   produce(
     topic: string,
@@ -142,6 +146,12 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /**
    * Returns the latest committed record of a key, or undefined if it has none or is deleted. The
    * topic needs `ottla.key.index`. The key is given as to `produce`.
+   *
+   * ```js
+   * await broker.createTopics([{ name: 'carts', configs: { 'ottla.key.index': true } }])
+   * await broker.produce('carts', [{ key: 'ann', value: 'tea' }, { key: 'ann', value: 'cake' }])
+   * assert.equal((await broker.get('carts', 'ann')).text(), 'cake')
+   * ```
    */
   get(topic: string, key: unknown, options?: GetOptions): Promise<StoredRecord | undefined>
   /** Like `get`, for all records of the key with its tombstones, oldest first. */
@@ -149,6 +159,12 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /**
    * Resolves with all matching committed records as soon as there are at least `count`. The error
    * after a timeout shows what the topic contains instead.
+   *
+   * ```js
+   * await broker.produce('orders', [{ value: { id: 1 } }, { value: { id: 2 } }])
+   * const [order] = await broker.waitForRecords('orders', { where: (r) => r.json().id === 2 })
+   * assert.equal(order.offset, 1)
+   * ```
    */
   waitForRecords(topic: string, options?: WaitForRecordsOptions): Promise<StoredRecord[]>
   /**
@@ -169,7 +185,16 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    * the chaos of `redelivery`, it also waits until the records have come again.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
-  /** Calls the listener for each event. Returns a function that removes the listener. */
+  /**
+   * Calls the listener for each event. Returns a function that removes the listener.
+   *
+   * ```js
+   * const created = []
+   * broker.on('topicCreated', ({ topic }) => created.push(topic))
+   * await broker.createTopics(['orders'])
+   * assert.deepEqual(created, ['orders'])
+   * ```
+   */
   on<Name extends keyof BrokerEvents>(
     name: Name,
     listener: (event: BrokerEvents[Name]) => void,
@@ -219,6 +244,14 @@ export interface EmbeddedBroker extends EmbeddedKafka, Reports {
    * address stays the same; connections close, and clients reconnect by themselves. It resolves when
    * running consumers have joined again, at the restored offsets. Does not affect the clock, the
    * fault rules or the recorder.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea'])
+   * const snapshot = broker.snapshot()
+   * await broker.produce('orders', ['cake'])
+   * await broker.restore(snapshot)
+   * assert.equal((await broker.records('orders')).length, 1)
+   * ```
    */
   restore(snapshot: Buffer): Promise<void>
 }
@@ -291,7 +324,11 @@ export interface StartOptions extends ServiceOptions {
   readonly check?:
     | boolean
     | { readonly allow?: readonly string[]; readonly fail?: readonly string[] }
-  /** Any keys of a Kafka broker's server.properties. */
+  /**
+   * Any keys of a Kafka broker's server.properties. Some defaults suit tests: records wait for no
+   * fsync (`ottla.flush.policy=os`), and the topics of offsets and transactions have one partition.
+   * Without `like`, a group waits neither for further members nor for disconnected ones.
+   */
   readonly properties?: Readonly<Record<string, string | number | boolean>>
   /** A log level, or a logger with the methods of pino. Default: 'silent'. */
   readonly logger?: LogLevel | BrokerLogger
@@ -325,7 +362,10 @@ export interface TopicSpec {
   readonly configs?: Readonly<Record<string, string | number | boolean>>
   /** kafkajs's name for `partitions`. */
   readonly numPartitions?: number
-  /** A factor above the number of brokers is lowered to that number, with a warning. */
+  /**
+   * A factor above the number of brokers is lowered to that number, with a warning. Default: the
+   * broker's `default.replication.factor`.
+   */
   readonly replicationFactor?: number
   /** kafkajs's form of `configs`. */
   readonly configEntries?: readonly { readonly name: string; readonly value: string }[]
@@ -370,6 +410,12 @@ export interface BrokerClock {
    * Moves the broker's time forward, by milliseconds or a text such as '7d', '15m', '30s' or
    * '250ms'. Resolves when all work that became due is done. Time moves in at most 100 steps, and
    * periodic work runs at most once per step.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea'])
+   * await broker.clock.advance('8d') // The default retention is 7 days.
+   * assert.deepEqual(await broker.records('orders'), [])
+   * ```
    */
   advance(duration: number | string): Promise<void>
 }
@@ -385,6 +431,11 @@ export interface ResettableClock extends BrokerClock {
 /**
  * Fault rules. They are checked in the order in which they were added, and the first one that
  * matches a request applies. Omitted fields of a rule match everything.
+ *
+ * ```js
+ * broker.faults.add({ api: 'Produce', times: 2, action: { error: 'NOT_LEADER_OR_FOLLOWER' } })
+ * broker.faults.add({ api: 'Fetch', topic: 'orders', probability: 0.1, action: { delayMs: 500 } })
+ * ```
  */
 export interface Faults {
   /** Adds a rule. A misspelt name is a compile error, or a `RangeError` if its type is `string`. */
@@ -495,7 +546,9 @@ export interface RecordedRequest {
 
 /** A key or value is a text, bytes, null, or anything else as JSON, unless it has a schema. */
 export interface NewRecord {
+  /** Default: null. */
   readonly key?: unknown
+  /** Default: null, which is a tombstone. */
   readonly value?: unknown
   /** A list stands for several headers of one name. */
   readonly headers?: Readonly<Record<string, HeaderValue | readonly HeaderValue[]>>
@@ -519,13 +572,13 @@ export interface ConflictError extends Error {
 }
 
 export interface GetOptions {
-  /** Omits records with a later timestamp. In milliseconds since 1970. */
+  /** Omits records with a later timestamp. In milliseconds since 1970. Default: no limit. */
   readonly asOf?: number
   readonly keySchema?: string | RecordSchema
 }
 
 export interface HistoryOptions extends GetOptions {
-  /** Omits records before this offset. */
+  /** Omits records before this offset. Default: 0. */
   readonly fromOffset?: number
   /** Maximum number of records. Default: no limit. */
   readonly limit?: number
@@ -538,7 +591,15 @@ export interface RecordPosition {
   readonly offset: number
 }
 
-/** Schemas encode in Confluent's wire format. A string names a subject, for its latest version. */
+/**
+ * Schemas encode in Confluent's wire format. A string names a subject, for its latest version.
+ *
+ * ```js
+ * const schema = { type: 'record', name: 'Order', fields: [{ name: 'id', type: 'int' }] }
+ * await broker.produce('orders', [{ value: { id: 1 } }], { valueSchema: { schema } })
+ * assert.equal((await broker.records('orders'))[0].json().id, 1)
+ * ```
+ */
 export interface ProduceOptions {
   readonly keySchema?: string | RecordSchema
   readonly valueSchema?: string | RecordSchema

@@ -31,19 +31,50 @@ const OF_CONNECTION = objectOf<ConnectBrokerOptions>({
   user: objectOf({ username: required(TEXT), password: required(TEXT) }),
 })
 
-/** Starts a broker in this process. When the promise resolves, clients can produce and consume. */
+/**
+ * Starts a broker in this process. When the promise resolves, clients can produce and consume.
+ *
+ * ```js
+ * const broker = await startBroker({
+ *   topics: ['invoices', { name: 'orders', partitions: 3 }],
+ *   properties: { 'auto.create.topics.enable': false },
+ *   storage: { dir: './kafka-data' },
+ *   logger: 'warn',
+ * })
+ * console.log(broker.bootstrapServers)
+ * await broker.close()
+ * ```
+ */
 export const startBroker: StartBroker = async (...given) => {
   const [options = {}] = checkedArguments('startBroker', { options: OF_BROKER }, given)
   return startHere(RunningBroker, options)
 }
 
-/** Starts a cluster in this process. When the promise resolves, all nodes are in service. */
+/**
+ * Starts a cluster in this process. When the promise resolves, all nodes are in service.
+ *
+ * ```js
+ * const cluster = await startCluster({ brokers: 3, topics: ['orders'] })
+ * const leader = await cluster.leaderOf('orders')
+ * await leader.kill()
+ * console.log('the new leader is', (await cluster.leaderOf('orders')).id)
+ * await cluster.close()
+ * ```
+ */
 export const startCluster: StartCluster = async (...given) => {
   const [options = {}] = checkedArguments('startCluster', { options: OF_CLUSTER }, given)
   return startHere(RunningCluster, { ...options, brokers: options.brokers ?? 3 })
 }
 
-/** Connects to the admin port of a broker in another process, and resolves to its controls. */
+/**
+ * Connects to the admin port of a broker in another process, and resolves to its controls.
+ *
+ * ```js
+ * // Run it with: ottla run --admin-port 0 -- node example.mjs
+ * const broker = await connectBroker()
+ * await broker.produce('orders', ['tea'])
+ * ```
+ */
 export const connectBroker: ConnectBroker = async (...given) => {
   const [options = {}] = checkedArguments('connectBroker', { options: OF_CONNECTION }, given)
   return (await import('./remote/connect-broker.ts')).connectTo(options)

@@ -35,10 +35,45 @@ it.each(['README.md', 'docs/getting-started.md'])('%s works', { timeout }, async
   })
 })
 
+const withBroker = (code: string): Step[] => [
+  {
+    file: 'example.mjs',
+    content: `import assert from 'node:assert/strict'
+          import { startBroker } from 'ottla'
+          const broker = await startBroker()
+          ${code}
+          await broker.close()`,
+  },
+  { command: 'node example.mjs' },
+]
+
 describe('with the installed package', { timeout }, () => {
   const project = new Project([], ['kafkajs', 'vitest', '@duckdb'])
   const run = (steps: Step[]) =>
     follow(steps, project.folder, withPath(project.path('node_modules/.bin')))
+
+  it("the README's consumer gets its record", () =>
+    run([
+      ...stepsOf(section(readPage('README.md'), 'Give each test its own broker')),
+      {
+        command:
+          'node node_modules/vitest/vitest.mjs run consumer --disableConsoleIntercept > printed',
+      },
+      { command: "grep 'got tea' printed" },
+    ]))
+
+  it('the examples of docs/reference/library.md work', () => {
+    const alone = (code: string): Step[] => [
+      {
+        file: 'example.mjs',
+        content: `import { connectBroker, startBroker, startCluster } from 'ottla'\n${code}`,
+      },
+      { command: 'ottla run --admin-port 0 -- node example.mjs' },
+    ]
+    const example = (code: string) =>
+      (/await (start|connect)/.test(code) ? alone : withBroker)(code)
+    return run(stepsOf(readPage('docs/reference/library.md'), example))
+  })
 
   it('docs/concepts.md works', () => run(stepsOf(readPage('docs/concepts.md'))))
 
@@ -58,17 +93,6 @@ describe('with the installed package', { timeout }, () => {
     run([SUITE, ...stepsOf(readPage('docs/replace-kafka-in-ci.md'), () => [])]))
 
   it('docs/testing.md works', () => {
-    const withBroker = (code: string): Step[] => [
-      {
-        file: 'example.mjs',
-        content: `import assert from 'node:assert/strict'
-          import { startBroker } from 'ottla'
-          const broker = await startBroker()
-          ${code}
-          await broker.close()`,
-      },
-      { command: 'node example.mjs' },
-    ]
     const vitest = { command: 'ln -s ../vitest/vitest.mjs node_modules/.bin/vitest' }
     return run([vitest, ...stepsOf(readPage('docs/testing.md'), withBroker)])
   })
