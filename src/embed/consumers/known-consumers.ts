@@ -8,6 +8,8 @@ import type { Clock } from '../../env/env.ts'
 export const MAX_KNOWN = 1_000
 /** The most partitions that are known of one group or client id. */
 export const MAX_PARTITIONS = 10_000
+/** How long a consumer may take from the end of a fetch to its next request. */
+const NEXT_FETCH_MS = 2_000
 
 /** What the consumers with one client id have done. Fetch and ListOffsets name no group. */
 export class KnownClient {
@@ -112,16 +114,23 @@ export class KnownConsumers {
   /** Must precede the closing of all connections, which then says nothing about the members. */
   expectReconnects(): void {
     for (const group of this.groups.values()) {
-      for (const member of this.liveMembersOf(group)) member.caller = undefined
+      for (const member of group.members) if (!member.caller?.closed) member.caller = undefined
     }
   }
 
   /** Forgets all offsets, and the groups that nobody will join again. */
   reset(): void {
+    const nowMs = this.clock.monotonicMs()
     for (const client of this.clients.values()) client.fetchedTo.clear()
     for (const group of this.groups.values()) {
       for (const each of [group.startedAt, group.committed, group.unreadyTopics]) each.clear()
       group.awaitedSinceMs = undefined
+      // Under a fixed date kafkajs sends no heartbeats, but an error of its fetch makes it rejoin.
+      for (const member of group.members) {
+        const { fetchedAtMs, fetchWaitMs } = member.client
+        const isFetching = nowMs < fetchedAtMs + fetchWaitMs + NEXT_FETCH_MS
+        if (isFetching) member.dueMs = Math.max(member.dueMs, nowMs + NEXT_FETCH_MS)
+      }
       if (!group.find(({ caller }) => !caller?.closed)) this.groups.delete(group.groupId)
     }
   }

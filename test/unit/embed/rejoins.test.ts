@@ -23,6 +23,19 @@ describe('a consumer that has to join again gets each new record once', () => {
     expect(handled).toEqual(['seed', 'old', 'a', 'b', 'c'])
   })
 
+  it('under a fixed date, which stops its heartbeats', async () => {
+    vi.setSystemTime('2020-01-01')
+    onTestFinished(() => void vi.useRealTimers())
+    const broker = await started()
+    const { handled } = await billing(broker)
+    await broker.produce('orders', ['old'])
+    const complaint = () => broker.waitForGroup('billing', 'Dead', { timeoutMs: 0 }).catch(String)
+    await expect.poll(complaint).toContain('heartbeats are late')
+    await broker.reset()
+    await broker.produce('orders', ['new'])
+    await expect.poll(() => handled).toEqual(['old', 'new'])
+  })
+
   it('in a cluster', async () => {
     const cluster = await started({ topics: [{ name: 'orders', partitions: 3 }] }, startCluster)
     const { handled } = await billing(cluster)
