@@ -125,6 +125,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   redelivery: [...CHAOS, ...own('chaos/', 'go/chaos/', 'rust/')],
   bugs: [...CHAOS, ...own('bugs/')],
   runtimes: [...PACKAGE, 'src/env/node/', 'src/embed/runners/', ...own('runtimes/')],
+  'node-apps': ['src/embed/', 'examples/nestjs/', 'docs/clients.md', ...own('node-apps/')],
   manual: ['docs/clients.md', ...own('manual/')],
   orders: ['examples/orders/', 'src/embed/', 'src/launch/', ...own('orders/')],
   'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/', ...own('replace-kafka/')],

@@ -11,6 +11,7 @@ import { pyarrow } from '../lake/toolchain.ts'
 import { lastRelease } from '../last-release/checkout.ts'
 import { VERSIONS } from '../like/versions.ts'
 import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
+import { nodeAppModules } from '../node-apps/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
 import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
 import { tool } from '../runtimes/toolchain.ts'
@@ -429,6 +430,18 @@ export const suites: readonly Suite[] = [
     prepare() {
       requireOttla()
       return typescript('orders/orders.ts')
+    },
+  },
+  {
+    name: 'node-apps',
+    what: "docs/testing.md with kafkajs, NestJS and Confluent's client, in Vitest and Jest",
+    limitMs: minutes(10),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      nodeAppModules()
+      return typescript('node-apps/node-apps.ts')
     },
   },
   {
