@@ -211,6 +211,7 @@ describe('the repository', () => {
       'deploy',
       'scripts',
       'README.md',
+      'CHANGELOG.md',
       'CONTRIBUTING.md',
       'LICENSE',
     ])
