@@ -26,6 +26,11 @@ interface Passes {
   hasCommitted: boolean
   /** True from a rebalance until the member reads records again. */
   isRereadDue: boolean
+  /**
+   * The offset that the group was taken back to, until its record is sent again. A commit that comes
+   * meanwhile is a late one of the first pass.
+   */
+  unsentFrom?: number | undefined
   wasRewound?: boolean
 }
 
@@ -78,6 +83,7 @@ export class Redelivery {
     const passes = this.#passes.get(position)
     if (passes !== undefined && offset <= Math.min(passes.repeatedEnd, passes.committed))
       passes.isRereadDue = false
+    if (passes !== undefined && offset <= (passes.unsentFrom ?? -1)) passes.unsentFrom = undefined
     // The records that a member has skipped by a seek must not come later.
     if ((passes !== undefined && offset <= position.sentEnd) || !this.appliesTo(member, partition))
       return
@@ -104,11 +110,13 @@ export class Redelivery {
       const position = member.group.at(partition)
       const passes = this.#passes.get(position)
       if (passes === undefined || !this.appliesTo(member, partition)) return false
-      const isPast = position.fetchOffset > Math.min(passes.repeatedEnd, passes.committed)
+      const isPast =
+        position.fetchOffset > Math.min(passes.unsentFrom ?? passes.repeatedEnd, passes.committed)
       const fetchedMs = position.fetcher && member.fetchedMs.get(position.fetcher)
       const isLate = (fetchedMs ?? -Infinity) - member.assignedMs > REREAD_MS
       if (passes.isRereadDue && isLate && isPast) this.#giveUp(member, position, passes)
       if (passes.isRereadDue) return false
+      if (passes.unsentFrom !== undefined) return true
       const isSentOnce = position.recordsEnd > Math.max(passes.repeatedEnd, passes.rebalancedEnd)
       const isCommittedOnce = Math.min(passes.committed, position.recordsEnd) > passes.repeatedEnd
       return isCommittedOnce || (isSentOnce && this.mayPrecedeCommit(member))
@@ -119,7 +127,7 @@ export class Redelivery {
     this.#disturber.log.warnings.add('group', groupId, WARNINGS.notReread)
     const committed = position.committed ?? passes.committed
     const ends = { repeatedEnd: Math.max(committed, position.sentEnd), committed }
-    Object.assign(passes, { ...ends, isRereadDue: false })
+    Object.assign(passes, { ...ends, isRereadDue: false, unsentFrom: undefined })
   }
 
   /** Notes that a rebalance has begun for these partitions. */
@@ -134,6 +142,7 @@ export class Redelivery {
   offsetIn(position: Position): number | undefined {
     const passes = this.#passes.get(position)
     if (passes === undefined) return undefined
+    if (passes.unsentFrom !== undefined) return Math.min(passes.committed, passes.unsentFrom)
     const isOnlyMarkers = position.recordsEnd <= passes.repeatedEnd
     return isOnlyMarkers ? passes.committed : Math.min(passes.committed, passes.repeatedEnd)
   }
@@ -154,14 +163,15 @@ export class Redelivery {
     const [position, offset] = [member.group.at(partition), this.offsetOf(member, partition)]
     const passes = this.#passes.get(position)
     if (passes === undefined || offset === undefined) return
+    const isFreshStart = offset < passes.committed || position.fetcher === undefined
     passes.repeatedEnd = Math.max(passes.repeatedEnd, passes.committed)
     passes.committed = offset
     // Clients fetch ahead. Without a commit, another rebalance would bring them no further.
     passes.rebalancedEnd = passes.hasCommitted ? passes.repeatedEnd : position.sentEnd
     passes.hasCommitted = false
     passes.wasRewound ||= passes.isRereadDue
-    // The successor of a member that has left must read the records again too.
-    passes.isRereadDue ||= position.fetcher === undefined && offset < passes.repeatedEnd
+    if (isFreshStart && offset < Math.min(passes.repeatedEnd, position.recordsEnd))
+      Object.assign(passes, { unsentFrom: offset, isRereadDue: true })
     position.repeatsUpTo =
       member.group.commitsBy === undefined ? position.sentEnd : passes.repeatedEnd
   }

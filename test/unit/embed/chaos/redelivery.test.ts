@@ -246,6 +246,16 @@ describe('redelivery to a member that learns of rebalances from heartbeats', {
     expect(kafka.chaos()).toMatchObject({ deliveries: [{ records: 1, repeated: 1 }], warnings: [] })
   })
 
+  it('does not take a late commit of the first delivery for that of the repeat', async () => {
+    const { kafka, member, offsetTold } = await withOneRecord()
+    await member.join({ gives })
+    expect(await offsetTold()).toBe(0)
+    await member.commit([1])
+    expect(await offsetTold(await Consumer.of(kafka, 'test'))).toBe(0)
+    await member.join({ gives })
+    expect(await offsetTold()).toBe(0)
+  })
+
   it('lets a tool set the offset of a group that owes a repeat, and still warns', async () => {
     const { kafka, member, offsetTold } = await withOneRecord()
     await member.leave()
