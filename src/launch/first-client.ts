@@ -6,10 +6,13 @@ import { isSentByNode } from '../broker/replica/partition-leaders.ts'
 /** Notes whether anybody but nodes and their services has sent a request to some brokers. */
 export class FirstClient {
   hasCome = false
+  /** Whether any of those brokers has been started. */
+  hasBroker = false
 
   /** Returns the APIs for a broker to serve. Undefined stands for the usual ones. */
-  readonly around = (table: ApiTable = apis): ApiTable =>
-    withRows(table, (_, row) => ({
+  readonly around = (table: ApiTable = apis): ApiTable => {
+    this.hasBroker = true
+    return withRows(table, (_, row) => ({
       ...row,
       handle: (context, request) => {
         // The handler runs first, because a service introduces itself in ApiVersions.
@@ -19,4 +22,5 @@ export class FirstClient {
         return result
       },
     }))
+  }
 }

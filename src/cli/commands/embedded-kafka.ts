@@ -17,6 +17,11 @@ const GENERATED = new Set(['node_modules', 'target', 'build', 'out'])
 const MAX_FOLDERS = 10_000
 
 const MODULE = /[>:"']ottla-test[<:"']/
+/** A build file with one of these words may give its dependencies to other modules. */
+const PARENT = /<packaging>pom<|\b(subprojects|allprojects)\b/
+/** A dependency with such a scope is not passed on to the modules that depend on its own. */
+const TEST_SCOPE = /<scope>test<|\btest(Implementation|RuntimeOnly)\b/
+const IMPORT = /^import ottla\.test\./m
 const ANNOTATION = /@(?:org\.springframework\.kafka\.test\.context\.)?EmbeddedKafka\b/
 /** JHipster generates an annotation of the same name, which starts a container. */
 const NAMESAKE = /\.config\.EmbeddedKafka\b/
@@ -24,12 +29,23 @@ const NAMESAKE = /\.config\.EmbeddedKafka\b/
 const OWN_START =
   /\bEmbeddedKafka(?:KraftBroker|ZKBroker|Broker|Rule)(?=\()|^spring\.kafka\.global\.embedded\.enabled(?= ?= ?true)/m
 
+interface Outcome {
+  readonly hasAdminPort: boolean
+  readonly hasAddedBroker: boolean
+  readonly hasPassed: boolean
+}
+
+interface BuildFile {
+  readonly path: string
+  readonly text: string
+}
+
 /** The Maven or Gradle project in the current folder, or in one that the build tool is given. */
 export class JvmProject {
   readonly isBuiltByProgram: boolean
   readonly #roots: readonly string[]
-  /** The folders whose tests have the module. An empty name stands for all. */
-  readonly #withModule: readonly string[]
+  readonly #builds: readonly BuildFile[]
+  readonly #withModule: readonly BuildFile[]
 
   constructor({ file, args }: Program) {
     this.isBuiltByProgram = BUILD_TOOL.test(basename(file))
@@ -39,13 +55,9 @@ export class JvmProject {
     const isRoot = (folder: string) => ROOT_NAMES.some((name) => existsSync(join(folder, name)))
     this.#roots = [...new Set([resolve(), ...folders])].filter(isRoot)
     const below = filesBelow(this.#roots, BUILD_FILE, (path) => basename(path) !== 'src')
-    this.#withModule = [...below, ...this.#roots.flatMap(buildFilesAbove)].flatMap((path) => {
-      const text = textOf(path)
-      if (!MODULE.test(withoutComments(text))) return []
-      // Other modules may inherit from a parent, or from any file of Gradle.
-      const isOwn = basename(path) === 'pom.xml' && !text.includes('<packaging>pom<')
-      return isOwn ? dirname(path) + sep : ''
-    })
+    const builds = [...below, ...this.#roots.flatMap(buildFilesAbove)]
+    this.#builds = builds.map((path) => ({ path, text: withoutComments(textOf(path)) }))
+    this.#withModule = this.#builds.filter(({ text }) => MODULE.test(text))
   }
 
   get hasModule(): boolean {
@@ -53,22 +65,42 @@ export class JvmProject {
   }
 
   /** Returns warnings about tests that start Apache Kafka, each with its remedy. */
-  embeddedKafkaNotes(): string[] {
+  embeddedKafkaNotes(outcome: Outcome): string[] {
     const isOfTests = (path: string) => !path.endsWith(`${sep}src${sep}main`)
+    let wantsBroker = false
     let annotated: string | undefined
     let ownStart: string | undefined
     for (const path of filesBelow(this.#roots, TEST_FILE, isOfTests)) {
       const text = withoutComments(textOf(path))
       const isAnnotated = ANNOTATION.test(text) && !NAMESAKE.test(text)
-      const isServed = this.#withModule.some((folder) => path.startsWith(folder))
-      if (isAnnotated && !isServed) annotated ??= relative('', path)
+      wantsBroker ||= isAnnotated || IMPORT.test(text)
+      if (isAnnotated && !this.#givesModuleTo(path)) annotated ??= relative('', path)
       const start = OWN_START.exec(text)?.[0]
       if (start !== undefined) ownStart ??= `${start} in ${relative('', path)}`
     }
-    return [
-      ...(annotated === undefined ? [] : annotationNotes(annotated)),
-      ...(ownStart === undefined ? [] : ownStartNotes(ownStart)),
-    ]
+    const notes = ownStart === undefined ? [] : ownStartNotes(ownStart)
+    if (outcome.hasAddedBroker) {
+      // If no build file names the module, it has come from a parent or plugin elsewhere.
+      if (annotated !== undefined && this.hasModule) notes.push(doubtNote(annotated))
+    } else if (annotated !== undefined) notes.push(...annotationNotes(annotated))
+    else if (wantsBroker) notes.push(...noBrokerNotes(outcome))
+    return notes
+  }
+
+  /** Guesses from the text of the build files whether a test has the module. */
+  #givesModuleTo(test: string): boolean {
+    const isAbove = (path: string) => test.startsWith(dirname(path) + sep)
+    const isOfModule = (path: string) => BUILD_NAMES.includes(basename(path))
+    const above = this.#builds.filter(({ path }) => isOfModule(path) && isAbove(path))
+    const own = above.sort((a, b) => dirname(b.path).length - dirname(a.path).length)[0]
+    return this.#withModule.some(({ path, text }) => {
+      if (!isOfModule(path) || PARENT.test(text)) return true
+      if (own === undefined) return false
+      const entries = text.split(path.endsWith('.xml') ? '<dependency>' : '\n')
+      const passesOn = entries.some((entry) => MODULE.test(entry) && !TEST_SCOPE.test(entry))
+      const isNeeded = own.text.split(/[<>:"']/).includes(basename(dirname(path)))
+      return dirname(own.path) === dirname(path) || (passesOn && isNeeded)
+    })
   }
 }
 
@@ -89,15 +121,39 @@ export function withAdminPort(
   return isPrivate ? { ...flags, adminPort: 0 } : flags
 }
 
-function annotationNotes(file: string): string[] {
+function installCommand(): string {
   // The program is dist/main.js, or the entry in scripts/entries that loads it.
   const folder = dirname(realpathSync(process.argv[1] ?? '.'))
   const module = join(folder, basename(folder) === 'dist' ? '..' : '../..', 'deploy/maven')
+  return `mvn -f ${module} install`
+}
+
+function annotationNotes(file: string): string[] {
   return [
     `warning: @EmbeddedKafka in ${file} starts Apache Kafka, not Ottla`,
     '  The application may still follow KAFKA_BOOTSTRAP_SERVERS, and miss the records of the test.',
-    `  To move both to Ottla, run: mvn -f ${module} install`,
-    '  Then add the test dependency ottla:ottla-test:1.0.',
+    `  To move both to Ottla, run: ${installCommand()}`,
+    '  Then add the test dependency ottla:ottla-test:1.0, as the guide "Spring and JUnit" shows.',
+    '  If the build inherits that dependency, run it with --admin-port 0.',
+  ]
+}
+
+function doubtNote(file: string): string {
+  return `warning: @EmbeddedKafka in ${file} may start Apache Kafka: Ottla has served tests, but found no ottla-test in the build of this one`
+}
+
+/** Returns notes for a build that names the module, and has not used it. */
+function noBrokerNotes({ hasAdminPort, hasPassed }: Outcome): string[] {
+  const warning = 'warning: no test got a broker from ottla-test'
+  const onKafka = `${warning}, so any @EmbeddedKafka that passed ran on Apache Kafka`
+  if (!hasAdminPort) return [onKafka, '  It needs the admin port. Add --admin-port 0.']
+  if (hasPassed) {
+    return [onKafka, '  Check that the dependency is active, and that the tests were not skipped.']
+  }
+  return [
+    warning,
+    `  If the build cannot find it, run: ${installCommand()}`,
+    '  It needs Java 17, and for @EmbeddedKafka spring-kafka 3.1 (Spring Boot 3.2) or later.',
   ]
 }
 

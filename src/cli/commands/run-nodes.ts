@@ -29,6 +29,7 @@ export interface Clusters {
   readonly failed: Promise<void>
   /** Resolves to whether a client has used a broker or a service. */
   readonly hasHadClient: () => Promise<boolean>
+  readonly hasAddedBroker: () => boolean
   readonly stop: () => Promise<void>
 }
 
@@ -59,6 +60,7 @@ async function startPlanned(
   readyFile.clear()
   plan.notes.forEach(note)
   const firstClient = new FirstClient()
+  const firstClientOfAdded = new FirstClient()
   let fail = () => {}
   const failed = new Promise<void>((resolve) => {
     fail = resolve
@@ -72,6 +74,7 @@ async function startPlanned(
       configuration: each,
       adminPort: each === planned ? flags.adminPort : undefined,
       firstClient,
+      firstClientOfAdded,
       isControlled: isControlled(flags),
       failed: (_, error) => {
         reportFailure(log.logger, error)
@@ -104,7 +107,9 @@ async function startPlanned(
     failed,
     hasHadClient: async () =>
       firstClient.hasCome ||
+      firstClientOfAdded.hasCome ||
       (await Promise.all(all.map((cluster) => cluster.haveServicesHadClient()))).includes(true),
+    hasAddedBroker: () => firstClientOfAdded.hasBroker,
     stop: async () => {
       await registries?.close()
       // Nodes that stop together have nobody to hand their partitions to.

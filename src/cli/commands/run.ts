@@ -60,8 +60,13 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const isEndedByUs = end.code === EXIT_BY_SIGNAL + signalNumber('SIGTERM')
   const code = isEndedByUs && detached?.wasAskedToStop() ? 0 : end.code
   const hasHadClient = await clusters.hasHadClient()
-  const isSuspect = project.isBuiltByProgram || code !== 0 || !hasHadClient
-  const ofSpring = end.hasRun && isSuspect ? project.embeddedKafkaNotes() : []
+  const isSuspect = project.isBuiltByProgram || project.hasModule || code !== 0 || !hasHadClient
+  const outcome = {
+    hasAdminPort: first.adminUrl !== undefined,
+    hasAddedBroker: clusters.hasAddedBroker(),
+    hasPassed: code === 0,
+  }
+  const ofSpring = end.hasRun && isSuspect ? project.embeddedKafkaNotes(outcome) : []
   if (end.hasRun && !hasHadClient) unusedNotes(flags, servers, ofSpring.length > 0).forEach(note)
   ofSpring.forEach(note)
   const hasFailedCheck = end.hasRun && (await conclude(clusters, hasHadClient, end.code === 0))

@@ -37,6 +37,8 @@ export interface CommandHost {
   readonly adminPort?: number | undefined
   readonly earlyPorts?: EarlyPorts | undefined
   readonly firstClient?: FirstClient
+  /** The same for the brokers that the admin port adds. */
+  readonly firstClientOfAdded?: FirstClient
   /** Whether nodes can be killed, paused and isolated, even without an admin port. */
   readonly isControlled?: boolean
   /** Whether a node in memory starts again with nothing, as one with a process of its own does. */
@@ -156,7 +158,7 @@ export class CommandNodes {
         node.onBroker(({ failed }) => failed.then((error) => this.#host.failed(node, error)))
       }
       const topics = plans.find((plan) => plan.topics.length > 0)?.topics ?? []
-      await this.#admin?.serve(here, topics, this.#init, this.#host.firstClient)
+      await this.#admin?.serve(here, topics, this.#init, this.#host.firstClientOfAdded)
     } catch (error) {
       await this.stop('alone')
       throw error

@@ -11,6 +11,10 @@ const TEST = 'src/test/java/shop/build/DepotTest.java'
 const ANNOTATED = '@SpringBootTest @EmbeddedKafka(topics = "orders")\nclass DepotTest {}\n'
 /** Stands for a build whose application follows the variables of `ottla run`. */
 const BUILD = `#!/bin/sh\n"${process.execPath}" "${built}" topic list && echo "admin=$OTTLA_ADMIN_URL"\n`
+/** Stands for a build in which the module adds a broker. */
+const SERVED = `${BUILD}"${process.execPath}" -e "fetch('$OTTLA_ADMIN_URL/v1/test/brokers', {
+  method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' })"\n`
+const FAILING = '#!/bin/sh\nexit 1\n'
 
 async function run(files: Record<string, string>, line = '-- ./mvnw test', folder = '.') {
   const root = mkdtempSync(join(tmpdir(), 'ottla-jvm-'))
@@ -22,7 +26,7 @@ async function run(files: Record<string, string>, line = '-- ./mvnw test', folde
   const child = new OttlaProcess(['run', ...line.split(' ')], join(root, folder), {})
   onTestFinished(() => void child.process.kill())
   const { code, stdout, stderr } = await child.end()
-  expect(code, stderr).toBe(0)
+  expect(code, stderr).toBe(files['mvnw'] === FAILING ? 1 : 0)
   return { stderr, hasAdminPort: stdout.includes('admin=http://127.0.0.1:') }
 }
 
@@ -63,12 +67,20 @@ describe('a project with the Maven module', () => {
     { 'pom.xml': WITH_MODULE },
     { 'build.gradle.kts': 'testImplementation("ottla:ottla-test:1.0")' },
   ])('gets an admin port and no warning: %o', async (build) => {
-    expect(await run({ ...build, [TEST]: ANNOTATED })).toEqual({ stderr: '', hasAdminPort: true })
+    expect(await run({ ...build, mvnw: SERVED, [TEST]: ANNOTATED })).toEqual({
+      stderr: '',
+      hasAdminPort: true,
+    })
   })
 
   it('may inherit the module from a parent above the current folder', async () => {
     const parent = `<project><packaging>pom</packaging>${DEPENDENCY}</project>`
-    const files = { 'pom.xml': parent, 'shop/pom.xml': POM, [`shop/${TEST}`]: ANNOTATED }
+    const files = {
+      mvnw: SERVED,
+      'pom.xml': parent,
+      'shop/pom.xml': POM,
+      [`shop/${TEST}`]: ANNOTATED,
+    }
     expect(await run(files, '-- ../mvnw', 'shop')).toEqual({ stderr: '', hasAdminPort: true })
   })
 
@@ -82,6 +94,43 @@ describe('a project with the Maven module', () => {
     })
     expect(stderr).toContain(`@EmbeddedKafka in b/${TEST}`)
     expect(stderr).toContain(`EmbeddedKafkaKraftBroker in a/${TEST} starts Apache Kafka`)
+  })
+
+  it('may inherit the module from outside the project', async () => {
+    const files = { mvnw: SERVED, 'pom.xml': POM, [TEST]: ANNOTATED }
+    expect((await run(files, '--admin-port 0 -- ./mvnw')).stderr).toBe('')
+  })
+
+  const DOUBT = /^[^\n]*@EmbeddedKafka in shop\S+ may start Apache Kafka[^\n]*\n$/
+  const NEEDS_SUPPORT = {
+    'pom.xml': '<artifactId>support</artifactId>',
+    'build.gradle': "testImplementation project(':support')",
+  }
+
+  it.each([
+    ['pom.xml', WITH_MODULE, /^$/],
+    ['pom.xml', WITH_MODULE.replace('</dep', '<scope>test</scope></dep'), DOUBT],
+    ['build.gradle', "api 'ottla:ottla-test:1.0'", /^$/],
+    ['build.gradle', "testImplementation 'ottla:ottla-test:1.0'", DOUBT],
+  ] as const)('shares the module by its scope: %s with %s', async (name, support, notes) => {
+    const { stderr } = await run({
+      mvnw: SERVED,
+      [name]: '',
+      [`support/${name}`]: support,
+      [`shop/${name}`]: NEEDS_SUPPORT[name],
+      [`shop/${TEST}`]: ANNOTATED,
+    })
+    expect(stderr).toMatch(notes)
+  })
+
+  it.each([
+    ['-- sh mvnw', BUILD, /ran on Apache Kafka\n.*the dependency is active/],
+    ['--data-dir data -- ./mvnw', BUILD, /ran on Apache Kafka\n.*Add --admin-port 0/],
+    ['-- ./mvnw', FAILING, /mvn -f .* install\n.*Spring Boot 3\.2/],
+  ])('is told why no test may have got a broker: %s', async (line, mvnw, notes) => {
+    const { stderr } = await run({ mvnw, 'pom.xml': WITH_MODULE, [TEST]: ANNOTATED }, line)
+    expect(stderr).toMatch(notes)
+    expect(stderr).not.toContain('--port')
   })
 
   it.each(['--data-dir data', '--set listeners=PLAINTEXT://127.0.0.1:0'])(
