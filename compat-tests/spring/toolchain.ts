@@ -1,46 +1,42 @@
 import { createHash } from 'node:crypto'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { download } from '../runner/download.ts'
 import { compatFolder, installOnce, requireProgram } from '../runner/toolchains.ts'
+import { copyExample, GRADLE, OLD_GRADLE, PLAIN_POM } from './builds.ts'
 
-const example = join(compatFolder, '../examples/spring')
 const module = join(compatFolder, '../deploy/maven')
-const pom = readFileSync(join(example, 'pom.xml'), 'utf8')
-const filter = (path: string) => basename(path) !== 'target'
-/** Spring Boot 3 has no starter for Kafka. */
-const SPRING_KAFKA = `</dependency><dependency>
-  <groupId>org.springframework.kafka</groupId><artifactId>spring-kafka</artifactId>`
+const FETCH =
+  "tasks.register('fetch') { doLast { configurations.findAll { it.canBeResolved }*.resolve() } }"
 
-/** The example's build file for each generation of Spring Boot. */
-export const POMS = {
-  'Spring Boot 4': pom,
-  'Spring Boot 3': pom
-    .replace(/<version>4\.[\d.]+</, '<version>3.5.16<')
-    .replace('-starter-kafka</artifactId>', `-starter</artifactId>${SPRING_KAFKA}`),
+/** Returns the folder of the program `gradle`, which uses the Java of this machine. */
+export function gradleFolder(): string {
+  const version = '9.3.1'
+  const folder = installOnce(`gradle-${version}`, (target) => {
+    const source = ['--override-channels', '--channel=conda-forge', `gradle=${version}`]
+    const create = ['create', '--quiet', '--yes', '--no-deps', `--prefix=${join(target, 'env')}`]
+    download(requireProgram('micromamba'), [...create, ...source], target)
+  })
+  return join(folder, 'env/bin')
 }
 
-/** Copies the example with the given build file, and adds the tests of this suite to it. */
-export function copyExample(folder: string, build: string): void {
-  cpSync(example, folder, { recursive: true, filter })
-  cpSync(join(compatFolder, 'spring/tests'), join(folder, 'src/test'), { recursive: true })
-  writeFileSync(join(folder, 'pom.xml'), build)
-}
-
-/** Returns a local repository of Maven with all that the module and the example need. */
-export function springRepository(): string {
+/** Returns a local repository of Maven and a home of Gradle, with all that the builds need. */
+export function springRepository(): { maven: string; gradle: string } {
   requireProgram('mvn')
-  const builds = [readFileSync(join(module, 'pom.xml'), 'utf8'), ...Object.values(POMS)]
+  const gradle = join(gradleFolder(), 'gradle')
+  const builds = [readFileSync(join(module, 'pom.xml'), 'utf8'), PLAIN_POM, GRADLE, OLD_GRADLE]
   const version = createHash('sha256').update(builds.join()).digest('hex').slice(0, 8)
-  const folder = installOnce(`spring-maven-${version}`, (target) => {
-    const options = ['-q', '-B', `-Dmaven.repo.local=${join(target, 'repository')}`]
-    cpSync(module, join(target, 'module'), { recursive: true, filter })
-    download('mvn', [...options, 'install'], join(target, 'module'))
-    for (const [name, build] of Object.entries(POMS)) {
-      copyExample(join(target, name), build)
-      // Maven fetches its runner for JUnit only when it looks for tests. No test has this tag.
-      download('mvn', [...options, 'test', '-Dgroups=none'], join(target, name))
+  const folder = installOnce(`spring-${version}`, (target) => {
+    const options = ['-q', `-Dmaven.repo.local=${join(target, 'maven')}`]
+    download('mvn', [...options, '-B', 'install'], module)
+    const project = join(target, 'project')
+    // Maven fetches its runner for JUnit only when it looks for tests. No test has this tag.
+    const goal = ['-B', 'package', '-Dgroups=none']
+    download('mvn', [...options, ...goal], copyExample(project, 'pom.xml', PLAIN_POM))
+    for (const build of [GRADLE, OLD_GRADLE]) {
+      copyExample(project, 'build.gradle', `${build}\n${FETCH}`)
+      download(gradle, [...options, '--no-daemon', '-g', join(target, 'gradle'), 'fetch'], project)
     }
   })
-  return join(folder, 'repository')
+  return { maven: join(folder, 'maven'), gradle: join(folder, 'gradle') }
 }

@@ -12,6 +12,21 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
 
+  <build>
+    <!-- The installed package may be read-only. -->
+    <directory>${user.home}/.m2/ottla-test-build</directory>
+    <plugins>
+      <!-- Another version of Ottla may have left its classes in that folder. -->
+      <plugin>
+        <artifactId>maven-clean-plugin</artifactId>
+        <version>3.4.1</version>
+        <executions>
+          <execution><phase>initialize</phase><goals><goal>clean</goal></goals></execution>
+        </executions>
+      </plugin>
+    </plugins>
+  </build>
+
   <!-- These are the oldest versions that work. A suite brings its own, and inherits none. -->
   <dependencies>
     <dependency>

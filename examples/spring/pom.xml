@@ -26,12 +26,23 @@
       <artifactId>spring-kafka-test</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- This dependency is the only trace of Ottla in the project. -->
-    <dependency>
-      <groupId>ottla</groupId>
-      <artifactId>ottla-test</artifactId>
-      <version>1.0</version>
-      <scope>test</scope>
-    </dependency>
   </dependencies>
+
+  <!-- This profile is the only trace of Ottla in the project. -->
+  <profiles>
+    <profile>
+      <id>ottla</id>
+      <activation>
+        <property><name>env.OTTLA_ADMIN_URL</name></property>
+      </activation>
+      <dependencies>
+        <dependency>
+          <groupId>ottla</groupId>
+          <artifactId>ottla-test</artifactId>
+          <version>1.0</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -21,7 +21,9 @@ final class AdminPort {
     String url = System.getenv("OTTLA_ADMIN_URL");
     if (url == null || url.isEmpty()) {
       throw new IllegalStateException("OTTLA_ADMIN_URL is not set. Start the tests with Ottla's"
-          + " admin port, as in: ottla run --admin-port 0 -- mvn test");
+          + " admin port, as in: ottla run --admin-port 0 -- mvn test\nFor an IDE, leave this"
+          + " running: ottla serve --memory --port 0 --admin-port 9644\nThen give the run"
+          + " configuration the variable OTTLA_ADMIN_URL=http://127.0.0.1:9644");
     }
     try {
       URI address = URI.create(url + "/v1/test" + path);

@@ -8,7 +8,9 @@ import org.springframework.test.context.BootstrapUtils;
 import org.springframework.test.context.ContextCustomizer;
 import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.test.context.TestContextAnnotationUtils;
+import org.springframework.test.context.TestContextManager;
 import org.springframework.test.context.cache.DefaultCacheAwareContextLoaderDelegate;
+import org.springframework.test.context.support.DefaultBootstrapContext;
 import org.springframework.test.context.web.WebMergedContextConfiguration;
 
 /**
@@ -17,11 +19,13 @@ import org.springframework.test.context.web.WebMergedContextConfiguration;
  * in Spring's shared cache under the unchanged configuration, where Spring then finds it.
  */
 final class Contexts extends DefaultCacheAwareContextLoaderDelegate {
+  /** Has null for a class whose context Spring cannot cache, since a customizer lacks equals. */
   private static final ClassValue<MergedContextConfiguration> CONFIGURATIONS = new ClassValue<>() {
     @Override
     protected MergedContextConfiguration computeValue(Class<?> testClass) {
-      return BootstrapUtils.resolveTestContextBootstrapper(testClass)
-          .buildMergedContextConfiguration();
+      var bootstrapper = BootstrapUtils.resolveTestContextBootstrapper(testClass);
+      MergedContextConfiguration first = bootstrapper.buildMergedContextConfiguration();
+      return first.equals(bootstrapper.buildMergedContextConfiguration()) ? first : null;
     }
   };
 
@@ -30,8 +34,11 @@ final class Contexts extends DefaultCacheAwareContextLoaderDelegate {
     return TestContextAnnotationUtils.findMergedAnnotation(testClass, EmbeddedKafka.class);
   }
 
-  static MergedContextConfiguration configurationOf(Class<?> testClass) {
-    return CONFIGURATIONS.get(testClass);
+  /** Returns a manager that loads the context through this class, whenever it is asked for it. */
+  static TestContextManager managerOf(Class<?> testClass) {
+    var bootstrapper = BootstrapUtils.resolveTestContextBootstrapper(testClass);
+    bootstrapper.setBootstrapContext(new DefaultBootstrapContext(testClass, new Contexts()));
+    return new TestContextManager(bootstrapper);
   }
 
   /** Loads the context of a class with {@code @EmbeddedKafka}, unless the cache has it. */
@@ -39,7 +46,8 @@ final class Contexts extends DefaultCacheAwareContextLoaderDelegate {
     if (annotationOf(testClass) == null) return;
     Switch.requireKnownSpring();
     Contexts contexts = new Contexts();
-    MergedContextConfiguration configuration = configurationOf(testClass);
+    MergedContextConfiguration configuration = CONFIGURATIONS.get(testClass);
+    if (configuration == null) return;
     if (!contexts.isContextLoaded(configuration)) contexts.loadContext(configuration);
   }
 

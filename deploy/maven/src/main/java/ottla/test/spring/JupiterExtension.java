@@ -11,15 +11,16 @@ public final class JupiterExtension implements ExecutionCondition, ParameterReso
   /** Like Spring's, the broker starts in a condition, which runs before any code of the class. */
   @Override
   public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-    if (Switch.isOn() && context.getTestMethod().isEmpty()) TestClasses.start(context);
+    if (Switch.isOn() && context.getTestMethod().isEmpty()) {
+      TestClasses.start(context);
+      TestClasses.manageContext(context);
+    }
     return ConditionEvaluationResult.enabled("Ottla disables no test");
   }
 
   @Override
   public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
-    if (!Switch.isOn()) return false;
-    TestClasses.loadContextFor(parameter, context);
-    return resolveParameter(parameter, context) != null;
+    return Switch.isOn() && resolveParameter(parameter, context) != null;
   }
 
   @Override

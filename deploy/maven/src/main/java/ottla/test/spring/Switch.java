@@ -1,5 +1,8 @@
 package ottla.test.spring;
 
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.PrintStream;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -10,6 +13,9 @@ final class Switch {
 
   private static final Class<?> BROKER_TYPE = brokerType();
   private static final Set<String> SAID = ConcurrentHashMap.newKeySet();
+  /** Gradle replaces System.err, and hides what is written to it. */
+  private static final PrintStream CONSOLE =
+      new PrintStream(new FileOutputStream(FileDescriptor.err), true);
 
   private Switch() {}
 
@@ -27,13 +33,15 @@ final class Switch {
 
   static void requireKnownSpring() {
     if (BROKER_TYPE.isInterface()) return;
-    throw new IllegalStateException("Ottla serves @EmbeddedKafka only with spring-kafka 3.1 or"
-        + " later (Spring Boot 3.2). Upgrade, or run these tests without `ottla run`.");
+    String reason = "Ottla serves @EmbeddedKafka only with spring-kafka 3.1 or"
+        + " later (Spring Boot 3.2). Upgrade, or run these tests without `ottla run`.";
+    say(reason);
+    throw new IllegalStateException(reason);
   }
 
   /** Prints a line once. It bypasses the suite's logging, which is often switched off. */
   static void say(String text) {
-    if (SAID.add(text)) System.err.println("ottla: " + text);
+    if (SAID.add(text)) CONSOLE.println("ottla: " + text);
   }
 
   /** Recognizes {@code ottla run} by its three variables, which all have the same value. */

@@ -13,7 +13,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ExtensionContext.Namespace;
 import org.junit.jupiter.api.extension.ExtensionContext.Store.CloseableResource;
-import org.junit.jupiter.api.extension.ParameterContext;
 import org.springframework.core.io.DefaultResourceLoader;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
 import org.springframework.kafka.test.context.EmbeddedKafka;
@@ -56,11 +55,13 @@ final class TestClasses {
     return isBroker ? started.broker() : null;
   }
 
-  /** Loads the context if Spring is about to take the argument from it, as for a constructor. */
-  static void loadContextFor(ParameterContext parameter, ExtensionContext context) {
+  /** Puts Ottla's manager where SpringExtension looks for one, and so all who ask it. */
+  static void manageContext(ExtensionContext context) {
     Class<?> testClass = context.getRequiredTestClass();
-    if (Contexts.annotationOf(testClass) == null || startedIn(context) != null) return;
-    if (new SpringExtension().supportsParameter(parameter, context)) Contexts.load(testClass);
+    if (!hasSpring(testClass) || Contexts.annotationOf(testClass) == null) return;
+    Switch.requireKnownSpring();
+    context.getRoot().getStore(Namespace.create(SpringExtension.class))
+        .getOrComputeIfAbsent(testClass, Contexts::managerOf);
   }
 
   private static Started startedIn(ExtensionContext context) {

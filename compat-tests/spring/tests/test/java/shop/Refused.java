@@ -3,11 +3,8 @@ package shop;
 import static org.junit.jupiter.api.Assertions.fail;
 
 import org.junit.jupiter.api.Test;
-import org.springframework.boot.test.context.SpringBootTest;
 import org.springframework.kafka.test.condition.EmbeddedKafkaCondition;
 import org.springframework.kafka.test.context.EmbeddedKafka;
-import org.springframework.test.context.TestExecutionListeners;
-import org.springframework.test.context.support.DependencyInjectionTestExecutionListener;
 
 /** Each class that extends this one must fail before its test runs. */
 abstract class Refused {
@@ -24,8 +21,3 @@ class RefusedStaticAccess extends Refused {
 
 @EmbeddedKafka(brokerProperties = "num.partitions=many")
 class RefusedValue extends Refused {}
-
-@SpringBootTest
-@EmbeddedKafka
-@TestExecutionListeners(DependencyInjectionTestExecutionListener.class)
-class RefusedListeners extends Refused {}
