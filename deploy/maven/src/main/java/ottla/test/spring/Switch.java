@@ -13,8 +13,7 @@ final class Switch {
 
   private static final Class<?> BROKER_TYPE = brokerType();
   private static final Set<String> SAID = ConcurrentHashMap.newKeySet();
-  /** Gradle replaces System.err, and hides what is written to it. */
-  private static final PrintStream CONSOLE =
+  private static final PrintStream RAW_ERR =
       new PrintStream(new FileOutputStream(FileDescriptor.err), true);
 
   private Switch() {}
@@ -41,7 +40,9 @@ final class Switch {
 
   /** Prints a line once. It bypasses the suite's logging, which is often switched off. */
   static void say(String text) {
-    if (SAID.add(text)) CONSOLE.println("ottla: " + text);
+    // Gradle hides what goes to System.err, and Maven's Surefire 2 hides what bypasses it.
+    boolean isGradle = System.getProperty("org.gradle.test.worker") != null;
+    if (SAID.add(text)) (isGradle ? RAW_ERR : System.err).println("ottla: " + text);
   }
 
   /** Recognizes {@code ottla run} by its three variables, which all have the same value. */
