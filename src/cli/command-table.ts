@@ -63,7 +63,7 @@ export const COMMANDS: readonly CommandRow[] = [
   { name: 'config', program: 'client', summary: 'configure topics, brokers and groups' },
   { name: 'acl', program: 'client', summary: 'manage permissions: access control lists (ACLs)' },
   { name: 'user', program: 'client', summary: 'manage users for SCRAM authentication' },
-  { name: 'quota', program: 'client', summary: 'limit the throughput and requests of clients' },
+  { name: 'quota', program: 'client', summary: 'limit the throughput and CPU time of clients' },
   { name: 'subscription', program: 'client', summary: 'manage webhooks' },
   { name: 'query', program: 'client', summary: 'manage continuous queries in SQL' },
   {
