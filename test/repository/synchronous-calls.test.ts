@@ -93,7 +93,8 @@ it('each file of the environment with synchronous calls of node:fs has a reason'
     'They implement the calls above.': ['direct-writer', 'disk', 'disk-file', 'send-queue'],
     'A start, a login or a connection to another node waits for the file.': ['config-file'],
     'They run when the node starts or stops.': ['descriptor-limit', 'directory-lock'],
-    'They read /proc.': ['guarded-process', 'network-host', 'process-figures'],
+    'They read /proc.': ['guarded-process', 'network-host', 'process-figures', 'starvation'],
+    'They run in a test, or in a thread of their own.': ['threaded-http', 'watchdog-thread'],
     'They use a standard stream, as the log lines do.': ['broken-pipe', 'line-writer', 'terminal'],
     'Commands and services use them, and a broker does not.': [
       ...['artefact', 'child-process', 'job-process', 'line-editor', 'private-folder', 'real-path'],

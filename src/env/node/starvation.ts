@@ -1,5 +1,5 @@
 // Tells a test when its own process keeps a broker from running.
-import { access } from 'node:fs'
+import { access, existsSync, realpathSync } from 'node:fs'
 import type { Worker } from 'node:worker_threads'
 import { bundledScript } from '../../base/packages.ts'
 import type { Clock } from '../env.ts'
@@ -7,6 +7,8 @@ import { startBareThread } from './thread.ts'
 import { warn } from './warning.ts'
 
 const BEAT_MS = 1_000
+/** Where Linux tells the state of this thread. */
+const OWN_STATUS = '/proc/thread-self/status'
 const FULL_POOL_BEATS = 2
 const FULL_POOL =
   "Node's thread pool is full, and a broker with storage: { dir } needs it for its files. Native Kafka clients wait for the broker in that pool. Set UV_THREADPOOL_SIZE=32 before Node starts, keep the data in memory, or run the broker in another process with a global setup and connectBroker()."
@@ -57,7 +59,8 @@ export function expectBlockingCalls(): void {
   try {
     // A breakpoint looks like a blocking call.
     if (process.features.inspector && process.getBuiltinModule('node:inspector').url()) return
-    watchdog.thread = startBareThread(bundledScript('watchdog-thread.js'), beats)
+    const statusFile = existsSync(OWN_STATUS) ? realpathSync(OWN_STATUS) : undefined
+    watchdog.thread = startBareThread(bundledScript('watchdog-thread.js'), { beats, statusFile })
   } catch {
     // Where threads are not permitted, the broker runs without the warning.
   }

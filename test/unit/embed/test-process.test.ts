@@ -63,7 +63,8 @@ it('the id of the cluster is readable after close', async () => {
 
 it('a call that blocks the thread gets a warning while it lasts', async () => {
   const output = errorOutputOf(`startBroker().then(() => {
-    const client = new (require('node:worker_threads').Worker)('', { eval: true })
+    const work = 'setInterval(() => { for (const ms = Date.now(); Date.now() < ms + 5; ); }, 50)'
+    const client = new (require('node:worker_threads').Worker)(work, { eval: true })
     client.on('online', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0))
   })`)
   await expect.poll(output).toMatch(/blocked the thread of startBroker.*connectBroker/)
