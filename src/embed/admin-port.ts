@@ -12,6 +12,7 @@ import { BrokerSecurity } from '../launch/broker-security.ts'
 import type { DeclaredTopic } from '../launch/cluster-spec.ts'
 import type { FirstClient } from '../launch/first-client.ts'
 import { brokerInProcess } from '../launch/local-broker.ts'
+import { LOOPBACK } from '../launch/node-settings.ts'
 import { openProbePort } from '../launch/probes.ts'
 import { ServiceAudit } from '../launch/service-audit.ts'
 import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
@@ -24,7 +25,9 @@ import { RunningCluster } from './cluster/running-cluster.ts'
 import type { StartOptions } from './contract.ts'
 import type { Init } from './init/init-host.ts'
 import type { Instruments } from './instruments.ts'
+import type { OpenAdminPort } from './open-admin-port.ts'
 import { RunningBroker } from './running-broker.ts'
+import type { KafkaParts } from './running-kafka.ts'
 import { startKafka } from './start-kafka.ts'
 
 const INHERITED = [
@@ -173,4 +176,16 @@ export class AdminPort {
   async close(): Promise<void> {
     await this.#http?.close()
   }
+}
+
+/** Gives running nodes of the library an admin port on loopback. */
+export async function openAdminPort(
+  main: AdministeredKafka,
+  { here, instruments }: KafkaParts,
+): Promise<OpenAdminPort> {
+  const { config, logger } = here.view.newest
+  const port = new AdminPort(0, config, instruments)
+  const url = await port.open(logger, here, LOOPBACK)
+  await port.control(main, here, undefined)
+  return { url, close: () => port.stopServing().then(() => port.close()) }
 }

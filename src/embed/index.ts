@@ -4,12 +4,12 @@ import { RunningCluster } from './cluster/running-cluster.ts'
 import type {
   ConnectBroker,
   ConnectBrokerOptions,
-  EmbeddedKafka,
   StartBroker,
   StartBrokerOptions,
   StartCluster,
   StartClusterOptions,
 } from './contract.ts'
+import { OPEN_ADMIN_PORT } from './open-admin-port.ts'
 import { RunningBroker } from './running-broker.ts'
 import type { KafkaParts } from './running-kafka.ts'
 import { checkedArguments } from './signatures.ts'
@@ -81,7 +81,7 @@ export const connectBroker: ConnectBroker = async (...given) => {
 }
 
 /** Starts nodes in the thread of a test, which may starve them. */
-async function startHere<Kafka extends EmbeddedKafka>(
+async function startHere<Kafka extends RunningBroker | RunningCluster>(
   Running: new (parts: KafkaParts) => Kafka,
   options: StartBrokerOptions & StartClusterOptions,
 ): Promise<Kafka> {
@@ -89,5 +89,6 @@ async function startHere<Kafka extends EmbeddedKafka>(
   const kafka = new Running(parts)
   const hasFiles = typeof options.storage === 'object'
   kafka.on('closed', watchForStarvation(parts.instruments.machineClock, hasFiles))
-  return kafka
+  const value = async () => (await import('./admin-port.ts')).openAdminPort(kafka, parts)
+  return Object.defineProperty(kafka, OPEN_ADMIN_PORT, { value })
 }

@@ -2,14 +2,11 @@ import { hostPort } from '../base/host-port.ts'
 import { OFFSETS_TOPIC } from '../config/internal-topics.ts'
 import { packImage, unpackImage } from '../env/memory/disk-image.ts'
 import { MemoryDisk } from '../env/memory/memory-disk.ts'
-import { LOOPBACK } from '../launch/node-settings.ts'
 import { MEMORY_DIRECTORY } from '../launch/plan-cluster.ts'
-import type { AdminPort } from './admin-port.ts'
 import type { RunningNode } from './cluster/running-node.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { EmbeddedBroker } from './contract.ts'
 import { removeMembers } from './groups.ts'
-import { OPEN_ADMIN_PORT } from './open-admin-port.ts'
 import { type KafkaParts, RunningKafka } from './running-kafka.ts'
 import { BROKER, checkingCalls } from './signatures.ts'
 
@@ -21,7 +18,6 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
   readonly #node: RunningNode
   readonly #parts: KafkaParts
   #clusterId: string
-  #adminPort: AdminPort | undefined
   #restored: Promise<unknown> = Promise.resolve()
 
   constructor(parts: KafkaParts) {
@@ -91,25 +87,12 @@ export class RunningBroker extends RunningKafka implements EmbeddedBroker {
     await this.consumers.ofGroups()
   }
 
-  async [OPEN_ADMIN_PORT](): Promise<string> {
-    const { AdminPort } = await import('./admin-port.ts')
-    const { here, instruments } = this.#parts
-    const { config, logger } = this.view.newest
-    const port = new AdminPort(0, config, instruments)
-    this.#adminPort = port
-    const url = await port.open(logger, here, LOOPBACK)
-    await port.control(this, here, undefined)
-    return url
-  }
-
   protected override emptied(): Promise<void> {
     return prepareGroups(this.view)
   }
 
   protected override async stopNodes(): Promise<void> {
     await this.#restored
-    await this.#adminPort?.stopServing()
-    await this.#adminPort?.close()
     await super.stopNodes()
   }
 }

@@ -1,6 +1,6 @@
 import { type ServiceAddresses, type StartBrokerOptions, startBroker } from 'ottla'
 import { SERVICES } from '../../launch/table.ts'
-import { OPEN_ADMIN_PORT } from '../open-admin-port.ts'
+import { OPEN_ADMIN_PORT, type OpenAdminPort } from '../open-admin-port.ts'
 
 /** The broker of a whole test run. */
 export interface SharedBroker {
@@ -26,12 +26,17 @@ const OPTIONAL = [
 export async function startSharedBroker(options: StartBrokerOptions): Promise<SharedBroker> {
   const broker = await startBroker(options)
   const { bootstrapServers, brokers, ca, env } = broker
-  const adminUrl: string = await Object(broker)[OPEN_ADMIN_PORT]()
+  const adminPort: OpenAdminPort = await Object(broker)[OPEN_ADMIN_PORT]()
   const present = OPTIONAL.flatMap((name) => (broker[name] ? [[name, broker[name]]] : []))
   return {
     addresses: { bootstrapServers, brokers: [...brokers], ...Object.fromEntries(present) },
-    variables: { ...env, OTTLA_ADMIN_URL: adminUrl, ...(ca !== undefined && { OTTLA_CA: ca }) },
+    variables: {
+      ...env,
+      OTTLA_ADMIN_URL: adminPort.url,
+      ...(ca !== undefined && { OTTLA_CA: ca }),
+    },
     async close(hasPassed) {
+      await adminPort.close()
       const text = hasPassed ? broker.chaos()?.summary : broker.explain()
       await broker.close()
       return text
