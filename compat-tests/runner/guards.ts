@@ -130,6 +130,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   orders: ['examples/orders/', 'src/embed/', 'src/launch/', ...own('orders/')],
   'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/', ...own('replace-kafka/')],
   spring: [
+    'docs/guides/spring.md',
     'deploy/maven/',
     'examples/spring/',
     'src/cli/commands/',
