@@ -1,6 +1,6 @@
 // A copy of the last release in which today's package has replaced that of the release.
 import { execFileSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RELEASES } from '../../test/releases/archives.ts'
@@ -30,10 +30,13 @@ export function releaseWithTodaysPackage(commit: string): string {
   execFileSync('npm', ['run', 'generate'], { cwd: folder })
 
   const today = join(ottlaMain, '../..')
-  const { files } = JSON.parse(readFileSync(join(today, 'package.json'), 'utf8'))
+  const manifest = JSON.parse(readFileSync(join(today, 'package.json'), 'utf8'))
+  // The suites of a release may pack with scripts, which would replace today's build.
+  manifest.scripts.prepack = undefined
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest))
   // Other suites are writing to the cache.
   const filter = (path: string) => !path.endsWith('.compile-cache')
-  for (const name of ['package.json', ...files.filter((each: string) => !each.startsWith('!'))]) {
+  for (const name of manifest.files.filter((each: string) => !each.startsWith('!'))) {
     rmSync(join(folder, name), { recursive: true, force: true })
     cpSync(join(today, name), join(folder, name), { recursive: true, filter })
   }
