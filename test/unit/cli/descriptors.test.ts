@@ -50,7 +50,9 @@ onLinux(
       expect(sizes).toEqual(PARTITIONS.map(() => (round + 1) * records.length))
       expect((await stop(signal)).stdout).not.toContain('EMFILE')
     }
-    expect(fs.readdirSync(path.join(scratch, 'wide'))).toContain('.kafka_cleanshutdown')
+    // A clean stop leaves the first marker if it keeps the write-ahead log, and else the second.
+    const files = fs.readdirSync(path.join(scratch, 'wide'))
+    expect(files.join()).toMatch(/\.ottla-stopped|\.kafka_cleanshutdown/)
   },
 )
 
