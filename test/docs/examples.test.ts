@@ -13,8 +13,13 @@ describe('examples/README.md', () => {
     const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md')
     const isRun = (name: string) =>
       commands.some((step) => step.command.includes(`examples/${name}`))
-    // These need PostgreSQL, or Python and Java. Suites of compat-tests run them.
-    expect(folders.filter((name) => !isRun(name))).toEqual(['cdc', 'replace-kafka', 'spring'])
+    // These need PostgreSQL, NestJS, or Python and Java. Suites of compat-tests run them.
+    expect(folders.filter((name) => !isRun(name))).toEqual([
+      'cdc',
+      'nestjs',
+      'replace-kafka',
+      'spring',
+    ])
   })
 
   for (const { command, output } of commands) {

@@ -6,7 +6,7 @@ import {
   type StartBrokerOptions,
   startBroker,
 } from '../../../src/embed/index.ts'
-import { NodeClock } from '../../../src/env/node/clock.ts'
+import { PauseAwareClock } from '../../../src/env/pause-aware-clock.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
@@ -101,7 +101,7 @@ describe('faults', () => {
     const broker = await started()
     const slow = await producerOf(broker, { clientId: 'slow-1' })
     const quick = await producerOf(broker, { clientId: 'quick' })
-    const timers = vi.spyOn(NodeClock.prototype, 'after')
+    const timers = vi.spyOn(PauseAwareClock.prototype, 'after')
     onTestFinished(() => timers.mockRestore())
     const delayMs = 1_234_567
     broker.faults.add({ api: 'Produce', clientId: /^slow-/, action: { delayMs } })

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, 
 import { adminApi, adminRoutes } from '../../../src/embed/admin-api.ts'
 import { AdminBrokers } from '../../../src/embed/admin-brokers.ts'
 import * as library from '../../../src/embed/index.ts'
+import { OPEN_ADMIN_PORT, type OpenAdminPort } from '../../../src/embed/open-admin-port.ts'
 import { matchers } from '../../../src/embed/runners/matchers.ts'
 import { OttlaContainer } from '../../../src/embed/runners/testcontainers.ts'
 import { nodeHttp } from '../../../src/env/node/http.ts'
@@ -40,6 +41,7 @@ const DATA = new Set(['key', 'value', 'configs', 'headers'])
 let broker: library.EmbeddedBroker
 let cluster: library.EmbeddedCluster
 let snapshot: Buffer
+let adminPort: OpenAdminPort
 
 beforeAll(async () => {
   const { topics, groups } = START
@@ -48,6 +50,8 @@ beforeAll(async () => {
   await broker.produce('orders', [PRODUCED])
   await broker.subscriptions.create({ name: 'hook', topic: 'other', url: broker.httpUrl })
   snapshot = broker.snapshot()
+  adminPort = await broker[OPEN_ADMIN_PORT]()
+  return () => adminPort.close()
 })
 afterAll(() => broker.findings().then(() => Promise.all([broker.close(), cluster.close()])))
 
@@ -63,8 +67,16 @@ const starting =
 /** By interface: an object that has it, and the arguments of a right call of each method. */
 const API = {
   library: [
-    () => ({ startBroker: starting(startBroker), startCluster: starting(startCluster) }),
-    { startBroker: [START], startCluster: [{ host: HOST, brokers: 1, topics: TOPICS }] },
+    () => ({
+      startBroker: starting(startBroker),
+      startCluster: starting(startCluster),
+      connectBroker: starting(library.connectBroker),
+    }),
+    {
+      startBroker: [START],
+      startCluster: [{ host: HOST, brokers: 1, topics: TOPICS }],
+      connectBroker: () => [{ adminUrl: adminPort.url, user: GATEWAYS.users[0] }],
+    },
   ],
   EmbeddedKafka: [
     () => broker,
