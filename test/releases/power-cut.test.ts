@@ -25,6 +25,7 @@ it('format 2 opens whole after a power cut, and a clean stop leaves what format 
   extract('557815b5', 'three-nodes', former)
   const ofFormat1 = kindsOfFiles(former)
   const newKinds = () => kindsOfFiles(ours).filter((kind) => !ofFormat1.includes(kind))
+  expect(newKinds()).toContain('ottla-#.wal')
 
   const deployment = await nodes(1, 'SIGTERM')(built, ours)
   onTestFinished(() => deployment.end())
@@ -48,7 +49,6 @@ it('format 2 opens whole after a power cut, and a clean stop leaves what format 
   expect(ledger?.partitions.find(({ partition }) => partition === 1)?.offset).toBe('2')
   await admin.disconnect()
 
-  expect(newKinds()).toContain('ottla-#.wal')
   await deployment.end()
   // Earlier releases ignore it.
   expect(newKinds()).toEqual(['log-summary-checkpoint'])
