@@ -20,7 +20,7 @@ const INSTALLATION_SECONDS: readonly (readonly [RegExp, number])[] = [
   [/^(tests|sim|disk)-/, 0],
   [/^containers-(go|rust)$/, 540],
   [/^containers/, 400],
-  [/^(go-vet|redelivery|confluent-rust|node-apps)$/, 270],
+  [/^(go-vet|redelivery|confluent-rust|node-apps|spring)$/, 270],
   [/-go$|^(sarama|chaos|manual)$/, 150],
   [/^/, 45],
 ]
@@ -73,8 +73,16 @@ function candidateOf(name: string, { results, changes }: Committed): Candidate {
   return { name, seconds, hasChanged: changed !== undefined, age: since.commits, reason }
 }
 
-/** Takes the suites whose files have changed, then the others, and of each the oldest first. */
+/**
+ * Takes the suites whose files have changed, then the others, and of each the oldest first. What has
+ * changed since the newest record goes first, or suites that earlier runs left out would displace it.
+ */
 export function planOf(committed: Committed): Plan {
+  const known = [...committed.changes.values()].flatMap((changes) => changes ?? [])
+  const { files = [] } = known.sort((a, b) => a.commits - b.commits)[0] ?? {}
+  const ofNewest = new Set(
+    committed.names.filter((it) => files.some((path) => isGuarding(it, path))),
+  )
   const isRequired = ({ name, hasChanged }: Candidate) =>
     hasChanged && ON_EVERY_CHANGE.includes(name)
   // Each commit has another order for suites of one age, so that none of them is always last.
@@ -86,6 +94,7 @@ export function planOf(committed: Committed): Plan {
     .sort(
       (a, b) =>
         Number(isRequired(b)) - Number(isRequired(a)) ||
+        Number(ofNewest.has(b.name)) - Number(ofNewest.has(a.name)) ||
         Number(b.hasChanged) - Number(a.hasChanged) ||
         b.age - a.age ||
         hashOf(a) - hashOf(b),

@@ -51,10 +51,14 @@ it.each([
   ['no record', undefined],
   ['a failure', { ...pass('new', 0), failed: 1 }],
   ['an unknown commit', pass('gone', 0.5)],
-])('a suite with %s comes first', (_what, result) => {
-  const suites = { 'tests-log': pass('old', 1), 'tests-sql': result }
-  expect(chosen(suites, ['src/broker/log/a.ts'])).toEqual(['tests-sql'])
-})
+])(
+  'a suite with %s follows those of the newest change, and precedes all others',
+  (_what, result) => {
+    const suites = { 'tests-log': pass('old', 1), 'tests-sql': result }
+    expect(chosen(suites, ['src/broker/log/a.ts'])).toEqual(['tests-log'])
+    expect(chosen(suites)).toEqual(['tests-sql'])
+  },
+)
 
 it('only the commit decides between suites of one age', () => {
   const [a, b] = [{ 'tests-log': pass('old', 1) }, { 'tests-sql': pass('old', 1) }]
