@@ -21,13 +21,17 @@ const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 
 /**
  * Describes the cluster. If the bootstrap servers are controllers, `brokers` lists the controllers
- * (KIP-919).
+ * (KIP-919). Only brokers with KIP-1073 heed `includesFenced`.
  */
-export async function describeCluster(client: KafkaClient): Promise<ClusterInfo> {
+export async function describeCluster(
+  client: KafkaClient,
+  { includesFenced = false } = {},
+): Promise<ClusterInfo> {
   return client.withRetries(async () => {
     const connection = await client.anyBroker()
     const response = await connection.request('DescribeCluster', {
       includeClusterAuthorizedOperations: false,
+      includeFencedBrokers: includesFenced && (connection.versionOf('DescribeCluster') ?? 0) >= 2,
       endpointType: ENDPOINT_TYPES[isController(connection) ? 'controller' : 'broker'],
     })
     throwIfError(response)

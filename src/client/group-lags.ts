@@ -2,12 +2,13 @@ import { ErrorCode } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import { inChunks } from '../base/in-chunks.ts'
 import type { BrokerConnection } from './broker-connection.ts'
-import { ifAvailable } from './broker-error.ts'
+import { errorIn, ifAvailable } from './broker-error.ts'
 import { subscribedIn } from './committed-offsets.ts'
 import { describeAnyGroups } from './group-descriptions.ts'
 import type { GroupListing } from './groups.ts'
 import type { KafkaClient } from './kafka-client.ts'
-import { OffsetTime, offsetsAt } from './offsets.ts'
+import { OffsetTime } from './offsets.ts'
+import { knownOffsets } from './partial-reads.ts'
 import { ledIn } from './partition-sizes.ts'
 import { type Position, partitionKey, type TopicPartition } from './topic-partition.ts'
 import { totalLag, withUncommittedLag } from './uncommitted-lag.ts'
@@ -34,7 +35,7 @@ export interface PartitionLag extends TopicPartition {
   readonly lag: number | undefined
 }
 
-/** The end offsets of a topic's partitions. That of a partition without a leader is undefined. */
+/** The end offsets of a topic's partitions. One that no leader tells is undefined. */
 type EndsOf = (topic: string) => readonly (number | undefined)[]
 
 /**
@@ -166,7 +167,11 @@ async function shareProgress(coordinator: BrokerConnection, groupIds: readonly s
   const { groups } = await coordinator.request('DescribeShareGroupOffsets', {
     groups: groupIds.map((groupId) => ({ groupId, topics: null })),
   })
-  return groups.filter(isGood).map(({ groupId, topics }): ProgressOfGroup => {
+  // The other partitions of a group would pass for all of them.
+  const whole = groups.filter(({ topics }) =>
+    topics.every(({ partitions }) => !partitions.some((each) => errorIn(each)?.isRetriable)),
+  )
+  return whole.filter(isGood).map(({ groupId, topics }): ProgressOfGroup => {
     const positions = topics.flatMap(({ topicName: topic, partitions }) =>
       partitions
         .filter((each) => isGood(each) && each.startOffset >= 0)
@@ -185,7 +190,7 @@ async function endOffsets(
 ): Promise<(readonly [string, ReturnType<EndsOf>])[]> {
   if (names.length === 0) return []
   const { topics } = await client.metadata(names)
-  const ends = await offsetsAt(client, ledIn(topics), OffsetTime.latest)
+  const { offsets: ends } = await knownOffsets(client, ledIn(topics), OffsetTime.latest)
   return topics.map(({ name, partitions }) => {
     const topic = name ?? ''
     return [topic, partitions.map((_, partition) => ends.get(partitionKey({ topic, partition })))]

@@ -2,6 +2,7 @@ import { type CommittedOffset, committedOffsets, subscribedSince } from './commi
 import type { GroupDescription, MemberDescription } from './group-descriptions.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { OffsetTime, offsetsAt } from './offsets.ts'
+import { knownOffsets } from './partial-reads.ts'
 import { ledIn } from './partition-sizes.ts'
 import { type ShareProgress, shareOffsets } from './share-offsets.ts'
 import { startingPoints } from './starting-points.ts'
@@ -12,7 +13,7 @@ export interface GroupPartition extends TopicPartition {
   readonly committed:
     | (Omit<CommittedOffset, 'metadata'> & Pick<ShareProgress, 'problem'>)
     | undefined
-  /** Undefined if the partition has no leader, or does not exist any more. */
+  /** Undefined if no leader tells it, or if the partition does not exist any more. */
   readonly endOffset: number | undefined
   /** Undefined if it is unknown. */
   readonly lag: number | undefined
@@ -38,8 +39,9 @@ export function groupProgress(
   client: KafkaClient,
   groups: readonly GroupDescription[],
 ): Promise<GroupProgress[]> {
+  const endsOf: EndsOf = (led) => offsetsAt(client, led, OffsetTime.latest)
   return Promise.all(
-    groups.map(async (group) => ({ group, partitions: await progressOf(client, group) })),
+    groups.map(async (group) => ({ group, partitions: await progressOf(client, group, endsOf) })),
   )
 }
 
@@ -49,7 +51,8 @@ export async function wholeProgress(
   group: GroupDescription,
 ): Promise<GroupProgress> {
   const since = group.kind === 'share' ? undefined : await subscribedSince(client, group.groupId)
-  const all = await progressOf(client, group, [...(since?.keys() ?? [])])
+  const endsOf: EndsOf = async (led) => (await knownOffsets(client, led, OffsetTime.latest)).offsets
+  const all = await progressOf(client, group, endsOf, [...(since?.keys() ?? [])])
   const uncommitted = all
     .filter(({ committed }) => committed === undefined)
     .map(({ lag: _, ...each }) => ({ sinceMs: since?.get(each.topic), ...each }))
@@ -58,10 +61,13 @@ export async function wholeProgress(
   return { group, partitions: all.map((each) => byPartition.get(partitionKey(each)) ?? each) }
 }
 
+type EndsOf = (led: readonly TopicPartition[]) => Promise<ReadonlyMap<string, number>>
+
 /** Lists the partitions that are assigned or have an offset, and all of the `subscribed` topics. */
 async function progressOf(
   client: KafkaClient,
   { groupId, kind, members }: GroupDescription,
+  endsOf: EndsOf,
   subscribed: readonly string[] = [],
 ): Promise<GroupPartition[]> {
   const committed: readonly (Omit<CommittedOffset, 'metadata'> & {
@@ -84,7 +90,7 @@ async function progressOf(
   const { topics } = await client.withRetries(() =>
     client.metadata([...new Set([...names, ...subscribed])]),
   )
-  const ends = await offsetsAt(client, ledIn(topics), OffsetTime.latest)
+  const ends = await endsOf(ledIn(topics))
   const isSubscribed = new Set(subscribed)
   const uncommitted = topics
     .flatMap(({ name, partitions }) =>

@@ -10,31 +10,39 @@ export interface GroupListing {
   readonly state: string
 }
 
+interface GroupFilter {
+  readonly states?: readonly string[]
+  readonly types?: readonly string[]
+}
+
 /** Lists the groups of all brokers, sorted by id. */
-export async function listGroups(
-  client: KafkaClient,
-  filter: { readonly states?: readonly string[]; readonly types?: readonly string[] } = {},
-): Promise<GroupListing[]> {
-  const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] }
+export function listGroups(client: KafkaClient, filter: GroupFilter = {}): Promise<GroupListing[]> {
   return client.withRetries(async () => {
     const nodes = await client.nodes()
-    const responses = await Promise.all(
-      nodes.map(async ({ id }) => {
-        const response = await client.sendToBroker(id, 'ListGroups', request)
-        throwIfError(response)
-        return response.groups
-      }),
-    )
-    return responses
-      .flat()
-      .map(({ groupId, protocolType, groupState, groupType }) => ({
-        groupId,
-        protocolType,
-        state: groupState,
-        type: groupType,
-      }))
-      .sort((left, right) => (left.groupId < right.groupId ? -1 : 1))
+    const responses = await Promise.all(nodes.map(({ id }) => groupsOfBroker(client, id, filter)))
+    return responses.flat().sort(byGroupId)
   })
+}
+
+/** Lists the groups that one broker coordinates, without retries. */
+export async function groupsOfBroker(
+  client: KafkaClient,
+  nodeId: number,
+  filter: GroupFilter = {},
+): Promise<GroupListing[]> {
+  const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] }
+  const response = await client.sendToBroker(nodeId, 'ListGroups', request)
+  throwIfError(response)
+  return response.groups.map(({ groupId, protocolType, groupState, groupType }) => ({
+    groupId,
+    protocolType,
+    state: groupState,
+    type: groupType,
+  }))
+}
+
+export function byGroupId(left: GroupListing, right: GroupListing): number {
+  return left.groupId < right.groupId ? -1 : 1
 }
 
 /**

@@ -197,9 +197,12 @@ export class KafkaClient {
   }
 
   /** Repeats `run` while it fails with temporary errors. It must be safe to repeat. */
-  async withRetries<Value>(run: () => Promise<Value>): Promise<Value> {
+  async withRetries<Value>(
+    run: () => Promise<Value>,
+    timeoutMs = this.settings.timeoutMs,
+  ): Promise<Value> {
     const { clock } = this.world
-    const endMs = clock.monotonicMs() + this.settings.timeoutMs
+    const endMs = clock.monotonicMs() + timeoutMs
     const backoff = new Backoff({ firstMs: 50, longestMs: 1_000 })
     for (;;) {
       try {

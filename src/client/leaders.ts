@@ -71,13 +71,20 @@ export class Leaders {
    * leader.
    */
   of(partition: TopicPartition): number {
-    const leader = this.#leaders.get(partitionKey(partition))
+    const leader = this.idOf(partition)
+    if (leader >= 0) return leader
+    throw new BrokerError(
+      ErrorCode.LEADER_NOT_AVAILABLE,
+      `${partitionKey(partition)} has no leader`,
+    )
+  }
+
+  /** Like `of`, but returns -1 for a partition without a leader. */
+  idOf(partition: TopicPartition): number {
     const name = partitionKey(partition)
-    if (leader === undefined) {
-      throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no partition ${name}`)
-    }
-    if (leader < 0) throw new BrokerError(ErrorCode.LEADER_NOT_AVAILABLE, `${name} has no leader`)
-    return leader
+    const leader = this.#leaders.get(name)
+    if (leader !== undefined) return leader
+    throw new BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no partition ${name}`)
   }
 
   byLeader<Each extends TopicPartition>(

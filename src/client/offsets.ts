@@ -78,6 +78,22 @@ export async function offsetsOfLeader(
   isolation: IsolationLevel,
   replicaId = -1,
 ): Promise<ReadonlyMap<string, OffsetResponse>> {
+  const responses = new Map<string, OffsetResponse>()
+  const answers = await answersOfLeader(leader, questions, isolation, replicaId)
+  for (const { errorCode, ...response } of answers) {
+    if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
+    responses.set(partitionKey(response), response)
+  }
+  return responses
+}
+
+/** Like `offsetsOfLeader`, but each partition has its own error code. */
+export async function answersOfLeader(
+  leader: BrokerConnection,
+  questions: readonly OffsetQuestion[],
+  isolation: IsolationLevel,
+  replicaId = -1,
+): Promise<(OffsetResponse & { readonly errorCode: number })[]> {
   const { topics } = await leader.request('ListOffsets', {
     replicaId,
     isolationLevel: isolation === 'read_committed' ? 1 : 0,
@@ -89,13 +105,9 @@ export async function offsetsOfLeader(
       })),
     })),
   })
-  const responses = new Map<string, OffsetResponse>()
-  for (const { name: topic, partitions } of topics) {
-    for (const { partitionIndex: partition, errorCode, offset, timestamp } of partitions) {
-      if (errorCode !== ErrorCode.NONE) throw errorOfLeader(errorCode)
-      const response = { topic, partition, offset, timestampMs: timestamp }
-      responses.set(partitionKey(response), response)
-    }
-  }
-  return responses
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, errorCode, offset, timestamp: timestampMs }) => {
+      return { topic, partition, errorCode, offset, timestampMs }
+    }),
+  )
 }

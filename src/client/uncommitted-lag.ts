@@ -64,14 +64,19 @@ function keyOf(partition: TopicPartition, time: number): string {
 }
 
 /**
- * Sums the lag of a group. The sum is unknown if the lag behind a committed offset is, and if it
- * would be 0 only for lack of knowledge.
+ * Sums the lag of a group. The sum is unknown if an end offset is, or the lag behind a committed
+ * offset, and if it would be 0 only for lack of knowledge.
  */
 export function totalLag(
-  partitions: readonly { readonly committed?: unknown; readonly lag: number | undefined }[],
+  partitions: readonly {
+    readonly committed?: unknown
+    readonly endOffset?: number | undefined
+    readonly lag: number | undefined
+  }[],
 ): number | undefined {
   const unknown = partitions.filter(({ lag }) => lag === undefined)
-  if (unknown.some(({ committed }) => committed !== undefined)) return undefined
+  if (unknown.some((each) => each.committed !== undefined || each.endOffset === undefined))
+    return undefined
   const total = partitions.reduce((sum, { lag = 0 }) => sum + lag, 0)
   return total === 0 && (unknown.length > 0 || partitions.length === 0) ? undefined : total
 }
