@@ -15,6 +15,8 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/recovery/folder-content.ts': 'readWhole',
     'log/keys/load-runs.ts': 'close list open sizeBytes',
     'log/directories/log-loader.ts': 'list',
+    'log/directories/directory-start.ts': 'list makeDirectory readWhole',
+    'log/directories/last-run.ts': 'readWhole',
     'log/log.ts': 'makeDirectory',
     'log/directories/make-directory.ts': 'list makeDirectory',
     'log/directories/meta-properties.ts': 'list readWhole',
@@ -45,7 +47,7 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'A request creates, truncates, moves or deletes a log. The rest of them run at the start.': {
     'log/keys/copy-runs.ts': 'list open rename sizeBytes',
-    'log/directories/log-directory.ts': 'list makeDirectory readWhole rename',
+    'log/directories/log-directory.ts': 'readWhole rename',
     'log/directories/log-folders.ts': 'list makeDirectory rename',
     'log/directories/log-moves.ts': 'makeDirectory',
     'log/directories/own-files.ts': 'close list makeDirectory open readSync readWhole rename',
@@ -71,7 +73,7 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'They follow an error of the disk, or run when the node stops.': {
     'log/keys/key-index.ts': 'list',
-    'log/recovery/sync-failure-marker.ts': 'makeDirectory open readWhole',
+    'log/recovery/markers.ts': 'makeDirectory open readWhole',
     'log/wal/write-ahead-log.ts': 'close',
   },
 }

@@ -7,6 +7,7 @@ import { LogCleaner } from './cleaner/log-cleaner.ts'
 import { Ballast } from './directories/ballast.ts'
 import { withBallast } from './directories/ballast-disk.ts'
 import { cordonedProblem } from './directories/cordoned-directories.ts'
+import { stopDirectory } from './directories/directory-stop.ts'
 import { LogDirectory } from './directories/log-directory.ts'
 import { claimDirectories, LogLoader, mainFirst } from './directories/log-loader.ts'
 import { type BegunCopy, LogMoves } from './directories/log-moves.ts'
@@ -110,12 +111,11 @@ export class LogManager {
   }
 
   async #openAll(): Promise<void> {
-    this.#begunCopies.push(...(await this.#loader.openAll(this.#context)))
-    await this.#settleDoubles()
-    await this.#missing.lookForDirectories()
-    for (const directory of this.directories) {
-      await directory.opened()
-    }
+    const begunCopies = await this.#loader.openAll(this.#context, async () => {
+      await this.#settleDoubles()
+      await this.#missing.lookForDirectories()
+    })
+    this.#begunCopies.push(...begunCopies)
   }
 
   /**
@@ -365,11 +365,8 @@ export class LogManager {
     let closed = 0
     const onClosed = () => this.#options.onClosed?.(++closed, total)
     for (const directory of this.directories) {
-      await directory.close(
-        brokerEpoch,
-        foreignClean && (wasInService || directory.wasClean),
-        onClosed,
-      )
+      const isClean = foreignClean && (wasInService || directory.wasClean)
+      await stopDirectory(this.disk, directory, isClean ? brokerEpoch : undefined, onClosed)
     }
   }
 }

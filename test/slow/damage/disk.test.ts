@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { ErrorCode, errorName } from '#protocol'
 import { CHECKPOINTS } from '../../../src/broker/log/checkpoints/checkpoints.ts'
-import { markSyncFailure } from '../../../src/broker/log/recovery/sync-failure-marker.ts'
+import { markCacheUntrusted } from '../../../src/broker/log/recovery/markers.ts'
 import * as FILE_NAMES from '../../../src/broker/log/segments/file-names.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../../src/config/internal-topics.ts'
 import type { DiskImage } from '../../../src/env/memory/disk-image.ts'
@@ -132,7 +132,7 @@ async function wornState(): Promise<State> {
   const disk = new MemoryDisk(stopped.image)
   await disk.remove(lost)
   await withNode(state, disk, async () => undefined)
-  markSyncFailure(disk, '/data')
+  markCacheUntrusted(disk, '/data')
   return { ...state, image: disk.image() }
 }
 

@@ -8,7 +8,7 @@ import {
   offsetsIn,
   parseChecked,
 } from './checkpoint-files.ts'
-import type { LogSummary } from './log-summary.ts'
+import type { LogSummary, UnsyncedStop } from './log-summary.ts'
 
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
 export const LOG_STARTS = 'log-start-offset-checkpoint'
@@ -44,6 +44,8 @@ export class Checkpoints {
   readonly areSummariesCurrent: boolean
   /** False if Kafka's recovery point file is missing or damaged. A clean stop always leaves one. */
   readonly hasRecoveryPoints: boolean
+  /** True if the last stop has left any log to the write-ahead log. */
+  readonly hasUnsyncedStop: boolean
   /** Names of the files that exist and cannot be used. */
   readonly damagedFiles: string[] = []
   readonly #disk: Disk
@@ -80,6 +82,7 @@ export class Checkpoints {
     this.hasRecoveryPoints = recoveryPoints !== undefined
     this.areSummariesCurrent = generation >= (recoveryPoints?.generation ?? 0)
     for (const { folder, summary } of rows) if (summary) this.summaries.set(folder, summary)
+    this.hasUnsyncedStop = rows.some(({ folder }) => this.stopOf(folder) !== undefined)
   }
 
   #read(name: string) {
@@ -109,6 +112,10 @@ export class Checkpoints {
   topicWithId(topicId: string): string | undefined {
     this.#folders ??= new Map([...this.summaries].map(([folder, each]) => [each.topicId, folder]))
     return partitionOfFolder(this.#folders.get(topicId) ?? '')?.topic
+  }
+
+  stopOf(folder: string): UnsyncedStop | undefined {
+    return this.areSummariesCurrent ? this.summaries.get(folder)?.stop : undefined
   }
 
   /** Returns where the records of a folder ended at least, or 0 if that is unknown. */

@@ -3,6 +3,7 @@ import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
 import { encodeProducers } from '../producers/producer-snapshot.ts'
+import type { LogSlice } from '../reading/batch-reader.ts'
 import type { RecoveredLog } from '../recovery/recovered-log.ts'
 import { type LogHints, syncedOffsetOf } from '../recovery/recovery-options.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -32,7 +33,7 @@ export class DeferredSyncs {
     this.#parts = parts
   }
 
-  get wal(): LogWalClient | undefined {
+  get #wal(): LogWalClient | undefined {
     return this.#parts.writer.wal
   }
 
@@ -42,13 +43,13 @@ export class DeferredSyncs {
     const { active } = segments
     const { deferral, summary } = hints
     const { logStartOffset, logEndOffset } = found
-    if (deferral === undefined || this.wal === undefined) return false
+    if (deferral === undefined || this.#wal === undefined) return false
     const isKnown = summary !== undefined || hints.isIdLogged === true || deferral.hasEntries
     if (!isKnown || active?.baseOffset !== found.checkedFrom) return false
     if (!found.damaged.isEmpty || found.hasOpenGap || summary?.isBeingCut) return false
     const synced = Math.min(Math.max(syncedOffsetOf(hints), logStartOffset), logEndOffset)
     writer.foundUnsynced(active, synced)
-    this.wal.countDurable(0, Math.min(deferral.durableOffset, logEndOffset))
+    this.#wal.countDurable(0, Math.min(deferral.durableOffset, logEndOffset))
     files.folder.skipSync(hints.recoveryPoint > 0 || deferral.hasEntries)
     if (found.uncutBytes > 0) this.#cut = { segment: active, sizeBytes: found.uncutBytes }
     const hasRebuilt =
@@ -59,11 +60,13 @@ export class DeferredSyncs {
     return true
   }
 
-  /** Counts a batch of the write-ahead log as durable, if the log has it. */
-  foundInWal(batch: Buffer): void {
+  /** Notes a batch of the write-ahead log. If `isDurable`, it counts as such where the log has it. */
+  foundInWal(batch: Buffer, isDurable: boolean): void {
+    this.#wal?.found()
+    if (!isDurable) return
     const endOffset = lastOffsetOf(batch, 0) + 1
     if (endOffset > this.#log.logEndOffset || endOffset <= this.#log.recoveryPoint) return
-    this.wal?.countDurable(baseOffsetOf(batch, 0), endOffset)
+    this.#wal?.countDurable(baseOffsetOf(batch, 0), endOffset)
     this.arePending = true
   }
 
@@ -75,8 +78,23 @@ export class DeferredSyncs {
   /** Resolves to whether replay would find the folder, after trying to see to that. */
   async prepareFolder(): Promise<boolean> {
     const { files, writer } = this.#parts
-    await writer.attempt(async () => files.folder.prepare(this.wal))
+    await writer.attempt(async () => files.folder.prepare(this.#wal))
     return files.folder.isDurable
+  }
+
+  /** Copies written batches to the write-ahead log. Returns false if it does not take them. */
+  copyToWal(from: number, { nextOffset, chunks, sizeBytes }: LogSlice): boolean {
+    return this.#wal?.add(from, nextOffset, chunks, sizeBytes) === true
+  }
+
+  /** Syncs all that replay has found, so that the write-ahead log may forget it. */
+  async syncReplayed(): Promise<void> {
+    try {
+      await this.#parts.writer.flush()
+      await this.#wal?.sync()
+    } catch (error) {
+      if (!(error instanceof KafkaError && this.#log.isAbandoned)) throw error
+    }
   }
 
   /** Syncs what the write-ahead log has not made durable. A failure shows in the log's offsets. */
@@ -108,7 +126,7 @@ export class DeferredSyncs {
     const { segments, files, writer, producers } = this.#parts
     const { active } = segments
     const { logEndOffset: endOffset, localLogStartOffset, damage } = this.#log
-    if (!this.hasChanged || active === undefined || this.wal === undefined) return false
+    if (!this.hasChanged || active === undefined || this.#wal === undefined) return false
     if (damage.length > 0 || files.hasUnstored || writer.durableOffset < endOffset) return false
     if (active.baseOffset > Math.max(checkpointed, localLogStartOffset)) return false
     if (active.sizeBytes - active.floorPosition(checkpointed) > MAX_UNCHECKED_BYTES) return false

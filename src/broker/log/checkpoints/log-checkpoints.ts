@@ -33,7 +33,7 @@ export class LogCheckpoints {
     if (topicId !== undefined && hints.isIdLogged) await files.folder.assignLoggedId(topicId)
     else if (topicId !== undefined) await files.folder.assignId(topicId, segments.count > 0)
     // After a failed sync, the entry with the topic id may never reach the disk.
-    if (hints.syncFailed) await files.storeTopicId()
+    if (hints.distrustsCache) await files.storeTopicId()
     if (segments.count === 0 || this.deferred.deferAtStart(found, hints)) return
     for (const segment of segments) {
       if (segment.baseOffset < found.checkedFrom) continue

@@ -1,12 +1,8 @@
 import type { DiskError } from '../../../env/env.ts'
 import type { CheckpointedLog, LogHome } from '../directories/log-home.ts'
 import type { LogEnv } from '../log-context.ts'
+import { isCacheUntrusted, markCacheTrusted, markCacheUntrusted } from '../recovery/markers.ts'
 import type { LogHints } from '../recovery/recovery-options.ts'
-import {
-  clearSyncFailure,
-  hasSyncFailure,
-  markSyncFailure,
-} from '../recovery/sync-failure-marker.ts'
 import { SerialQueue } from '../serial-queue.ts'
 import { checksumOf, formatCheckpoint, parsePairs } from './checkpoint-files.ts'
 import type { LogBounds } from './log-summary.ts'
@@ -67,8 +63,8 @@ export class OwnCheckpoints implements LogHome {
     const { logStartOffset = 0, recoveryPoint = 0 } = bounds ?? {}
     this.#recoveryPoint = recoveryPoint
     this.#logStartOffset = logStartOffset
-    const syncFailed = hasSyncFailure(this.#env.disk, this.#directory)
-    return { recoveryPoint, logStartOffset, clean: wasClean && !syncFailed, syncFailed }
+    const distrustsCache = isCacheUntrusted(this.#env.disk, this.#directory)
+    return { recoveryPoint, logStartOffset, clean: wasClean && !distrustsCache, distrustsCache }
   }
 
   async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
@@ -102,7 +98,7 @@ export class OwnCheckpoints implements LogHome {
   }
 
   settled(): Promise<void> {
-    return clearSyncFailure(this.#env.disk, this.#directory)
+    return markCacheTrusted(this.#env.disk, this.#directory)
   }
 
   closed(log: CheckpointedLog): Promise<void> {
@@ -110,7 +106,7 @@ export class OwnCheckpoints implements LogHome {
   }
 
   fail(error: DiskError): void {
-    markSyncFailure(this.#env.disk, this.#directory)
+    markCacheUntrusted(this.#env.disk, this.#directory)
     const fields = { reason: error.message, directory: this.#directory }
     this.#env.logger.error(fields, 'the log failed')
     this.#onFailure(error)

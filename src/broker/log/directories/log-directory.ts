@@ -5,32 +5,25 @@ import { type DirectoryLock, type Disk, DiskError } from '../../../env/env.ts'
 import { endOfTurn } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { CheckpointWriter } from '../checkpoints/checkpoint-writer.ts'
-import { Checkpoints } from '../checkpoints/checkpoints.ts'
+import type { Checkpoints } from '../checkpoints/checkpoints.ts'
 import { OWN_CHECKPOINT } from '../checkpoints/own-checkpoints.ts'
 import { isRetriable } from '../disk-errors.ts'
-import type { FlushPolicy, Log } from '../log.ts'
+import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
-import { lostFolders, topicIdOf } from '../recovery/lost-folders.ts'
-import type { LogHints } from '../recovery/recovery-options.ts'
-import { clearSyncFailure, markSyncFailure, placeMarker } from '../recovery/sync-failure-marker.ts'
+import { markCacheUntrusted } from '../recovery/markers.ts'
 import {
   CLEAN_SHUTDOWN,
   deletedFolderName,
   folderName,
   isDeletedFolder,
-  STOPPED,
   strayFolderName,
-  UNSYNCED,
 } from '../segments/file-names.ts'
-import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
 import { SerialQueue } from '../serial-queue.ts'
-import { recoverWal } from '../wal/replay.ts'
-import { storeTails } from '../wal/tails.ts'
 import { WriteAheadLog } from '../wal/write-ahead-log.ts'
 import type { Ballast } from './ballast.ts'
 import { FolderRemover } from './folder-remover.ts'
 import { FreeSpace } from './free-space.ts'
-import { LastRun } from './last-run.ts'
+import type { LastRun } from './last-run.ts'
 import { LogFolders } from './log-folders.ts'
 import type { CheckpointedLog, LogHome } from './log-home.ts'
 import { makeLogDirectory } from './make-directory.ts'
@@ -39,19 +32,13 @@ import { claimDirectory, ignoresCase } from './meta-properties.ts'
 /** Removed logs are collected for this many event loop turns, to share a checkpoint write. */
 const TURNS_PER_REMOVAL = 4
 
-/**
- * A stop syncs at most this many changed logs, which takes about ten syncs each. If there are more,
- * it keeps the write-ahead log instead.
- */
-const MAX_SYNCED_AT_STOP = 8
-
 /** The write-ahead log takes at most this share of a volume. */
 const WAL_MAX_SHARE = 1 / 16
 
 /**
  * One log directory: its logs, their checkpoints, and the state of its device. After a failure the
  * directory stays offline until the next start, because what the kernel reports about it can no
- * longer be trusted.
+ * longer be trusted. See also `directory-start.ts` and `directory-stop.ts`.
  */
 export class LogDirectory implements LogHome {
   readonly path: string
@@ -72,12 +59,7 @@ export class LogDirectory implements LogHome {
   readonly #env: LogEnv
   #lock: DirectoryLock | undefined
   readonly #onFailure: (directory: LogDirectory) => void
-  /** What `readState` has read. */
-  #read: { readonly checkpoints: Checkpoints; readonly lastRun: LastRun } | undefined
-  /** Folders that had records and were missing at the start, with no sign of a deletion. */
-  lostFolders: readonly string[] = []
-  /** Folders of deleted logs that were found at the start. */
-  #leftOvers: readonly string[] = []
+  #lastRun: LastRun | undefined
   /** True if everything was on disk at the last shutdown. */
   wasClean = false
   /** True if records acknowledged before this start may be lost, because they were never synced. */
@@ -86,12 +68,12 @@ export class LogDirectory implements LogHome {
   hasDeferredSyncs = false
   /** The topic ids that the checkpoints on disk may have for folders that were found without one. */
   readonly #listedIds = new Map<string, string>()
-  readonly #writer: CheckpointWriter
+  readonly writer: CheckpointWriter
   /** The write of checkpoints that the latest removals share. */
   #notingRemovals: Promise<void> | undefined
   readonly #removals = new SerialQueue()
-  readonly #remover: FolderRemover
-  #isClosed = false
+  readonly remover: FolderRemover
+  isClosed = false
 
   constructor(
     env: LogEnv,
@@ -103,28 +85,31 @@ export class LogDirectory implements LogHome {
     this.#env = env
     this.path = path
     this.folders = new LogFolders(env, path)
-    this.#remover = new FolderRemover(env.clock, (name) => this.#removeFolder(name))
+    this.remover = new FolderRemover(env.clock, (name) => this.#removeFolder(name))
     this.ballast = ballast
     this.space = new FreeSpace(env, config, path, (error) => {
-      if (!this.#isClosed) this.#tolerate(error, 'the free disk space cannot be determined')
+      if (!this.isClosed) this.tolerate(error, 'the free disk space cannot be determined')
     })
     this.#onFailure = onFailure
     const isOffline = () => this.offline !== undefined
-    this.#writer = new CheckpointWriter(env.clock, this.logs, () => this.#checkpoints, isOffline)
+    this.writer = new CheckpointWriter(env.clock, this.logs, () => this.checkpoints, isOffline)
   }
 
   get #disk(): Disk {
     return this.#env.disk
   }
 
-  get #checkpoints(): Checkpoints {
-    assert(this.#read !== undefined, 'the checkpoints have been read')
-    return this.#read.checkpoints
+  get lastRun(): LastRun {
+    assert(this.#lastRun !== undefined, 'the start has read the directory')
+    return this.#lastRun
   }
 
-  get #lastRun(): LastRun {
-    assert(this.#read !== undefined, 'the markers have been read')
-    return this.#read.lastRun
+  set lastRun(lastRun: LastRun) {
+    this.#lastRun = lastRun
+  }
+
+  get checkpoints(): Checkpoints {
+    return this.lastRun.checkpoints
   }
 
   /** Creates the directory if it is missing, and locks it. */
@@ -144,69 +129,8 @@ export class LogDirectory implements LogHome {
     this.ignoresCase = ignoresCase(this.#disk, this.path)
   }
 
-  /**
-   * Reads the checkpoints, removes the clean-shutdown marker, and returns the names of the folders.
-   */
-  async readState(flushPolicy: FlushPolicy): Promise<string[]> {
-    const checkpoints = new Checkpoints(this.#disk, this.path)
-    const hasWal = this.wal?.isEnabled === true
-    const lastRun = new LastRun(this.#env, this.path, checkpoints, { flushPolicy, hasWal })
-    this.#read = { checkpoints, lastRun }
-    const { recoveryPoints, logStarts, highWatermarks, cleaned, summaries } = checkpoints
-    for (const file of checkpoints.damagedFiles) {
-      this.#env.logger.warn({ directory: this.path, file }, 'a damaged checkpoint is ignored')
-    }
-    this.wasClean = lastRun.wasClean
-    this.mayHaveLost = lastRun.mayHaveLost
-    if (lastRun.hasSyncFailure) checkpoints.distrustFiles()
-    await lastRun.takeOver()
-    const entries = this.#disk.list(this.path)
-    const names = entries.filter(({ isDirectory }) => isDirectory).map(({ name }) => name)
-    const folders = names.filter((name) => !isDeletedFolder(name))
-    this.#leftOvers = names.filter(isDeletedFolder)
-    this.lostFolders = lostFolders(checkpoints, names)
-    this.hasDeferredSyncs = lastRun.defersSyncs && folders.length > 0
-    // If this process is killed in its recovery, the next one cannot see what is left to sync.
-    if (this.hasDeferredSyncs) markSyncFailure(this.#disk, this.path)
-    const found = new Set(folders)
-    for (const offsets of [recoveryPoints, logStarts, highWatermarks, cleaned, summaries]) {
-      for (const folder of offsets.keys()) if (!found.has(folder)) this.#writer.gone.add(folder)
-    }
-    return folders
-  }
-
-  /** Returns the folders that hold logs, among those that are named like partitions. */
-  partitionsAmong(folders: readonly string[]): string[] {
-    return this.folders.partitionsAmong(folders, this.#checkpoints, this.#lastRun.logged.topicIds)
-  }
-
-  /** Creates a lost folder anew. Recovery then finds that it lacks the checkpointed offsets. */
-  recreate(folder: string): void {
-    this.#disk.makeDirectory(`${this.path}/${folder}`)
-    this.#writer.gone.delete(folder)
-    this.#checkpoints.recoveryPoints.set(folder, this.#checkpoints.knownEndOf(folder))
-  }
-
-  /** Returns the topic id of a folder that was found at the start. */
-  async identify(folder: string): Promise<string | undefined> {
-    const path = `${this.path}/${folder}`
-    const stored =
-      parsePartitionMetadata(this.#disk.readWhole(`${path}/${PARTITION_METADATA}`)) ??
-      this.#lastRun.logged.topicIds.get(folder)
-    const { topicId, isReplaced } = topicIdOf(this.#checkpoints, folder, stored)
-    if (!isReplaced) return topicId
-    const target = strayFolderName(folder, this.#env.random.bytes(16).toString('hex'))
-    const fields = { path: `${this.path}/${target}`, topicId: stored, expectedTopicId: topicId }
-    this.#env.logger.error(fields, 'a folder with the id of another topic was set aside')
-    this.folders.renameAway(folder, target)
-    this.recreate(folder)
-    await this.#disk.syncDirectory(this.path)
-    await this.folders.returnOtherFiles([target])
-    return topicId
-  }
-
   /** Creates the write-ahead log. Must be called before any log is opened. */
-  startWal(context: LogContext, maxBytes: number): void {
+  createWal(context: LogContext, maxBytes: number): WriteAheadLog {
     this.wal = new WriteAheadLog(context, {
       path: this.path,
       maxBytes: () =>
@@ -214,49 +138,7 @@ export class LogDirectory implements LogHome {
       mayGrow: () => !this.refusesProducers,
       failed: (error) => this.fail(error),
     })
-  }
-
-  /** Gives the recovered logs what only the write-ahead log has. */
-  async replayWal(context: LogContext): Promise<void> {
-    const { wal, path } = this
-    if (wal === undefined || !this.#lastRun.needsReplay) return
-    const logs = [...this.logs.values()]
-    const { isDamaged } = await recoverWal(context, path, wal, logs, this.hasDeferredSyncs)
-    if (isDamaged) {
-      this.mayHaveLost = true
-      placeMarker(this.#disk, `${path}/${UNSYNCED}`)
-      await this.#disk.syncDirectory(path)
-    }
-    if (!this.mayHaveLost) this.#reportCutLogs()
-    // Clients must notice lost records, as after a crash.
-    this.wasClean &&= !this.mayHaveLost
-    const isNeeded =
-      isDamaged || logs.some(({ checkpoints }) => checkpoints.deferred.awaitsCheckpoint)
-    if (isNeeded || !this.hasDeferredSyncs) await wal.tryCheckpoint()
-    if (!this.hasDeferredSyncs) return
-    await storeTails(wal, logs)
-    await this.#clearSyncFailure()
-  }
-
-  /**
-   * Reports logs that end below their checkpointed high watermark. Recovery has cut damage there as
-   * if it were a torn write, but a torn write is never committed.
-   */
-  #reportCutLogs(): void {
-    // Checkpoints of earlier releases prove no loss: they may exceed what was durable.
-    if (!this.#checkpoints.hasSummaries) return
-    for (const [folder, { directory, logEndOffset }] of this.logs) {
-      const highWatermark = this.#checkpoints.highWatermarks.get(folder) ?? 0
-      if (logEndOffset >= highWatermark) continue
-      this.mayHaveLost = true
-      const fields = { directory, fromOffset: logEndOffset, toOffset: highWatermark }
-      this.#env.logger.error(fields, 'a damaged log has lost committed records at its end')
-    }
-  }
-
-  /** `topicId` is for logs that the start has found, of which the write-ahead log may know. */
-  hintsFor(folder: string, topicId?: string): LogHints {
-    return this.#lastRun.hintsFor(folder, topicId)
+    return this.wal
   }
 
   add(log: Log): void {
@@ -264,10 +146,10 @@ export class LogDirectory implements LogHome {
     this.logs.set(folder, log)
     // Kafka does not checkpoint a log start that equals the base offset of the first segment.
     const { localLogStartOffset } = log
-    if (localLogStartOffset > 0) this.#checkpoints.logStarts.set(folder, localLogStartOffset)
-    const listedId = this.#checkpoints.summaries.get(folder)?.topicId
+    if (localLogStartOffset > 0) this.checkpoints.logStarts.set(folder, localLogStartOffset)
+    const listedId = this.checkpoints.summaries.get(folder)?.topicId
     if (log.topicId === undefined && listedId !== undefined) this.#listedIds.set(folder, listedId)
-    if (!this.#checkpoints.summaries.delete(folder)) this.#writer.hasUnlisted = true
+    if (!this.checkpoints.summaries.delete(folder)) this.writer.hasUnlisted = true
     // After a crash, it is unknown how far above the recovery point a damaged log went.
     if (!this.wasClean && log.hasLostEnd) this.mayHaveLost = true
   }
@@ -283,11 +165,11 @@ export class LogDirectory implements LogHome {
     topicId: string | undefined,
   ): Promise<void> {
     const folder = folderName(topic, partition)
-    if (this.#writer.gone.has(folder) || (this.#listedIds.get(folder) ?? topicId) !== topicId) {
-      await this.#writer.write()
+    if (this.writer.gone.has(folder) || (this.#listedIds.get(folder) ?? topicId) !== topicId) {
+      await this.writer.write()
       this.#listedIds.clear()
     }
-    this.#checkpoints.summaries.delete(folder)
+    this.checkpoints.summaries.delete(folder)
     if (topicId !== undefined) await this.wal?.forget(keyOfPartition(topicId, partition))
   }
 
@@ -295,49 +177,49 @@ export class LogDirectory implements LogHome {
 
   async persistLogStart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
-    this.#checkpoints.logStarts.set(
+    this.checkpoints.logStarts.set(
       folder,
-      Math.max(this.#checkpoints.logStarts.get(folder) ?? 0, offset),
+      Math.max(this.checkpoints.logStarts.get(folder) ?? 0, offset),
     )
     try {
-      await this.#writer.write()
+      await this.writer.write()
     } catch (error) {
       // The log's start has not moved, so the entry is reset. If a later checkpoint stored
       // `offset`, it would hide records that are appended below it after a truncation.
       if (this.logs.get(folder) === log)
-        this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
+        this.checkpoints.logStarts.set(folder, log.localLogStartOffset)
       throw error
     }
   }
 
   async persistRecoveryPoint(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
-    this.#checkpoints.recoveryPoints.set(folder, offset)
+    this.checkpoints.recoveryPoints.set(folder, offset)
     // The cleaned offset is lowered too: after a truncation, new records may replace clean ones.
-    if ((this.#checkpoints.cleaned.get(folder) ?? 0) > offset)
-      this.#checkpoints.cleaned.set(folder, offset)
-    await this.#writer.write()
+    if ((this.checkpoints.cleaned.get(folder) ?? 0) > offset)
+      this.checkpoints.cleaned.set(folder, offset)
+    await this.writer.write()
   }
 
   /** Offset up to which the log has been compacted, or undefined. */
   cleanedOffset(log: Log): number | undefined {
-    return this.#checkpoints.cleaned.get(folderName(log.topic, log.partition))
+    return this.checkpoints.cleaned.get(folderName(log.topic, log.partition))
   }
 
   /** Resolves once a restart would continue compaction at `offset`. */
   async noteCleaned(log: Log, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     if (this.logs.get(folder) !== log) return
-    this.#checkpoints.cleaned.set(folder, offset)
-    await this.#writer.write()
+    this.checkpoints.cleaned.set(folder, offset)
+    await this.writer.write()
   }
 
   async persistRestart(log: CheckpointedLog, offset: number): Promise<void> {
     const folder = folderName(log.topic, log.partition)
-    this.#checkpoints.logStarts.set(folder, offset)
-    this.#checkpoints.recoveryPoints.set(folder, offset)
-    this.#checkpoints.cleaned.delete(folder)
-    await this.#writer.write()
+    this.checkpoints.logStarts.set(folder, offset)
+    this.checkpoints.recoveryPoints.set(folder, offset)
+    this.checkpoints.cleaned.delete(folder)
+    await this.writer.write()
   }
 
   /** Takes the directory offline until the next start. */
@@ -345,40 +227,11 @@ export class LogDirectory implements LogHome {
     if (this.offline !== undefined) return
     this.offline = error
     this.wal?.stop()
-    markSyncFailure(this.#disk, this.path)
+    markCacheUntrusted(this.#disk, this.path)
     const fields = { directory: this.path, logs: this.logs.size, reason: error.message }
     this.#env.logger.error(fields, 'log directory failed and is offline until the next start')
     for (const log of this.logs.values()) log.fail(error)
     this.#onFailure(this)
-  }
-
-  /** Called when all logs are open and what recovery found is durable. */
-  async opened(): Promise<void> {
-    if (this.offline !== undefined) return
-    // After a clean shutdown, or if there are no logs, a checkpoint is usually not needed.
-    const { needsReplay, hasSyncFailure } = this.#lastRun
-    const logs = [...this.logs]
-    const isNew = ([, log]: [string, Log]) =>
-      needsReplay || this.#writer.hasUnlisted || log.damage.length > 0
-    const isSynced = ([, log]: [string, Log]) =>
-      log.damage.length > 0 || !log.checkpoints.deferred.arePending
-    if (this.#writer.gone.size > 0 || hasSyncFailure || logs.some(isNew)) {
-      await this.#checkpointLogs(logs.filter(isSynced))
-    }
-    // Folders of deleted logs are removed only now: while the checkpoints list a log, its renamed
-    // folder is the proof that it was deleted, not lost.
-    for (const name of this.#leftOvers) this.#remover.remove(name)
-    if (hasSyncFailure) await this.#clearSyncFailure()
-  }
-
-  async #clearSyncFailure(): Promise<void> {
-    if (this.offline !== undefined) return
-    try {
-      await clearSyncFailure(this.#disk, this.path)
-      if (this.offline !== undefined) markSyncFailure(this.#disk, this.path)
-    } catch (error) {
-      this.#tolerate(error, 'the marker of a failed sync could not be removed')
-    }
   }
 
   // Checkpoints.
@@ -390,39 +243,40 @@ export class LogDirectory implements LogHome {
   async checkpoint(): Promise<void> {
     if (this.offline !== undefined) return
     await this.wal?.checkpointInTurn()
-    await this.#checkpointLogs([...this.logs])
+    await this.checkpointLogs([...this.logs])
   }
 
-  async #checkpointLogs(logs: readonly (readonly [string, Log])[]): Promise<void> {
+  async checkpointLogs(logs: readonly (readonly [string, Log])[]): Promise<void> {
     const budget = new TimeBudget(this.#env.clock)
     for (const [folder, log] of logs) {
       if (budget.isOver()) await budget.pause()
-      if (this.#isClosed) return
-      const isNoted = this.#checkpoints.recoveryPoints.get(folder) === log.recoveryPoint
+      if (this.isClosed) return
+      const isNoted = this.checkpoints.recoveryPoints.get(folder) === log.recoveryPoint
       if (isNoted && !log.checkpoints.hasUnstoredIndexes) continue
       const offset = await log.checkpoints.prepareCheckpoint()
-      if (offset !== undefined && this.logs.has(folder) && !this.#isClosed)
-        this.#checkpoints.recoveryPoints.set(folder, offset)
+      if (offset !== undefined && this.logs.has(folder) && !this.isClosed)
+        this.checkpoints.recoveryPoints.set(folder, offset)
     }
     // A closed directory may belong to another broker by now.
-    if (this.#isClosed) return
+    if (this.isClosed) return
     try {
-      await this.#writer.write()
+      await this.writer.write()
     } catch (error) {
-      this.#tolerate(error, 'checkpoints not written')
+      this.tolerate(error, 'checkpoints not written')
     }
   }
 
   async checkpointHighWatermarks(): Promise<void> {
-    if (this.#isClosed) return
+    if (this.isClosed) return
     try {
-      await this.#writer.writeHighWatermarks()
+      await this.writer.writeHighWatermarks()
     } catch (error) {
-      this.#tolerate(error, 'checkpoints not written')
+      this.tolerate(error, 'checkpoints not written')
     }
   }
 
-  #tolerate(error: unknown, message: string): void {
+  /** Logs a lack of space or descriptors. Any other disk error takes the directory offline. */
+  tolerate(error: unknown, message: string): void {
     if (!(error instanceof DiskError)) {
       if (this.offline === undefined) throw error
       return
@@ -444,7 +298,7 @@ export class LogDirectory implements LogHome {
   async checkSpace(): Promise<void> {
     if (this.offline !== undefined) return
     await this.space.check()
-    if (this.space.isShort) this.#remover.endDelays()
+    if (this.space.isShort) this.remover.endDelays()
   }
 
   // Folders.
@@ -458,7 +312,7 @@ export class LogDirectory implements LogHome {
     const target = deletedFolderName(folder, unique)
     await this.#moveAway(log, target, onRenamed)
     if (this.offline !== undefined) return
-    this.#remover.removeAfter(this.space.isShort ? 0 : delayMs, target)
+    this.remover.removeAfter(this.space.isShort ? 0 : delayMs, target)
   }
 
   /** Renames the folder of a log that no replica of this node uses, and returns its new path. */
@@ -472,7 +326,7 @@ export class LogDirectory implements LogHome {
   async #moveAway(log: Log, target: string, onRenamed?: () => void): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.logs.delete(folder)
-    this.#writer.gone.add(folder)
+    this.writer.gone.add(folder)
     await log.abandon()
     if (this.#disk.isSlow?.()) await this.#disk.whenWritable?.(this.path)
     if (this.offline !== undefined) return
@@ -481,9 +335,9 @@ export class LogDirectory implements LogHome {
       onRenamed?.()
       this.#notingRemovals ??= this.#removals.run(() => this.#noteRemovals())
       await this.#notingRemovals
-      if (!this.#isClosed) await this.folders.returnOtherFiles([target])
+      if (!this.isClosed) await this.folders.returnOtherFiles([target])
     } catch (error) {
-      this.#tolerate(error, 'checkpoints not written')
+      this.tolerate(error, 'checkpoints not written')
     }
   }
 
@@ -496,9 +350,9 @@ export class LogDirectory implements LogHome {
     for (let turn = 0; turn < TURNS_PER_REMOVAL; turn++) await endOfTurn(this.#env.clock)
     this.#notingRemovals = undefined
     // A closed directory has its last checkpoints, and may belong to another broker by now.
-    if (this.#isClosed) return
+    if (this.isClosed) return
     await this.#disk.syncDirectory(this.path)
-    await this.#writer.write()
+    await this.writer.write()
   }
 
   async renameFolder(from: string, to: string): Promise<void> {
@@ -510,11 +364,11 @@ export class LogDirectory implements LogHome {
   async welcome(log: Log, cleanedOffset: number | undefined): Promise<void> {
     const folder = folderName(log.topic, log.partition)
     this.logs.set(folder, log)
-    this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
-    this.#checkpoints.logStarts.set(folder, log.localLogStartOffset)
-    if (cleanedOffset !== undefined) this.#checkpoints.cleaned.set(folder, cleanedOffset)
+    this.checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
+    this.checkpoints.logStarts.set(folder, log.localLogStartOffset)
+    if (cleanedOffset !== undefined) this.checkpoints.cleaned.set(folder, cleanedOffset)
     try {
-      await this.#writer.write()
+      await this.writer.write()
       // The checkpoints of the directory supersede the log's own checkpoint file.
       await this.#disk.remove(`${log.directory}/${OWN_CHECKPOINT}`)
     } catch (error) {
@@ -533,64 +387,8 @@ export class LogDirectory implements LogHome {
       await this.folders.remove(name)
       await onRemoved?.()
     } catch (error) {
-      this.#tolerate(error, 'a deleted partition could not be removed')
-      if (isRetriable(error) && isDeletedFolder(name)) this.#remover.retryLater(name)
-    }
-  }
-
-  // Closing.
-
-  /** Closes all logs. With `marksClean` and if all succeeded, the next start needs no recovery. */
-  async close(brokerEpoch: number, marksClean: boolean, onClosed: () => void): Promise<void> {
-    this.#isClosed = true
-    this.#remover.close()
-    const logs = [...this.logs]
-    const keepsWal = await this.#leaveToWal([...this.logs.values()])
-    this.wal?.stop()
-    const checkpointed = (folder: string) =>
-      keepsWal ? (this.#checkpoints.recoveryPoints.get(folder) ?? 0) : undefined
-    await Promise.all(logs.map(([folder, log]) => log.close(checkpointed(folder)).then(onClosed)))
-    await this.wal?.close()
-    await this.ballast.close()
-    if (this.offline === undefined) await this.#noteStop(logs, marksClean ? brokerEpoch : undefined)
-    this.unlock()
-  }
-
-  /** Resolves to false if the stop is to sync each log. Otherwise all is made durable without that. */
-  async #leaveToWal(logs: readonly Log[]): Promise<boolean> {
-    const { wal } = this
-    const changed = logs.filter(({ checkpoints }) => checkpoints.deferred.hasChanged)
-    if (changed.length <= MAX_SYNCED_AT_STOP || this.offline !== undefined) return false
-    if (!wal?.isEnabled || wal.awaitsWipe) return false
-    await storeTails(wal, changed)
-    return true
-  }
-
-  /**
-   * Writes the final checkpoints, and the clean-shutdown marker unless `brokerEpoch` is undefined.
-   */
-  async #noteStop(
-    logs: readonly (readonly [string, Log])[],
-    brokerEpoch: number | undefined,
-  ): Promise<void> {
-    let keepsWal = false
-    for (const [folder, log] of logs) {
-      if (log.checkpoints.deferred.stop !== undefined) keepsWal = true
-      else if (log.isClean) this.#checkpoints.recoveryPoints.set(folder, log.recoveryPoint)
-    }
-    try {
-      await this.#writer.write()
-      await this.folders.returnOtherFiles()
-      if (!logs.every(([, log]) => log.isClean)) return
-      if (!keepsWal) await this.wal?.remove()
-      if (brokerEpoch === undefined) return
-      const marker = Buffer.from(JSON.stringify({ version: 0, brokerEpoch }))
-      await this.#disk.replaceWhole(`${this.path}/${keepsWal ? STOPPED : CLEAN_SHUTDOWN}`, marker)
-    } catch (error) {
-      this.#tolerate(
-        error,
-        'the clean shutdown could not be recorded: the next start checks all logs',
-      )
+      this.tolerate(error, 'a deleted partition could not be removed')
+      if (isRetriable(error) && isDeletedFolder(name)) this.remover.retryLater(name)
     }
   }
 }

@@ -7,6 +7,14 @@ import { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import type { LogManagerOptions } from '../log-manager-options.ts'
 import { folderOfFuture, partitionOfFolder } from '../segments/file-names.ts'
+import {
+  beginStart,
+  type FoundFolders,
+  finishStart,
+  identifyFolder,
+  recreateFolder,
+  replayWal,
+} from './directory-start.ts'
 import type { LogDirectory } from './log-directory.ts'
 import type { BegunCopy } from './log-moves.ts'
 import { ForeignDirectory, readMetaProperties } from './meta-properties.ts'
@@ -38,6 +46,11 @@ export async function claimDirectories(
   return clusterId
 }
 
+interface FoundLog {
+  readonly directory: LogDirectory
+  readonly folder: string
+}
+
 /** Opens the logs that the directories have at the start. */
 export class LogLoader {
   readonly #options: LogManagerOptions
@@ -49,33 +62,49 @@ export class LogLoader {
     this.#directories = directories
   }
 
-  /** Opens all logs, and resolves to the unfinished copies that interrupted moves have left. */
-  async openAll(context: LogContext): Promise<BegunCopy[]> {
+  /**
+   * Starts the directories, and resolves to the unfinished copies that interrupted moves have left.
+   * `onOpened` runs when all logs have their records, before the first checkpoint.
+   */
+  async openAll(context: LogContext, onOpened: () => Promise<void>): Promise<BegunCopy[]> {
+    const { env, config, foreignFolders } = this.#options
     const begunCopies: BegunCopy[] = []
-    const found: { directory: LogDirectory; folder: string }[] = []
+    const found: FoundLog[] = []
+    const started = new Map<LogDirectory, FoundFolders>()
     await forEachUsable(this.#directories, async (directory) => {
-      const { config } = this.#options
-      const flushPolicy = config.get('ottla.flush.policy')
-      const walBytes = config.get('ottla.log.wal.max.bytes')
-      directory.startWal(context, walBytes)
+      const folders = await beginStart(context, directory, config)
+      started.set(directory, folders)
       const named: string[] = []
-      for (const folder of await directory.readState(flushPolicy)) {
-        if (this.#options.foreignFolders?.includes(folder)) continue
+      for (const folder of folders.present) {
+        if (foreignFolders?.includes(folder)) continue
         if (partitionOfFolder(folder) !== undefined) named.push(folder)
         else if (folderOfFuture(folder) !== undefined) {
           begunCopies.push({ directory, futureFolder: folder })
         }
       }
-      for (const folder of directory.partitionsAmong(named)) found.push({ directory, folder })
-    })
-    await forEachUsable(this.#directories, async (directory) => {
-      for (const folder of directory.lostFolders) {
-        // The log may have been moved to another directory.
-        if (found.some((each) => each.folder === folder)) continue
-        directory.recreate(folder)
+      const { checkpoints, logged } = directory.lastRun
+      for (const folder of directory.folders.partitionsAmong(named, checkpoints, logged.topicIds)) {
         found.push({ directory, folder })
       }
     })
+    await forEachUsable(this.#directories, async (directory) => {
+      for (const folder of started.get(directory)?.lost ?? []) {
+        // The log may have been moved to another directory.
+        if (found.some((each) => each.folder === folder)) continue
+        recreateFolder(env, directory, folder)
+        found.push({ directory, folder })
+      }
+    })
+    await this.#openEach(context, found)
+    await forEachUsable(this.#directories, (directory) => replayWal(context, directory))
+    await onOpened()
+    for (const [directory, folders] of started) {
+      if (directory.offline === undefined) await finishStart(env, directory, folders)
+    }
+    return begunCopies
+  }
+
+  async #openEach(context: LogContext, found: readonly FoundLog[]): Promise<void> {
     this.#start.total = found.length
     const next = found.values()
     const budget = new TimeBudget(this.#options.env.clock)
@@ -91,8 +120,6 @@ export class LogLoader {
       }
     }
     await Promise.all(Array.from({ length: OPEN_AT_ONCE }, work))
-    await forEachUsable(this.#directories, (directory) => directory.replayWal(context))
-    return begunCopies
   }
 
   checked(sizeBytes: number): void {
@@ -112,11 +139,11 @@ export class LogLoader {
     const { config } = this.#options
     const path = `${directory.path}/${folder}`
     try {
-      const topicId = await directory.identify(folder)
+      const topicId = await identifyFolder(context.env, directory, folder)
       const log = await Log.open({
         context,
         home: directory,
-        hints: directory.hintsFor(folder, topicId),
+        hints: directory.lastRun.hintsFor(folder, topicId),
         directory: path,
         topic: name.topic,
         partition: name.partition,

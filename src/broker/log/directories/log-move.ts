@@ -286,7 +286,7 @@ export class LogMove {
       ...owner,
       context,
       home: to,
-      hints: { ...to.hintsFor(folder), clean: true },
+      hints: { ...to.lastRun.hintsFor(folder), clean: true },
       directory: `${to.path}/${folder}`,
       topic,
       partition,

@@ -5,7 +5,7 @@ import { Checkpoints } from '../checkpoints/checkpoints.ts'
 import { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
 import { epochsChecksum, subtractRanges, type UnsyncedStop } from '../checkpoints/log-summary.ts'
 import { OWN_CHECKPOINT, parseOwnCheckpoint } from '../checkpoints/own-checkpoints.ts'
-import { wasStoppedWithWal } from '../directories/last-run.ts'
+import { LastRun } from '../directories/last-run.ts'
 import { DamagedRun, readSample, readSummary } from '../keys/run-format.ts'
 import { runNamesIn } from '../keys/run-names.ts'
 import { RunScanner } from '../keys/run-scanner.ts'
@@ -16,12 +16,7 @@ import { topicIdOf } from '../recovery/lost-folders.ts'
 import { type LogHints, syncedOffsetOf } from '../recovery/recovery-options.ts'
 import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../scrub/damaged-offsets.ts'
-import {
-  CLEAN_SHUTDOWN,
-  fileName,
-  LEADER_EPOCH_CHECKPOINT,
-  offsetOfName,
-} from '../segments/file-names.ts'
+import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
 import { swapsIn } from '../segments/segment-swap.ts'
 import { type Finding, type OffsetRange, offsetsText, rangesText } from './finding.ts'
@@ -132,22 +127,12 @@ function hintsOf(
   isLogged = false,
 ): LogHints {
   const folder = basename(path)
-  const keptWal = wasStoppedWithWal(disk, dirname(path), checkpoints)
-  const stop = checkpoints.areSummariesCurrent ? checkpoints.summaries.get(folder)?.stop : undefined
-  const clean = keptWal
-    ? stop === undefined
-    : disk.readWhole(`${dirname(path)}/${CLEAN_SHUTDOWN}`) !== undefined
+  const lastRun = new LastRun(disk, dirname(path), checkpoints)
   const own = parseOwnCheckpoint(disk.readWhole(`${path}/${OWN_CHECKPOINT}`))
-  if (own !== undefined) return { clean, ...own }
+  if (own !== undefined) return { clean: lastRun.plan.wasClean, ...own }
+  const hints = lastRun.hintsFor(folder)
   const knownEnd = names.length === 0 && !isLogged ? checkpoints.knownEndOf(folder) : 0
-  return {
-    clean,
-    stop,
-    recoveryPoint: Math.max(checkpoints.recoveryPoints.get(folder) ?? 0, knownEnd),
-    logStartOffset: checkpoints.logStarts.get(folder) ?? 0,
-    cleanedOffset: checkpoints.cleaned.get(folder),
-    summary: checkpoints.summaries.get(folder),
-  }
+  return { ...hints, recoveryPoint: Math.max(hints.recoveryPoint, knownEnd) }
 }
 
 interface KnownOffsets extends LogHints {

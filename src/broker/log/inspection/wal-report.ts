@@ -3,11 +3,10 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
 import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
-import { parseOffsets } from '../checkpoints/checkpoint-files.ts'
-import { Checkpoints, RECOVERY_POINTS } from '../checkpoints/checkpoints.ts'
+import { Checkpoints } from '../checkpoints/checkpoints.ts'
+import { LastRun } from '../directories/last-run.ts'
 import { holdsLog } from '../directories/own-files.ts'
-import { hasSyncFailure } from '../recovery/sync-failure-marker.ts'
-import { CLEAN_SHUTDOWN, partitionOfFolder } from '../segments/file-names.ts'
+import { partitionOfFolder } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
 import { batchesOf, WAL_FILES } from '../wal/format.ts'
 import { LoggedFolders } from '../wal/logged-folders.ts'
@@ -115,13 +114,9 @@ function extend(runs: OffsetRange[], batch: Buffer): void {
   else if (to > last.to) runs[runs.length - 1] = { from: last.from, to }
 }
 
-/** Whether a start would remove the write-ahead log unread, as `LastRun` decides. */
+/** Reports whether a start would remove the write-ahead log unread. */
 export function isWalOutdated(disk: Disk, directory: string): boolean {
-  return (
-    disk.readWhole(`${directory}/${CLEAN_SHUTDOWN}`) !== undefined &&
-    parseOffsets(disk.readWhole(`${directory}/${RECOVERY_POINTS}`)) !== undefined &&
-    !hasSyncFailure(disk, directory)
-  )
+  return new LastRun(disk, directory).plan.wal === 'remove'
 }
 
 /**

@@ -16,11 +16,8 @@ export interface LogHints {
   readonly cleanedOffset?: number | undefined
   /** True after a clean shutdown: the log ends where its files end. */
   readonly clean: boolean
-  /**
-   * True after a failed sync: what is read above the recovery point may never have reached the disk
-   * (see `sync-failure-marker.ts`).
-   */
-  readonly syncFailed?: boolean
+  /** True if what is read above the recovery point may not be on disk; see `markCacheUntrusted`. */
+  readonly distrustsCache?: boolean
   /**
    * What the folder held at the last checkpoint. A new log has no summary, and neither has one that
    * Kafka or an earlier release has left.

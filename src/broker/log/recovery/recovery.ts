@@ -450,7 +450,7 @@ class Recovery {
     while (position < fileBytes && this.#endOffset < this.#syncedOffset) {
       position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
     }
-    if (hints.syncFailed) await rewrite(this.#open(segment), start, position)
+    if (hints.distrustsCache) await rewrite(this.#open(segment), start, position)
     segment.ownFromBytes = fileBytes
     segment.knowsMaxTimestamp = true
     if (segment.sealed) segment.completeTimeIndex()

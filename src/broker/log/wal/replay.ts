@@ -1,4 +1,3 @@
-import { KafkaError } from '#protocol'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
@@ -105,10 +104,9 @@ async function replay(
       keys.add(key)
       const log = byKey.get(key)
       if (log === undefined) continue
-      log.checkpoints.deferred.wal?.found()
       for (const batch of batchesOf(batches)) {
         const isAppended = log.appends.replay(batch)
-        if (isTrusted) log.checkpoints.deferred.foundInWal(batch)
+        log.checkpoints.deferred.foundInWal(batch, isTrusted)
         if (!isAppended) continue
         appended.add(log)
         replayedBytes += batch.length
@@ -121,15 +119,9 @@ async function replay(
     for (const log of appended) await log.written()
     appended.clear()
   }
-  const logs = [...keys].map((key) => ({ key, sync: () => flushed(byKey.get(key)) }))
+  const logs = [...keys].map((key) => ({
+    key,
+    sync: async () => byKey.get(key)?.checkpoints.deferred.syncReplayed(),
+  }))
   return { logs, replayedBytes, damagedBytes, endPosition }
-}
-
-async function flushed(log: Log | undefined): Promise<void> {
-  try {
-    await log?.flush()
-    await log?.checkpoints.deferred.wal?.sync()
-  } catch (error) {
-    if (!(error instanceof KafkaError && log?.isAbandoned)) throw error
-  }
 }

@@ -23,11 +23,10 @@ export async function storeTails(wal: WriteAheadLog, logs: readonly Log[]): Prom
 async function copyTail(wal: WriteAheadLog, log: Log): Promise<void> {
   const { durableOffset: from, writtenOffset: end, cutCount } = log
   try {
-    const { chunks, sizeBytes, nextOffset } = await log.read(from, MAX_ENTRY_BYTES, end, false)
+    const slice = await log.read(from, MAX_ENTRY_BYTES, end, false)
+    const { chunks, sizeBytes, nextOffset } = slice
     const add = () =>
-      log.isOpen &&
-      log.cutCount === cutCount &&
-      log.checkpoints.deferred.wal?.add(from, end, chunks, sizeBytes)
+      log.isOpen && log.cutCount === cutCount && log.checkpoints.deferred.copyToWal(from, slice)
     // If the frame is full, the next one has room.
     if (sizeBytes > 0 && nextOffset === end && !add()) await wal.framesDone().then(add)
     bigBuffers.releaseAll(chunks)

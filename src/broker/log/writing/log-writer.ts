@@ -119,6 +119,7 @@ export class LogWriter {
   /** Called at a start that leaves the active segment unsynced from `offset` on. */
   foundUnsynced(active: Segment, offset: number): void {
     this.recoveryPoint = offset
+    this.#assertOrder()
     this.#flusher.wrote(active)
     this.#flusher.directoriesChanged()
   }
@@ -147,6 +148,12 @@ export class LogWriter {
     return Math.min(this.wal?.durableOffset ?? this.recoveryPoint, this.writtenOffset)
   }
 
+  /** The durable offset lies between the first two by its definition. */
+  #assertOrder(): void {
+    assert(this.recoveryPoint <= this.writtenOffset, 'only written records are synced')
+    assert(this.writtenOffset <= this.endOffset, 'only accepted records are written')
+  }
+
   get #sealedUpTo(): number {
     return Math.min(this.#segments.active?.baseOffset ?? this.endOffset, this.writtenOffset)
   }
@@ -163,6 +170,7 @@ export class LogWriter {
   put(batch: Buffer, nowMs: number): Segment {
     const config = this.#host.config()
     const lastOffset = lastOffsetOf(batch, 0)
+    assert(lastOffset >= this.endOffset, 'an append advances the end of the log')
     // A gap before the batch is kept inside the segment if it fits. One between segments is
     // recorded, or recovery would take it for lost records.
     const baseOffset = Math.max(this.endOffset, lastOffset + 1 - MAX_OFFSETS)
@@ -255,7 +263,9 @@ export class LogWriter {
 
   #written({ segment, chunks, sizeBytes, endOffset }: WrittenBatches): void {
     const fromOffset = this.writtenOffset
+    assert(endOffset > fromOffset, 'a write advances the written offset')
     this.writtenOffset = endOffset
+    this.#assertOrder()
     this.isStalled = false
     this.#flusher.wrote(segment)
     if (this.#host.flushPolicy() !== 'sync') return
@@ -314,6 +324,7 @@ export class LogWriter {
   #synced(offset: number): void {
     if (offset > this.recoveryPoint) {
       this.recoveryPoint = offset
+      this.#assertOrder()
       this.#host.synced()
     }
     const waiters = this.#flushWaiters
@@ -447,6 +458,7 @@ export class LogWriter {
 
   /** Called when the log has been truncated to `offset`, with no write or sync in flight. */
   truncated(offset: number): void {
+    assert(offset <= this.endOffset, 'a truncation adds no offsets')
     this.endOffset = offset
     this.writtenOffset = Math.min(this.writtenOffset, offset)
     this.recoveryPoint = Math.min(this.recoveryPoint, offset)

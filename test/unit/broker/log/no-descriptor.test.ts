@@ -7,10 +7,10 @@ import { BrokenInvariant } from '../../../../src/base/assert.ts'
 import { LogTasks } from '../../../../src/broker/log/directories/log-tasks.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import {
-  clearSyncFailure,
-  hasSyncFailure,
-  markSyncFailure,
-} from '../../../../src/broker/log/recovery/sync-failure-marker.ts'
+  isCacheUntrusted,
+  markCacheTrusted,
+  markCacheUntrusted,
+} from '../../../../src/broker/log/recovery/markers.ts'
 import { MetadataStorage } from '../../../../src/broker/quorum/metadata-storage.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { DiskError } from '../../../../src/env/env.ts'
@@ -62,10 +62,10 @@ describe('after a lack of descriptors', () => {
     vi.spyOn(disk, 'open').mockImplementationOnce(() => {
       throw NONE
     })
-    markSyncFailure(disk, folder)
-    expect(hasSyncFailure(disk, folder)).toBe(true)
-    await clearSyncFailure(disk, folder)
-    expect(hasSyncFailure(disk, folder)).toBe(false)
+    markCacheUntrusted(disk, folder)
+    expect(isCacheUntrusted(disk, folder)).toBe(true)
+    await markCacheTrusted(disk, folder)
+    expect(isCacheUntrusted(disk, folder)).toBe(false)
   })
 
   it('a lookup by time may be repeated', async () => {
