@@ -31,6 +31,7 @@ import {
   type ScramUser,
   StartRefused,
 } from './cluster-spec.ts'
+import { withConsolePeers } from './console-peers.ts'
 import { LOOPBACK, membershipOf, nodeConfig, singleConfig } from './node-settings.ts'
 import { storedSettings } from './stored-settings.ts'
 import { unheededOptions } from './unheeded-options.ts'
@@ -102,9 +103,12 @@ async function planWhole(planning: Planning): Promise<ClusterPlan> {
   const spec = { ...planning.spec, settings: sharedSettings(planning) }
   const placed =
     typeof spec.nodes === 'number' ? await placeNodes(planning, spec.nodes) : spec.nodes
-  const configs = placed.map((node, index) =>
+  const own = placed.map((node, index) =>
     nodeConfig(spec, { index, membership: node.settings, dataDir: folderOf(spec, node) }),
   )
+  const configs = spec.entry.hasFixedPorts
+    ? await withConsolePeers(own, planning.network, spec.host ?? LOOPBACK)
+    : own
   const brokerCount = configs.filter((config) => hasRole(config, 'broker')).length
   const nodes = placed.map((node, index): NodePlan => {
     const { id, host, port, controllerPort, isBroker } = node

@@ -158,6 +158,13 @@ export const brokerOnlyKeys = {
     default: null,
     doc: 'Name of the listener whose address, TLS settings, users, ACLs and quotas the web console shares. Unset: the first listener that is not reserved for other brokers.',
   },
+  'ottla.console.peer.ports': {
+    type: 'list',
+    scope: 'node',
+    default: [],
+    check: (text) => problemOfList(text, /^\d{1,5}$/, 'a port'),
+    doc: 'Ports of other web consoles of the cluster on this host. An open page links to them when its own console does not answer. `ottla cluster` sets this.',
+  },
   'ottla.console.write': {
     type: 'boolean',
     scope: 'node',

@@ -5,6 +5,8 @@ export interface SessionData {
   readonly pages: readonly { readonly name: string; readonly title: string }[]
   /** The services beside the console, by their names for `--with`. Undefined without a broker. */
   readonly services?: readonly string[]
+  /** The ports of the consoles of other nodes on this host. */
+  readonly peerPorts: readonly string[]
   /** The visitor's user name, or undefined without a login. */
   readonly user?: string
   /** Undefined if the visitor can make changes, as far as the ACLs allow. */

@@ -34,6 +34,7 @@ export interface ConsoleOptions {
   readonly sampler: Sampler
   readonly offers: Offers | undefined
   readonly host: string
+  readonly peerPorts: readonly string[]
   readonly logger: Pick<Logger, 'info'>
 }
 
@@ -48,7 +49,7 @@ export const routes: readonly Route<View[1]>[] = PAGES.flatMap(({ views }) =>
 )
 
 export function consoleApi(options: ConsoleOptions): HttpApi {
-  const { page, login, logger, ...parts } = options
+  const { page, login, logger, peerPorts, ...parts } = options
   const { writes } = parts
   const shared = { exportSlots: newExportSlots(), ...parts }
   const requestOf = async (request: HttpRequest, parameters: PathParameters) => {
@@ -78,7 +79,7 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
     name: 'the console',
     routes: [
       ['GET', '/', showing(async () => new Download(html))],
-      ['GET', '/api/session', showing(async (request) => sessionData(request))],
+      ['GET', '/api/session', showing(async (request) => sessionData(request, peerPorts))],
       ...routes.map(([method, path, show]) => [method, path, showing(show)] as const),
       ...PAGES.flatMap(({ actions = [] }) =>
         actions.map((action) => [action[0], `/api/${action[1]}`, acting(action)] as const),
@@ -127,11 +128,15 @@ async function run(
   }
 }
 
-function sessionData({ user, whyReadOnly, writes, offers }: ConsoleRequest): SessionData {
+function sessionData(
+  { user, whyReadOnly, writes, offers }: ConsoleRequest,
+  peerPorts: readonly string[],
+): SessionData {
   const { name } = user.principal
   const reason = writes ? whyReadOnly : 'it was started without --write'
   return {
     pages: PAGES.map(({ name, title }) => ({ name, title })),
+    peerPorts,
     ...(offers === undefined ? {} : { services: Object.keys(offers) }),
     ...(name === ANONYMOUS.name ? {} : { user: name }),
     ...(reason === undefined ? {} : { whyReadOnly: reason }),

@@ -25,6 +25,7 @@ export const start: StartService = async (context) => {
   const sampler = new Sampler(schemasTopic, env.logger)
   const parts = {
     sampler,
+    peerPorts: config.get('ottla.console.peer.ports'),
     offers,
     host: security.host,
     login,
