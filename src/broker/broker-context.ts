@@ -16,7 +16,7 @@ import { Mirrors } from './mirror/mirrors.ts'
 import type { makeNode } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { BrokerPeers } from './peer/broker-peers.ts'
-import { AutoJoin } from './quorum/auto-join.ts'
+import { AutoJoin, whenVoteIsNeeded } from './quorum/auto-join.ts'
 import { QuorumAdministration } from './quorum/quorum-administration.ts'
 import { ClientQuotas } from './quota/client-quotas.ts'
 import { ConnectionRates } from './quota/connection-rates.ts'
@@ -119,9 +119,7 @@ export function makeBrokerContext(
     ...node,
     ...coordinators,
     /** Adds this controller to the voters. It is undefined unless the node should join. */
-    autoJoin: wantsVote(config)
-      ? new AutoJoin(clock, logger.child({ room: 'quorum' }), metadataLog)
-      : undefined,
+    autoJoin: makeAutoJoin(config, { clock, logger }, node),
     forwarder,
     quotas,
     connectionRates,
@@ -133,6 +131,18 @@ function makeCheckPool(options: BrokerOptions): CheckPool | undefined {
   const { env, connectionClock: clock = env.clock, startChecker: startThread, cores = 1 } = options
   const logger = env.logger.child({ room: 'log' })
   return startThread && new CheckPool({ startThread, cores, clock, logger })
+}
+
+function makeAutoJoin(
+  config: BrokerConfig,
+  { clock, logger }: Pick<BrokerContext, 'clock' | 'logger'>,
+  { metadataLog, metadata }: ReturnType<typeof makeNode>,
+): AutoJoin | undefined {
+  const mayVote = hasRole(config, 'controller') && config.get('ottla.joinable.enable')
+  const quorum = wantsVote(config)
+    ? metadataLog
+    : mayVote && whenVoteIsNeeded(metadataLog, metadata)
+  return quorum ? new AutoJoin(clock, logger.child({ room: 'quorum' }), quorum) : undefined
 }
 
 /**

@@ -61,6 +61,7 @@ export const DROPPED_ITEMS: Readonly<Record<Departure, string>> = {
 export const DROPPED_BY_FACTS: Readonly<Record<string, readonly Release[]>> = {
   'Clients from before Kafka 0.11': ['kafka-4.4', 'kafka-4.0'],
   '`segment.bytes` may be': RELEASES,
+  '`default.replication.factor` can': RELEASES,
   'Memory storage has': RELEASES,
   'leaves its group at once': RELEASES,
 }

@@ -1,5 +1,6 @@
 import { KafkaError } from '#protocol'
 import { type Clock, type Logger, NetworkError, type Timer } from '../../env/env.ts'
+import type { MetadataView } from '../metadata/image.ts'
 import type { RaftDriver } from './raft-driver.ts'
 
 /**
@@ -7,6 +8,25 @@ import type { RaftDriver } from './raft-driver.ts'
  * quorum without a leader until this node votes.
  */
 const PAUSE_MS = 200
+const VOTERS = 3
+
+/**
+ * Lets a node of a joinable cluster ask for a vote only if it had one, or to make three voters.
+ * The second node waits for the third, since two voters stop when either of them does.
+ */
+export function whenVoteIsNeeded(
+  metadataLog: RaftDriver,
+  metadata: MetadataView,
+): Pick<RaftDriver, 'joinVoters'> {
+  const isNeeded = () => {
+    const { voters, self } = metadataLog.raft
+    const inService = [...metadata.current.brokers.values()].filter(({ fenced }) => !fenced)
+    return (
+      voters.byId(self.id) !== undefined || (voters.size < VOTERS && inService.length >= VOTERS)
+    )
+  }
+  return { joinVoters: async () => (isNeeded() ? metadataLog.joinVoters() : 'nobody to ask') }
+}
 
 /**
  * Asks the leader to make this controller a voter, until it is one (KIP-1186). After that it never

@@ -4,8 +4,9 @@ import { isAllInterfaces } from '../../base/host-port.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { listenersOf } from '../../config/listeners.ts'
-import { hasRole } from '../../config/node-roles.ts'
+import { hasRole, isAlone } from '../../config/node-roles.ts'
 import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
+import { MetadataLogError } from './metadata-log-error.ts'
 import type { RaftTimes } from './raft.ts'
 import { type NodeEndpoint, type Voter, VoterSet } from './voter-set.ts'
 
@@ -27,6 +28,18 @@ export const CONTROLLER_NAME = 'CONTROLLER'
 /** Endpoint of a quorum of one node that no other can reach. */
 const NOWHERE: NodeEndpoint = { name: CONTROLLER_NAME, host: 'localhost', port: 0 }
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
+export const ONE_OF_SEVERAL =
+  'belongs to a cluster of several nodes. Start it with its former settings, or once with ottla serve --join HOST:PORT, and with --voter if it had that'
+
+/** Throws `MetadataLogError` if a node that others cannot reach has a log with other voters. */
+export function requireVotersToFit(
+  { config, directory }: { readonly config: BrokerConfig; readonly directory: string },
+  { voters: configured }: QuorumPlace,
+  { voters }: VoterSet,
+): void {
+  if (!isAlone(config) || voters.every(({ id }) => configured.byId(id))) return
+  throw new MetadataLogError(`${directory} ${ONE_OF_SEVERAL}`)
+}
 
 /**
  * Returns this node's place in the quorum. `controller.quorum.voters` names the first voters, and
@@ -100,6 +113,8 @@ function isOwnQuorum(
 ): boolean {
   const [server, ...others] = bootstrap
   if (server === undefined) return true
+  // A node that has joined has the id and the address from its cluster, and never begins another.
+  if (config.get('ottla.joinable.enable') && config.isSet('ottla.cluster.id')) return false
   if (others.length > 0 || own.every(({ port }) => port !== server.port)) return false
   const host = server.host.toLowerCase()
   const ownHosts = own.map(({ host }) => host.toLowerCase())

@@ -30,7 +30,7 @@ import { MetadataStorage } from './metadata-storage.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import { PendingBatches } from './pending-batches.ts'
 import { QuorumActivity } from './quorum-activity.ts'
-import { type QuorumPlace, raftTimes } from './quorum-config.ts'
+import { type QuorumPlace, raftTimes, requireVotersToFit } from './quorum-config.ts'
 import { type JoinOutcome, QuorumDiscovery, quorumStateResponse } from './quorum-discovery.ts'
 import { Raft } from './raft.ts'
 import { RaftActionQueue } from './raft-action-queue.ts'
@@ -200,6 +200,7 @@ export class RaftDriver implements MetadataLog {
       }
       this.#pending.add({ sizeBytes: batch.bytes.length, ...batch })
     }
+    requireVotersToFit(this.#options, place, voters.latest)
     const self = { id: nodeId, directoryId: ownDirectoryId ?? directoryId }
     // The only voter keeps the directory id that its log names, even if meta.properties has
     // another: nobody could make it a voter again.

@@ -74,5 +74,7 @@ function isKept(record: MetadataRecord, brokerIds: readonly number[]): boolean {
   if (record.type !== 'ConfigRecord') return !REPLACED.includes(record.type)
   const { resourceType, resourceName } = record
   if (resourceType !== ConfigResourceType.BROKER) return resourceType !== ConfigResourceType.TOPIC
+  const isDefaultReplicas = record.key === 'default.replication.factor'
+  if (isDefaultReplicas && Number(record.value) > brokerIds.length) return false
   return resourceName === '' || brokerIds.includes(Number(resourceName))
 }

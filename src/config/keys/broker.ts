@@ -210,6 +210,12 @@ export const brokerOnlyKeys = {
     default: false,
     doc: 'Whether a controller that is not a voter joins the metadata quorum when it starts.',
   },
+  'ottla.joinable.enable': {
+    type: 'boolean',
+    scope: 'cluster',
+    default: false,
+    doc: 'Whether ottla serve opens a controller listener, 10000 above its port, so that other nodes can join it (--joinable). Once the cluster has three brokers, three nodes vote.',
+  },
   'controller.quorum.election.timeout.ms': {
     type: 'int',
     scope: 'node',
@@ -347,6 +353,8 @@ export const brokerOnlyKeys = {
     type: 'int',
     scope: 'cluster',
     default: 1,
+    dynamic: 'cluster',
+    dynamicMin: 1,
     doc: 'Replication factor of a new topic, unless the request specifies it.',
   },
   'auto.create.topics.enable': {
