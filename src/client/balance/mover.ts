@@ -14,7 +14,9 @@ import { addedBy, type Change, isSameList, type SizedPartition } from './planner
 import { ledPartitions, replicaSizes } from './survey.ts'
 import type { Throttle } from './throttle.ts'
 
-export type PlannedMove = Change<SizedPartition & { readonly hasStarted: boolean }>
+export type PlannedMove = Change<
+  SizedPartition & { readonly hasStarted: boolean; readonly growsByItself?: boolean }
+>
 
 export interface MoveProgress {
   readonly doneCount: number
@@ -86,10 +88,10 @@ export class Mover {
 
   /**
    * Cancels the reassignments in progress, so their partitions keep their original replicas. Those
-   * that add to the number of replicas go on, since the cluster has begun them.
+   * by which internal topics grow go on, since the cluster has begun them.
    */
   async cancel(): Promise<void> {
-    const own = this.#moving.filter(({ replicas, target }) => target.length <= replicas.length)
+    const own = this.#moving.filter(({ growsByItself }) => !growsByItself)
     const cancels = own.map(({ topic, partition }) => ({
       topic,
       partition,

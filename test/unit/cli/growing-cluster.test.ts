@@ -91,9 +91,30 @@ it('without settings, a cluster names its single copies, and can grow and shrink
   expect(await cluster.ottla('cluster rebalance --yes')).toMatchObject({ code: 0 })
   await expect.poll(() => cluster.inSync(OFFSETS)).toEqual(['0,1,2'])
   const { stdout } = await cluster.ottla('cluster info')
-  expect(stdout).toMatch(/1 topic has only one copy.*\n +orders\n.*\n.*"replicas":\[\d,\d,\d\]/)
+  expect(stdout).toMatch(/1 topic has only one copy.*\n +orders\n.*rebalance --replicas 3/)
   expect(await cluster.ottla('cluster drain 1 2 --yes')).toMatchObject({ code: 0 })
   expect(cluster.inSync(OFFSETS)).toEqual(['0'])
+})
+
+it('--replicas adds copies in other racks, takes none away, and says what is left to do', async () => {
+  const settings = { 'min.insync.replicas': '1' }
+  const cluster = await withEarlyClient({ ...settings, 'broker.rack': 'a' })
+  const rebalance = (words: string) => cluster.ottla(`cluster rebalance --replicas ${words}`)
+  const start = (id: number, rack: string) =>
+    cluster.start(id, { ...settings, 'broker.rack': rack })
+  await start(1, 'a')
+  expect((await rebalance('3 --yes')).stderr).toContain('3 replicas need 3 nodes, and only 2')
+  await start(2, 'b')
+  await start(3, 'c')
+  const planned = JSON.parse((await rebalance('3 --dry-run -o json')).stdout)
+  expect(planned.settings).toEqual({ 'default.replication.factor': 3 })
+  const { code, stdout, stderr } = await rebalance('3 --yes')
+  expect(stdout.replaceAll('\n', ' ')).toContain('ottla config set min.insync.replicas=2')
+  expect([code, stderr]).toEqual([0, expect.stringContaining('only 1 voter')])
+  expect(await rebalance('2 --yes')).toMatchObject({ code: 0 })
+  await cluster.ottla('topic create later')
+  for (const topic of ['orders', 'later'])
+    expect(cluster.inSync(topic).join()).toMatch(/^[01],2,3$/)
 })
 
 it('a replication factor that is set stays as it is', async () => {

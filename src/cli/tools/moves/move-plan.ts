@@ -12,6 +12,8 @@ import { bytesText } from './amounts.ts'
 export interface Goal {
   /** The nodes to drain. There are none in a rebalance. */
   readonly drained: readonly number[]
+  /** The least number of replicas that each partition is to have. */
+  readonly replicas: number
   readonly ignoresRacks: boolean
   readonly bytesPerSecond: number
 }
@@ -57,7 +59,11 @@ export function movePlan(survey: Survey, throttle: Throttle, goal: Goal): MovePl
     const [replicas, target] = [movesFrom ?? each.replicas, planned ?? each.replicas]
     const hasStarted = movesFrom !== undefined
     const isMoved = planned !== undefined || hasStarted
-    if (isMoved) moves.push({ topic, partition, sizeBytes, replicas, target, hasStarted })
+    const growsByItself =
+      hasStarted && target.length > replicas.length && isInternal(survey.nodes, topic)
+    if (isMoved) {
+      moves.push({ topic, partition, sizeBytes, replicas, target, hasStarted, growsByItself })
+    }
     const isElected = leader !== target[0] && (isMoved || drained.length === 0)
     if (isElected) elections.push({ topic, partition })
     tally.add({ ...each, replicas }, target, isElected ? target[0]! : leader)
@@ -71,7 +77,8 @@ export function movePlan(survey: Survey, throttle: Throttle, goal: Goal): MovePl
   return { nodes: tally.nodes, moves, elections, toCordon, cordoned }
 }
 
-function targetsOf({ nodes, partitions }: Survey, { drained, ignoresRacks }: Goal) {
+function targetsOf({ nodes, partitions }: Survey, goal: Goal) {
+  const { drained, ignoresRacks } = goal
   const staying = nodes.filter(({ id }) => !drained.includes(id))
   const without = staying.find(({ rack }) => rack === null)
   if (!ignoresRacks && without !== undefined && staying.some(({ rack }) => rack !== null)) {
@@ -81,9 +88,10 @@ function targetsOf({ nodes, partitions }: Survey, { drained, ignoresRacks }: Goa
   }
   const planned = ignoresRacks ? nodes.map((node) => ({ ...node, rack: null })) : nodes
   const targets = new Map<string, readonly number[]>()
+  const grown = withMoreReplicas(planned, partitions, goal.replicas)
   const fitting = partitions.map((each) => {
-    const replicas = withoutSurplus(each, staying)
-    if (replicas.length < each.replicas.length) targets.set(partitionKey(each), replicas)
+    const replicas = grown.get(partitionKey(each)) ?? withoutSurplus(each, staying)
+    if (replicas.length !== each.replicas.length) targets.set(partitionKey(each), replicas)
     return { ...each, replicas }
   })
   try {
@@ -93,6 +101,29 @@ function targetsOf({ nodes, partitions }: Survey, { drained, ignoresRacks }: Goa
     if (!(error instanceof RangeError)) throw error
     throw new ToolFailure(`${error.message}: add a node first`)
   }
+}
+
+/**
+ * Returns the new replicas of the partitions that have fewer than `count`. The planner places the
+ * missing ones as if they were drained from nodes with negative ids.
+ */
+function withMoreReplicas(
+  nodes: readonly SurveyedNode[],
+  partitions: readonly SurveyedPartition[],
+  count: number,
+): Map<string, readonly number[]> {
+  if (count === 1) return new Map()
+  const open = nodes.filter(({ isCordoned }) => !isCordoned).length
+  if (open < count) {
+    throw new ToolFailure(
+      `${count} replicas need ${count} nodes, and only ${open} can take any: add nodes with ottla serve --join`,
+    )
+  }
+  const missing = Array.from({ length: count }, (_, at) => -1 - at)
+  const padded = partitions.map((each) => {
+    return { ...each, replicas: [...each.replicas, ...missing.slice(each.replicas.length)] }
+  })
+  return new Map(plan(nodes, padded, missing).map((one) => [partitionKey(one), one.target]))
 }
 
 /**
@@ -116,8 +147,7 @@ function requireNoOtherMoves({ nodes, partitions }: Survey, throttle: Throttle):
   const others = partitions.filter((each) => {
     if (each.movesFrom === undefined || throttle.covers(each)) return false
     if (isSameList(each.replicas, each.movesFrom)) return false
-    const isInternal = nodes.some(({ settings }) => internalReplicas(each.topic, settings))
-    return !isInternal || each.replicas.length === each.movesFrom.length
+    return !isInternal(nodes, each.topic) || each.replicas.length === each.movesFrom.length
   })
   const [first] = others
   if (first === undefined) return
@@ -125,6 +155,10 @@ function requireNoOtherMoves({ nodes, partitions }: Survey, throttle: Throttle):
     `another tool is moving ${countWithNoun(others.length, 'partition')}, such as ${partitionKey(first)}: ` +
       'wait for that (ottla kafka-reassign-partitions --list), or cancel it',
   )
+}
+
+function isInternal(nodes: readonly SurveyedNode[], topic: string): boolean {
+  return nodes.some(({ settings }) => internalReplicas(topic, settings))
 }
 
 /** Throws for an unknown node, a dead one that is not drained, or a partition without a leader. */

@@ -52,7 +52,7 @@ export async function retirementOf(
 }
 
 /** Returns the quorum's voters, or none for a cluster with ZooKeeper or a user who may not ask. */
-async function votersOf(client: KafkaClient): Promise<readonly QuorumReplica[]> {
+export async function votersOf(client: KafkaClient): Promise<readonly QuorumReplica[]> {
   try {
     return (await describeQuorum(client)).voters
   } catch (error) {

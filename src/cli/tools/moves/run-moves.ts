@@ -1,6 +1,6 @@
 import { countWithNoun } from '../../../base/plural.ts'
 import { topicsOf } from '../../../client/balance/mover.ts'
-import { type Survey, surveyCluster } from '../../../client/balance/survey.ts'
+import { ledPartitions, type Survey, surveyCluster } from '../../../client/balance/survey.ts'
 import { Throttle } from '../../../client/balance/throttle.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { paragraph } from '../../columns.ts'
@@ -14,9 +14,12 @@ import { carryOut } from './carry-out.ts'
 import { type Goal, type MovePlan, movePlan } from './move-plan.ts'
 import { risksOf } from './move-risks.ts'
 import { planJson, planOutput } from './plan-output.ts'
-import { retirementOf } from './retirement.ts'
+import { retirementOf, votersOf } from './retirement.ts'
+import { planDefaults, setDefaults } from './topic-defaults.ts'
 
 const DEFAULT_THROTTLE = '50MB'
+const MAX_REPLICAS = 32_767
+const VOTERS = 3
 
 export const moveOptions = {
   'dry-run': { doc: 'only show the plan' },
@@ -31,6 +34,14 @@ export const moveOptions = {
   },
 } as const satisfies OptionTable
 
+export const rebalanceOptions = {
+  replicas: {
+    argument: 'N',
+    doc: 'give every partition at least N replicas, and make that the default for new topics',
+  },
+  ...moveOptions,
+} as const satisfies OptionTable
+
 /** Plans, shows the plan, asks, and moves. Without nodes to drain, it is a rebalance. */
 export async function runMoves(
   client: KafkaClient,
@@ -39,11 +50,19 @@ export async function runMoves(
   drained: readonly number[],
 ): Promise<Output> {
   const bytesPerSecond = rateOf(options.one('throttle') ?? DEFAULT_THROTTLE)
-  const goal: Goal = { drained, bytesPerSecond, ignoresRacks: options.has('ignore-racks') }
+  const replicas = options.numberBetween('replicas', 1, MAX_REPLICAS) ?? 1
+  const goal: Goal = {
+    drained,
+    replicas,
+    bytesPerSecond,
+    ignoresRacks: options.has('ignore-racks'),
+  }
   const survey = await surveyCluster(client)
   const throttle = await Throttle.find(client, topicsOf(survey.partitions))
   const plan = movePlan(survey, throttle, goal)
   const hasWork = plan.moves.length + plan.elections.length + plan.toCordon.length > 0
+  const defaults = await planDefaults(client, survey, replicas)
+  const settings = defaults.values
   const risks = await risksOf(client, survey, plan)
   const risk = `would delete more of a partition or guard it less: ${risks.join('; ')}`
   if (risks.length > 0 && !options.has('force') && !options.has('dry-run')) {
@@ -53,14 +72,15 @@ export async function runMoves(
   }
   const notes = [
     ...(hasWork ? [] : ['Nothing has to move.']),
-    ...(await notesOn(survey, throttle, plan)),
+    ...(await notesOn(survey, throttle, plan, goal)),
+    ...defaults.notes,
     ...(risks.length === 0 ? [] : [`This needs --force, because a node ${risk}.`]),
   ]
   const shown = planOutput(plan, bytesPerSecond, notes)
-  if (options.has('dry-run')) return { ...shown, json: { ...planJson(plan), risks } }
+  if (options.has('dry-run')) return { ...shown, json: { ...planJson(plan), risks, settings } }
   const isJson = options.one('output') === 'json'
   if (!isJson) context.terminal.write(shown.text({ ...context.style, shown: context.shown }))
-  if (hasWork && !options.has('yes')) {
+  if ((hasWork || Object.keys(settings).length > 0) && !options.has('yes')) {
     if (isJson || !context.terminal.isTyped) {
       throw new UsageError(
         'nothing was changed: --yes carries out the plan, --dry-run only shows it',
@@ -69,18 +89,34 @@ export async function runMoves(
     if (!(await context.confirm('Go ahead? [y/N]'))) throw new ToolFailure('nothing was changed')
   }
   const results = await carryOut(client, context, { plan, throttle, bytesPerSecond })
+  await setDefaults(client, defaults)
+  if (replicas > 1) await warnOfWhatIsLeft(client, context, replicas)
   const retirement = await retirementOf(client, drained)
   return {
-    json: { ...planJson(plan), risks, ...retirement.json },
+    json: { ...planJson(plan), risks, settings, ...retirement.json },
     text: (style) =>
       results.map((result) => `${paragraph(style, result)}\n`).join('') + retirement.text(style),
   }
+}
+
+/** Says why the cluster does not survive the loss of a node yet, if that is so. */
+async function warnOfWhatIsLeft(client: KafkaClient, { complain }: ToolContext, count: number) {
+  const late = topicsOf((await ledPartitions(client)).filter((it) => it.replicas.length < count))
+  if (late.length > 0) {
+    complain(`Topics such as ${late[0]} have got fewer replicas meanwhile; run this again.`)
+  }
+  const { length } = await votersOf(client)
+  if (length === 0 || length >= VOTERS) return
+  complain(
+    `The cluster has only ${countWithNoun(length, 'voter')}, and needs ${VOTERS} to survive the loss of any node. Start or restart nodes with ottla serve --join HOST:PORT --voter.`,
+  )
 }
 
 async function notesOn(
   { nodes, partitions, hiddenTopicCount }: Survey,
   throttle: Throttle,
   { moves }: MovePlan,
+  goal: Goal,
 ): Promise<string[]> {
   const started = moves.filter((move) => move.hasStarted && throttle.covers(move)).length
   const notes = nodes
@@ -100,9 +136,9 @@ async function notesOn(
     notes.push(`Too few nodes stay for all replicas of ${shrinking.join(', ')}, which get fewer.`)
   }
   const single = topicsOf(partitions.filter(({ replicas }) => replicas.length === 1))
-  if (single.length > 0 && nodes.length > 1) {
+  if (single.length > 0 && nodes.length > 1 && goal.replicas === 1) {
     notes.push(
-      `There is only one copy of ${countWithNoun(single.length, 'topic')}; ottla cluster info shows how to add replicas.`,
+      `There is only one copy of ${countWithNoun(single.length, 'topic')}; ottla cluster rebalance --replicas N adds more.`,
     )
   }
   if (hiddenTopicCount > 0) {

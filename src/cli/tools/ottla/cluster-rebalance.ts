@@ -1,9 +1,10 @@
-import { moveOptions, runMoves } from '../moves/run-moves.ts'
+import { rebalanceOptions, runMoves } from '../moves/run-moves.ts'
 import type { ClientCommand } from './command.ts'
 
 export const command: ClientCommand = {
   examples: [
     ['ottla cluster rebalance', 'show the plan, and ask'],
+    ['ottla cluster rebalance --replicas 3', 'after one node has grown to three'],
     ['ottla cluster rebalance --dry-run -o json', 'all moves of the plan'],
     ['ottla cluster rebalance --yes --throttle 200MB', ''],
   ],
@@ -12,7 +13,7 @@ export const command: ClientCommand = {
       words: '',
       wordCount: [0, 0],
       summary: 'spread replicas, data and leaders evenly over nodes and racks',
-      options: moveOptions,
+      options: rebalanceOptions,
       run: (client, options, context) => runMoves(client, options, context, []),
     },
   },

@@ -1,6 +1,5 @@
 // The parts of `ottla cluster info` that appear only if something needs the operator's attention.
 import { countWithNoun, nounFor } from '../../../base/plural.ts'
-import { shellWord } from '../../../base/shell-word.ts'
 import { ledPartitions } from '../../../client/balance/survey.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { describeDifferences } from '../../../client/node-settings.ts'
@@ -43,12 +42,8 @@ export async function singleCopies(
   if (brokerIds.length < 2) return NOTHING
   const all = await ledPartitions(client)
   const single = inOrder(all.filter(({ replicas }) => replicas.length === 1))
-  const example = single.find(({ topic }) => !topic.startsWith('_')) ?? single[0]
-  if (example === undefined) return NOTHING
+  if (single.length === 0) return NOTHING
   const topics = [...new Set(single.map(({ topic }) => topic))]
-  const { topic, partition } = example
-  const replicas = [...new Set([...example.replicas, ...brokerIds])].slice(0, REPLICAS)
-  const plan = JSON.stringify({ version: 1, partitions: [{ topic, partition, replicas }] })
   const count = `${countWithNoun(topics.length, 'topic')} ${nounFor(topics.length, 'has', 'have')}`
   const more = topics.length > MAX_NAMED_TOPICS ? ' and more, which -o json lists' : ''
   return {
@@ -57,10 +52,7 @@ export async function singleCopies(
       [
         style.bold(`${count} only one copy, which is lost with its disk:`),
         paragraph(style, style.shown(topics.slice(0, MAX_NAMED_TOPICS).join(', ') + more), '  '),
-        'To add replicas, name the nodes for each partition, as in:',
-        style.shown(`  echo ${shellWord(plan)} > plan.json`),
-        '  ottla kafka-reassign-partitions --reassignment-json-file plan.json --execute',
-        'New topics get as many replicas as default.replication.factor says.\n',
+        `To add replicas: ottla cluster rebalance --replicas ${Math.min(REPLICAS, brokerIds.length)}\n`,
       ].join('\n'),
   }
 }
