@@ -1,8 +1,6 @@
 // Turns flags, files and variables into the description of a cluster.
 import { errorText } from '../base/error-text.ts'
-import { hostPort } from '../base/host-port.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
-import { CONTROLLER_PORT_DISTANCE } from '../config/cluster-nodes.ts'
 import type { Setting } from '../config/config-error.ts'
 import { withProvidedValues } from '../config/config-providers.ts'
 import { environmentSettings, type Variables } from '../config/environment.ts'
@@ -18,6 +16,7 @@ import { userSettings } from '../config/users.ts'
 import { splitList } from '../config/value.ts'
 import type { UnusedVariables } from '../config/variable-names.ts'
 import { type ClusterSpec, ENTRIES } from '../launch/cluster-spec.ts'
+import { joiningSettings } from '../launch/joining.ts'
 import { singleConfig } from '../launch/node-settings.ts'
 import { servicesNamed } from '../launch/service-settings.ts'
 import { LOG_LEVELS, type LogLevel, type StartFlags } from './options.ts'
@@ -91,27 +90,6 @@ export function loadConfig(
   const described = describeCluster(flags, variables, readFile)
   const config = singleConfig(described.spec, defaults)
   return { ...described, config, unused: described.unused() }
-}
-
-const CLIENT_PORT = 9092
-
-/** Returns the settings for --join. All other sources take precedence. */
-function joiningSettings({ join, voter, host, port = CLIENT_PORT }: StartFlags): Setting[] {
-  if (join.length === 0) return []
-  const settings: Record<string, string> = {
-    'process.roles': voter ? 'broker,controller' : 'broker',
-    'controller.listener.names': 'CONTROLLER',
-    'controller.quorum.bootstrap.servers': join.join(','),
-  }
-  if (voter) {
-    const place = host ?? '127.0.0.1'
-    settings['listeners'] = [
-      `PLAINTEXT://${hostPort(place, port)}`,
-      `CONTROLLER://${hostPort(place, port + CONTROLLER_PORT_DISTANCE)}`,
-    ].join(',')
-    settings['controller.quorum.auto.join.enable'] = 'true'
-  }
-  return Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
 }
 
 function commandLineSettings({ users, overrides, optionSettings, set }: StartFlags): Setting[] {

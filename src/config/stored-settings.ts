@@ -5,6 +5,7 @@ import { isBrokerKey } from './keys.ts'
 
 export const RESTORED_SETTINGS = 'restored.properties'
 export const JOINED_SETTINGS = 'joined.properties'
+export const MEMBERSHIP = 'membership.properties'
 const URL_KEY = 'ottla.remote.storage.url'
 
 export function formatStoredSettings(

@@ -149,7 +149,10 @@ function hasAcls(config: BrokerConfig): boolean {
   return config.get('authorizer.class.name') !== ''
 }
 
-function hasLogin(config: BrokerConfig, { name, securityProtocol }: ListenerConfig): boolean {
+export function hasLogin(
+  config: BrokerConfig,
+  { name, securityProtocol }: ListenerConfig,
+): boolean {
   if (securityProtocol !== 'SSL') return usesSasl(securityProtocol)
   return config.getFor(name, 'ssl.client.auth') === 'required'
 }

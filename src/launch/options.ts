@@ -109,6 +109,11 @@ export const OPTIONS = {
     doc: 'require authentication (SASL PLAIN or SCRAM), and add this user; repeatable',
     refused: IN_FILE,
   },
+  joinable: {
+    doc: 'let other nodes --join this one; opens a port for its controller, PORT + 10000',
+    key: 'ottla.joinable.enable',
+    refused: NO_JOIN,
+  },
   join: {
     argument: 'HOST:PORT',
     doc: 'join the cluster of the node at this address; repeatable',

@@ -32,6 +32,7 @@ import {
   StartRefused,
 } from './cluster-spec.ts'
 import { withConsolePeers } from './console-peers.ts'
+import { memberConfig } from './joining.ts'
 import { LOOPBACK, membershipOf, nodeConfig, singleConfig } from './node-settings.ts'
 import { storedSettings } from './stored-settings.ts'
 import { unheededOptions } from './unheeded-options.ts'
@@ -50,6 +51,8 @@ export interface NodePlan {
   readonly settings: readonly Setting[]
   /** The settings that an earlier start has taken over from a cluster, if one has. */
   readonly joined: readonly Setting[] | undefined
+  /** Whether the node has --join or --joinable, or remembers that it had. */
+  readonly isMember: boolean
   readonly dataDirs: readonly string[]
   readonly topics: readonly DeclaredTopic[]
   readonly scramUsers: readonly ScramUser[]
@@ -94,7 +97,7 @@ export async function planCluster(spec: ClusterSpec, early?: EarlyPorts): Promis
 
 /** Plans a node that its own settings place. `found` is what it has learned of its cluster. */
 export function planSingle(spec: ClusterSpec, found?: readonly Setting[]): ClusterPlan {
-  const node = nodePlanOf(spec, singleConfig(spec, found), spec.dataDir)
+  const node = nodePlanOf(spec, singleConfig(spec, found), spec.dataDir, new NodeDisk(), found)
   return { nodes: [node], whole: undefined, notes: [] }
 }
 
@@ -137,20 +140,24 @@ function sharedSettings({ spec: { entry, nodes, settings }, notes }: Planning): 
 
 function nodePlanOf(
   spec: ClusterSpec,
-  config: BrokerConfig,
+  given: BrokerConfig,
   folder: string | undefined,
-  disk: Disk = new NodeDisk(),
+  disk: Disk,
+  found: readonly Setting[] = [],
 ): NodePlan {
   const dataDirs = spec.entry.isLibrary
     ? [folder ?? MEMORY_DIRECTORY]
-    : config.get('log.dirs').map((path) => resolve(path))
-  const { all: stored, joined } = storedSettings(disk, dataDirs, config)
+    : given.get('log.dirs').map((path) => resolve(path))
+  const stored = storedSettings(disk, dataDirs, given)
+  const ofMember = isSingle(spec) ? memberConfig(spec, found, given, stored) : undefined
+  const config = ofMember ?? given
   const isBroker = hasRole(config, 'broker')
   return {
     id: config.get('node.id'),
     place: undefined,
-    settings: [...stored, ...config.settings, ...config.notices.unknown],
-    joined,
+    settings: [...stored.all, ...config.settings, ...config.notices.unknown],
+    joined: stored.joined,
+    isMember: ofMember !== undefined,
     dataDirs,
     topics: isBroker || isSingle(spec) ? spec.topics : [],
     scramUsers: isBroker ? (spec.scramUsers ?? []) : [],

@@ -14,6 +14,7 @@ import { keptAlive } from '../env/node/kept-alive.ts'
 import { boundSettings } from './bound-settings.ts'
 import type { ClientHold } from './client-hold.ts'
 import { createDeclaredTopics, type Declaring } from './declared-topics.ts'
+import { weakerController } from './joining.ts'
 import { limitMemory } from './memory-limit.ts'
 import type { MetricsPort } from './metrics-port.ts'
 import { startMirroring } from './mirroring.ts'
@@ -26,6 +27,7 @@ import type { ServiceSupervisor } from './service-process/supervisor.ts'
 import { serviceProcessFor, startServices } from './services.ts'
 import { StartProgress } from './start-progress.ts'
 import { StopProgress } from './stop-progress.ts'
+import { storeMembership } from './store-membership.ts'
 
 export const REHEARSAL =
   'the bucket is only read; no mirrors, connectors, webhooks or push subscriptions run'
@@ -145,15 +147,21 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
   }
 }
 
-function startBroker(
-  { dataDirs }: NodePlan,
-  { broker: ofHost, readiness, machineClock }: NodeHost,
+async function startBroker(
+  { dataDirs, isMember }: NodePlan,
+  { broker: ofHost, readiness, machineClock, warn }: NodeHost,
   options: Pick<BrokerOptions, 'env' | 'config' | 'apis'>,
 ): Promise<Broker> {
   const { env, config } = options
   limitMemory(env.disk, config)
+  const weaker = isMember && weakerController(config)
+  if (weaker) {
+    const text = `the controller's port ${weaker.controller.port} is less secure than the listener ${weaker.secured.name}: keep clients away from it`
+    env.logger.warn({}, text)
+    warn(text)
+  }
   const progress = new StartProgress(machineClock, env.logger)
-  return Broker.start({
+  const broker = await Broker.start({
     ...ofHost,
     ...options,
     dataDirs,
@@ -170,6 +178,8 @@ function startBroker(
     startMirroring,
     startSchemaValidator,
   })
+  if (isMember) await storeMembership(env, dataDirs, broker.context)
+  return broker
 }
 
 /** Creates what was declared. That comes before the services, which would use defaults. */

@@ -5,7 +5,12 @@ import type { Setting } from '../config/config-error.ts'
 import { fileText } from '../config/file-text.ts'
 import { PropertiesError } from '../config/properties.ts'
 import { fileSettings } from '../config/settings.ts'
-import { applyingSettings, JOINED_SETTINGS, RESTORED_SETTINGS } from '../config/stored-settings.ts'
+import {
+  applyingSettings,
+  JOINED_SETTINGS,
+  MEMBERSHIP,
+  RESTORED_SETTINGS,
+} from '../config/stored-settings.ts'
 import { type Disk, DiskError } from '../env/env.ts'
 import { StartRefused } from './cluster-spec.ts'
 
@@ -13,6 +18,8 @@ export interface StoredSettings {
   readonly all: readonly Setting[]
   /** Those that an earlier start has taken over from the cluster, if one has. */
   readonly joined: readonly Setting[] | undefined
+  /** Those with which the node finds its cluster again. They are not among `all`. */
+  readonly membership: readonly Setting[]
 }
 
 /** Returns the stored settings that `given` does not override. */
@@ -31,7 +38,14 @@ export function storedSettings(
       return [applyingSettings(all.toSpliced(all.indexOf(id), 1), given)]
     }),
   )
-  return { all: [...applyingSettings(restored, given), ...(joined ?? [])], joined }
+  const [membership = []] = folders.flatMap((folder) =>
+    settingsIn(disk, folder, MEMBERSHIP).filter((all) => {
+      const id = all.find(({ key }) => key === 'ottla.cluster.id')?.value
+      return id !== undefined && id === (readMetaProperties(disk, folder)?.clusterId ?? id)
+    }),
+  )
+  const all = [...applyingSettings(restored, given), ...(joined ?? [])]
+  return { all, joined, membership: applyingSettings(membership, given) }
 }
 
 /** Returns the content of the file as the only item of a list, or no item if there is no file. */

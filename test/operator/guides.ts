@@ -1,8 +1,8 @@
 import { codeBlocks, codeSpans, readPage } from '../docs/markdown.ts'
 
 /**
- * Returns the command of a guide that begins with `start`, with our words in place of the example's.
- * Throws if the guide has no such command, or the command lacks one of those words.
+ * Returns the command of a guide that is `start` or else begins with it, with our words in place of
+ * the example's. Throws if the guide has no such command, or the command lacks one of those words.
  */
 export function commandOf(
   guide: string,
@@ -10,9 +10,12 @@ export function commandOf(
   ours: Readonly<Record<string, string | number>> = {},
 ): string {
   const page = readPage(`docs/operating/${guide}.md`)
-  const line = [...codeBlocks(page).flatMap(({ lines }) => lines), ...codeSpans(page)]
+  const lines = codeBlocks(page)
+    .flatMap(({ lines }) => lines)
     .map((each) => each.split(/ [#<] /)[0]!.trim())
-    .find((each) => each.startsWith(start))
+  const line = lines.includes(start)
+    ? start
+    : [...lines, ...codeSpans(page)].find((each) => each.startsWith(start))
   if (line === undefined) throw new Error(`${guide}.md has no command "${start}"`)
   const words = line.split(/\s+/)
   const missing = Object.keys(ours).find((word) => !words.includes(word))

@@ -45,7 +45,7 @@ function needsVoter(cluster: Cluster): boolean {
 
 function joinCommand(node: Node, { address }: Node): string {
   const ours = { '127.0.0.1:9092': address, 9095: node.port, './fourth': './data' }
-  const command = commandOf('cluster', 'ottla serve --join', ours)
+  const command = commandOf('cluster', 'ottla serve --join 127.0.0.1:9092 -p 9095', ours)
   return `${command}${node.isVoter ? ' --voter' : ''} -c server.properties`
 }
 

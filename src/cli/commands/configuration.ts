@@ -44,7 +44,8 @@ export function hasSeeds({ ofImage }: Pick<Configuration, 'ofImage'>): boolean {
  */
 export async function openEarly(configuration: Configuration): Promise<EarlyPorts | undefined> {
   const config = singleConfig(configuration.spec)
-  if (!isAlone(config) || hasSeeds(configuration)) return undefined
+  if (!isAlone(config) || config.get('ottla.joinable.enable') || hasSeeds(configuration))
+    return undefined
   const configured = listenersOf(config).filter(({ lender }) => lender === undefined)
   await Promise.all(configured.map(({ host, port }) => earlyPorts.open(host, port)))
   return earlyPorts

@@ -6,6 +6,7 @@ import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { isAllInterfaces } from '../../base/host-port.ts'
 import { readMetaProperties } from '../../broker/log/directories/meta-properties.ts'
+import { ONE_OF_SEVERAL } from '../../broker/quorum/quorum-config.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
 import { isAlone } from '../../config/node-roles.ts'
@@ -40,6 +41,7 @@ export async function findCluster(
     return found
   }
   if (isAlone(config)) {
+    if (joined !== undefined && !hasSeeds(configuration)) requireOwnId(config, env, dataDirs)
     if (variables === undefined) return undefined
     readiness.starting('looking for other nodes')
     const stored = () => dataDirs.map((path) => readMetaProperties(env.disk, path)).find(Boolean)
@@ -59,6 +61,13 @@ export async function findCluster(
   const { runningClusterId } = await import('../local-cluster/running-cluster.ts')
   const value = await runningClusterId(config, env, readFile)
   return value ? planned([{ key, value, source: 'the controllers' }]) : undefined
+}
+
+/** Explains the directory of a joined node that lacks the file with its membership. */
+function requireOwnId(config: BrokerConfig, { disk }: Env, dataDirs: readonly string[]): void {
+  const id = dataDirs.map((path) => readMetaProperties(disk, path)).find(Boolean)?.nodeId
+  if (id === config.get('node.id')) return
+  throw new UsageError(`${dataDirs.join(', ')} ${ONE_OF_SEVERAL}`)
 }
 
 function requireSafe(given: BrokerConfig, found: BrokerConfig, hasAdminPort: boolean): void {

@@ -1,6 +1,7 @@
 import { type ControlResponse, ErrorCode, errorName, KafkaError, ProtocolError } from '#protocol'
 import type { Endpoint } from '../../base/host-port.ts'
 import { hostPort } from '../../base/host-port.ts'
+import { isLoopback } from '../../base/loopback.ts'
 import {
   type MetaProperties,
   readMetaProperties,
@@ -9,7 +10,7 @@ import { type DescribedNode, describeNode } from '../../broker/peer/describe-nod
 import { Peers } from '../../broker/peer/peers.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Setting } from '../../config/config-error.ts'
-import { nodeListeners } from '../../config/listeners.ts'
+import { listenersOf, nodeListeners } from '../../config/listeners.ts'
 import { type Env, NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { NodeLogin } from '../../security/node-login.ts'
@@ -64,6 +65,7 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
       `${dataDirs.join(', ')} belongs to the cluster ${known.clusterId}, but ${place} to ${found.clusterId}`,
     )
   }
+  if (found !== undefined) warnOfLoopback(options, found)
   const nodes = found && !options.hasTakenOver && (await ask(() => describeNodes(options, found)))
   if (!nodes && !options.hasTakenOver) {
     env.logger.warn({}, 'the cluster does not answer, so this node starts without its settings')
@@ -80,6 +82,12 @@ export async function settingsToJoin(options: JoinOptions): Promise<Setting[]> {
   }
   const own = Object.entries(settings).map(([key, value]) => ({ key, value, source: '--join' }))
   return [...taken, ...own]
+}
+
+function warnOfLoopback({ config, env }: JoinOptions, { endpoint }: FoundCluster): void {
+  if (isLoopback(endpoint.host) || !listenersOf(config).every(({ host }) => isLoopback(host)))
+    return
+  env.logger.warn({}, 'nodes on other machines cannot reach this one; give it --host')
 }
 
 /** Returns the id of the cluster that answers at the addresses at this moment, if any does. */
@@ -127,7 +135,7 @@ async function findCluster(options: JoinOptions): Promise<FoundCluster> {
   if (controllers.length === 0) {
     const place = options.addresses.join(', ')
     throw new UsageError(
-      `the broker at ${place} is a single-node cluster without a controller listener, which cannot be joined`,
+      `the broker at ${place} is a single-node cluster without a controller listener; restart it with --joinable, which keeps its data`,
     )
   }
   return { clusterId: clusterId ?? '', controllers, nodeId: replica?.nodeId ?? 0, endpoint }

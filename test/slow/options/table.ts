@@ -515,6 +515,17 @@ export const STARTS: readonly Record<string, Option>[] = [
     },
   },
   {
+    joinable: {
+      spell: spelled('--joinable'),
+      needs: ['host', 'port'],
+      async probe(trial) {
+        const line = `serve --join ${trial.started.brokers} --host ${HOST} -p 0 --memory`
+        await trial.place.run(line).ready()
+        await expect.poll(() => trial.nodeIds()).toHaveLength(2)
+      },
+    },
+  },
+  {
     join: {
       async spell(place, { kind, nodes }) {
         const [address, quorum] = [`${HOST}:${place.port + 25}`, `${HOST}:${place.port + 26}`]

@@ -26,7 +26,7 @@ export const command: BrokerCommand = {
     },
     {
       heading: 'Options',
-      text: 'The options of ottla serve, except --join and --voter, and these.',
+      text: 'The options of ottla serve, except --joinable, --join and --voter, and these.',
     },
     { rows: optionRows(besidesServe(clusterOptions)) },
     {

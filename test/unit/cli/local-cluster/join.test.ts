@@ -67,6 +67,16 @@ it("a joined node has the cluster's values, also if it starts first, unless it g
   expect(await differing()).toMatchObject({ cluster: { brokers: 2 }, differingSettings: [] })
 })
 
+it('a node that joins a cluster which is not joinable stays a broker, also without --join', async () => {
+  const { first, second, ottla } = await twoNodes()
+  const nodes = [first(), second()]
+  await Promise.all(nodes.map((node) => node.ready()))
+  await Promise.all(nodes.map(kill))
+  await Promise.all([serve(`--host ${HOST} -p 0 --data-dir second`).ready(), first().ready()])
+  const { stdout } = await ottla('kafka-metadata-quorum describe --replication')
+  expect(stdout).toMatch(/^2\s.*Observer/m)
+})
+
 it('the admin port of a joined node is audited if the cluster is', async () => {
   const { first, joining } = await twoNodes('ottla.audit.log.enable=true')
   const port = await freePort()

@@ -219,7 +219,9 @@ it('a single-node cluster without a controller listener cannot be joined', async
   const lone = ottla(directory, 'serve', '--port', '0', '--memory')
   const { addresses: [address = ''] = [] } = await lone.ready()
   const { code, stderr } = await ottla(directory, 'serve', '--join', address, '-p', '0').end()
-  expect(stderr).toMatch(/^ottla: the broker at \S+ is a single-node cluster without [^\n]+\n$/)
+  expect(stderr).toMatch(
+    /^ottla: the broker at \S+ is a single-node cluster .* with --joinable[^\n]+\n$/,
+  )
   expect(code).toBe(1)
 }, 60_000)
 
