@@ -131,6 +131,7 @@ interface ReplicaChanges {
   readonly removingReplicas?: readonly number[]
   readonly elr?: readonly number[]
   readonly lastKnownElr?: readonly number[]
+  readonly uncomparedReplicas?: readonly number[]
   /** 0 recovered, 1 recovering. */
   readonly leaderRecoveryState?: number
 }
@@ -331,6 +332,7 @@ function toWire(record: MetadataRecord): WireRecord {
           removingReplicas: [...(record.removingReplicas ?? [])],
           elr: [...(record.elr ?? [])],
           lastKnownElr: [...(record.lastKnownElr ?? [])],
+          uncomparedReplicas: [...(record.uncomparedReplicas ?? [])],
           leaderRecoveryState: record.leaderRecoveryState || null,
           ...unknown,
         },
@@ -348,6 +350,7 @@ function toWire(record: MetadataRecord): WireRecord {
           removingReplicas: replicaList(record.removingReplicas),
           elr: replicaList(record.elr),
           lastKnownElr: replicaList(record.lastKnownElr),
+          uncomparedReplicas: replicaList(record.uncomparedReplicas),
           leaderRecoveryState: record.leaderRecoveryState ?? null,
           ...unknown,
         },
@@ -617,6 +620,7 @@ function changeFromWire(
       removingReplicas: brokersOf(wire.removingReplicas),
       elr: brokersOf(wire.elr),
       lastKnownElr: brokersOf(wire.lastKnownElr),
+      uncomparedReplicas: brokersOf(wire.uncomparedReplicas),
       leaderRecoveryState: wire.leaderRecoveryState,
     }),
     ...unknownFields(wire),
@@ -638,6 +642,7 @@ function partitionFromWire(wire: ottla.metadata.PartitionRecord.$Properties): Pa
       removingReplicas: wire.removingReplicas,
       elr: wire.elr,
       lastKnownElr: wire.lastKnownElr,
+      uncomparedReplicas: wire.uncomparedReplicas,
     }),
     ...(wire.leaderRecoveryState ? { leaderRecoveryState: wire.leaderRecoveryState } : undefined),
     ...unknownFields(wire),

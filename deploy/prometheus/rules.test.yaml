@@ -168,6 +168,19 @@ tests:
           - exp_labels: { job: ottla, instance: b, directory: /d, severity: critical }
             exp_annotations: { summary: '2 logs in /d on b are damaged, and do not heal. The log names them.' }
 
+  - name: records that are set aside raise an alert until they are removed
+    interval: 1m
+    input_series:
+      - { series: 'ottla_log_directory_set_aside_logs{job="ottla",instance="a",directory="/d"}', values: 0x4 1x4 0x5 }
+    alert_rule_test:
+      - { alertname: OttlaRecordsSetAside, eval_time: 3m, exp_alerts: [] }
+      - alertname: OttlaRecordsSetAside
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: a, directory: /d, severity: critical }
+            exp_annotations: { summary: '/d on a has records that the cluster has lost. Read its *.truncated_* folders with ottla logs dump, and then remove them.' }
+      - { alertname: OttlaRecordsSetAside, eval_time: 14m, exp_alerts: [] }
+
   - name: disks that are low or falling raise an alert, those that are steady or roomy none
     interval: 1m
     input_series:

@@ -138,11 +138,14 @@ function makeAutoJoin(
   { clock, logger }: Pick<BrokerContext, 'clock' | 'logger'>,
   { metadataLog, metadata }: ReturnType<typeof makeNode>,
 ): AutoJoin | undefined {
-  const mayVote = hasRole(config, 'controller') && config.get('ottla.joinable.enable')
-  const quorum = wantsVote(config)
-    ? metadataLog
-    : mayVote && whenVoteIsNeeded(metadataLog, metadata)
-  return quorum ? new AutoJoin(clock, logger.child({ room: 'quorum' }), quorum) : undefined
+  if (!hasRole(config, 'controller')) return undefined
+  const whenNeeded = config.get('ottla.joinable.enable') && whenVoteIsNeeded(metadataLog, metadata)
+  return new AutoJoin(clock, logger.child({ room: 'quorum' }), {
+    joinVoters: async () => {
+      if (wantsVote(config) || metadataLog.isRejoining) return metadataLog.joinVoters()
+      return whenNeeded ? whenNeeded.joinVoters() : 'not wanted'
+    },
+  })
 }
 
 /**

@@ -19,6 +19,7 @@ import { ClusterBackup } from './backup/cluster-backup.ts'
 import { makeBrokerContext } from './broker-context.ts'
 import { leaveBucket } from './leave-bucket.ts'
 import { requireUsableListeners, saslOf } from './listener-security.ts'
+import { writeMetaProperties } from './log/directories/meta-properties.ts'
 import { NoDirectoryLeft } from './log/directories/no-directory-left.ts'
 import { LogManager } from './log/log-manager.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
@@ -26,6 +27,7 @@ import type { BrokerOptions } from './options.ts'
 import { MetadataLogError } from './quorum/metadata-log-error.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
+import { VoterOfOtherCluster } from './quorum/sole-voter-guard.ts'
 import type { ClientQuotas } from './quota/client-quotas.ts'
 import { openRemoteStorage } from './remote-storage.ts'
 import { addAuditing, servedApis } from './served-apis.ts'
@@ -77,8 +79,11 @@ export class Broker {
       parts.diskWatch.start()
       return new Broker(parts, listeners, failed)
     } catch (error) {
+      const isEmpty = [...parts.logs.all()].length === 0
       await stopParts(parts, 'before service')
-      throw error
+      if (!(error instanceof VoterOfOtherCluster && isEmpty)) throw error
+      await takeOverClusterId(options, parts.logs, error)
+      return Broker.start({ ...options, knownLeader: error.leader })
     }
   }
 
@@ -253,6 +258,19 @@ async function openLogs(options: BrokerOptions, fail: (error: Error) => void): P
   return logs
 }
 
+/** Gives new log directories to the cluster that was found, unless the user has named another. */
+async function takeOverClusterId(
+  { env, config }: BrokerOptions,
+  logs: LogManager,
+  found: VoterOfOtherCluster,
+): Promise<void> {
+  if (config.get('ottla.cluster.id') ?? config.get('ottla.new.cluster.id')) throw found
+  const ids = { clusterId: found.clusterId, nodeId: config.get('node.id') }
+  for (const { path, directoryId, offline } of logs.directories) {
+    if (offline === undefined) await writeMetaProperties(env.disk, path, { ...ids, directoryId })
+  }
+}
+
 /** Returns the cluster id from the quorum state, for a directory without its meta.properties. */
 function clusterIdOfMetadata({ env, dataDirs }: BrokerOptions): string | undefined {
   for (const directory of dataDirs) {
@@ -332,6 +350,9 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     parts.timeouts?.start()
     await controller.start()
     parts.autoJoin?.start()
+    // A disk that lacks the last registration of its own broker is an old copy.
+    const { brokerEpoch = -1 } = parts.metadata.current.brokers.get(parts.brokerId) ?? {}
+    if (brokerEpoch >= parts.metadataLog.storedEndOffset) parts.replicas.distrustCleanStop()
     options.onStep?.('registering with the controller')
     // The other modules see the metadata only after the registration. By then, partitions that this
     // broker led before have a new leader epoch.

@@ -6,7 +6,7 @@ import {
   nodeListeners,
   registeredEndpoints,
 } from '../config/listeners.ts'
-import { hasRole, isAlone } from '../config/node-roles.ts'
+import { hasRole, isAlone, servedListeners } from '../config/node-roles.ts'
 import { NodeLogin, type NodeLoginOptions } from '../security/node-login.ts'
 import { BrokerLifecycle, type BrokerLifecycleOptions } from './controller/broker-lifecycle.ts'
 import { BrokerPresence } from './controller/broker-presence.ts'
@@ -17,6 +17,7 @@ import { registeredFeatures } from './controller/features.ts'
 import { ReplicaReview } from './controller/replica-review.ts'
 import { DiskWatch } from './disk-watch.ts'
 import type { LogManager } from './log/log-manager.ts'
+import { setMetadataAside } from './lost-metadata.ts'
 import { followBrokerConfigs } from './metadata/broker-configs.ts'
 import { MetadataStore } from './metadata/metadata-store.ts'
 import { type BrokerOptions, noFile } from './options.ts'
@@ -26,7 +27,9 @@ import { AdaptiveTimeouts } from './quorum/adaptive-timeouts.ts'
 import { readFirstRecords } from './quorum/first-records.ts'
 import { LastLeader } from './quorum/last-leader.ts'
 import { quorumPlace } from './quorum/quorum-config.ts'
-import { RaftDriver, type RaftDriverOptions } from './quorum/raft-driver.ts'
+import { RaftDriver } from './quorum/raft-driver.ts'
+import type { RaftDriverOptions } from './quorum/raft-driver-options.ts'
+import { SoleVoterGuard } from './quorum/sole-voter-guard.ts'
 import type { PartitionAlterations } from './replica/isr-changes.ts'
 import { PeerLeader } from './replica/peer-leader.ts'
 import { ReplicaManager } from './replica/replica-manager.ts'
@@ -60,6 +63,7 @@ export function makeNode(
   const metadataLog: RaftDriver = makeMetadataLog(node, open, {
     peers: controllers,
     lastLeader,
+    setAside: (lost) => setMetadataAside(replicas.truncated, env.logger, lost),
     failed,
   })
   logs.tasks.metadataLog = () => metadataLog.log
@@ -173,7 +177,7 @@ function makePeers(node: NodeContext, login: NodeLogin | undefined): Peers {
 function makeMetadataLog(
   node: NodeContext,
   open: OpenListeners,
-  parts: Pick<RaftDriverOptions, 'peers' | 'lastLeader' | 'failed'>,
+  parts: Pick<RaftDriverOptions, 'peers' | 'lastLeader' | 'setAside' | 'failed'>,
 ): RaftDriver {
   const { env, config, clock, timeouts, onWaiting } = node
   const { path: directory, directoryId, wasClean } = node.firstDirectory
@@ -188,7 +192,24 @@ function makeMetadataLog(
     place: () => quorumPlace(config, open.ofController, directoryId, node.hostname),
     timeouts,
     onWaiting,
+    guard: makeGuard(node, parts.failed),
     ...parts,
+  })
+}
+
+/** Returns undefined for a node without a fixed controller port, and for nodes in one process. */
+function makeGuard(node: NodeContext, failed: (error: Error) => void): SoleVoterGuard | undefined {
+  const { env, config, clock, knownLeader, onWaiting } = node
+  if (node.clusterClock !== undefined || !servedListeners(config).ofController[0]?.port)
+    return undefined
+  return new SoleVoterGuard({
+    ...{ clock, knownLeader, onWaiting, failed },
+    logger: env.logger.child({ room: 'quorum' }),
+    clusterId: node.logs.clusterId,
+    nodeId: node.brokerId,
+    directory: node.firstDirectory.path,
+    // A leader calls twice per fetch timeout.
+    listenMs: 0.75 * config.get('controller.quorum.fetch.timeout.ms'),
   })
 }
 

@@ -6,6 +6,7 @@ import type { HttpGet } from '../security/sasl/key-set.ts'
 import type { ApiTable } from './api/api-row.ts'
 import type { StartMirroring } from './mirror/mirrors.ts'
 import type { OnWaiting } from './quorum/start-watch.ts'
+import type { NodeEndpoint } from './quorum/voter-set.ts'
 import type { StartSchemaValidator } from './replica/schema-checks.ts'
 
 export interface BrokerOptions {
@@ -51,6 +52,8 @@ export interface BrokerOptions {
   ) => void
   /** Called every few seconds while the start waits for other controllers. */
   readonly onWaiting?: OnWaiting | undefined
+  /** The leader of the quorum, if an earlier attempt of this start has found it. */
+  readonly knownLeader?: NodeEndpoint
   /** Resolves to an error with which a start that is still going on shall fail. */
   readonly abandoned?: Promise<Error> | undefined
   /** Levels of the logger in `env`, if clients may change them. */

@@ -177,7 +177,8 @@ export class ClusterView {
       (node) => node.replicas.find(topic.topicId, true, index) ?? [],
     )
     const leader = replicas.find(
-      ({ isLeader, leaderEpoch }) => isLeader && leaderEpoch >= partition.leaderEpoch,
+      ({ isLeader, isComparing, leaderEpoch }) =>
+        isLeader && !isComparing && leaderEpoch >= partition.leaderEpoch,
     )
     if (leader !== undefined) {
       // The high watermark of a new leader may be below what the old one has acknowledged.

@@ -52,6 +52,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/directories/log-moves.ts': 'makeDirectory',
     'log/directories/own-files.ts': 'close list makeDirectory open readSync readWhole rename',
     'log/deletion/reset-log.ts': 'list',
+    'log/deletion/truncated-records.ts': 'close list makeDirectory open',
     'log/deletion/truncation.ts': 'truncate',
     'quorum/metadata-storage.ts': 'list makeDirectory rename',
   },

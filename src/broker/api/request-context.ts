@@ -103,6 +103,8 @@ export interface BrokerContext {
  * id it states is not verified.
  */
 export interface ControlReceiver {
+  /** Sees each message first, even one from another cluster. It may throw as `receive` does. */
+  inspect?(request: ControlRequest): void
   receive(
     request: ControlRequest,
     connection: Pick<Caller, 'connectionId' | 'closed' | 'onClose'>,

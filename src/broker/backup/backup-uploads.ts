@@ -85,6 +85,7 @@ export class BackupUploads {
   /** Returns the leader epoch under which this broker backs up the partition, or undefined. */
   #epochOf(partition: Partition): number | undefined {
     const { metadata, brokerId } = this.#options
+    if (partition.isComparing) return undefined
     if (this.isStopping) return lastLedEpoch(partition, metadata.current, brokerId)
     return partition.isLeader ? partition.leaderEpoch : undefined
   }

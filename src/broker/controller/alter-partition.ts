@@ -40,10 +40,11 @@ export function decideAlterPartition(
       : check(image, rules, request.brokerId, { topic, partition }, alteration)
     if (error !== ErrorCode.NONE) return refused(error)
     seen.add(key)
-    const { lacking } = alteration
+    const { lacking, uncompared } = alteration
     const record = changePartition(topic, alteration.index, rules, {
       inSyncReplicas: alteration.newIsr.map(({ brokerId }) => brokerId),
       recovered: alteration.recoveryState === RECOVERED,
+      uncompared,
       ...(lacking === undefined ? undefined : { mayHaveLost: lacking }),
     })
     if (record === undefined) return stateOf(partition)
@@ -52,7 +53,8 @@ export function decideAlterPartition(
     return {
       errorCode: record.leaderId === undefined ? ErrorCode.NONE : ErrorCode.NEW_LEADER_ELECTED,
       leaderId: record.leaderId ?? partition.leaderId,
-      leaderEpoch: partition.leaderEpoch + (record.leaderId === undefined ? 0 : 1),
+      leaderEpoch:
+        record.leaderEpoch ?? partition.leaderEpoch + (record.leaderId === undefined ? 0 : 1),
       partitionEpoch: partition.partitionEpoch + 1,
       inSyncReplicas,
     }
@@ -86,7 +88,9 @@ function check(
   if (isRecovering && (!partition.recovering || members.length > 1)) {
     return ErrorCode.INVALID_REQUEST
   }
-  const needsMore = partition.inSyncReplicas.length < rules.minInSyncReplicas(topic)
+  // A replica with a longer log takes over even if its disk is full.
+  const needsMore =
+    lacking === leaderId || partition.inSyncReplicas.length < rules.minInSyncReplicas(topic)
   const eligible = newIsr.every(
     ({ brokerId, brokerEpoch }) =>
       rules.inService(brokerId) &&

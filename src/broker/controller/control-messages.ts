@@ -121,6 +121,7 @@ export function alterPartitionToWire(request: AlterPartitionRequest): AlterParti
       newIsr: partition.newIsr.map(({ brokerId, brokerEpoch }) => ({ brokerId, brokerEpoch })),
       leaderRecoveryState: partition.recoveryState,
       lacking: partition.lacking ?? null,
+      uncompared: [...(partition.uncompared ?? [])],
     })),
   }
 }
@@ -141,6 +142,7 @@ export function alterPartitionFromWire(wire: AlterPartition): AlterPartitionRequ
       })),
       recoveryState: partition.leaderRecoveryState ?? 0,
       lacking: partition.lacking ?? undefined,
+      uncompared: partition.uncompared?.length ? partition.uncompared : undefined,
     })),
   }
 }

@@ -2,6 +2,8 @@ import type { PartitionChangeRecord } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
+import { SKIPPED_EPOCHS } from '../quorum/election-wait.ts'
+import { MIRROR_FEATURE } from './features.ts'
 import { isInService, preferRoom } from './partition-records.ts'
 
 /** Determines which brokers can be leaders, according to an image. */
@@ -34,6 +36,11 @@ export class ElectionRules {
 
   minInSyncReplicas({ configs }: TopicImage): number {
     return this.#config.topicConfig(configs)['min.insync.replicas']
+  }
+
+  /** True if all brokers can read a record that sets the leader epoch, as those of mirrors do. */
+  get maySkipEpochs(): boolean {
+    return [...this.#image.brokers.values()].every((it) => it.supportedFeatures.has(MIRROR_FEATURE))
   }
 
   allowsUnclean({ configs }: TopicImage): boolean {
@@ -75,6 +82,8 @@ export interface PartitionTarget {
   readonly election?: 'preferred' | 'unclean'
   /** True if the leader has recovered from an unclean election. */
   readonly recovered?: boolean
+  /** Replicas whose logs the leader could not compare with its own. */
+  readonly uncompared?: readonly number[] | undefined
 }
 
 /**
@@ -136,13 +145,19 @@ export function changePartition(
   }
   const recovering = isUnclean || (before.recovering && target.recovered !== true)
   const removed = before.replicas.some((brokerId) => !members.replicas.includes(brokerId))
-  return recordOf(
+  const uncomparedReplicas = [
+    ...new Set([...before.uncomparedReplicas, ...(target.uncompared ?? [])]),
+  ].filter((id) => members.replicas.includes(id) && !inSyncReplicas.includes(id))
+  const goesOnWithout = uncomparedReplicas.some((id) => !before.uncomparedReplicas.includes(id))
+  const record = recordOf(
     { topicId: topic.topicId, partitionIndex, before },
-    { elr, lastKnownElr, leaderId, recovering, ...members, inSyncReplicas },
+    { elr, lastKnownElr, uncomparedReplicas, leaderId, recovering, ...members, inSyncReplicas },
     // A new leader epoch tells a removed replica, and everybody who still uses it, that it has been
-    // removed.
-    leaderId !== before.leaderId || removed || isUnclean,
+    // removed. An uncompared replica thus learns of that state before it truncates.
+    leaderId !== before.leaderId || removed || isUnclean || goesOnWithout,
   )
+  if (record === undefined || !goesOnWithout || !rules.maySkipEpochs) return record
+  return { ...record, leaderEpoch: before.leaderEpoch + SKIPPED_EPOCHS }
 }
 
 interface Members {
@@ -250,6 +265,7 @@ function recordOf(
     ...changedList('removingReplicas', before, after),
     ...changedList('elr', before, after),
     ...changedList('lastKnownElr', before, after),
+    ...changedList('uncomparedReplicas', before, after),
     ...(newLeaderEpoch ? { leaderId: after.leaderId } : undefined),
     ...(before.recovering === after.recovering
       ? undefined
@@ -266,6 +282,7 @@ type ListField =
   | 'removingReplicas'
   | 'elr'
   | 'lastKnownElr'
+  | 'uncomparedReplicas'
 
 function changedList<Field extends ListField>(
   field: Field,

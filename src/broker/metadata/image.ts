@@ -133,6 +133,11 @@ export interface PartitionImage {
   readonly elr: readonly number[]
   /** The last leader, kept while neither the ISR nor the ELR has a replica to elect. */
   readonly lastKnownElr: readonly number[]
+  /**
+   * Replicas that may have acknowledged records which the leader lacks, because their logs could
+   * not be compared after a crash. They are listed until they are in sync.
+   */
+  readonly uncomparedReplicas: readonly number[]
   /** True after an unclean election, until the leader reports that it has recovered. */
   readonly recovering: boolean
 }

@@ -292,6 +292,7 @@ export class MetadataDelta {
       removingReplicas: orNone(record.removingReplicas),
       elr: orNone(record.elr),
       lastKnownElr: orNone(record.lastKnownElr),
+      uncomparedReplicas: orNone(record.uncomparedReplicas),
       recovering: record.leaderRecoveryState === 1,
     })
   }
@@ -311,6 +312,7 @@ export class MetadataDelta {
       removingReplicas: orNone(record.removingReplicas ?? before.removingReplicas),
       elr: orNone(record.elr ?? before.elr),
       lastKnownElr: orNone(record.lastKnownElr ?? before.lastKnownElr),
+      uncomparedReplicas: orNone(record.uncomparedReplicas ?? before.uncomparedReplicas),
       recovering:
         record.leaderRecoveryState === undefined
           ? before.recovering

@@ -24,6 +24,8 @@ export interface PartitionAlteration {
    * its disk has failed.
    */
   readonly lacking?: number | undefined
+  /** Replicas to add to the partition's `uncomparedReplicas`. */
+  readonly uncompared?: readonly number[] | undefined
 }
 
 export interface AlterPartitionRequest {

@@ -33,6 +33,11 @@ export function directoryFamilies({ replicas }: BrokerContext): readonly Family[
       ({ scrubber }) => scrubber?.damagedCount ?? 0,
     ),
     ofEach(
+      'set_aside_logs',
+      'Folders with records that may have been acknowledged, and that their leader lacks.',
+      ({ path }) => replicas.truncated.countIn(path),
+    ),
+    ofEach(
       'last_scrub_timestamp_seconds',
       'When the last pass of the scrub ended, since 1970; 0 before the first.',
       ({ scrubber }) => (scrubber?.endedMs ?? 0) / 1_000,

@@ -204,6 +204,7 @@ export class Copy {
     const partition = this.#partition
     const { log, leaderEpoch } = partition
     const baseOffset = baseOffsetOf(batch, 0)
+    if (partition.isComparing) return { passing: 'the replicas are comparing their logs' }
     log.forgetEmptyEpoch()
     try {
       // Followers can compare logs only if each batch has an epoch, and epochs never fall.

@@ -70,6 +70,10 @@ export class InboundRequests {
       quorumFetch.logOrigin = this.#storage.origin.id ?? null
       quorumFetch.sentAtMs = this.#clock.monotonicMs()
     }
+    const ofElection = response.vote ?? response.beginQuorumEpoch
+    // A leader may not have stored its origin.
+    const { id, committedId } = this.#storage.origin
+    if (ofElection) ofElection.logOrigin = (this.#raft().isActive ? id : committedId) ?? null
     this.#senders.lastLeader?.sending(response)
     this.#senders.timeouts?.responding(response)
     this.#inbound.get(token)?.respond(response)

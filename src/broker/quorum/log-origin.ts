@@ -33,6 +33,10 @@ export class LogOrigin {
     return this.#committed ?? this.#ofFirstBatch
   }
 
+  get committedId(): string | undefined {
+    return this.#committed
+  }
+
   /** Reads the stored origin. A damaged file is ignored, since the leader tells it again. */
   read(): void {
     const [, id, repeated] = FORM.exec(this.#disk.readWhole(this.#path)?.toString() ?? '') ?? []

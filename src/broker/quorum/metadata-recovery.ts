@@ -6,6 +6,7 @@ import { DamagedMetadataLog } from './metadata-log-error.ts'
 import type { MetadataStorage, StoredMetadata } from './metadata-storage.ts'
 import type { QuorumPlace } from './quorum-config.ts'
 import type { QuorumDiscovery } from './quorum-discovery.ts'
+import type { SoleVoterGuard } from './sole-voter-guard.ts'
 import type { ReplicaKey } from './voter-set.ts'
 
 export interface MetadataRecoveryOptions {
@@ -14,6 +15,7 @@ export interface MetadataRecoveryOptions {
   readonly discovery: QuorumDiscovery
   readonly place: QuorumPlace
   readonly self: ReplicaKey
+  readonly guard: SoleVoterGuard | undefined
   readonly isStopped: () => boolean
 }
 
@@ -31,7 +33,7 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   try {
     return await storage.read(self.id, isAlone)
   } catch (error) {
-    if (!(error instanceof DamagedMetadataLog) || isAlone) throw error
+    if (!(error instanceof DamagedMetadataLog) || (isAlone && !options.guard)) throw error
     const reason = error.message
     env.logger.error({ reason }, 'the metadata log is damaged: looking for a leader that has it')
     if (!(await hasOtherLeader(options))) throw error
@@ -43,13 +45,15 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
 }
 
 async function hasOtherLeader(options: MetadataRecoveryOptions): Promise<boolean> {
-  const { env, discovery, place, self, isStopped } = options
+  const { env, discovery, place, self, guard, isStopped } = options
   const others = place.voters.others(self).map(({ endpoint }) => endpoint)
   const endpoints = [...others, ...place.bootstrap]
   for (const endMs = env.clock.monotonicMs() + LEADER_WAIT_MS; env.clock.monotonicMs() < endMs; ) {
     const leads = await Promise.all(endpoints.map((endpoint) => discovery.leadsAt(endpoint)))
     if (isStopped()) throw notController()
-    if (leads.includes(true)) return true
+    if (leads.includes(true) || guard?.leader !== undefined) return true
+    // The first node of a cluster knows the others only from their calls.
+    if (place.voters.isOnly(self) && !guard?.mayHearLeader) return false
     await pause(env.clock, ASK_AGAIN_MS)
     if (isStopped()) throw notController()
   }

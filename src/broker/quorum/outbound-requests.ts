@@ -16,6 +16,9 @@ import { requestToWire, responseFromWire } from './raft-wire.ts'
 
 /** How long a stopping leader waits for the requests that tell the others that it resigns. */
 const LAST_REQUESTS_MS = 500
+const REPORT_INTERVAL_MS = 60_000
+const OTHER_HISTORY =
+  'a node with another history answers at the address of a voter; what clients write to it does not reach this cluster. Restart it with its former data directory, or with an empty one'
 const BEGUN_ANEW =
   'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
 
@@ -37,8 +40,8 @@ export interface OutboundRequestsOptions {
 export class OutboundRequests {
   readonly #options: OutboundRequestsOptions
   readonly #underWay = new Set<Promise<void>>()
-  /** Origin of the last foreign log that was reported. */
-  #reportedOrigin: string | undefined
+  /** When a node with another history was last reported. */
+  #reportedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: OutboundRequestsOptions) {
     this.#options = options
@@ -80,23 +83,32 @@ export class OutboundRequests {
    * Throws if the sender has another log, which would replace the only true metadata. Otherwise
    * learns the origin from a leader.
    */
-  #checkOrigin({ quorumFetch }: ControlResponse, { endpoint }: Destination): void {
-    const id = quorumFetch?.logOrigin
-    if (!id || this.#options.isStopped()) return
+  #checkOrigin(message: ControlResponse, to: Destination): void {
+    const { quorumFetch, vote, beginQuorumEpoch, errorCode, errorMessage } = message
+    if (this.#options.isStopped()) return
     const { origin } = this.#options.storage
-    const isCommitted = toNumber(quorumFetch.highWatermark ?? 0) > 0
-    if (origin.isForeign(id)) {
-      if (isCommitted && id !== this.#reportedOrigin) {
-        this.#reportedOrigin = id
-        const controller = hostPort(endpoint.host, endpoint.port)
-        this.#options.env.logger.error({ controller }, BEGUN_ANEW)
-      }
+    const { highWatermark, log } = this.#options.raft()
+    if (errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID && to.id !== -1 && log.endOffset > 0) {
+      this.#report(to, OTHER_HISTORY, errorMessage)
+    }
+    const id = (quorumFetch ?? vote ?? beginQuorumEpoch)?.logOrigin
+    if (!id) return
+    const isCommitted = !quorumFetch || toNumber(quorumFetch.highWatermark ?? 0) > 0
+    if (origin.isForeign(id) || (highWatermark > 0 && id !== (origin.id ?? id))) {
+      if (isCommitted) this.#report(to, quorumFetch ? BEGUN_ANEW : OTHER_HISTORY)
       throw new KafkaError(ErrorCode.INCONSISTENT_CLUSTER_ID, BEGUN_ANEW)
     }
-    if (!isCommitted) return
+    if (!quorumFetch || !isCommitted) return
     origin.commit(id).catch((error: unknown) => {
       if (!isRetriable(error)) this.#options.failed(error)
     })
+  }
+
+  #report({ endpoint }: Destination, message: string, reason?: string | null): void {
+    const { clock, logger } = this.#options.env
+    if (clock.monotonicMs() < this.#reportedMs + REPORT_INTERVAL_MS) return
+    this.#reportedMs = clock.monotonicMs()
+    logger.error({ controller: hostPort(endpoint.host, endpoint.port), reason }, message)
   }
 
   /**

@@ -60,6 +60,10 @@ export class PendingBatches {
     for (const { reject } of this.#waiting.splice(0)) reject(error)
   }
 
+  recordsFrom(offset: number): MetadataRecord[] {
+    return [...this.#batches].flatMap((batch) => (batch.endOffset > offset ? batch.records() : []))
+  }
+
   /** Called when the log has been truncated to `endOffset`. */
   truncate(endOffset: number): void {
     for (const batch of this.#batches) {

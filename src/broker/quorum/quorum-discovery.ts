@@ -10,7 +10,7 @@ import { keyFromWire, keyToWire, leaderToWire } from './raft-wire.ts'
 import { isNoResponse, type QuorumResponse } from './start-watch.ts'
 import type { NodeEndpoint, ReplicaKey } from './voter-set.ts'
 
-export type JoinOutcome = 'joined' | 'already a voter' | 'nobody to ask'
+export type JoinOutcome = 'joined' | 'already a voter' | 'nobody to ask' | 'not wanted'
 
 /** Finds out which nodes run and what they know of the quorum, outside of Raft's own messages. */
 export class QuorumDiscovery {

@@ -41,7 +41,8 @@ export type RaftAction =
       readonly records: ControlRecords
     }
   | { readonly type: 'append'; readonly batches: readonly BatchShape[] }
-  | { readonly type: 'truncate'; readonly endOffset: number }
+  /** With `mayBeCommitted`, a leader was elected since that had not compared logs with this node. */
+  | { readonly type: 'truncate'; readonly endOffset: number; readonly mayBeCommitted: boolean }
   | { readonly type: 'fetchSnapshot'; readonly id: SnapshotId; readonly from: Destination }
   | { readonly type: 'commit'; readonly highWatermark: number }
   /** The role, leader or epoch has changed. Uncommitted appends of the previous one fail. */

@@ -6,18 +6,15 @@ import {
   type MetadataRecord,
 } from '#protocol'
 import { assert } from '../../base/assert.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
-import type { Env, Timer } from '../../env/env.ts'
+import { recoveryTimeoutMs } from '../../config/recovery-timeout.ts'
+import type { Timer } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { isRetriable } from '../log/disk-errors.ts'
 import type { Log } from '../log/log.ts'
 import { refuseAppend } from '../log/writing/append-result.ts'
-import type { Peers } from '../peer/peers.ts'
-import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
 import { AppliedWaits } from './applied-waits.ts'
-import { controlBatch, votersOf } from './control-records.ts'
+import { controlBatch } from './control-records.ts'
 import { fetchWaitMs, InboundRequests } from './inbound-requests.ts'
-import type { LastLeader } from './last-leader.ts'
 import {
   type MetadataAppend,
   type MetadataListener,
@@ -25,16 +22,17 @@ import {
   notController,
 } from './metadata-log.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
-import { recoverMetadata } from './metadata-recovery.ts'
 import { MetadataStorage } from './metadata-storage.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import { PendingBatches } from './pending-batches.ts'
 import { QuorumActivity } from './quorum-activity.ts'
-import { type QuorumPlace, raftTimes, requireVotersToFit } from './quorum-config.ts'
+import { raftTimes } from './quorum-config.ts'
 import { type JoinOutcome, QuorumDiscovery, quorumStateResponse } from './quorum-discovery.ts'
+import { startInQuorum } from './quorum-start.ts'
 import { Raft } from './raft.ts'
 import { RaftActionQueue } from './raft-action-queue.ts'
 import type { DurableVote, RaftAction } from './raft-actions.ts'
+import type { RaftDriverOptions } from './raft-driver-options.ts'
 import type { BatchShape } from './raft-messages.ts'
 import { RaftTransport } from './raft-transport.ts'
 import { requestFromWire, responseToWire } from './raft-wire.ts'
@@ -42,30 +40,8 @@ import { metadataBatch, metadataBatches } from './record-batches.ts'
 import { SnapshotLoader } from './snapshot-loader.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { serveSnapshot } from './snapshot-transfer.ts'
-import { type OnWaiting, StartWatch } from './start-watch.ts'
-import { type NodeEndpoint, type ReplicaKey, VoterHistory, type VoterSet } from './voter-set.ts'
-
-export interface RaftDriverOptions {
-  readonly env: Env
-  readonly config: BrokerConfig
-  /** The log directory that contains the metadata log, `__cluster_metadata-0`. */
-  readonly directory: string
-  readonly clusterId: string
-  readonly nodeId: number
-  /** Id of that log directory, from its meta.properties. */
-  readonly directoryId: string
-  /** True if the directory has not changed since a `stop` that resolved to true. */
-  readonly wasClean?: boolean
-  /** Called at the start, when the ports of the listeners are known. */
-  readonly place: () => QuorumPlace
-  readonly peers: Peers
-  readonly lastLeader?: LastLeader
-  readonly timeouts?: AdaptiveTimeouts | undefined
-  /** Called once if the metadata log can no longer be written. The broker must then stop. */
-  readonly failed: (error: Error) => void
-  /** Called every few seconds while the start waits for other controllers. */
-  readonly onWaiting?: OnWaiting | undefined
-}
+import { StartWatch } from './start-watch.ts'
+import type { NodeEndpoint, ReplicaKey, VoterSet } from './voter-set.ts'
 
 const APPEND_RETRY_MS = 200
 
@@ -76,6 +52,10 @@ const APPEND_RETRY_MS = 200
  */
 export class RaftDriver implements MetadataLog {
   readonly activity: QuorumActivity
+  /** Where the log on disk ended at the start. */
+  storedEndOffset = 0
+  /** True if this node has lost its disk and its vote, and would have begun a cluster. */
+  isRejoining = false
   readonly #options: RaftDriverOptions
   readonly #storage: MetadataStorage
   readonly #snapshots: SnapshotSchedule
@@ -179,36 +159,23 @@ export class RaftDriver implements MetadataLog {
   async start(listener: MetadataListener): Promise<void> {
     assert(this.#listener === undefined, 'a journal is started once')
     this.#listener = listener
-    const { env, nodeId, directoryId, config } = this.#options
+    const { env, nodeId, directoryId, directory, config, guard, wasClean } = this.#options
     const place = this.#options.place()
-    const { endpoint, bootstrap } = place
-    const { durable, ownDirectoryId, snapshot, shape, batches } = await recoverMetadata({
-      ...{ env, place, storage: this.#storage, discovery: this.#discovery },
+    const { self, voters, bootstrap, durable, snapshot, shape, ...rest } = await startInQuorum({
+      ...{ env, config, directory, place, guard },
+      storage: this.#storage,
+      discovery: this.#discovery,
       self: { id: nodeId, directoryId },
       isStopped: () => this.#stopped,
     })
-    const voters = new VoterHistory(place.voters)
-    const start = snapshot?.id.endOffset ?? 0
-    if (snapshot !== undefined) {
-      if (snapshot.voters !== undefined) voters.add(start - 1, snapshot.voters)
-      listener.load(snapshot.records, start)
-    }
-    for (const batch of batches) {
-      for (const record of batch.control) {
-        const set = votersOf(record)
-        if (set !== undefined) voters.add(record.offset, set)
-      }
-      this.#pending.add({ sizeBytes: batch.bytes.length, ...batch })
-    }
-    requireVotersToFit(this.#options, place, voters.latest)
-    const self = { id: nodeId, directoryId: ownDirectoryId ?? directoryId }
-    // The only voter keeps the directory id that its log names, even if meta.properties has
-    // another: nobody could make it a voter again.
-    const isAlone = place.voters.isOnly(self) && voters.latest.size === 1
-    if (isAlone) self.directoryId = voters.latest.byId(nodeId)?.directoryId ?? directoryId
+    this.storedEndOffset = shape.endOffset
+    this.isRejoining = rest.isRejoining
+    if (snapshot !== undefined) listener.load(snapshot.records, snapshot.id.endOffset)
+    for (const batch of rest.batches) this.#pending.add({ sizeBytes: batch.bytes.length, ...batch })
     this.#raft = new Raft({
       self,
-      endpoint,
+      endpoint: place.endpoint,
+      electionWaitMs: recoveryTimeoutMs(config, wasClean),
       times: () => raftTimes(config, this.#storage.persistMs, this.#options.timeouts),
       random: env.random,
       log: shape,
@@ -284,9 +251,14 @@ export class RaftDriver implements MetadataLog {
    */
   changeVoters(voters: VoterSet): Promise<void> {
     const { offset, actions } = this.raft.changeVoters(voters, this.#nowMs)
+    this.#options.guard?.end()
     const committed = this.#pending.committed(offset + 1)
     this.#run(actions)
     return committed
+  }
+
+  inspect(request: ControlRequest): void {
+    this.#options.guard?.heard(request)
   }
 
   /** Answers messages of the quorum from other nodes. Returns undefined for all other messages. */
@@ -347,6 +319,7 @@ export class RaftDriver implements MetadataLog {
     if (this.#raft?.isActive && this.#failure === undefined) {
       await Promise.allSettled([this.#storage.log.flush()])
     }
+    this.#options.guard?.end()
     const endEpoch = this.#raft?.stop()
     this.#stopped = true
     // If the start has failed, this node may never have taken part in the quorum.
@@ -479,10 +452,12 @@ export class RaftDriver implements MetadataLog {
   }
 
   async #truncate(action: Extract<RaftAction, { type: 'truncate' }>): Promise<void> {
-    const { endOffset } = action
-    this.#pending.truncate(endOffset)
+    const { endOffset, mayBeCommitted } = action
     const { log } = this.#storage
     try {
+      const records = mayBeCommitted ? this.#pending.recordsFrom(endOffset) : []
+      if (records.length > 0) await this.#options.setAside?.({ log, offset: endOffset, records })
+      this.#pending.truncate(endOffset)
       await log.truncateTo(endOffset)
     } catch (error) {
       // Without disk space to record the truncation, the log stays as it is.

@@ -65,6 +65,8 @@ export interface VoteResponse {
   readonly error: ErrorCode
   readonly leader: LeaderHint
   readonly granted: boolean
+  /** The voter's `ElectionWait.ownMs`. */
+  readonly waitMs?: number
 }
 
 export interface EpochResponse {

@@ -143,7 +143,9 @@ export function responseToWire(response: RaftResponse, records?: Buffer): Contro
   const leader = leaderToWire(response.leader)
   switch (response.type) {
     case 'vote':
-      return { vote: { errorCode, leader, voteGranted: response.granted } }
+      return {
+        vote: { errorCode, leader, voteGranted: response.granted, waitMs: response.waitMs ?? 0 },
+      }
     case 'beginEpoch':
       return { beginQuorumEpoch: { errorCode, leader } }
     case 'endEpoch':
@@ -172,8 +174,8 @@ export function responseFromWire(request: RaftRequest, message: ControlResponse)
   requireAccepted(message)
   const { type } = request
   if (type === 'vote' && message.vote) {
-    const { voteGranted } = message.vote
-    return { type, ...headOf(message.vote), granted: voteGranted ?? false }
+    const { voteGranted, waitMs } = message.vote
+    return { type, ...headOf(message.vote), granted: voteGranted ?? false, waitMs: waitMs ?? 0 }
   }
   if (type === 'beginEpoch' && message.beginQuorumEpoch) {
     return { type, ...headOf(message.beginQuorumEpoch) }

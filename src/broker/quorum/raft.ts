@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { Random } from '../../env/env.ts'
+import { ElectionWait, SKIPPED_EPOCHS } from './election-wait.ts'
 import { LeaderState } from './leader-state.ts'
 import type { LogShape, SnapshotId } from './log-shape.ts'
 import type { ControlRecords, Destination, DurableVote, RaftAction } from './raft-actions.ts'
@@ -51,6 +52,8 @@ export interface RaftOptions {
   readonly bootstrap: readonly NodeEndpoint[]
   /** The vote that was persisted; undefined on an empty disk. */
   readonly durable: DurableVote | undefined
+  /** How long elections wait for more voters, until this node has caught up; see `ElectionWait`. */
+  readonly electionWaitMs?: number
 }
 
 export type RaftRole =
@@ -75,6 +78,8 @@ const MAX_PAUSE_BEFORE_STANDING_MS = 100
 const MAX_EPOCHS_AHEAD = 1_000
 /** Number of fetch timeouts for which followers may sync records without causing an election. */
 const SYNC_TIMEOUTS = 3
+/** The pause between two rounds of pre-votes while a majority waits for one more voter. */
+const ASK_AGAIN_MS = 200
 
 /**
  * One replica of the metadata log, as a pure state machine (KIP-595, KIP-853, KIP-996): events in,
@@ -83,7 +88,7 @@ const SYNC_TIMEOUTS = 3
  * - An unattached node knows no leader, and may have voted. It follows a leader that it learns of.
  *   A voter becomes prospective after a timeout.
  * - A prospective node asks for pre-votes in its epoch. With a majority it becomes a candidate,
- *   otherwise a follower or unattached.
+ *   otherwise a follower or unattached. After restarts it may first wait for one more voter.
  * - A candidate asks for votes in a new epoch. With a majority it leads, and after a timeout it
  *   becomes prospective.
  * - A leader appends, and commits what a majority has stored. It resigns after 1.5 fetch timeouts
@@ -107,6 +112,7 @@ export class Raft {
   readonly #times: () => RaftTimes
   readonly #random: Random
   readonly #bootstrap: readonly NodeEndpoint[]
+  readonly #wait: ElectionWait
   #actions: RaftAction[] = []
 
   #role: RaftRole = 'unattached'
@@ -155,6 +161,7 @@ export class Raft {
     this.#times = options.times
     this.#random = options.random
     this.#bootstrap = options.bootstrap
+    this.#wait = new ElectionWait(options.electionWaitMs ?? 0)
     this.#epoch = Math.max(options.durable?.epoch ?? 0, this.log.lastEpoch)
     const isCurrent = options.durable?.epoch === this.#epoch
     this.#leaderId = isCurrent ? (options.durable?.leaderId ?? NOBODY) : NOBODY
@@ -479,7 +486,8 @@ export class Raft {
         else this.#becomeUnattached(this.#epoch, nowMs)
         break
       case 'prospective':
-        this.#leaveProspective(nowMs)
+        if (this.#tally !== undefined && this.#isWon(this.#tally)) this.#becomeProspective(nowMs)
+        else this.#leaveProspective(nowMs)
         break
       case 'candidate':
         this.#becomeProspective(nowMs)
@@ -515,7 +523,7 @@ export class Raft {
   /** Asks for pre-votes first (KIP-996), so as not to disturb the others with a new epoch. */
   #becomeProspective(nowMs: number): void {
     this.#enter('prospective')
-    this.#stand(new Tally(this.self.id, true), nowMs)
+    this.#stand(new Tally(this.self.id, true, this.#wait.ownMs), nowMs)
   }
 
   #stand(tally: Tally, nowMs: number): void {
@@ -536,11 +544,14 @@ export class Raft {
   }
 
   #win(tally: Tally, nowMs: number): void {
-    if (tally.isPreVote) this.#becomeCandidate(nowMs)
-    else this.#becomeLeader(tally, nowMs)
+    if (!tally.isPreVote) this.#becomeLeader(tally, nowMs)
+    else if (this.#wait.isOver(tally, this.voters, nowMs)) {
+      this.#becomeCandidate(nowMs, tally.isCertain(this.voters) ? 1 : SKIPPED_EPOCHS)
+    } else this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + ASK_AGAIN_MS)
   }
 
   #leaveProspective(nowMs: number): void {
+    this.#wait.reset()
     if (this.#leaderId !== NOBODY && this.#leaderId !== this.self.id) {
       const endpoint = this.#leaderEndpoint ?? this.voters.byId(this.#leaderId)?.endpoint
       if (endpoint !== undefined) {
@@ -551,8 +562,8 @@ export class Raft {
     this.#becomeUnattached(this.#epoch, nowMs)
   }
 
-  #becomeCandidate(nowMs: number): void {
-    this.#epoch += 1
+  #becomeCandidate(nowMs: number, epochs = 1): void {
+    this.#epoch += epochs
     this.#voted = this.self
     this.#leaderId = NOBODY
     this.#leaderEndpoint = undefined
@@ -579,7 +590,7 @@ export class Raft {
   #countVote(from: number, request: VoteRequest, response: VoteResponse, nowMs: number): void {
     const tally = this.#tally
     if (tally?.isPreVote !== request.preVote) return
-    tally.count(from, response.error === ErrorCode.NONE && response.granted)
+    tally.count(from, response)
     if (this.#isWon(tally)) {
       this.#win(tally, nowMs)
     } else if (tally.isLost(this.voters)) {
@@ -598,6 +609,7 @@ export class Raft {
       error,
       leader: this.leader,
       granted,
+      waitMs: this.#wait.ownMs,
     })
     if (!fits(request.voter, this.self)) return respond(ErrorCode.INVALID_VOTER_KEY)
     if (request.epoch < this.#epoch) return respond(ErrorCode.FENCED_LEADER_EPOCH)
@@ -643,6 +655,9 @@ export class Raft {
       // This node gives the candidate time, instead of becoming its rival.
       this.#deadlineMs = Math.max(this.#deadlineMs, nowMs + this.#times().electionTimeoutMs / 4)
     }
+    // The candidate waits for this node, which has the longer log and so stands at once.
+    const isIdle = this.#role !== 'prospective' && this.#role !== 'candidate'
+    if (ahead < 0 && this.#wait.ownMs > 0 && this.isVoter && isIdle) this.#deadlineMs = nowMs
     return ahead >= 0
   }
 
@@ -666,6 +681,8 @@ export class Raft {
 
   #becomeLeader({ granting }: Tally, nowMs: number): void {
     this.#wasAlone = this.#isAlone
+    this.#wait.ownMs = 0
+    this.#wait.reset()
     this.#leaderId = this.self.id
     this.#persist()
     this.#enter('leader')
@@ -945,6 +962,7 @@ export class Raft {
   }
 
   #heardLeader(nowMs: number): void {
+    this.#wait.reset()
     this.#leaderHeardAtMs = nowMs
     this.#deadlineMs = nowMs + this.#times().fetchTimeoutMs
   }
@@ -968,6 +986,7 @@ export class Raft {
       // The leader cannot answer before the next fetch, so `flushed` starts the timeout anew.
       if (response.batches.length > 0) this.#deadlineMs = nowMs + SYNC_TIMEOUTS * this.timeoutMs
       this.#commit(Math.min(response.highWatermark, this.log.endOffset))
+      if (this.isCaughtUp) this.#wait.ownMs = 0
     } else {
       this.#nextSendMs = nowMs + this.#times().retryBackoffMs
     }
@@ -981,9 +1000,10 @@ export class Raft {
       this.#actions.push({ type: 'fatal', reason })
       return
     }
+    const mayBeCommitted = this.#epoch - this.log.epochAt(endOffset - 1) >= SKIPPED_EPOCHS
     this.log.truncated(endOffset)
     this.voterHistory.truncate(endOffset)
-    this.#actions.push({ type: 'truncate', endOffset })
+    this.#actions.push({ type: 'truncate', endOffset, mayBeCommitted })
   }
 
   #loadSnapshot(id: SnapshotId): void {

@@ -1,4 +1,6 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
+import type { EpochStart } from '../log/checkpoints/leader-epochs.ts'
+import { MAX_RECENT_EPOCHS } from './log-comparison.ts'
 import type { Partition } from './partition.ts'
 
 const FIRST_RETRY_MS = 20
@@ -185,7 +187,16 @@ export class FollowedPartition {
       // The first batch of a response is sent whatever its size.
       partitionMaxBytes: this.#lackedRoom ? 1 : maxBytes,
       highWatermark,
+      recentEpochs: this.#recentEpochs(),
       ...told,
     }
+  }
+
+  /** Returns the epochs from the last committed record on, until the leader accepts this log. */
+  #recentEpochs(): readonly EpochStart[] {
+    if (this.#leaderHighWatermark < Number.POSITIVE_INFINITY) return []
+    const { log, highWatermark } = this.partition
+    const first = log.epochAt(highWatermark - 1)
+    return log.epochs.slice(-MAX_RECENT_EPOCHS).filter(({ epoch }) => epoch >= first)
   }
 }

@@ -9,7 +9,7 @@ export interface FollowerOffsets {
 export class FollowerState {
   readonly brokerId: number
   /** The offset below which the follower's log is durable, or -1 before its first fetch. */
-  logEndOffset = -1
+  durableOffset = -1
   /** The offset below which the follower has the records, which it may still be syncing. */
   fetchOffset = -1
   logStartOffset = -1
@@ -49,10 +49,16 @@ export class FollowerState {
     }
     this.isStuck = fetchOffset === this.fetchOffset && fetchOffset < leaderEndOffset
     this.fetchOffset = fetchOffset
-    this.logEndOffset = durableOffset
+    this.durableOffset = durableOffset
     this.#leaderEndThen = leaderEndOffset
     this.#fetchedBeforeMs = this.fetchedMs
     this.fetchedMs = nowMs
+  }
+
+  /** Records a fetch that was refused because the logs differ. It acknowledges nothing. */
+  heldBack(brokerEpoch: number): void {
+    this.brokerEpoch = brokerEpoch
+    this.durableOffset = -1
   }
 
   /**
@@ -81,6 +87,6 @@ export class FollowerState {
   }
 
   isCaughtUp(leaderEndOffset: number, nowMs: number, lagTimeMaxMs: number): boolean {
-    return this.logEndOffset >= leaderEndOffset || nowMs - this.#caughtUpMs <= lagTimeMaxMs
+    return this.durableOffset >= leaderEndOffset || nowMs - this.#caughtUpMs <= lagTimeMaxMs
   }
 }

@@ -1,9 +1,11 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
+import { recoveryTimeoutMs } from '../../config/recovery-timeout.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { coalescedMs } from '../../env/coalescing.ts'
 import type { Clock, Logger, Timer } from '../../env/env.ts'
+import { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
 import { folderName } from '../log/segments/file-names.ts'
@@ -70,6 +72,8 @@ class HostedTopic {
   /** Indexes of partitions whose logs could not be opened. */
   readonly failed = new Set<number>()
   isDeleted = false
+  /** The number of partitions at the start of this broker. Their logs are from an earlier run. */
+  countAtStart = 0
   readonly config: () => TopicConfig
   readonly flushPolicy: () => FlushPolicy
 
@@ -98,6 +102,11 @@ export class HostedTopics {
   #lagCheck: Timer | undefined
   /** The timer that retries the logs that could not be opened, if there are any. */
   #openAgain: Timer | undefined
+  /** See `Replication.othersDueMs`. Undefined until the logs of the start are open. */
+  #othersDueMs: number | undefined
+  /** False after a crash, or if the disks are older than this broker's last run. */
+  wasClean: boolean
+  readonly truncated: TruncatedRecords
   isStopped = false
 
   constructor(
@@ -108,6 +117,10 @@ export class HostedTopics {
     const { clock, logger, config, brokerId, alterations, connect, lease } = options
     this.#options = options
     this.#remoteLogOf = remoteLogOf
+    const { wasClean, disk, directories } = options.logs
+    this.wasClean = wasClean
+    const online = directories.flatMap(({ offline, path }) => (offline === undefined ? path : []))
+    this.truncated = new TruncatedRecords(disk, online)
     this.#wakeups = new FetchWakeups(clock)
     this.#folders = new FolderQueue(clock)
     const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
@@ -136,6 +149,9 @@ export class HostedTopics {
       whenLeaseRenewed: () => lease?.whenRenewed(),
       longestFetchPauseMs: () => FETCH_PAUSES * fetchWaitMs(),
       wokeAtMs: () => lease?.wokeAtMs ?? Number.NEGATIVE_INFINITY,
+      othersDueMs: () => this.#othersDueMs ?? Number.POSITIVE_INFINITY,
+      comparisonTimeoutMs: () => recoveryTimeoutMs(config),
+      truncated: this.truncated,
     }
     const { followerReports: reports } = options
     this.#silentFollowers = reports && new SilentFollowers(this.#replication, reports)
@@ -164,7 +180,9 @@ export class HostedTopics {
   /** Resolves when all logs are open, and those without a replica are set aside. */
   async caughtUp(): Promise<void> {
     for (const topic of this.byId.values()) await Promise.all(topic.opening.values())
-    const { logs } = this.#options
+    const { logs, clock, config } = this.#options
+    const waitMs = this.byId.size === 0 ? 0 : recoveryTimeoutMs(config, this.wasClean)
+    this.#othersDueMs = clock.monotonicMs() + waitMs
     const strays = [...logs.all()].filter((log) => !this.#isHosted(log))
     await Promise.all(strays.map((log) => this.#setAside(log)))
     if (!this.isStopped) await logs.allHaveOwners()
@@ -215,6 +233,7 @@ export class HostedTopics {
     if (!delta.brokersChanged) return
     for (const partition of this.partitions()) {
       if (partition.hasFollowers) partition.inSyncChanged()
+      partition.leaderState.compare()
     }
   }
 
@@ -223,6 +242,7 @@ export class HostedTopics {
     let topic = this.byId.get(image.topicId)
     if (topic === undefined) {
       topic = new HostedTopic(image, this.#options.config)
+      if (this.#othersDueMs === undefined) topic.countAtStart = image.partitions.length
       this.byName.set(image.name, topic)
       this.byId.set(image.topicId, topic)
     } else this.#roleChanges.report(topic.image, image)
@@ -253,6 +273,7 @@ export class HostedTopics {
     if (image === undefined || partition.closed) return
     const { leaderId, leaderEpoch } = image
     const leads = leaderId === this.#options.brokerId
+    if (!leads) partition.leaderState.follows(image)
     const hasSameRole = partition.leaderId === leaderId && partition.leaderEpoch === leaderEpoch
     if (partition.changing !== undefined && !hasSameRole) {
       partition.resign(leaderEpoch)
@@ -387,6 +408,9 @@ export class HostedTopics {
       replication: this.#replication,
       onProgress: (progressed, isBehindAcks) => this.#wakeups.mark(progressed, isBehindAcks),
     })
+    if (index < topic.countAtStart) {
+      partition.leaderState.completeness = this.wasClean ? 'stopped' : 'unknown'
+    }
     topic.partitions[index] = partition
     partition.remoteLog = this.#remoteLogOf(partition)
     this.#giveRole(topic, partition)

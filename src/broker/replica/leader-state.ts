@@ -1,8 +1,10 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
+import { DiskError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import type { PartitionImage } from '../metadata/image.ts'
 import type { FollowerOffsets, FollowerState } from './follower-state.ts'
+import { type Completeness, type FetchedLog, LogComparison } from './log-comparison.ts'
 import { PendingAppends } from './pending-appends.ts'
 import type { LeaderPartition } from './remote-replicas.ts'
 import { RemoteReplicas } from './remote-replicas.ts'
@@ -12,6 +14,7 @@ interface LedPartition extends LeaderPartition {
   readonly config: TopicConfig
   readonly isLeader: boolean
   requireLeader(): void
+  followHighWatermark(offset: number): void
 }
 
 /** What a partition's leader knows of its replicas, and the deletions that wait for them. */
@@ -27,6 +30,11 @@ export class LeaderState {
    * On a follower, the offset below which all replicas are compacted, as the leader last sent it.
    */
   toldCleanedOffset = -1
+  /** What this replica knows of its log, in any role. */
+  completeness: Completeness = 'complete'
+  /** Exists on a leader whose followers may have acknowledged records that it lacks. */
+  #comparison: LogComparison | undefined
+  #isTrimming = false
   readonly awaitingDeletion = new PendingAppends()
   readonly #replication: Replication
   readonly #partition: LedPartition
@@ -38,12 +46,37 @@ export class LeaderState {
 
   /** Called at the start of a leader epoch. */
   begin(image: PartitionImage): void {
+    this.end()
     this.#replicas = countedReplicas(image)
     this.#inSyncReplicas = image.inSyncReplicas.length
     this.remote =
       image.replicas.length === 1
         ? undefined
         : new RemoteReplicas(this.#replication, this.#partition, image)
+    if (this.remote === undefined || image.inSyncReplicas.length > 1) this.completeness = 'complete'
+    else if (image.recovering) this.completeness = 'unknown'
+    if (this.completeness === 'complete' && image.uncomparedReplicas.length === 0) return
+    this.#comparison = new LogComparison(
+      this.#replication,
+      this.#partition,
+      image,
+      this.completeness,
+    )
+    this.compare()
+  }
+
+  /** Called when this replica no longer leads in its epoch. */
+  end(): void {
+    this.remote = undefined
+    this.#comparison?.end()
+    this.#comparison = undefined
+  }
+
+  /** Called for new metadata in which this replica does not lead. */
+  follows({ inSyncReplicas, elr }: PartitionImage): void {
+    const { brokerId } = this.#replication
+    if (inSyncReplicas.includes(brokerId)) this.completeness = 'complete'
+    else if (!elr.includes(brokerId)) this.completeness = 'unknown'
   }
 
   /** Called for new metadata of the same epoch. */
@@ -51,6 +84,7 @@ export class LeaderState {
     this.#replicas = countedReplicas(image)
     if (this.remote === undefined || image.replicas.length === 1) this.begin(image)
     else this.remote.update(image)
+    if (this.#comparison !== undefined) this.#comparison.image = image
   }
 
   inSyncChanged(): void {
@@ -85,7 +119,7 @@ export class LeaderState {
     const { isInTouch, hasYielded } = this.#replication
     const remote = this.remote
     if (remote === undefined) return true
-    if (remote.hasYielded || remote.isAskingFollowers) return false
+    if (remote.hasYielded || this.whenCompared !== undefined) return false
     return isInTouch() || (!hasYielded() && remote.isFollowed)
   }
 
@@ -109,23 +143,59 @@ export class LeaderState {
       : ErrorCode.NONE
   }
 
+  /** While this leader compares its log with the others, a promise that resolves afterwards. */
+  get whenCompared(): Promise<void> | undefined {
+    return this.#comparison?.pending
+  }
+
   /**
-   * After an unclean election, reports whether the follower should lead instead, because its
-   * records are of a later epoch or it has more of the same epoch. Until it does, it is sent no
-   * records and truncates nothing.
+   * Compares a follower's log with this one, if there is a reason. Returns true if the fetch must be
+   * refused, so that the follower truncates nothing.
    */
-  yieldsTo(follower: FollowerIdentity, fetchOffset: number, lastFetchedEpoch: number): boolean {
-    const remote = this.remote
-    if (!remote?.mayYield) return false
-    const ownEnd = this.#partition.leaderEpochStartOffset
-    // Includes records accepted in this turn, which are not written yet.
-    if (this.#partition.log.logEndOffset > ownEnd) return false
-    const ownEpoch = this.#partition.log.epochAt(ownEnd - 1)
-    const hasMore =
-      fetchOffset > ownEnd
-        ? lastFetchedEpoch >= Math.max(0, ownEpoch)
-        : ownEpoch !== -1 && lastFetchedEpoch > ownEpoch
-    return hasMore && remote.yieldsTo(follower)
+  holdsBack({ brokerId, brokerEpoch }: FollowerIdentity, fetched: FetchedLog): boolean {
+    const follower = this.#comparison && this.remote?.find(brokerId)
+    if (follower === undefined) return false
+    const isHeld = this.#comparison?.report(brokerId, fetched) ?? false
+    if (isHeld) follower.heldBack(brokerEpoch)
+    this.compare()
+    return isHeld
+  }
+
+  /** Takes the next step of the comparison, if one is pending. */
+  compare(): void {
+    const [comparison, remote] = [this.#comparison, this.remote]
+    if (comparison?.pending === undefined || remote === undefined) return
+    if (remote.hasYielded || this.#isTrimming) return
+    const serve = () => {
+      if (comparison !== this.#comparison) return
+      comparison.end()
+      this.completeness = 'complete'
+      this.#partition.inSyncChanged()
+    }
+    const step = comparison.next()
+    if (step.type === 'serve') serve()
+    else if (step.type === 'record') remote.recordUncompared(step.uncompared, serve)
+    else if (step.type === 'trim') void this.#trim(step.logStartOffset)
+    else if (step.type === 'hand over') {
+      const follower = remote.find(step.brokerId)
+      const epoch = this.#replication.eligibleEpoch(step.brokerId, true) ?? -1
+      if (follower === undefined || epoch > follower.brokerEpoch) comparison.forget(step.brokerId)
+      else remote.handOver(follower)
+    }
+  }
+
+  /** Deletes what a follower has deleted. After a failure, the next fetch makes it try again. */
+  async #trim(offset: number): Promise<void> {
+    const partition = this.#partition
+    this.#isTrimming = true
+    try {
+      partition.followHighWatermark(offset)
+      await partition.log.advanceLogStart(offset)
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
+    }
+    this.#isTrimming = false
+    if (partition.log.logStartOffset >= offset) this.compare()
   }
 
   /** Records a follower's fetch. Returns false if the broker is not a follower of the partition. */

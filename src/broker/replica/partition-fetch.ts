@@ -1,3 +1,5 @@
+import type { EpochStart } from '../log/checkpoints/leader-epochs.ts'
+import { MAX_RECENT_EPOCHS } from './log-comparison.ts'
 import type { Partition } from './partition.ts'
 import type { FollowerIdentity } from './replication.ts'
 import type { ParkedFetch, WaitingFetch } from './waiting-fetches.ts'
@@ -20,8 +22,12 @@ export interface FetchPosition {
   readonly highWatermark: number
   /** The offset below which the follower has compacted its log; -1 for consumers. */
   readonly cleanedOffset: number
+  /** The follower's last epochs; see `FetchedLog`. */
+  readonly recentEpochs?: readonly EpochStart[]
   readonly partitionMaxBytes: number
 }
+
+const NO_EPOCHS: readonly EpochStart[] = []
 
 /**
  * One partition as requested by one client or follower. It lives as long as its request or, in a
@@ -43,6 +49,8 @@ export class PartitionFetch implements WaitingFetch {
   lastFetchedEpoch = -1
   logStartOffset = -1
   cleanedOffset = -1
+  highWatermark = -1
+  recentEpochs = NO_EPOCHS
 
   /**
    * Values last sent to the client of the session. Incremental responses omit what has not changed
@@ -106,6 +114,11 @@ export class PartitionFetch implements WaitingFetch {
     this.lastFetchedEpoch = position.lastFetchedEpoch
     this.logStartOffset = position.logStartOffset
     this.cleanedOffset = position.cleanedOffset
+    this.highWatermark = position.highWatermark > fetchOffset ? 0 : position.highWatermark
+    // A session must not keep more than a follower sends.
+    const { recentEpochs = NO_EPOCHS } = position
+    const isKept = recentEpochs.length > 0 && recentEpochs.length <= MAX_RECENT_EPOCHS
+    this.recentEpochs = isKept ? recentEpochs : NO_EPOCHS
     // The values are sent again if the follower could not use them, because its log had yet to be
     // truncated or it had another leader epoch.
     if (position.highWatermark < this.sentHighWatermark) this.sentHighWatermark = -1

@@ -1,7 +1,8 @@
 import { ErrorCode, KafkaError } from '#protocol'
-import type { Logger } from '../../env/env.ts'
+import type { TopicConfig } from '../../config/topic-config.ts'
 import type { Log } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
+import type { Replication } from './replication.ts'
 
 interface Follower {
   readonly topic: string
@@ -10,6 +11,8 @@ interface Follower {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly isFollower: boolean
+  readonly isUncompared: boolean
+  readonly config: TopicConfig
   readonly changing: Promise<void> | undefined
   readonly highWatermark: number
   untilDone(work: Promise<void>): Promise<void>
@@ -19,11 +22,11 @@ interface Follower {
 
 /** Truncates or restarts the log of one replica, and takes its high watermark along. */
 export class PartitionTruncation {
-  readonly #logger: Logger
+  readonly #replication: Replication
   readonly #partition: Follower
 
-  constructor(logger: Logger, partition: Follower) {
-    this.#logger = logger
+  constructor(replication: Replication, partition: Follower) {
+    this.#replication = replication
     this.#partition = partition
   }
 
@@ -31,8 +34,7 @@ export class PartitionTruncation {
    * Waits while the log is moving to another directory. Throws if the replica has another role or
    * epoch by then.
    */
-  async #mayChange(): Promise<void> {
-    const { leaderEpoch } = this.#partition
+  async #mayChange(leaderEpoch = this.#partition.leaderEpoch): Promise<void> {
     while (this.#partition.changing !== undefined) await this.#partition.changing
     if (leaderEpoch !== this.#partition.leaderEpoch || !this.#partition.isFollower) {
       throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -43,24 +45,52 @@ export class PartitionTruncation {
    * Removes the records from `offset` on, which the leader lacks. Rejects with the log's errors.
    */
   async truncateTo(offset: number): Promise<void> {
+    if (this.#mayBeAcknowledged(offset)) await this.#setAside(offset)
     if (this.#partition.changing !== undefined) await this.#mayChange()
     const { logStartOffset, localLogStartOffset } = this.#partition.log
     // The producer state at an offset in the bucket is unknown here, so the log restarts empty, and
     // the leader says where to go on.
     if (Math.max(offset, logStartOffset) < localLogStartOffset)
-      return this.restartAt(logStartOffset)
+      return this.#restartAt(logStartOffset)
     if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
     await this.#change(this.#partition.log.truncateTo(Math.max(offset, logStartOffset)))
   }
 
   /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
   async restartAt(offset: number, history?: RemoteHistory): Promise<void> {
+    if (this.#mayBeAcknowledged(offset)) await this.#setAside(offset)
     if (this.#partition.changing !== undefined) await this.#mayChange()
+    await this.#restartAt(offset, history)
+  }
+
+  async #restartAt(offset: number, history?: RemoteHistory): Promise<void> {
     const isEmpty = this.#partition.log.logStartOffset === this.#partition.log.logEndOffset
     if (isEmpty) this.#partition.lowerHighWatermark(Math.min(offset, this.#partition.highWatermark))
     else if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
     await this.#change(this.#partition.log.restartAt(offset, history))
     this.#partition.followHighWatermark(offset)
+  }
+
+  /** Reports whether a producer with acks=all may rely on records from `offset` on. */
+  #mayBeAcknowledged(offset: number): boolean {
+    const { config, isUncompared, highWatermark, log } = this.#partition
+    if (config['unclean.leader.election.enable'] || log.sizeBytes === 0) return false
+    return offset < (isUncompared ? log.logEndOffset : highWatermark)
+  }
+
+  /** Copies the records from `offset` on. Throws if the replica has another role by then. */
+  async #setAside(offset: number): Promise<void> {
+    await this.#mayChange()
+    const { topic, index: partition, log, leaderId, leaderEpoch } = this.#partition
+    const copying = this.#replication.truncated.setAside(log, offset).then((folder) => {
+      if (folder === undefined) return
+      this.#replication.logger.error(
+        { topic, partition, offset, logEndOffset: log.logEndOffset, leaderId, folder },
+        'the leader lacks records that may have been acknowledged; they are set aside, and ottla logs dump shows them',
+      )
+    })
+    await this.#partition.untilDone(copying)
+    await this.#mayChange(leaderEpoch)
   }
 
   async #change(work: Promise<void>): Promise<void> {
@@ -74,7 +104,7 @@ export class PartitionTruncation {
   #giveUpCommitted(offset: number): void {
     const { topic, index: partition, highWatermark, leaderId, leaderEpoch } = this.#partition
     const fields = { topic, partition, highWatermark, offset, leaderId, leaderEpoch }
-    this.#logger.error(fields, 'committed records are truncated to follow the leader')
+    this.#replication.logger.error(fields, 'committed records are truncated to follow the leader')
     this.#partition.lowerHighWatermark(offset)
   }
 }

@@ -79,6 +79,8 @@ export class Partition {
   leaderEpoch = -1
   /** True while this follower is in the ISR or the ELR, as far as it knows. */
   isElectable = false
+  /** True while this follower is among the `uncomparedReplicas` of the metadata. */
+  isUncompared = false
   /**
    * Log end offset when this broker became leader. Until the high watermark reaches it, the latest
    * offset is unknown.
@@ -135,7 +137,7 @@ export class Partition {
     this.#replication = options.replication
     this.#onProgress = options.onProgress
     this.leaderState = new LeaderState(options.replication, this)
-    this.truncation = new PartitionTruncation(options.replication.logger, this)
+    this.truncation = new PartitionTruncation(options.replication, this)
     this.highWatermark = this.log.highWatermark
     this.#markOffset = this.log.logEndOffset
     this.#attach()
@@ -194,9 +196,10 @@ export class Partition {
    * Makes this replica a follower. Waiting appends fail, so that clients turn to the new leader.
    * The log is truncated only when that leader requires it.
    */
-  follow({ leaderId, leaderEpoch, inSyncReplicas, elr }: PartitionImage): void {
+  follow({ leaderId, leaderEpoch, inSyncReplicas, elr, uncomparedReplicas }: PartitionImage): void {
     const { brokerId } = this.#replication
     this.isElectable = inSyncReplicas.includes(brokerId) || elr.includes(brokerId)
+    this.isUncompared = uncomparedReplicas.includes(brokerId)
     if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
     this.resign(leaderEpoch)
     this.leaderId = leaderId
@@ -208,10 +211,12 @@ export class Partition {
    * used at the moment.
    */
   resign(leaderEpoch: number): void {
+    // A leader that has not served must not pass for the last one, which completes the bucket.
+    if (this.isComparing) this.log.forgetEmptyEpoch()
     this.isLeader = false
     this.leaderId = -1
     this.leaderEpoch = leaderEpoch
-    this.leaderState.remote = undefined
+    this.leaderState.end()
     this.verifications.outdate()
     this.#giveUp(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
@@ -223,7 +228,7 @@ export class Partition {
   close(errorCode: ErrorCode): void {
     this.isLeader = false
     this.leaderId = -1
-    this.leaderState.remote = undefined
+    this.leaderState.end()
     this.closed = true
     this.#giveUp(errorCode)
   }
@@ -235,6 +240,11 @@ export class Partition {
 
   get config(): TopicConfig {
     return this.#config()
+  }
+
+  /** True while this leader serves nobody, because another replica may have a longer log. */
+  get isComparing(): boolean {
+    return this.leaderState.whenCompared !== undefined
   }
 
   get isFollower(): boolean {
@@ -327,7 +337,8 @@ export class Partition {
 
   /** Appends one batch from a coordinator; `pending` is settled once it is committed. */
   appendInternal(batch: Buffer, leaderEpoch: number, pending: PendingAppend): ErrorCode {
-    if (leaderEpoch !== this.leaderEpoch) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (leaderEpoch !== this.leaderEpoch || this.isComparing)
+      return ErrorCode.NOT_LEADER_OR_FOLLOWER
     // The append need not wait for the lease, since a replaced leader cannot commit the batch.
     const refusal = this.refusal(-1, this.leaderState.mayStillLead ? 'follower' : 'client')
     if (refusal !== ErrorCode.NONE) return refusal
@@ -398,6 +409,7 @@ export class Partition {
     }
     // A leader with a damaged log hands over, so that it can fetch the batches as a follower.
     if (this.log.damage.length > 0) this.leaderState.remote?.leave()
+    this.leaderState.compare()
     this.leaderState.remote?.expireLagging()
     this.#advanceHighWatermark()
     // Clients that wait for this leader should look for another one.
@@ -513,7 +525,7 @@ export class Partition {
   #advanceHighWatermark(): void {
     let offset = this.durableOffset
     if (this.leaderState.remote !== undefined) {
-      if (!this.leaderState.remote.isElrKnown) return
+      if (!this.leaderState.remote.isElrKnown || this.isComparing) return
       offset = this.leaderState.remote.committedUpTo(offset)
       if (!this.hasEnoughInSync) {
         if (this.#replication.rules.awaitsIsr && !this.internal) return

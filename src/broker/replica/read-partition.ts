@@ -50,10 +50,7 @@ export function readPartition(
   }
   const { fetchOffset } = target
   const { follower, rackId } = fetch.options
-  if (
-    follower !== undefined &&
-    partition.leaderState.yieldsTo(follower, fetchOffset, target.lastFetchedEpoch)
-  ) {
+  if (follower !== undefined && partition.leaderState.holdsBack(follower, target)) {
     fetch.addError(target, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return undefined
   }
@@ -339,7 +336,8 @@ function isCutShort(slice: LogSlice, limit: number, upTo: number): boolean {
 function hasOtherCopyOf(partition: Partition, offset: number): boolean {
   if (!partition.log.damage.some(({ from, to }) => from <= offset && offset < to)) return false
   // A follower that has not fetched yet may have the offset, too.
-  const mayHave = ({ logEndOffset }: FollowerState) => logEndOffset === -1 || logEndOffset > offset
+  const mayHave = ({ durableOffset }: FollowerState) =>
+    durableOffset === -1 || durableOffset > offset
   if (partition.isFollower || partition.leaderState.remote?.followers.some(mayHave)) return true
   const isTiered = partition.config['remote.storage.enable'] && partition.remoteLog !== undefined
   return isTiered && offset < (partition.remoteLog?.endOffset ?? Number.POSITIVE_INFINITY)

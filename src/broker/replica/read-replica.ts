@@ -40,8 +40,8 @@ export function readReplicaFor(
   for (const follower of partition.leaderState.inSyncFollowers) {
     const broker = brokers.get(follower.brokerId)
     if (broker === undefined || broker.fenced || broker.rack !== rackId) continue
-    if (follower.logEndOffset < fetchOffset || follower.logStartOffset > fetchOffset) continue
-    if (best === undefined || follower.logEndOffset > best.logEndOffset) best = follower
+    if (follower.durableOffset < fetchOffset || follower.logStartOffset > fetchOffset) continue
+    if (best === undefined || follower.durableOffset > best.durableOffset) best = follower
   }
   return best?.brokerId ?? HERE
 }

@@ -1,7 +1,12 @@
 import { ErrorCode, errorName } from '#protocol'
 import type { Log } from '../log/log.ts'
 import type { PartitionImage } from '../metadata/image.ts'
-import { type PartitionAltered, RECOVERED, RECOVERING } from '../metadata/partition-alteration.ts'
+import {
+  type PartitionAlteration,
+  type PartitionAltered,
+  RECOVERED,
+  RECOVERING,
+} from '../metadata/partition-alteration.ts'
 import { type FollowerOffsets, FollowerState } from './follower-state.ts'
 import type { FollowerIdentity, Replication } from './replication.ts'
 
@@ -15,7 +20,13 @@ export interface LeaderPartition {
   readonly leaderEpoch: number
   readonly leaderEpochStartOffset: number
   readonly hasEnoughInSync: boolean
+  readonly isComparing: boolean
   inSyncChanged(): void
+}
+
+interface ProposalDetails extends Pick<PartitionAlteration, 'lacking' | 'uncompared'> {
+  /** Called if the controller accepts the proposal within this leader epoch. */
+  readonly onAccepted?: () => void
 }
 
 const SILENCE_MS = 500
@@ -49,7 +60,6 @@ export class RemoteReplicas {
   #partitionEpoch: number
   /** True after an unclean election: this leader may lack committed records. */
   #isRecovering: boolean
-  readonly #startedMs: number
   #proposed: readonly number[] | undefined
   /**
    * True once another replica is to lead, or already does. It would never receive what clients
@@ -71,7 +81,6 @@ export class RemoteReplicas {
     this.#elr = image.elr
     this.#partitionEpoch = image.partitionEpoch
     this.#isRecovering = image.recovering
-    this.#startedMs = replication.clock.monotonicMs()
     this.#assign(image.replicas)
   }
 
@@ -159,7 +168,7 @@ export class RemoteReplicas {
   committedUpTo(ownDurableOffset: number): number {
     let offset = ownDurableOffset
     for (const follower of this.#followers) {
-      if (follower.logEndOffset < offset && this.#counts(follower)) offset = follower.logEndOffset
+      if (follower.durableOffset < offset && this.#counts(follower)) offset = follower.durableOffset
     }
     return offset
   }
@@ -226,8 +235,8 @@ export class RemoteReplicas {
   synced({ brokerId, brokerEpoch }: FollowerIdentity, durableOffset: number): void {
     const follower = this.find(brokerId)
     if (follower?.brokerEpoch !== brokerEpoch) return
-    if (durableOffset <= follower.logEndOffset || durableOffset > follower.fetchOffset) return
-    follower.logEndOffset = durableOffset
+    if (durableOffset <= follower.durableOffset || durableOffset > follower.fetchOffset) return
+    follower.durableOffset = durableOffset
     this.#reviewMembership(follower, this.#replication.clock.monotonicMs())
   }
 
@@ -235,50 +244,39 @@ export class RemoteReplicas {
     if (this.#proposed !== undefined || nowMs < this.#silentUntilMs) return
     const isMember = this.#committed.includes(follower.brokerId)
     const mayLead = isMember || (this.isElrKnown && this.#isElectable(follower))
-    if (mayLead && follower.logEndOffset < this.#partition.highWatermark) this.#expel(follower)
-    else if (!isMember && !this.isAskingFollowers && this.#mayJoin(follower)) {
+    if (mayLead && follower.durableOffset < this.#partition.highWatermark) this.#expel(follower)
+    else if (!isMember && !this.#partition.isComparing && this.#mayJoin(follower)) {
       this.#propose([...this.#committed, follower.brokerId])
     }
   }
 
-  // The members below serve unclean elections, in which the controller does not know which records
-  // the replicas have.
+  get #mayPropose(): boolean {
+    const nowMs = this.#replication.clock.monotonicMs()
+    return this.#proposed === undefined && nowMs >= this.#silentUntilMs
+  }
 
-  /** True if, after an unclean election, nothing is written yet that another leader would lose. */
-  get mayYield(): boolean {
-    if (!this.#isRecovering) return false
-    const { log, leaderEpochStartOffset } = this.#partition
-    return log.writtenOffset <= leaderEpochStartOffset
+  /** Proposes that a follower with a longer log leads instead, if that is possible at the moment. */
+  handOver({ brokerId, brokerEpoch }: FollowerIdentity): void {
+    const { eligibleEpoch, events } = this.#replication
+    if (!this.#mayPropose || eligibleEpoch(brokerId, true) !== brokerEpoch) return
+    events.add('warn', this.#partition, { brokerId }, 'a replica has a longer log, and takes over')
+    this.hasYielded = true
+    this.#propose([brokerId], { lacking: this.#replication.brokerId })
   }
 
   /**
-   * True while clients must wait for a follower that has yet to report its records, and will lead
-   * if it has more.
+   * Asks the controller to record the replicas without which this leader goes on. It answers with a
+   * new leader epoch. A controller of a release that records nothing leads to `onIgnored` instead.
    */
-  get isAskingFollowers(): boolean {
-    if (!this.mayYield) return false
-    const { clock, eligibleEpoch, longestFetchPauseMs } = this.#replication
-    if (clock.monotonicMs() > this.#startedMs + longestFetchPauseMs()) return false
-    return this.#followers.some(
-      ({ brokerId, brokerEpoch, logEndOffset }) =>
-        logEndOffset === -1 && (brokerEpoch !== -1 || eligibleEpoch(brokerId) !== undefined),
+  recordUncompared(uncompared: readonly number[], onIgnored: () => void): void {
+    if (!this.#mayPropose) return
+    this.#replication.events.add(
+      'warn',
+      this.#partition,
+      { brokerIds: uncompared },
+      'this leader goes on without having compared its logs with all replicas',
     )
-  }
-
-  /**
-   * Proposes that the follower, which has more records, leads instead. Returns false if it is not a
-   * replica.
-   */
-  yieldsTo({ brokerId, brokerEpoch }: FollowerIdentity): boolean {
-    const follower = this.find(brokerId)
-    if (follower === undefined) return false
-    follower.brokerEpoch = brokerEpoch
-    const isSilent = this.#replication.clock.monotonicMs() < this.#silentUntilMs
-    if (this.#proposed === undefined && !isSilent && this.#isEligible(follower)) {
-      this.hasYielded = true
-      this.#propose([brokerId], this.#replication.brokerId)
-    }
-    return true
+    this.#propose([...this.#committed], { uncompared, onAccepted: onIgnored })
   }
 
   /**
@@ -287,19 +285,19 @@ export class RemoteReplicas {
    */
   #expel(follower: FollowerState): void {
     const { topic, index, highWatermark } = this.#partition
-    const { brokerId, logEndOffset } = follower
+    const { brokerId, durableOffset: logEndOffset } = follower
     const fields = { topic, partition: index, brokerId, logEndOffset, highWatermark }
     this.#replication.logger.error(fields, 'an eligible replica has lost committed records')
     follower.fellBack()
     const others = this.#committed.filter((member) => member !== brokerId)
-    this.#propose(others, brokerId)
+    this.#propose(others, { lacking: brokerId })
   }
 
   #mayJoin(follower: FollowerState): boolean {
     const { highWatermark, leaderEpochStartOffset, log } = this.#partition
     return (
-      follower.logEndOffset >= highWatermark &&
-      follower.logEndOffset >= leaderEpochStartOffset &&
+      follower.durableOffset >= highWatermark &&
+      follower.durableOffset >= leaderEpochStartOffset &&
       follower.logStartOffset >= log.logStartOffset &&
       this.#isEligible(follower)
     )
@@ -337,24 +335,23 @@ export class RemoteReplicas {
    * damaged, or they cannot reach it. Returns false if that is not possible at the moment.
    */
   leave(): boolean {
-    const { brokerId, clock } = this.#replication
-    if (this.#proposed !== undefined || clock.monotonicMs() < this.#silentUntilMs) return false
-    if (this.successors.length === 0) return false
+    const { brokerId } = this.#replication
+    if (!this.#mayPropose || this.successors.length === 0) return false
     const others = this.#committed.filter((member) => member !== brokerId)
-    this.#propose(others, brokerId)
+    this.#propose(others, { lacking: brokerId })
     return true
   }
 
-  /** Proposes a new ISR. `lacking` is a replica that must not be elected any more. */
-  #propose(inSync: readonly number[], lacking?: number): void {
+  #propose(inSync: readonly number[], details: ProposalDetails = {}): void {
     const { topic, index } = this.#partition
     this.#proposed = inSync
     const fields = { topic, partition: index, from: this.#committed, to: inSync }
     this.#replication.logger.debug(fields, 'ISR change proposed')
-    this.#submit(inSync, lacking)
+    this.#submit(inSync, details)
   }
 
-  #submit(inSync: readonly number[], lacking: number | undefined): void {
+  #submit(inSync: readonly number[], details: ProposalDetails): void {
+    const { lacking, uncompared, onAccepted } = details
     const { brokerId, isrChanges, eligibleEpoch } = this.#replication
     const { topicId, index, leaderEpoch } = this.#partition
     const isWanted = () => this.#proposed === inSync && this.#partition.leaderEpoch === leaderEpoch
@@ -369,12 +366,15 @@ export class RemoteReplicas {
           brokerEpoch:
             (member === brokerId ? eligibleEpoch(member) : this.find(member)?.brokerEpoch) ?? -1,
         })),
-        recoveryState: this.mayYield && lacking === brokerId ? RECOVERING : RECOVERED,
+        recoveryState: this.#isRecovering && this.#partition.isComparing ? RECOVERING : RECOVERED,
         lacking,
+        uncompared,
       },
       isWanted,
       onResponse: (altered) => {
-        if (isWanted()) this.#handleResponse(altered, () => this.#submit(inSync, lacking))
+        if (!isWanted()) return
+        this.#handleResponse(altered, () => this.#submit(inSync, details))
+        if (altered.errorCode === ErrorCode.NONE) onAccepted?.()
       },
     })
   }
@@ -399,6 +399,7 @@ export class RemoteReplicas {
       // follow.
       this.hasYielded = altered.leaderId !== brokerId
       const fields = { leaderId: altered.leaderId }
+      if (this.#partition.isComparing) return
       events.add('info', this.#partition, fields, 'an ISR change has led to a new leader')
       return
     }

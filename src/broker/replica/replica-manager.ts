@@ -2,6 +2,7 @@ import { type ControlRequest, type ControlResponseBody, ErrorCode, KafkaError } 
 import { type ReplicaRules, replicaRulesOf } from '../../config/like/rules/replicas.ts'
 import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
+import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { Scrubber } from '../log/scrub/scrubber.ts'
 import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
 import { FetchMemory } from './fetch-memory.ts'
@@ -102,6 +103,15 @@ export class ReplicaManager {
     if (this.#topics.isStopped) return
     this.remoteLogs?.start()
     if (!this.remoteLogs?.isTiering) this.#reportUntiered()
+  }
+
+  /** Must be called before the first image if the disks are older than this broker's last run. */
+  distrustCleanStop(): void {
+    this.#topics.wasClean = false
+  }
+
+  get truncated(): TruncatedRecords {
+    return this.#topics.truncated
   }
 
   #reportUntiered(): void {
@@ -321,6 +331,7 @@ export class ReplicaManager {
   /** Resolves once this broker serves the partition as its leader; rejects if it does not. */
   async whenOpen(topic: string, index: number): Promise<Partition> {
     await this.#topics.byName.get(topic)?.opening.get(index)
+    await this.find(topic, false, index)?.leaderState.whenCompared
     return this.leaderOf(topic, index)
   }
 }

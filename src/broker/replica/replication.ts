@@ -1,5 +1,6 @@
 import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import type { Clock, Logger } from '../../env/env.ts'
+import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { PartitionEvents } from './partition-events.ts'
 
@@ -39,4 +40,9 @@ export interface Replication {
   readonly longestFetchPauseMs: () => number
   /** Returns when this machine last woke from sleep. Earlier monotonic times may be of any age. */
   readonly wokeAtMs: () => number
+  /** Returns until when, after its start, this broker waits for replicas that are down. */
+  readonly othersDueMs: () => number
+  /** Returns how long a leader waits for a running follower, to compare their logs. */
+  readonly comparisonTimeoutMs: () => number
+  readonly truncated: TruncatedRecords
 }

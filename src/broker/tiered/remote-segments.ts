@@ -18,6 +18,8 @@ export interface TieredPartition {
   readonly log: Log
   readonly config: TopicConfig
   readonly isLeader: boolean
+  /** True while the leader's log may turn out to be too short. The bucket must not follow it. */
+  readonly isComparing?: boolean
   readonly leaderEpoch: number
   readonly leaderEpochStartOffset: number
   readonly closed: boolean

@@ -101,7 +101,7 @@ export class TieringTask {
     await this.#tendLog()
     const { writer, intervalMs } = this.#host
     if (!this.#leader?.isCurrent) {
-      const leads = this.remote.partition.isLeader
+      const leads = this.remote.partition.isLeader && !this.remote.partition.isComparing
       this.#leader = leads ? new RemoteLeader(writer, this.remote, intervalMs) : undefined
     }
     this.#noteDue()

@@ -62,6 +62,13 @@ export const replicationKeys = {
     odd: [1_000],
     doc: 'How long a follower may lag behind before it is removed from the in-sync replicas.',
   },
+  'ottla.unclean.recovery.timeout.ms': {
+    type: 'int',
+    scope: 'node',
+    default: 5_000,
+    min: 100,
+    doc: 'How long a node that comes from a crash waits for missing voters and replicas, to compare logs with them, before it goes on without them. After a clean stop it waits at most one second for nodes that are down.',
+  },
   'replica.fetch.max.bytes': {
     type: 'int',
     scope: 'node',

@@ -154,6 +154,17 @@ groups:
             {{ or $value "Some" }} logs in {{ $labels.directory }} on {{ $labels.instance }} are
             damaged, and do not heal. The log names them.
 
+      - alert: OttlaRecordsSetAside
+        expr: |
+          ottla_log_directory_set_aside_logs{job="ottla"} > 0
+            or on (instance, directory) ottla:kept_alerts{job="ottla", alertname="OttlaRecordsSetAside"}
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.directory }} on {{ $labels.instance }} has records that the cluster has lost.
+            Read its *.truncated_* folders with ottla logs dump, and then remove them.
+
       # A rolling change of a setting is usually over within this time.
       - alert: OttlaSettingsDiffer
         expr: |

@@ -23,10 +23,11 @@ async function respond(
   const { metadata, control } = context.broker
   const { clusterId } = metadata.current
   const asksForCluster = request.request === 'quorumState' && !request.clusterId
-  if (request.clusterId !== clusterId && !asksForCluster) {
-    return failure(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${clusterId}`)
-  }
   try {
+    for (const receiver of control) receiver.inspect?.(request)
+    if (request.clusterId !== clusterId && !asksForCluster) {
+      return failure(ErrorCode.INCONSISTENT_CLUSTER_ID, `this is the cluster ${clusterId}`)
+    }
     for (const receiver of control) {
       const response = receiver.receive(request, context.caller)
       if (response !== undefined) return await response

@@ -42,6 +42,7 @@ describe('creating a topic', () => {
         removingReplicas: [],
         elr: [],
         lastKnownElr: [],
+        uncomparedReplicas: [],
         recovering: false,
       })),
     )

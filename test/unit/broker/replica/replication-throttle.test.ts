@@ -75,9 +75,9 @@ describe('a replica that producers wait for', () => {
       const copy = () => cluster.node(1).find('t')?.leaderState.remote?.find(3)
       cluster.latencyMs = 200
       cluster.controller.change('t', 0, { replicas: [1, 3] })
-      await cluster.until(() => copy()?.logEndOffset === 0, 'node 3 has fetched')
+      await cluster.until(() => copy()?.durableOffset === 0, 'node 3 has fetched')
       for (let count = 0; count < 3; count++) await write(1)
-      await cluster.until(() => copy()?.logEndOffset === 1, 'node 3 has what there was then')
+      await cluster.until(() => copy()?.durableOffset === 1, 'node 3 has what there was then')
       expect(cluster.node(1).find('t')?.highWatermark).toBe(4)
       cluster.latencyMs = 1
       expect((await write(1)).errorCode).toBe(0)
