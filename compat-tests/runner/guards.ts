@@ -225,6 +225,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'sim-cluster': SIMULATED,
   'sim-power-cuts': CRASHES,
   'sim-damage': CRASHES,
+  'sim-blackouts': CRASHES,
   'sim-services': [...SERVICES, ...GATEWAYS, 'test/sim/'],
   'sim-appends': CRASHES,
   'disk-kill': REAL_FILES,

@@ -68,6 +68,11 @@ export const ownSuites: readonly Suite[] = [
   simulation('cluster', 'a cluster', '--cluster --seeds 8 --duration 6000'),
   simulation('power-cuts', 'power cuts', '--cluster --crashes --seeds 3 --duration 4000'),
   simulation('damage', 'damage', '--cluster --damage --tiered --seeds 2 --duration 6000'),
+  simulation(
+    'blackouts',
+    'a bad disk in a power cut',
+    '--cluster --blackouts --seeds 8 --duration 2000',
+  ),
   simulation('services', 'services', '--services --seeds 5'),
   simulation(
     'appends',

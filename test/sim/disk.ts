@@ -74,6 +74,11 @@ export class SimulatedDisk implements Disk {
   /** Number of modifying operations so far. */
   operations = 0
   capacityBytes = Number.MAX_SAFE_INTEGER
+  /**
+   * Makes the device confirm the syncs of these files wrongly. It keeps their writes in a cache that
+   * a power cut loses, or drops those of the next sync.
+   */
+  falseSyncs: { readonly path: RegExp; readonly kind: 'cached' | 'dropped once' } | undefined
   /** Called after a modifying operation was issued and before it returns. */
   onOperation: ((operations: number) => void) | undefined
   /** Resolves when `haltAfter` has halted the machine. */
@@ -445,7 +450,12 @@ class SimulatedFile implements DiskFile {
     let finish: () => void = () => undefined
     try {
       this.#disk.change('sync', this, 0, () => {
-        finish = this.#inode.beginSync()
+        const { falseSyncs } = this.#disk
+        if (!falseSyncs?.path.test(this.path)) finish = this.#inode.beginSync()
+        else if (falseSyncs.kind === 'dropped once') {
+          this.#inode.failSync()
+          this.#disk.falseSyncs = undefined
+        }
       })
     } catch (error) {
       if (error instanceof DiskError && !this.#disk.isHalted) {

@@ -16,17 +16,17 @@ const UNUSED = /\.(tmp|deleted)$|-(stray|delete)\//
 export class FileDamage {
   readonly #disk: SimulatedDisk
   readonly #random: SeededRandom
-  #older: SimulatedDisk
+  older: SimulatedDisk
 
   constructor(disk: SimulatedDisk, random: SeededRandom) {
     this.#disk = disk
     this.#random = random
-    this.#older = disk.copy(0)
+    this.older = disk.copy(0)
   }
 
   /** Keeps the files as they are, for the fault `older`. */
   remember(): void {
-    this.#older = this.#disk.copy(0)
+    this.older = this.#disk.copy(0)
   }
 
   /** Damages about half of the files that can be rebuilt from the batches. */
@@ -66,7 +66,7 @@ export class FileDamage {
 
   #strike(file: string, fault: FileFault): void {
     const where = this.#random.below(1_000_000) / 1_000_000
-    this.#disk.damage(file, fault, where, this.#older.readWhole(file))
+    this.#disk.damage(file, fault, where, this.older.readWhole(file))
   }
 }
 

@@ -38,6 +38,8 @@ const { values, positionals } = parseArgs({
     crashes: { type: 'boolean', default: false },
     /** With `--cluster`, the only fault is damage to any one file or object, again and again. */
     damage: { type: 'boolean', default: false },
+    /** With `--cluster`, the only fault is a power cut of all nodes, one of which has a bad disk. */
+    blackouts: { type: 'boolean', default: false },
     /** Runs services on three nodes: all, or those in the list that follows. A seed has one. */
     services: { type: 'boolean', default: false },
     /** With `--services`, each seed has all of them. */
@@ -68,7 +70,7 @@ const casts = { groups, records, counters, transactions }
 const cast =
   Object.entries(casts).find(([name]) => Reflect.get(values, name))?.[1] ??
   (values.cluster ? transactions : everyday)
-const { upkeep, crashes, damage } = values
+const { upkeep, crashes, damage, blackouts } = values
 const first = Number(values.seed ?? values.from)
 const count = values.seed === undefined ? Number(values.seeds) : 1
 if (!Number.isInteger(first) || !Number.isInteger(count) || count < 1) {
@@ -101,7 +103,7 @@ for (let seed = first; seed < first + count; seed++) {
   const result = values.services
     ? await simulateServices({ seed, services: ofSeed, ...durationMs })
     : values.cluster
-      ? await simulateCluster({ upkeep, crashes, damage, ...options })
+      ? await simulateCluster({ upkeep, crashes, damage, blackouts, ...options })
       : await simulate(options)
   events += result.events
   virtualMs += result.virtualMs

@@ -1,5 +1,6 @@
 import { factsOf } from '../../src/config/like/facts.ts'
 import type { Release } from '../../src/config/like/releases.ts'
+import { blackout } from './blackout.ts'
 import type { Settings, SimBroker } from './broker.ts'
 import { checks } from './checks/all.ts'
 import { brokenPromises, type Check } from './checks/check.ts'
@@ -33,7 +34,7 @@ const VICTIMS = ['coordinator', 'leader', 'controller', 'two', 'all', 'nobody'] 
  * damage to a segment of a node that keeps running; a network partition
  * (incoming traffic, outgoing traffic, or both); a full, slow or failing disk, or an empty one in
  * its place; a step of the wall clock, or a process that is suspended (SIGSTOP). Partitions only
- * block traffic between brokers.
+ * block traffic between brokers. A blackout is a power cut of all nodes that meets one bad disk.
  */
 const BLOWS = [
   'process',
@@ -52,6 +53,7 @@ const BLOWS = [
   'clock',
   'suspended',
   'suspended',
+  'blackout',
 ] as const
 /**
  * These are over soon, so that a short run has several. `full start` is a power cut after which
@@ -71,6 +73,7 @@ const CRASHES = [
 ] as const
 /** With `each replica`, all replicas of a partition are damaged at once, in different batches. */
 const DAMAGE = ['any file', 'running', 'each replica'] as const
+const BLACKOUTS = ['blackout'] as const
 type Blow = (typeof BLOWS | typeof CRASHES | typeof DAMAGE)[number]
 /** The default, which no run fills, and two limits at which the files take turns all the time. */
 const WAL_LIMITS: readonly Settings[] = [
@@ -140,6 +143,8 @@ export async function simulateCluster(options: {
   readonly crashes?: boolean
   /** Only damage to files, each after the last has healed. */
   readonly damage?: boolean
+  /** Only blackouts, each after the last has healed. */
+  readonly blackouts?: boolean
   /** Whether all topics are tiered. Default: for every fourth seed. */
   readonly tiered?: boolean
   /** The value of `ottla.like`, or null for none. Default: a release for every fifth seed. */
@@ -147,7 +152,8 @@ export async function simulateCluster(options: {
 }): Promise<SimulationResult> {
   const { seed, cast = transactions, upkeep = false, crashes = false, damage = false } = options
   const { tiered = isTieredSeed(seed), like = likeOfSeed(seed, cast) } = options
-  const simulation = new ClusterSimulation(seed, cast, like, { upkeep, crashes, damage, tiered })
+  const blows = options.blackouts ? BLACKOUTS : damage ? DAMAGE : crashes ? CRASHES : BLOWS
+  const simulation = new ClusterSimulation(seed, cast, like, { upkeep, blows, tiered })
   const { durationMs = DURATION_MS } = options
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
 }
@@ -175,17 +181,12 @@ class ClusterSimulation {
     seed: number,
     cast: Cast,
     like: Release | null,
-    {
-      upkeep,
-      crashes,
-      damage,
-      tiered,
-    }: Record<'upkeep' | 'crashes' | 'damage' | 'tiered', boolean>,
+    { upkeep, blows, tiered }: { upkeep: boolean; blows: readonly Blow[]; tiered: boolean },
   ) {
     this.#cast = cast
     this.#hasUpkeep = upkeep
-    this.#blows = damage ? DAMAGE : crashes ? CRASHES : BLOWS
-    this.#isQuick = crashes || damage
+    this.#blows = blows
+    this.#isQuick = blows !== BLOWS
     const world = new World(seed)
     this.world = world
     const tiering = tiered ? new Tiering(world) : undefined
@@ -286,6 +287,10 @@ class ClusterSimulation {
     const lines = this.#hasDamaged ? [] : brokers.flatMap(({ logger }) => logger.lines)
     const alarm = lines.find((line) => line.includes('stored batches are damaged'))
     if (alarm !== undefined) throw new Error(`no-false-damage: ${alarm}`)
+    // With the other faults, a node may be away for longer than a leader waits.
+    const files = this.#isQuick ? brokers.flatMap(({ disk }) => disk.files()) : []
+    const aside = files.find((file) => file.includes('.truncated_'))
+    if (aside !== undefined) throw new Error(`nothing-set-aside: ${aside}`)
   }
 
   /** Once nothing is written anymore, all replicas of a partition end with the same bytes. */
@@ -376,6 +381,8 @@ class ClusterSimulation {
         if (this.#tiering !== undefined && random.oneIn(2)) {
           this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${this.#tiering.damage.strikeAny()}`)
         } else if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
+      } else if (blow === 'blackout') {
+        if (this.#cluster.isWhole) await this.#blackout(random.pick(victims))
       } else if (blow === 'running') {
         if (this.#cluster.isWhole) await this.#damageRunning(random.pick(victims))
       } else if (blow === 'each replica') {
@@ -430,6 +437,12 @@ class ClusterSimulation {
     await world.sleep(world.random.between(10, 500))
     victim.start()
     await this.#healed(victim)
+  }
+
+  async #blackout(bad: SimBroker): Promise<void> {
+    const note = (text: string) => this.#faults.push(`${this.world.nowMs.toFixed(1)} ms: ${text}`)
+    await blackout(this.world, this.#cluster, { bad, damage: this.#damage.get(bad)! }, note)
+    await this.#healed(bad)
   }
 
   async #damageRunning(victim: SimBroker): Promise<void> {
