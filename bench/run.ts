@@ -6,6 +6,7 @@
  * Prints one JSON line per round, and finally a table of medians. All scenarios take about a
  * quarter of an hour.
  */
+import '../test/instance-list.ts'
 import { parseArgs } from 'node:util'
 import { codecRatio } from './codec.ts'
 import { librdkafkaRows } from './librdkafka.ts'

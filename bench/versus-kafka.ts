@@ -17,6 +17,7 @@
  * The table has all full turns of the file, or else the trials of its last run. The exit code is 1
  * if a turn has failed.
  */
+import '../test/instance-list.ts'
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -39,7 +39,7 @@ export const SETS = {
       'broker/server': 'forwarding,limits,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',
-      cli: 'chaos-and-check,command-table,descriptors,detach,failover,first-port,growing-cluster,healthcheck,image-nodes,init,main,registry-access,run,services',
+      cli: 'chaos-and-check,command-table,descriptors,detach,failover,first-port,growing-cluster,healthcheck,image-nodes,init,instances,main,registry-access,run,services',
       'cli/compose': 'commands',
       'cli/restore': 'restore-cluster,restore-command',
       'cli/tools':

@@ -1,3 +1,4 @@
+import './instance-list.ts'
 import './cloud-sdks.ts'
 import fc from 'fast-check'
 

@@ -28,6 +28,7 @@
 //
 // A run of a few minutes ends within the warm-up, so its memory is seldom flat. The folder that is
 // printed keeps samples.jsonl, memory.jsonl and all logs, and after a failure the data of the nodes.
+import '../../test/instance-list.ts'
 import '../../test/cloud-sdks.ts'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,3 +1,4 @@
+import '../../test/instance-list.ts'
 import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'

@@ -38,6 +38,7 @@ export const COMMANDS: readonly CommandRow[] = [
     program: 'broker',
     summary: 'run several nodes on this machine, and simulate failures',
   },
+  { name: 'status', program: 'broker', summary: 'show what runs in this project' },
   { name: 'stop', program: 'broker', summary: 'end what was started with --detach' },
   {
     name: 'logs',

@@ -23,6 +23,7 @@ import { SnapshotFiles } from '../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
 import { RESTORED_SETTINGS } from '../config/stored-settings.ts'
 import type { DirectoryEntry, Disk, Random } from '../env/env.ts'
+import { hideFromGit } from './git-ignore.ts'
 
 export interface NewNode {
   readonly nodeId: number
@@ -38,8 +39,8 @@ export interface NewMetadata extends SnapshotId {
   readonly records: Iterable<MetadataRecord>
 }
 
-/** Matches entries that do not count as content: `lost+found` of ext4, and the lock. */
-const NO_CONTENT = /^(lost\+found|\.lock\..*)$/
+/** Matches entries that do not count as content: `lost+found` of ext4, the lock, and Git's file. */
+const NO_CONTENT = /^(lost\+found|\.gitignore|\.lock\..*)$/
 
 function contentOf(disk: Disk, to: string): readonly DirectoryEntry[] {
   return disk.list(to).filter(({ name }) => !NO_CONTENT.test(name))
@@ -89,14 +90,16 @@ export async function fillDirectory<Result extends object>(
   to: string,
   fill: () => Promise<Result>,
 ): Promise<Result | undefined> {
-  disk.makeDirectory(to)
+  const isNew = disk.makeDirectory(to)
   const lock = await disk.lockDirectory(to)
   try {
     if (!isFree(disk, to)) return undefined
     await emptyDirectory(disk, to)
     try {
       await beginDirectory(disk, to)
-      return await fill()
+      const result = await fill()
+      if (isNew) hideFromGit(disk, to)
+      return result
     } catch (error) {
       await emptyDirectory(disk, to)
       throw error

@@ -18,11 +18,13 @@ export const clusterOptions: OptionTable = {
   ...optionsOf('cluster'),
   output: { short: 'o', argument: 'FORMAT', doc: 'with status: table or json (default: table)' },
 }
+export const statusOptions: OptionTable = {
+  all: { doc: 'show what you have started in any folder' },
+  output: { short: 'o', argument: 'FORMAT', doc: 'table or json (default: table)' },
+}
 export const stopOptions: OptionTable = {
-  'data-dir': {
-    argument: 'DIR',
-    doc: 'end only what has its data here (default: all that was started in this folder)',
-  },
+  all: { doc: 'end what you have started with --detach in any folder' },
+  'data-dir': { argument: 'DIR', doc: 'end only what has its data here' },
 }
 
 /** Returns the options that `ottla serve` lacks, or describes otherwise. */

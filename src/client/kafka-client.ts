@@ -14,6 +14,8 @@ export interface KafkaClientOptions {
   readonly settings: ClientSettings
   /** Called for every retry, and when a response takes long. */
   readonly waiting?: (error: Error) => void
+  /** Called before a connection is opened. */
+  readonly connecting?: () => void
   /** Opens a connection. By default, it goes to the node's address, as the settings say. */
   readonly dial?: Dial
 }
@@ -233,7 +235,8 @@ export class KafkaClient {
     // Another request has already replaced the closed connection.
     if (newer !== undefined && newer !== known) return newer
     if (this.#isClosed) throw new NetworkError('ECANCELED', 'the client is closed')
-    const { waiting, dial } = this.#options
+    const { waiting, connecting, dial } = this.#options
+    connecting?.()
     const opening = BrokerConnection.open(this.world, node, this.settings, waiting, dial)
     this.#connections.set(key, opening)
     try {

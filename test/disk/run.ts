@@ -1,3 +1,4 @@
+import '../instance-list.ts'
 import { parseArgs } from 'node:util'
 import { runFull } from './full.ts'
 import { killAgainAndAgain } from './kill.ts'

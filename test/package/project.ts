@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, inject, onTestFinished } from 'vitest'
+import { INSTANCE_LIST } from '../instance-list.ts'
 import { root } from '../repository/sources.ts'
 import { endInput, OttlaProcess } from '../unit/cli/process.ts'
 import { npm, pack } from './pack.ts'
@@ -66,7 +67,7 @@ export class Project {
    * checkout.
    */
   async node(args: readonly string[], variables: Record<string, string> = {}): Promise<string> {
-    const env = { PATH: process.env['PATH'], ...variables }
+    const env = { PATH: process.env['PATH'], ...INSTANCE_LIST, ...variables }
     const options = { cwd: this.folder, env, timeout: TIMEOUT_MS, maxBuffer: 1 << 26 }
     return (await run(process.execPath, args, options)).stdout.trim()
   }

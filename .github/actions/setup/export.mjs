@@ -5,8 +5,9 @@ import { appendFileSync, writeFileSync } from 'node:fs'
 
 const [inherited, pidFile] = process.argv.slice(2)
 const hashOf = (pair) => createHash('sha256').update(pair.join('=')).digest('hex').slice(0, 16)
-// Shells set these two for each command.
-const pairs = Object.entries(process.env).filter(([name]) => name !== '_' && name !== 'SHLVL')
+// Shells set the first two for each command. The third marks what `ottla stop` ends.
+const OWN = ['_', 'SHLVL', 'OTTLA_INSTANCE']
+const pairs = Object.entries(process.env).filter(([name]) => !OWN.includes(name))
 
 if (inherited === undefined) {
   process.stdout.write(pairs.map(hashOf).join())

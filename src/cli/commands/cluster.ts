@@ -1,6 +1,6 @@
 // Runs `ottla cluster`: its nodes, its control port and its screen.
 import { openSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import { isatty } from 'node:tty'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerConfig } from '../../config/broker-config.ts'
@@ -10,6 +10,7 @@ import { NodeDisk } from '../../env/node/disk.ts'
 import { onStopRequest } from '../../env/node/stop-requests.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
 import { devValues } from '../banner.ts'
+import { hideFromGit } from '../git-ignore.ts'
 import {
   CONTROL_VARIABLE,
   logFileOf,
@@ -31,6 +32,7 @@ import { styleFor, wantsColour } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import { announceReady, readyLinesOf } from './announce.ts'
 import { reportFailure } from './failure.ts'
+import { type Ready, reportReady } from './instances/own-instance.ts'
 import { type CommandLog, exitWith, openLog, printVerdict } from './output.ts'
 import { type Planned, planOf } from './plan.ts'
 import { ReadyFile } from './ready-file.ts'
@@ -45,7 +47,8 @@ export async function cluster(flags: StartFlags): Promise<void> {
   const { dataDir: directory = CLUSTER_DIRECTORY } = flags
   const screen = openScreen()
   const disk = new NodeDisk()
-  disk.makeDirectory(directory)
+  const makeFolder = (path: string) => disk.makeDirectory(path) && hideFromGit(disk, path)
+  makeFolder(directory)
   const lock = await disk.lockDirectory(directory)
   process.once('exit', () => lock.release())
   const known = readClusterFile(disk, directory)
@@ -55,13 +58,14 @@ export async function cluster(flags: StartFlags): Promise<void> {
     requireSameNodes(disk, directory, planned.plan)
   const readyFile = new ReadyFile(flags.readyFile)
   readyFile.clear()
-  for (const { id } of planned.plan.nodes) disk.makeDirectory(dirname(logFileOf(directory, id)))
+  for (const { id } of planned.plan.nodes) makeFolder(dirname(logFileOf(directory, id)))
   const configs = planned.plan.nodes.map(({ settings }) => new BrokerConfig(settings))
   const isHere = flags.inProcess || configs.some((it) => needsInstruments(it, flags.adminPort))
   const logs = new Map<number, CommandLog>()
+  const failed = new Set<number>()
   const nodes = isHere
-    ? await nodesHere(planned, directory, logs, screen)
-    : childNodes(planned, directory, screen)
+    ? await nodesHere(planned, directory, logs, screen, failed)
+    : childNodes(planned, directory, screen, failed)
   const status = () => ({ ...nodes.status, warnings: screen.warnings })
   const { control } = await openControl(clusterRoutes(nodes.nodes, status))
   // A cluster in memory leaves the id of the data in the folder as it is.
@@ -77,14 +81,8 @@ export async function cluster(flags: StartFlags): Promise<void> {
     const started = await Promise.race([starting, signal])
     if (typeof started !== 'string') {
       for (const [id, log] of logs) announceInLog(nodes, id, log)
-      await show(
-        nodes,
-        planned,
-        [...accessLines(configs), ...started.lines],
-        screen,
-        readyFile,
-        signal,
-      )
+      const lines = [...accessLines(configs), ...started.lines]
+      await show(nodes, planned, { lines, urls: started.urls, control }, screen, readyFile, signal)
       await started.close()
       if (nodes instanceof CommandNodes)
         hasFailedCheck = await printVerdict(await nodes.conclude(false))
@@ -96,7 +94,13 @@ export async function cluster(flags: StartFlags): Promise<void> {
     readyFile.remove()
     await writeClusterFile(disk, directory, { clusterId })
   }
-  await exitWith(hasFailedCheck ? 1 : 0)
+  // In the foreground, the user has seen these on the screen.
+  const unseen = flags.detach ? [...failed] : []
+  const notes = unseen.map(
+    (id) => `node ${id} has failed; see ${resolve(logFileOf(directory, id))}`,
+  )
+  const hasFailed = await printVerdict({ hasFailed: unseen.length > 0, text: notes.join('\n') })
+  await exitWith(hasFailedCheck || hasFailed ? 1 : 0)
 }
 
 function openScreen(): StatusScreen {
@@ -132,6 +136,7 @@ function nodesHere(
   directory: string,
   logs: Map<number, CommandLog>,
   screen: StatusScreen,
+  failed: Set<number>,
 ): Promise<CommandNodes> {
   const { logLevel, flags } = planned
   const open = (id: number) =>
@@ -146,6 +151,7 @@ function nodesHere(
     changed: (id, what) => screen.event(`node ${id} ${what}`),
     failed: (node, error) => {
       reportFailure(logOf(node.id).logger, error)
+      failed.add(node.id)
       void node.end('in order', 'has failed; its log says why')
     },
   })
@@ -157,7 +163,12 @@ function announceInLog(nodes: Nodes, nodeId: number, log: CommandLog): void {
   if (node !== undefined) announceReady(nodes, log, { readyLines: undefined }, node)
 }
 
-function childNodes(planned: Planned, directory: string, screen: StatusScreen): ClusterSupervisor {
+function childNodes(
+  planned: Planned,
+  directory: string,
+  screen: StatusScreen,
+  failed: Set<number>,
+): ClusterSupervisor {
   const { plan, initFile, logLevel, flags } = planned
   // The plans have all that the variables say.
   const variables = Object.entries(process.env).filter(([name]) => !/^(KAFKA|OTTLA)_/.test(name))
@@ -165,6 +176,7 @@ function childNodes(planned: Planned, directory: string, screen: StatusScreen): 
     clock: new NodeClock(),
     places: plan.nodes.flatMap(({ place }) => place ?? []),
     changed: (id, what) => screen.event(`node ${id} ${what}`),
+    failed: (id) => failed.add(id),
     told: (text) => (text.startsWith('warning') ? screen.warn(text) : screen.event(text)),
     start: (nodeId, heard) => {
       const own = plan.nodes.find(({ id }) => id === nodeId)!
@@ -202,18 +214,26 @@ async function start(nodes: Nodes, planned: Planned, directory: string, screen: 
   const seed = nodes instanceof CommandNodes && nodes.instruments?.chaosAndCheck?.chaos?.seed
   if (typeof seed === 'number')
     lines.push(`chaos: clients are disturbed on purpose; --seed ${seed}`)
-  if (planned.registries.length === 0) return { lines, close: async () => {} }
+  const own: Ready['urls'] =
+    nodes instanceof CommandNodes
+      ? nodes.urls
+      : nodes.status.nodes.map((it) => it.serviceUrls ?? {})
+  if (planned.registries.length === 0) return { lines, urls: own, close: async () => {} }
   const { startRegistries } = await import('./composed.ts')
   const onRequest = () => nodes instanceof CommandNodes && nodes.instruments?.noteOtherClient()
   const { urls, close } = await startRegistries([planned], (it) => screen.event(it), onRequest)
-  return { lines: [...lines, ...urls.map((url) => `registry: ${url}`)], close }
+  return {
+    lines: [...lines, ...urls.map((url) => `registry: ${url}`)],
+    urls: [...own, ...urls.map((registry) => ({ registry }))],
+    close,
+  }
 }
 
 /** Says that the cluster is ready, and shows its state until `signal`. */
 async function show(
   nodes: Nodes,
   planned: Planned,
-  lines: readonly string[],
+  { lines, ...ports }: Pick<Ready, 'urls' | 'control'> & { readonly lines: readonly string[] },
   screen: StatusScreen,
   readyFile: ReadyFile,
   signal: Promise<unknown>,
@@ -232,7 +252,7 @@ async function show(
     ),
   )
   screen.event(`ready after ${Math.round(performance.now())} ms: ${servers}`)
-  if (flags.detach) (await import('./detach.ts')).reportReady(planned, '')
+  reportReady(planned, { addresses: [servers], nodes, text: '', ...ports })
   const draw = () => isatty(1) && screen.draw(healthOf(nodes.status), lines)
   const timer = setInterval(draw, REFRESH_MS)
   draw()

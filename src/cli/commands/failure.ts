@@ -2,6 +2,7 @@ import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import type { Logger } from '../../env/env.ts'
 import type { ProcessLog } from '../../env/node/logger.ts'
 import { explain } from '../failure.ts'
+import { withHolder } from './instances/holder.ts'
 
 /** Logs a one-line explanation if there is one, and the stack trace otherwise. */
 export function reportFailure(logger: Logger, error: unknown): void {
@@ -16,7 +17,7 @@ export function fail(error: unknown): never {
   for (const log of openLogs) log.flush()
   const stack = error instanceof Error ? error.stack : String(error)
   const reason = explain(error) ?? `unexpected failure: ${stack}`
-  complain(reason)
+  complain(withHolder(reason))
   process.exit(1)
 }
 

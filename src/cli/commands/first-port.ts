@@ -3,7 +3,7 @@ import type { Endpoint } from '../../config/listeners.ts'
 import { EarlyPorts } from '../../env/node/early-ports.ts'
 import { type OptionTable, parseOptions } from '../parse-options.ts'
 
-const CONFIGURING_VARIABLE = /^(KAFKA|OTTLA)_/
+const CONFIGURING_VARIABLE = /^(KAFKA|OTTLA)_(?!STATE_DIR$)/
 /**
  * The options of `ottla serve` that leave no doubt about its address, and --help, which must not be
  * taken for a value. Importing `serveOptions` would bring the table of services into this bundle.

@@ -23,6 +23,8 @@ export interface Clusters {
   /** The program is told of the first cluster. Only a Compose file can have several. */
   readonly all: readonly CommandNodes[]
   readonly planned: Planned
+  /** The lines of the ready file. */
+  readonly addresses: readonly string[]
   readonly bootstrapServers: string
   readonly serviceUrls: ServiceUrls
   /** Resolves when a node has failed, which is in the log then. */
@@ -102,6 +104,7 @@ async function startPlanned(
   return {
     all,
     planned,
+    addresses,
     bootstrapServers: addresses[0] ?? '',
     serviceUrls: { ...first?.services?.urls, ...(registry && { registry }) },
     failed,

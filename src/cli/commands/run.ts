@@ -4,6 +4,7 @@ import { getSystemErrorMap } from 'node:util'
 import type { Variables } from '../../config/environment.ts'
 import { watchRefusals } from '../../embed/refusals-of-like.ts'
 import { signalChild, startProgram } from '../../env/node/child-process.ts'
+import { endProgram, MARK_VARIABLE } from '../../env/node/process-tree.ts'
 import { clientFacts } from '../../launch/client-facts.ts'
 import { brokerVariables } from '../../launch/variables.ts'
 import { CONTROL_VARIABLE } from '../local-cluster/cluster-file.ts'
@@ -12,6 +13,7 @@ import type { Program } from '../parse-serve.ts'
 import { readyLinesOf } from './announce.ts'
 import { JvmProject, withAdminPort } from './embedded-kafka.ts'
 import { complain } from './failure.ts'
+import { detachedSelf, reportReady } from './instances/own-instance.ts'
 import { exitWith, printVerdict } from './output.ts'
 import { type Clusters, isControlled, startClusters } from './run-nodes.ts'
 import type { CommandNodes } from './start.ts'
@@ -24,6 +26,7 @@ const EXIT_BY_SIGNAL = 128
  */
 const NOT_FOUND = 127
 const NOT_RUNNABLE = 126
+const STOP_SIGNALS = ['SIGTERM', 'SIGKILL'] as const
 const USUAL_PORT = 9092
 /** The names under which applications usually find a cluster or its registry. */
 const ADDRESS =
@@ -52,13 +55,23 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const ids = first.nodes.map(({ id }) => id)
   if (flags.readyLines !== undefined) process.stdout.write(readyLinesOf(flags, ids))
   const failure = clusters.failed.then(() => ({ code: 1, hasRun: false }))
-  const detached = flags.detach ? await import('./detach.ts') : undefined
-  const onStart = () => detached?.reportReady(planned, `ready: ${servers}\n`)
+  const { addresses } = clusters
+  const urls = [...first.urls, serviceUrls]
+  const onStart = (programGroup?: number) =>
+    reportReady(planned, {
+      addresses,
+      nodes: first,
+      urls,
+      programGroup,
+      text: `ready: ${servers}\n`,
+    })
   const running = runProgram(program, { ...variables, ...given }, failure, onStart)
   const end = await Promise.race([running, failure])
+  // In the background, nobody else would end what is left of the program.
+  if (flags.detach) await running
   // The program has not failed if `ottla stop` has ended it.
-  const isEndedByUs = end.code === EXIT_BY_SIGNAL + signalNumber('SIGTERM')
-  const code = isEndedByUs && detached?.wasAskedToStop() ? 0 : end.code
+  const isEndedByUs = STOP_SIGNALS.some((it) => end.code === EXIT_BY_SIGNAL + signalNumber(it))
+  const code = isEndedByUs && detachedSelf()?.isStopping ? 0 : end.code
   const hasHadClient = await clusters.hasHadClient()
   const isSuspect = project.isBuiltByProgram || project.hasModule || code !== 0 || !hasHadClient
   const outcome = {
@@ -147,23 +160,27 @@ async function runProgram(
   { file, args }: Program,
   env: Variables,
   failure: Promise<unknown>,
-  onStart: () => void,
+  onStart: (pid?: number) => void,
 ): Promise<End> {
   try {
-    const child = startProgram(file, args, env)
-    const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-      // A terminal sends Ctrl-C to both processes. All other signals are meant for the program.
-      process.on(signal, () => (signal === 'SIGINT' && hasTerminal) || signalChild(child, signal))
-    }
-    failure.then(() => signalChild(child, 'SIGTERM'))
-    return await new Promise((exit, refuse) => {
-      child.on('spawn', onStart)
+    const id = detachedSelf()?.id
+    const child = startProgram(file, args, id ? { ...env, [MARK_VARIABLE]: id } : env, Boolean(id))
+    const exited = new Promise<End>((exit, refuse) => {
+      child.on('spawn', () => onStart(child.pid))
       child.on('error', refuse)
       child.on('exit', (code, signal) => {
         exit({ code: code ?? EXIT_BY_SIGNAL + signalNumber(signal), hasRun: true })
       })
     })
+    const hasTerminal = [0, 1, 2].some((stream) => isatty(stream))
+    for (const signal of ['SIGINT', 'SIGHUP'] as const) {
+      // A terminal sends Ctrl-C to both processes. All other signals are meant for the program.
+      process.on(signal, () => (signal === 'SIGINT' && hasTerminal) || signalChild(child, signal))
+    }
+    if (id && child.pid) return await superviseDetached(id, child.pid, exited, failure)
+    process.on('SIGTERM', () => signalChild(child, 'SIGTERM'))
+    failure.then(() => signalChild(child, 'SIGTERM'))
+    return await exited
   } catch (error) {
     const {
       code,
@@ -177,6 +194,24 @@ async function runProgram(
     process.stderr.write(`ottla: cannot run ${file}: ${reason}\n`)
     return { code: isMissing ? NOT_FOUND : NOT_RUNNABLE, hasRun: false }
   }
+}
+
+/** Ends all processes of a program in the background: on SIGTERM, a `failure`, or its own exit. */
+async function superviseDetached(
+  id: string,
+  group: number,
+  exited: Promise<End>,
+  failure: Promise<unknown>,
+): Promise<End> {
+  const asked = new Promise((resolve) => process.on('SIGTERM', resolve))
+  const hasExited = (await Promise.race([exited.then(() => true), asked, failure])) === true
+  const isWindows = process.platform === 'win32'
+  // Windows has no process groups, and may give the id to another process at once.
+  if (isWindows && hasExited) return exited
+  const hasFailed = await printVerdict(await endProgram({ id, group, isOwnChild: true }))
+  if (hasFailed) return { code: 1, hasRun: true }
+  const end = await exited
+  return isWindows ? { ...end, code: EXIT_BY_SIGNAL + signalNumber('SIGTERM') } : end
 }
 
 function signalNumber(signal: NodeJS.Signals | null): number {

@@ -3,6 +3,7 @@ import { START_AFTER_SIGNAL_MS } from '../stop-signals.ts'
 import { announceReady, clientPorts } from './announce.ts'
 import type { Configuration } from './configuration.ts'
 import { complain, reportFailure } from './failure.ts'
+import { reportReady } from './instances/own-instance.ts'
 import { type CommandLog, exitWith, openLog, printVerdict } from './output.ts'
 import { planOf } from './plan.ts'
 import { ReadyFile } from './ready-file.ts'
@@ -38,14 +39,15 @@ export async function serve(
     }
     const running = await CommandNodes.of(planned, host)
     await running.start()
+    const addresses = clientPorts(running.nodes[0]!.broker!).map(({ address }) => address)
     try {
-      readyFile.write(clientPorts(running.nodes[0]!.broker!).map(({ address }) => address))
+      readyFile.write(addresses)
     } catch (error) {
       await running.stop()
       throw error
     }
-    const banner = announceReady(running, log, flags)
-    if (flags.detach) (await import('./detach.ts')).reportReady(planned, banner)
+    const text = announceReady(running, log, flags)
+    reportReady(planned, { addresses, nodes: running, urls: running.urls, text })
     return running
   })
 }

@@ -23,6 +23,7 @@ import { threadsOf } from '../../env/node/thread.ts'
 import type { FirstClient } from '../../launch/first-client.ts'
 import type { ClusterPlan } from '../../launch/plan-cluster.ts'
 import type { NodeHost, NodeInit } from '../../launch/start-node.ts'
+import { hideFromGit } from '../git-ignore.ts'
 import { type ClusterStatus, statusOf, viewOf } from '../local-cluster/cluster-status.ts'
 import type { Configuration } from './configuration.ts'
 import { findCluster } from './find-cluster.ts'
@@ -130,6 +131,15 @@ export class CommandNodes {
     return this.here.nodes
   }
 
+  /** The URLs of the ports that are not Kafka's, by name. */
+  get urls(): Readonly<Record<string, string | undefined>>[] {
+    const ofNodes = this.nodes.map((it) => ({
+      ...it.services?.urls,
+      metrics: it.started?.metricsUrl,
+    }))
+    return [...ofNodes, { admin: this.adminUrl }]
+  }
+
   get status(): ClusterStatus {
     return statusOf(
       this.nodes.map((node) => {
@@ -146,6 +156,7 @@ export class CommandNodes {
   async start(prepare: () => Promise<void> = async () => {}): Promise<void> {
     const { here, instruments } = this
     const { whole, nodes: plans } = here.plan
+    const newFolders = plans.flatMap(({ dataDirs }) => dataDirs).filter((it) => !existsSync(it))
     trimFreedMemory()
     if (whole === undefined) instruments?.chaosAndCheck?.begin()
     try {
@@ -162,6 +173,9 @@ export class CommandNodes {
     } catch (error) {
       await this.stop('alone')
       throw error
+    } finally {
+      const isOnDisk = this.#config.get('ottla.storage') !== 'memory'
+      if (isOnDisk) for (const folder of newFolders) hideFromGit(new NodeDisk(), folder)
     }
   }
 

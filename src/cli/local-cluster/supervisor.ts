@@ -12,6 +12,8 @@ export interface SupervisorOptions {
   readonly start: StartNode
   /** Called when a node changes. The text is meant for the user. */
   readonly changed: (nodeId: number, what: string) => void
+  /** Called when a node ends badly, unless `kill` has ended it. */
+  readonly failed?: (nodeId: number) => void
   /** Called with the progress and the warnings of a node's start. */
   readonly told: (text: string) => void
 }
@@ -63,6 +65,7 @@ class ChildNode implements ControlledNode, NodeFacts {
   /** Whether the node is isolated. Unlike `status`, this is kept while the node is paused. */
   #isCutOff = false
   #child: NodeProcess | undefined
+  #killed: NodeProcess | undefined
   #heardAtMs = 0
   /** Settles when the latest process serves clients, or has exited. */
   #started = Promise.resolve()
@@ -103,6 +106,8 @@ class ChildNode implements ControlledNode, NodeFacts {
         this.view = undefined
         const how = signal === null ? `ended with exit code ${code}` : `ended by ${signal}`
         this.#becomes('stopped', how)
+        const isMeant = signal === 'SIGTERM' || child === this.#killed
+        if (code !== 0 && !isMeant) this.#options.failed?.(this.id)
         reject(new ActionRefused(`node ${this.id} ${how} before it was ready${cause}`))
       })
     })
@@ -116,6 +121,7 @@ class ChildNode implements ControlledNode, NodeFacts {
   }
 
   async kill(): Promise<void> {
+    this.#killed = this.#child
     this.#child?.signal('SIGKILL')
     await this.#child?.exited
   }

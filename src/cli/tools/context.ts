@@ -21,9 +21,12 @@ export interface ToolWorld extends ClientWorld {
   readonly version: string
   /** The address on this machine for commands that are given none. Default: localhost:9092. */
   readonly defaultServers?: string
+  /** Returns the addresses of each instance that runs in the current project. */
+  readonly projectBrokers?: () => readonly (readonly string[])[]
 }
 
 const DEFAULT_SERVERS = 'localhost:9092'
+const LOCAL_HOST = /^(localhost|127\.0\.0\.1|\[::1\]):/
 /** Time before the user is told that the command is waiting. */
 const SILENCE_MS = 1_500
 
@@ -32,6 +35,7 @@ export class ToolContext {
   readonly world: ToolWorld
   readonly #clientId: string
   readonly #timeoutMs: number
+  #hasLookedAtProject = false
   #client: KafkaClient | undefined
 
   constructor(world: ToolWorld, clientId: string, timeoutMs: number) {
@@ -150,20 +154,39 @@ export class ToolContext {
         jaasFile: jaasFileOf(variables),
       },
     )
-    const seeksNeighbours = findsCluster && this.#namedServers(servers, properties) === undefined
+    const isDefault = this.#namedServers(servers, properties) === undefined
+    const seeksNeighbours = findsCluster && isDefault
     const { clock } = this.world
     const startMs = clock.monotonicMs()
     let isTold = false
     this.#client = new KafkaClient({
       world: this.world,
       settings: { ...settings, seeksNeighbours },
+      // An address that the user has named is doubted only once it fails.
+      connecting: () => isDefault && this.#hintAtProject(named),
       waiting: ({ message }) => {
+        this.#hintAtProject(named)
         if (isTold || clock.monotonicMs() - startMs < SILENCE_MS) return
         isTold = true
         this.complain(`still trying: ${message}`)
       },
     })
     return this.#client
+  }
+
+  /** Warns once if `servers` is the default address, and the project's brokers are elsewhere. */
+  #hintAtProject(servers: string): void {
+    const { defaultServers = DEFAULT_SERVERS, projectBrokers } = this.world
+    const isUsual = (address: string) =>
+      address.replace(LOCAL_HOST, '') === defaultServers.replace(LOCAL_HOST, '')
+    if (this.#hasLookedAtProject || !isUsual(servers)) return
+    this.#hasLookedAtProject = true
+    const running = projectBrokers?.() ?? []
+    const own = running.find((addresses) => addresses.length > 0)
+    if (own === undefined || running.flat().some(isUsual)) return
+    this.complain(
+      `ottla: warning: this command goes to ${servers}, but this project's broker is elsewhere; use --bootstrap-server ${own.join()}`,
+    )
   }
 
   async confirm(question: string): Promise<boolean> {

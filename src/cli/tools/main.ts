@@ -5,12 +5,14 @@ import { NodeNetwork } from '../../env/node/network.ts'
 import { NodeRandom } from '../../env/node/random.ts'
 import { NodeTerminal } from '../../env/node/terminal.ts'
 import { quietLogger } from '../../env/quiet-logger.ts'
+import { projectBrokers } from '../commands/instances/find.ts'
 import { runTool } from './run-tool.ts'
 
 const terminal = new NodeTerminal()
 const world = {
   terminal,
   version,
+  projectBrokers,
   clock: new NodeClock(),
   network: new NodeNetwork({ logger: quietLogger }),
   random: new NodeRandom(),

@@ -29,12 +29,13 @@ export function startProgram(
   file: string,
   args: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
+  hasOwnGroup = false,
 ): ChildProcess {
   const options = { stdio: 'inherit', env: { ...env } } as const
   // On Windows, npm and many others are scripts, which only the shell finds and runs.
   return process.platform === 'win32'
     ? spawn(windowsCommand([file, ...args]), { ...options, shell: true })
-    : spawn(file, args, options)
+    : spawn(file, args, { ...options, detached: hasOwnGroup })
 }
 
 /**

@@ -38,7 +38,7 @@ const MAX_SOCKET_PATH = 103
 const isTooLong = (socketPath: string) => Buffer.byteLength(socketPath) > MAX_SOCKET_PATH
 const hasPipes = () => process.platform === 'win32'
 
-interface Identity {
+export interface Identity {
   readonly pid: number
   readonly processStart: string
   readonly boot: string
@@ -227,7 +227,7 @@ function identityOf(name: string): Identity | undefined {
   return { pid: Number.parseInt(pid, 36), processStart, boot, namespace }
 }
 
-function ownIdentity(): Identity {
+export function ownIdentity(): Identity {
   return {
     pid: process.pid,
     processStart: processStartOf(process.pid) ?? '0',
@@ -268,7 +268,7 @@ function processStartOf(pid: number): string | undefined {
   return Number(fields[19]).toString(36)
 }
 
-function isSameProcessAlive(identity: Identity | undefined): boolean {
+export function isSameProcessAlive(identity: Identity | undefined): boolean {
   if (identity === undefined) return false
   const own = ownIdentity()
   if (identity.boot !== own.boot || identity.namespace !== own.namespace) return false

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { INSTANCE_LIST } from '../../instance-list.ts'
 
 export const built = fileURLToPath(new URL('../../../dist/main.js', import.meta.url))
 
@@ -30,7 +31,7 @@ export class OttlaProcess {
     main = built,
     wrapper: readonly string[] = [],
   ) {
-    const env = { PATH: process.env['PATH'] ?? '', ...variables }
+    const env = { PATH: process.env['PATH'] ?? '', ...INSTANCE_LIST, ...variables }
     const [command = '', ...words] = [...wrapper, process.execPath, main, ...argv]
     const child = spawn(command, words, { cwd, env })
     child.stdout.on('data', (chunk: Buffer) => {

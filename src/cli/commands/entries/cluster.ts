@@ -48,7 +48,7 @@ export const command: BrokerCommand = {
   async run(args) {
     const parsed = parseCluster(args)
     if (parsed.name !== 'cluster') return (await import('../control-cluster.ts')).control(parsed)
-    if (parsed.flags.detach) await (await import('../detach.ts')).detach()
+    if (parsed.flags.detach) await (await import('../detach.ts')).detach(parsed.flags)
     return (await import('../cluster.ts')).cluster(parsed.flags)
   },
 }

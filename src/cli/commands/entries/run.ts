@@ -57,7 +57,7 @@ export const command: BrokerCommand = {
   ],
   async run(args) {
     const { flags, program } = parseRun(args)
-    if (flags.detach) await (await import('../detach.ts')).detach()
+    if (flags.detach) await (await import('../detach.ts')).detach(flags, program)
     const { run } = await import('../run.ts')
     return run(flags, program)
   },

@@ -42,7 +42,7 @@ export const command: BrokerCommand = {
 export async function serveWith(flags: StartFlags): Promise<void> {
   // Node reads this variable when it first needs the thread pool.
   process.env['UV_THREADPOOL_SIZE'] ??= FILE_THREADS
-  if (flags.detach) await (await import('../detach.ts')).detach()
+  if (flags.detach) await (await import('../detach.ts')).detach(flags)
   const signal = firstStopSignal(onStopRequest, process.exit)
   if (process.send !== undefined && process.env['OTTLA_SUPERVISED'] !== undefined) {
     return (await import('../supervised-node.ts')).serveSupervised(signal)

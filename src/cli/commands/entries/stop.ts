@@ -7,7 +7,10 @@ import type { BrokerCommand } from '../broker-command.ts'
 export const command: BrokerCommand = {
   options: { '': stopOptions },
   help: [
-    { heading: 'Usage', usage: ['ottla stop [--data-dir DIR]'] },
+    { heading: 'Usage', usage: ['ottla stop [--all | --data-dir DIR]'] },
+    {
+      text: 'Ends what was started with --detach in this folder, or else in the nearest folder of the project above it. The program of ottla run and all processes that it has started get SIGTERM, and SIGKILL after 10 seconds. On Windows they are ended at once.',
+    },
     {
       text: 'Waits until the nodes have stopped, and prints the report of --check. It exits with 1 if the check or a node has failed, or if nothing was running.',
     },
@@ -17,6 +20,9 @@ export const command: BrokerCommand = {
     const parsed = parseOptions(stopOptions, args, { command: 'ottla stop' })
     const [extra] = parsed.words
     if (extra !== undefined) throw new UsageError(`unexpected argument "${extra}"`)
-    return (await import('../stop.ts')).stop(parsed.one('data-dir'))
+    if (parsed.has('all') && parsed.has('data-dir')) {
+      throw new UsageError('--all and --data-dir cannot be combined')
+    }
+    return (await import('../stop.ts')).stop(parsed.has('all'), parsed.one('data-dir'))
   },
 }
