@@ -17,6 +17,7 @@ export const SETS = {
     'test/unit/broker/quorum/{raft-simulation,three-nodes}.test.ts',
     'test/unit/broker/replica/random-run.test.ts',
     'test/unit/cli/local-cluster/{health,joinable,ottla-cluster}.test.ts',
+    'test/unit/cli/tools/outages.test.ts',
     'test/unit/services/sql/continuous/unwindowed.test.ts',
   ],
   /** Access, bad input, commands as processes, and the longer tests of each module. */

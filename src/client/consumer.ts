@@ -4,7 +4,9 @@ import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import { GroupMember } from './group-member.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
-import type { IsolationLevel } from './offsets.ts'
+import { type IsolationLevel, OffsetTime } from './offsets.ts'
+import { knownOffsets } from './partial-reads.ts'
+import { groupBy } from '../base/group-by.ts'
 import { Reader, type ReaderOptions } from './reader.ts'
 import type { ReceivedRecord } from './received-records.ts'
 import { type Start, startingPoints } from './starting-points.ts'
@@ -16,6 +18,13 @@ export interface ConsumerOptions extends Pick<ReaderOptions, 'onUnreadable'> {
   readonly topics: readonly string[] | ((name: string) => boolean)
   /** The partitions to read, or undefined for all. A consumer with a group cannot choose. */
   readonly partitions?: readonly number[] | undefined
+  /** Reports whether a partition stays unread, as one that is known to be down. */
+  readonly leavesOut?: (partition: TopicPartition) => boolean
+  /**
+   * With it, and without a group, partitions that are down at the start are read once they are back,
+   * and the others at once. It is called with their errors by `partitionKey`.
+   */
+  readonly onPostponed?: ((failures: ReadonlyMap<string, Error>) => void) | undefined
   /** Where to start. With a group, this applies to partitions without a committed offset. */
   readonly start: Start
   readonly isolation?: IsolationLevel
@@ -39,6 +48,8 @@ export class Consumer {
   #assigned: ReadonlySet<string> = new Set()
   /** The time of the next search for new partitions. It is undefined before the first. */
   #lookAtMs: number | undefined
+  /** The partitions that were down at the start, by `partitionKey`, with where they begin. */
+  readonly #postponed = new Map<string, Start>()
   #commitAtMs = 0
   #isClosed = false
 
@@ -113,20 +124,41 @@ export class Consumer {
 
   async #readAll(): Promise<void> {
     const isFirst = this.#lookAtMs === undefined
-    const partitions = await this.#allPartitions()
+    const partitions = this.#readable(await this.#allPartitions())
     const fresh = partitions.filter((each) => !this.#assigned.has(partitionKey(each)))
     if (fresh.length === 0) return
-    // Partitions that appear later are read from their start.
-    const start = isFirst ? this.#options.start : 'earliest'
-    const added = await startingPoints(this.#client, fresh, start)
+    const startOf = (each: TopicPartition) =>
+      // Partitions that appear later are read from their start.
+      isFirst ? this.#options.start : (this.#postponed.get(partitionKey(each)) ?? 'earliest')
+    const added: Position[] = []
+    for (const [start, own] of groupBy(await this.#thoseUp(fresh, isFirst), startOf)) {
+      added.push(...(await startingPoints(this.#client, own, start)))
+    }
+    if (added.length === 0) return
     // A new assignment discards received records that `next` has not returned yet, so these are
     // fetched again.
     this.#assign([...this.#reader.undelivered, ...added])
   }
 
+  async #thoseUp(partitions: readonly TopicPartition[], isFirst: boolean): Promise<readonly TopicPartition[]> {
+    const { start, onPostponed } = this.#options
+    if (onPostponed === undefined || !(isFirst || this.#postponed.size > 0)) return partitions
+    // By the time a partition is found again, its end may be past new records.
+    const later = start === 'latest' ? { timeMs: this.#client.world.clock.now() } : start
+    const time = start === 'earliest' ? OffsetTime.earliest : OffsetTime.latest
+    const { failures } = await knownOffsets(this.#client, partitions, time, isFirst ? {} : { retryMs: 0 })
+    if (isFirst) {
+      // With nothing to read, the consumer waits and fails as usual.
+      if (failures.size === 0 || failures.size === partitions.length) return partitions
+      for (const key of failures.keys()) this.#postponed.set(key, later)
+      onPostponed(failures)
+    }
+    return partitions.filter((each) => !failures.has(partitionKey(each)))
+  }
+
   async #joinGroup(member: GroupMember): Promise<void> {
     await this.#commit()
-    const partitions = await member.join(await this.#topicNames())
+    const partitions = this.#readable(await member.join(await this.#topicNames()))
     const committed = await committedOffsets(this.#client, member.committer.groupId, partitions)
     const known = new Set(committed.map(partitionKey))
     const fresh = partitions.filter((each) => !known.has(partitionKey(each)))
@@ -135,6 +167,10 @@ export class Consumer {
     // Also commits the starting offsets, so that records that arrive while no member is reading are
     // not skipped.
     for (const position of started) this.#passed.set(partitionKey(position), position)
+  }
+
+  #readable(partitions: readonly TopicPartition[]): TopicPartition[] {
+    return partitions.filter((each) => !this.#options.leavesOut?.(each))
   }
 
   #assign(positions: readonly Position[]): void {
@@ -157,7 +193,7 @@ export class Consumer {
     if (wanted === undefined) return leaders.partitions
     return names.flatMap((topic) =>
       wanted.map((partition) => {
-        leaders.of({ topic, partition })
+        leaders.idOf({ topic, partition })
         return { topic, partition }
       }),
     )

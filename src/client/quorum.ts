@@ -1,6 +1,7 @@
 import { type DescribeQuorumResponseReplicaState, ErrorCode } from '#protocol'
 import type { Endpoint } from '../base/host-port.ts'
 import { CLUSTER_METADATA_TOPIC } from '../config/internal-topics.ts'
+import { NetworkError } from '../env/env.ts'
 import { BrokerError, throwIfError } from './broker-error.ts'
 import { activeController } from './cluster-info.ts'
 import type { KafkaClient } from './kafka-client.ts'
@@ -62,6 +63,22 @@ export async function describeQuorum(client: KafkaClient): Promise<Quorum> {
     const { leaderEpoch, highWatermark, observers } = state
     return { leader, leaderEpoch, highWatermark, voters, observers: observers.map(described) }
   })
+}
+
+/** Resolves to whether no controller answers in time, and to false if this client may not ask. */
+export async function lacksController(client: KafkaClient): Promise<boolean> {
+  // A broker holds the request, and all after it, while it waits for a controller.
+  const own = client.fork(undefined, client.settings.timeoutMs)
+  try {
+    await describeQuorum(own)
+    return false
+  } catch (error) {
+    if (error instanceof BrokerError) return error.isRetriable
+    if (error instanceof NetworkError) return error.code === 'ETIMEDOUT'
+    throw error
+  } finally {
+    own.close()
+  }
 }
 
 /** Gives a vote to a controller that already follows the metadata log. */

@@ -1,6 +1,8 @@
 import { describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { bordersOf, type LedPartition, leaderBytesOf } from '../../client/partition-sizes.ts'
+import { OffsetTime } from '../../client/offsets.ts'
+import { knownOffsets } from '../../client/partial-reads.ts'
+import { type LedPartition, leaderBytesOf } from '../../client/partition-sizes.ts'
 import { partitionKey } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { ifAllowed } from '../refusals.ts'
@@ -26,9 +28,12 @@ export async function analyzeTopic(
     leader,
   }))
   const led = all.filter(({ leader }) => leader >= 0)
-  const [ranges, bytes, isCompacted] = await Promise.all([
-    committedRanges(client, led),
-    options.maySeeSizes ? leaderBytesOf(client, led) : undefined,
+  const ranges = await committedRanges(client, led)
+  const answered = new Set(ranges.map(({ partition }) => partition))
+  const readable = led.filter(({ partition }) => answered.has(partition))
+  const leftOut = all.map(({ partition }) => partition).filter((each) => !answered.has(each))
+  const [bytes, isCompacted] = await Promise.all([
+    options.maySeeSizes ? leaderBytesOf(client, readable) : undefined,
     hasCompaction(client, topic),
   ])
   const { sample, measured } = await measureSample(client, topic, ranges, options)
@@ -37,7 +42,8 @@ export async function analyzeTopic(
     topic,
     sample: {
       ...sample,
-      partitionsWithoutLeader: all.filter(({ leader }) => leader < 0).map((each) => each.partition),
+      isWhole: sample.isWhole && leftOut.length === 0,
+      partitionsWithoutLeader: leftOut,
     },
     ...measured,
     partitions: ranges.map(({ partition, start, end }) => ({
@@ -50,12 +56,15 @@ export async function analyzeTopic(
   return { ...figures, findings: findingsOf(figures, isCompacted) }
 }
 
+/** Leaves out the partitions whose leader does not tell their offsets. */
 async function committedRanges(client: KafkaClient, partitions: readonly LedPartition[]) {
-  const borders = await bordersOf(client, partitions, 'read_committed')
-  return partitions.map(({ topic, partition }): OffsetRange => {
-    const { startOffset: start = 0, endOffset = 0 } =
-      borders.get(partitionKey({ topic, partition })) ?? {}
-    return { partition, start, end: Math.max(start, endOffset) }
+  const at = (time: number) =>
+    knownOffsets(client, partitions, time, { isolation: 'read_committed' })
+  const borders = await Promise.all([at(OffsetTime.earliest), at(OffsetTime.latest)])
+  return partitions.flatMap((each): OffsetRange[] => {
+    const [start, end] = borders.map(({ offsets }) => offsets.get(partitionKey(each)))
+    if (start === undefined || end === undefined) return []
+    return [{ partition: each.partition, start, end: Math.max(start, end) }]
   })
 }
 

@@ -29,7 +29,7 @@ export function findingsOf(figures: Figures, isCompacted: boolean): readonly str
 function gaps({ sample: { unreadableBatches, partitionsWithoutLeader } }: Figures) {
   const leaderless = partitionsWithoutLeader.length
   return [
-    leaderless > 0 && `Partitions without a leader are left out: ${leaderless}.`,
+    leaderless > 0 && `Partitions without a working leader are left out: ${leaderless}.`,
     unreadableBatches > 0 && `Batches that cannot be read are left out: ${unreadableBatches}.`,
   ]
 }

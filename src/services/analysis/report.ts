@@ -26,6 +26,7 @@ export interface SampleData {
   readonly isWhole: boolean
   readonly estimatedRecordsOfTopic: number
   readonly unreadableBatches: number
+  /** These are left out of all figures. A leader that tells no offsets counts as none. */
   readonly partitionsWithoutLeader: readonly number[]
 }
 
@@ -125,8 +126,10 @@ export function noteOn({ nullShare, isConstant, repeatShare }: FieldShare): stri
 }
 
 /** Describes the sample in words that complete "measured on …". */
-export function sampleText({ records, isWhole, estimatedRecordsOfTopic }: SampleData): string {
+export function sampleText(sample: SampleData): string {
+  const { records, isWhole, estimatedRecordsOfTopic, partitionsWithoutLeader } = sample
   const [read, all] = [records, estimatedRecordsOfTopic].map((each) => each.toLocaleString('en'))
+  if (partitionsWithoutLeader.length > 0) return `${read} of the records that can be read now`
   if (!isWhole) return `${read} of about ${all} records, spread over the topic`
   return records === 1 ? 'the only record' : `all ${read} records`
 }

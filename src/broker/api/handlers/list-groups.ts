@@ -12,6 +12,8 @@ export const listGroups: Handler<'ListGroups'> = async (
   const states = new Set(request.statesFilter.map((state) => state.toLowerCase()))
   const types = new Set(request.typesFilter.map((type) => type.toLowerCase()))
   try {
+    // A broker that is cut off has given up its groups, and an empty list would pass for all.
+    if (context.broker.replicas.isCutOff) throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     const all = await context.broker.groups.list()
     const groups = all
       .filter(

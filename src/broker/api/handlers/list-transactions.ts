@@ -52,6 +52,8 @@ async function list(
 ): Promise<readonly TransactionListing[] | KafkaError> {
   try {
     const ids = pattern === null || pattern === '' ? undefined : await compiled(pattern)
+    // A broker that is cut off has given up its transactions, and an empty list would pass for all.
+    if (broker.replicas.isCutOff) throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     const listed = await broker.transactions.list()
     if (ids === undefined) return listed
     const matching: TransactionListing[] = []

@@ -1,6 +1,6 @@
 import { clientCodecs } from '#protocol'
 import type { BrokerConnection } from '../../../client/broker-connection.ts'
-import type { Node } from '../../../client/kafka-client.ts'
+import { orOutage } from '../../../client/partial-reads.ts'
 import { clientApis } from './api-names.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 
@@ -11,14 +11,15 @@ export const command: KafkaTool = {
   async run(options, context) {
     const client = await connect(options, context)
     const nodes = await client.withRetries(() => client.nodes())
-    for (const node of nodes) {
-      const connection = await client.withRetries(() => client.broker(node.id))
-      context.print(versionsOf(node, connection))
+    for (const { id, host, port, rack } of nodes) {
+      const found = await orOutage(client, () => client.broker(id))
+      const answer = found instanceof Error ? `ERROR: ${found.message}` : versionsOf(found)
+      context.print(`${host}:${port} (id: ${id} rack: ${rack} isFenced: false) -> ${answer}`)
     }
   },
 }
 
-function versionsOf({ id, host, port, rack }: Node, { apiVersions }: BrokerConnection): string {
+function versionsOf({ apiVersions }: BrokerConnection): string {
   const offered = new Map(apiVersions.apiKeys.map((range) => [range.apiKey, range]))
   const keys = [...new Set([...clientApis.keys(), ...offered.keys()])].sort((a, b) => a - b)
   const lines = keys.map((key) => {
@@ -29,7 +30,7 @@ function versionsOf({ id, host, port, rack }: Node, { apiVersions }: BrokerConne
     const versions = minVersion === maxVersion ? `${minVersion}` : `${minVersion} to ${maxVersion}`
     return `\t${name}: ${versions} [usable: ${usable(key, minVersion, maxVersion)}]`
   })
-  return `${host}:${port} (id: ${id} rack: ${rack} isFenced: false) -> (\n${lines.join(',\n')}\n)`
+  return `(\n${lines.join(',\n')}\n)`
 }
 
 /** Returns the newest version that this client supports too. */

@@ -15,7 +15,7 @@ export const command: KafkaTool = {
       short: 'c',
     },
     id: { short: 'i', argument: 'ID', doc: 'the broker to unregister' },
-    'include-fenced-brokers': { doc: 'accepted, but fenced brokers are always listed' },
+    'include-fenced-brokers': { doc: 'list fenced brokers too' },
   },
   takesLastValue: true,
   className: 'org.apache.kafka.tools.ClusterTool',
@@ -32,7 +32,8 @@ export const command: KafkaTool = {
       await unregisterBroker(client, id)
       context.print(ToolPhrase.brokerUnregistered(id))
     } else if (verb === 'list-endpoints') {
-      const { brokers } = await describeCluster(client)
+      const includesFenced = options.has('include-fenced-brokers')
+      const { brokers } = await describeCluster(client, { includesFenced })
       const areControllers = options.has('bootstrap-controller')
       const columns: Column<BrokerInfo>[] = [
         { title: 'ID', width: 10, cell: ({ id }) => id },

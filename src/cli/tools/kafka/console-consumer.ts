@@ -78,6 +78,7 @@ export const command: KafkaTool = {
       start: startOf(options, properties),
       isolation: isolationOf(options.one('isolation-level') ?? properties.get('isolation.level')),
       groupId: groupOf(options, properties),
+      onPostponed: (down) => context.complain(`Waiting for: ${[...down.keys()].join(', ')}`),
       onUnreadable: (batch) => context.terminal.complain(`Skipped: ${describeUnreadable(batch)}\n`),
     })
     const processed = { count: 0 }

@@ -1,9 +1,11 @@
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
-import type { TopicPartition } from '../../../client/topic-partition.ts'
+import { OffsetTime } from '../../../client/offsets.ts'
+import { knownOffsets } from '../../../client/partial-reads.ts'
+import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import { listTopics } from '../../../client/topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
+import { javaText } from './exceptions.ts'
 import { wordsOf } from './group-actions.ts'
 import { connect, connectionOptions, type KafkaTool } from './kafka-tool.ts'
 import { ToolPhrase } from './phrases.ts'
@@ -47,21 +49,15 @@ export const command: KafkaTool = {
     if (partitions.length === 0) {
       throw new ToolFailure(ToolPhrase.noPartitionMatches)
     }
-    const responses = await listOffsets(
-      client,
-      partitions.map((partition) => ({ ...partition, time })),
-    )
-    const lines = responses
-      .filter(({ offset }) => offset >= 0)
-      .map(({ topic, partition, offset }) => ({
-        key: `${topic}-${partition}`,
-        topic,
-        partition,
-        offset,
-      }))
-      .sort((left, right) => (left.key < right.key ? -1 : 1))
-    for (const { topic, partition, offset } of lines)
-      context.print(`${topic}:${partition}:${offset}`)
+    const retryMs = client.settings.timeoutMs
+    const { offsets, failures } = await knownOffsets(client, partitions, time, { retryMs })
+    for (const [key, error] of failures)
+      context.complain(ToolPhrase.offsetSkipped(key, javaText(error)))
+    partitions.sort((left, right) => (partitionKey(left) < partitionKey(right) ? -1 : 1))
+    for (const each of partitions) {
+      const offset = offsets.get(partitionKey(each)) ?? -1
+      if (offset >= 0) context.print(`${each.topic}:${each.partition}:${offset}`)
+    }
   },
 }
 

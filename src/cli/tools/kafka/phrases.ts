@@ -22,6 +22,8 @@ export const ToolPhrase = {
     "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. " +
     'To avoid issues it is best to use either, but not both.',
   noPartitionMatches: 'Could not match any topic-partitions with the specified filters',
+  offsetSkipped: (partition: string, reason: string) =>
+    `Skip getting offsets for topic-partition ${partition} due to error: ${reason}`,
   recordsRead: (count: number) => `Processed a total of ${count} messages`,
   recordNotSent: (topic: string, reason: string) =>
     `ERROR Error when sending message to topic ${topic}: ${reason}`,

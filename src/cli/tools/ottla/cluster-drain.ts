@@ -1,6 +1,7 @@
 import { UsageError } from '../../usage-error.ts'
 import { moveOptions, runMoves } from '../moves/run-moves.ts'
 import type { ClientCommand } from './command.ts'
+import { requireController } from './gaps.ts'
 
 export const command: ClientCommand = {
   examples: [
@@ -13,8 +14,11 @@ export const command: ClientCommand = {
       wordCount: [1, Infinity],
       summary: 'move all replicas off nodes, so that they can be retired',
       options: moveOptions,
-      run: (client, options, context) =>
-        runMoves(client, options, context, [...new Set(options.words.map(nodeIdOf))]),
+      async run(client, options, context) {
+        const nodeIds = [...new Set(options.words.map(nodeIdOf))]
+        if (options.has('dry-run')) await requireController(client)
+        return runMoves(client, options, context, nodeIds)
+      },
     },
   },
 }

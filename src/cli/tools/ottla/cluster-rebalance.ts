@@ -1,5 +1,6 @@
 import { rebalanceOptions, runMoves } from '../moves/run-moves.ts'
 import type { ClientCommand } from './command.ts'
+import { requireController } from './gaps.ts'
 
 export const command: ClientCommand = {
   examples: [
@@ -14,7 +15,10 @@ export const command: ClientCommand = {
       wordCount: [0, 0],
       summary: 'spread replicas, data and leaders evenly over nodes and racks',
       options: rebalanceOptions,
-      run: (client, options, context) => runMoves(client, options, context, []),
+      async run(client, options, context) {
+        if (options.has('dry-run')) await requireController(client)
+        return runMoves(client, options, context, [])
+      },
     },
   },
 }

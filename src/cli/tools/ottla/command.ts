@@ -93,3 +93,11 @@ export function oneOf<Name extends string>(options: ParsedOptions, names: readon
   if (only !== undefined && chosen.length === 1) return only
   throw new UsageError(`exactly one of ${names.map((name) => `--${name}`).join(', ')} is needed`)
 }
+
+/** Parses the values of --partition. Returns undefined if there are none. */
+export function partitionNumbers(values: readonly string[]): number[] | undefined {
+  if (values.length === 0) return undefined
+  const text = values.join()
+  if (/^\d+(,\d+)*$/.test(text)) return [...new Set(text.split(',').map(Number))]
+  throw new UsageError(`--partition must be numbers such as 0,1, not "${text}"`)
+}

@@ -13,7 +13,7 @@ import type { OptionTable, ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { accessOf, failureOf, findService, type Wanted } from './find-service.ts'
+import { accessOf, failureOf, findService, unavailableText, type Wanted } from './find-service.ts'
 
 /** Resolves to the JSON of the answer. Rejects with `ToolFailure`. */
 export type Send = (method: string, path: string, json?: object) => Promise<unknown>
@@ -138,6 +138,8 @@ export async function connectApi(
       if (error.status === 401) {
         throw new ToolFailure(`the worker at ${url} needs a valid login; see --login`)
       }
+      if (error.status === 503)
+        throw new Refused(503, unavailableText('worker', url, error.message))
       // Accepted, without a body.
       if (error.status === 202) return undefined
       throw new Refused(error.status, error.message.replace('as a gateway', 'as Kafka Connect'))

@@ -2,7 +2,8 @@ import { errorText } from '../../../base/error-text.ts'
 import { Consumer, type ConsumerOptions } from '../../../client/consumer.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { Leaders } from '../../../client/leaders.ts'
-import { type IsolationLevel, listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { type IsolationLevel, OffsetTime } from '../../../client/offsets.ts'
+import { knownOffsets } from '../../../client/partial-reads.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../../client/received-records.ts'
 import { type Start, startingPoints } from '../../../client/starting-points.ts'
 import { type Position, partitionKey } from '../../../client/topic-partition.ts'
@@ -11,7 +12,8 @@ import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ageOf, TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import type { ClientCommand } from './command.ts'
+import { type ClientCommand, partitionNumbers } from './command.ts'
+import { warnOfGaps } from './gaps.ts'
 import { recordOutput, recordOutputOptions } from './record-output.ts'
 
 /** Interval at which the command checks whether it should stop. */
@@ -55,31 +57,39 @@ export const command: ClientCommand = {
         committed: { doc: 'omit records of open and aborted transactions' },
         ...recordOutputOptions,
       },
-      async run(client, options, { terminal, complain, world }) {
+      async run(client, options, context) {
+        const { terminal, complain, world } = context
         const nowMs = world.clock.now()
         const output = recordOutput(client, options, terminal.isInteractive)
-        const partitions = partitionsOf(options.one('partition'))
+        const groupId = options.one('group')
+        const numbers = partitionNumbers(options.all('partition').slice(-1))
+        // A member reads what its group gives it.
+        const partitions = groupId === undefined ? numbers : undefined
         const maxCount = options.number('number', 1) ?? Infinity
         const isolation = options.has('committed') ? 'read_committed' : 'read_uncommitted'
         const topics = options.has('regex') ? matcherOf(options.words) : options.words
         const untilWord = options.one('until')
         const until = untilWord === undefined ? undefined : placeOf(untilWord, 'until', nowMs)
         const hasEnd = options.has('exit') || until !== undefined
-        const ends = hasEnd ? await endsOf(client, topics, isolation, until) : undefined
+        const { ends, failures = new Map<string, Error>() } = hasEnd
+          ? await endsOf(client, { topics, partitions }, isolation, until)
+          : {}
+        warnOfGaps(context, 'cannot read', failures)
         const limits = new Map(ends?.map((end) => [partitionKey(end), end.offset]))
         const isWanted = (record: ReceivedRecord) =>
           until === undefined || record.offset < (limits.get(partitionKey(record)) ?? 0)
         const start = startOf(options, nowMs)
-        const groupId = options.one('group')
         if (until !== undefined && start === 'latest' && groupId === undefined) {
           complain(
             'ottla: reading begins at the end; --from start shows the records before --until',
           )
         }
-        let hasSkipped = false
+        let hasSkipped = failures.size > 0
         const consumer = new Consumer(client, {
           topics,
           partitions,
+          onPostponed: hasEnd ? undefined : (down) => warnOfGaps(context, 'waiting for', down),
+          leavesOut: (each) => failures.has(partitionKey(each)),
           start,
           groupId,
           isolation,
@@ -115,31 +125,30 @@ export const command: ClientCommand = {
 
 /**
  * Returns the offsets before which to stop: the ends of all partitions, or `until` if that is
- * earlier. With `read_committed`, the ends are the last stable offsets.
+ * earlier. With `read_committed`, the ends are the last stable offsets. `failures` has the
+ * partitions that are down.
  */
 async function endsOf(
   client: KafkaClient,
-  topics: ConsumerOptions['topics'],
+  { topics, partitions: wanted }: Pick<ConsumerOptions, 'topics' | 'partitions'>,
   isolation: IsolationLevel,
   until: Start | undefined,
-): Promise<Position[]> {
+): Promise<{ ends: Position[]; failures: ReadonlyMap<string, Error> }> {
   const names =
     typeof topics === 'function'
       ? (await listTopics(client)).map(({ name }) => name).filter(topics)
       : topics
   const { partitions } = await client.withRetries(() => Leaders.of(client, names))
-  const questions = partitions.map((each) => ({ ...each, time: OffsetTime.latest }))
-  const ends = await listOffsets(client, questions, isolation)
-  const limits = until === undefined ? [] : await startingPoints(client, partitions, until)
-  return ends.map((end, at) => ({
-    ...end,
-    offset: Math.min(end.offset, limits[at]?.offset ?? Infinity),
+  const chosen = partitions.filter(({ partition }) => wanted?.includes(partition) ?? true)
+  const asking = { isolation, retryMs: client.settings.timeoutMs }
+  const { offsets, failures } = await knownOffsets(client, chosen, OffsetTime.latest, asking)
+  const known = chosen.filter((each) => offsets.has(partitionKey(each)))
+  const limits = until === undefined ? [] : await startingPoints(client, known, until)
+  const ends = known.map((each, at) => ({
+    ...each,
+    offset: Math.min(offsets.get(partitionKey(each))!, limits[at]?.offset ?? Infinity),
   }))
-}
-
-function partitionsOf(text: string | undefined): number[] | undefined {
-  if (text === undefined || /^\d+(,\d+)*$/.test(text)) return text?.split(',').map(Number)
-  throw new UsageError(`--partition must be numbers such as 0,1, not "${text}"`)
+  return { ends, failures }
 }
 
 function startOf(options: ParsedOptions, nowMs: number): Start {

@@ -95,9 +95,15 @@ export function accessOf({ tls, verifiesHostName, sasl }: ClientSettings): Gatew
   return { ca: tls?.trusted, identity: tls?.identity, verifiesHostName, user: sasl }
 }
 
+/** Explains the status 503, which mostly means that the service cannot reach its own topics. */
+export function unavailableText(title: string, url: string, cause: string): string {
+  return `the ${title} at ${url} cannot answer now: ${cause}; see ottla cluster info`
+}
+
 /** Converts the errors of a call to `ToolFailure`. */
 export function failureOf(error: unknown, { name, title, option }: Wanted, url: string): unknown {
   if (error instanceof GatewayRefusal) {
+    if (error.status === 503) return new ToolFailure(unavailableText(title, url, error.message))
     const needsLogin = `the ${option} at ${url} needs a valid login; see --command-config`
     return new ToolFailure(error.status === 401 ? needsLogin : error.message)
   }

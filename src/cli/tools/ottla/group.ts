@@ -4,13 +4,13 @@ import { groupLags } from '../../../client/group-lags.ts'
 import {
   type Destination,
   firstProblem,
-  type GroupProgress,
   plannedOffsets,
   wholeProgress,
 } from '../../../client/group-offsets.ts'
 import { deleteGroups, listGroups } from '../../../client/groups.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import type { TopicPartition } from '../../../client/topic-partition.ts'
+import { asOutage, knownGroups } from '../../../client/partial-reads.ts'
+import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
 import { describeTopics } from '../../../client/topics.ts'
 import { totalLag } from '../../../client/uncommitted-lag.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
@@ -18,7 +18,8 @@ import { UsageError } from '../../usage-error.ts'
 import type { ToolContext } from '../context.ts'
 import { TIME_FORMS, timeOf } from '../moments.ts'
 import { ToolFailure } from '../tool-failure.ts'
-import { type ClientCommand, oneOf } from './command.ts'
+import { type ClientCommand, oneOf, partitionNumbers } from './command.ts'
+import { someNames } from './gaps.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 
 export const command: ClientCommand = {
@@ -26,6 +27,7 @@ export const command: ClientCommand = {
     ['ottla group describe billing', 'members, assigned partitions and lag'],
     ['ottla group seek billing --to start', 'read everything again'],
     ['ottla group seek billing --to 2h', 'read the last two hours again'],
+    ['ottla group seek billing -t orders -p 2 --by 1', 'skip one record'],
     ['ottla group seek billing --to 2026-12-24T18:00Z --topic orders', ''],
   ],
   commands: {
@@ -34,17 +36,19 @@ export const command: ClientCommand = {
       wordCount: [0, 0],
       summary: 'list groups with their consumer lag',
       options: {},
-      async run(client) {
-        const groups = await listGroups(client)
+      async run(client, _, { complain }) {
+        const { groups, gaps } = await knownGroups(client)
+        for (const gap of gaps) complain(`ottla: groups may be missing: ${gap}`)
         const lags = await groupLags(client, groups)
-        return table(
+        const list = table(
           ['group', 'type', 'state', 'lag'],
           groups.map(({ groupId, type, state }) => [
             ...[groupId, type.toLowerCase(), state],
             lags.get(groupId),
           ]),
-          'no groups',
+          gaps.length === 0 ? 'no groups' : 'no group is known',
         )
+        return { ...list, isFailure: gaps.length > 0 }
       },
     },
     describe: {
@@ -52,10 +56,13 @@ export const command: ClientCommand = {
       wordCount: [1, Infinity],
       summary: 'show members, offsets and consumer lag of groups',
       options: {},
-      async run(client, options) {
-        const groups = await describeAnyGroups(client, options.words)
-        const progress = await Promise.all(groups.map((group) => wholeProgress(client, group)))
-        return all(progress.map(description), 'no groups')
+      async run(client, options, context) {
+        // Without any broker, there is nothing to show.
+        await client.withRetries(() => client.anyBroker())
+        const outputs = await Promise.all(
+          options.words.map((id) => description(client, context, id)),
+        )
+        return { ...all(outputs, 'no groups'), isFailure: outputs.some((it) => it.isFailure) }
       },
     },
     seek: {
@@ -73,12 +80,13 @@ export const command: ClientCommand = {
           argument: 'TOPIC',
           doc: 'a topic (default: all with committed offsets); repeatable',
         },
+        partition: { short: 'p', argument: 'N,…', doc: 'only these partitions of the topic' },
         'dry-run': { doc: 'only show the new offsets' },
       },
       async run(client, options, context) {
         const [groupId = ''] = options.words
         const destination = destinationOf(options, context)
-        const partitions = await partitionsFor(client, groupId, options)
+        const partitions = await chosenPartitions(client, groupId, options)
         const positions = await plannedOffsets(client, partitions, destination, () =>
           committedOffsets(client, groupId),
         ).catch((error: unknown) => {
@@ -112,26 +120,41 @@ export const command: ClientCommand = {
   },
 }
 
-function description({ group: described, partitions }: GroupProgress): Output {
+async function description(
+  client: KafkaClient,
+  { complain }: ToolContext,
+  groupId: string,
+): Promise<Output> {
+  const unknown = (what: string) => (error: unknown) =>
+    void complain(`ottla: cannot read the ${what} of ${groupId}: ${asOutage(error).message}`)
+  const [group] = (await describeAnyGroups(client, [groupId]).catch(unknown('state'))) ?? []
+  const progress = group && (await wholeProgress(client, group).catch(unknown('offsets')))
+  const { partitions = [] } = progress ?? {}
+  const open = partitions.filter(({ endOffset }) => endOffset === undefined).map(partitionKey)
+  if (open.length > 0) complain(`ottla: warning: no leader tells the end of ${someNames(open)}`)
   const problem = firstProblem(partitions)
-  return sections({
-    group: facts(described.groupId, [
-      ['state', described.state],
-      ['assignor', described.assignor],
-      ['members', described.members.length],
+  const output = sections({
+    group: facts(groupId, [
+      ['state', group?.state],
+      ['assignor', group?.assignor],
+      ['members', group?.members.length],
       ['lag', totalLag(partitions) ?? null],
       ...(problem === undefined ? [] : [['problem', problem] as const]),
     ]),
-    partitions: table(
-      ['topic', 'partition', 'offset', 'end offset', 'lag', 'client', 'host'],
-      partitions.map(({ topic, partition, committed, endOffset, lag, members }) => [
-        ...[topic, partition, committed?.offset, endOffset, lag],
-        members.map(({ clientId }) => clientId).join(', ') || null,
-        members.map(({ host }) => host.replace(/^\//, '')).join(', ') || null,
-      ]),
-      'no committed offsets',
-    ),
+    partitions:
+      progress === undefined
+        ? done('its offsets are unknown', null)
+        : table(
+            ['topic', 'partition', 'offset', 'end offset', 'lag', 'client', 'host'],
+            partitions.map(({ topic, partition, committed, endOffset, lag, members }) => [
+              ...[topic, partition, committed?.offset, endOffset, lag],
+              members.map(({ clientId }) => clientId).join(', ') || null,
+              members.map(({ host }) => host.replace(/^\//, '')).join(', ') || null,
+            ]),
+            'no committed offsets',
+          ),
   })
+  return { ...output, isFailure: progress === undefined }
 }
 
 async function requireEmpty(client: KafkaClient, groupId: string): Promise<void> {
@@ -143,6 +166,21 @@ async function requireEmpty(client: KafkaClient, groupId: string): Promise<void>
   throw new ToolFailure(
     `${groupId} has ${count} ${count === 1 ? 'member' : 'members'}: stop them first`,
   )
+}
+
+async function chosenPartitions(
+  client: KafkaClient,
+  groupId: string,
+  options: ParsedOptions,
+): Promise<readonly TopicPartition[]> {
+  const numbers = partitionNumbers(options.all('partition'))
+  const partitions = await partitionsFor(client, groupId, options)
+  if (numbers === undefined) return partitions
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
+  if (topics.length > 1 && !options.has('topic')) {
+    throw new UsageError(`--partition needs --topic, since ${groupId} reads ${someNames(topics)}`)
+  }
+  return topics.flatMap((topic) => numbers.map((partition) => ({ topic, partition })))
 }
 
 async function partitionsFor(

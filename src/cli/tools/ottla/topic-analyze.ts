@@ -68,7 +68,11 @@ export const analyze: Command = {
 function textOf(analysis: TopicAnalysis, isAll: boolean, style: OutputStyle): string {
   const { topic, sample, findings } = analysis
   const sentences = findings.map((each) => `${wrapped(style.shown(each), style.width)}\n`).join('')
-  if (sample.records === 0) return `${style.shown(topic)} has no committed records\n${sentences}`
+  const none =
+    sample.partitionsWithoutLeader.length === 0
+      ? 'committed records'
+      : 'records that can be read now'
+  if (sample.records === 0) return `${style.shown(topic)} has no ${none}\n${sentences}`
   const head = `${style.bold(style.shown(topic))}: ${sampleText(sample)} (${bytesText(sample.bytes)})\n`
   const parts = [sizes, fields, keys, partitions, savings].flatMap((part) => part(analysis, isAll))
   const texts = parts.map((part) =>

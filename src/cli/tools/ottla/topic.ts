@@ -9,9 +9,11 @@ import {
   ResourceType,
 } from '../../../client/configs.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
-import { listOffsets, OffsetTime } from '../../../client/offsets.ts'
+import { OffsetTime } from '../../../client/offsets.ts'
+import { knownOffsets, orOutage } from '../../../client/partial-reads.ts'
 import { deleteRecords } from '../../../client/records-deletion.ts'
 import { startingPoints } from '../../../client/starting-points.ts'
+import { partitionKey } from '../../../client/topic-partition.ts'
 import {
   createPartitions,
   createTopic,
@@ -23,10 +25,12 @@ import {
 import { ownTopic } from '../../../config/own-topics.ts'
 import type { ParsedOptions } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
+import type { ToolContext } from '../context.ts'
 import { TIME_FORMS, timeOf, withMilliseconds } from '../moments.ts'
 import { registrySettings } from '../schemas/registry-settings.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import { type ClientCommand, pairsOf } from './command.ts'
+import { warnOfGaps } from './gaps.ts'
 import { all, done, facts, type Output, sections, table } from './output.ts'
 import { hintAtPartitioner } from './partitioner-hint.ts'
 import { analyze } from './topic-analyze.ts'
@@ -104,17 +108,16 @@ export const command: ClientCommand = {
       wordCount: [1, Infinity],
       summary: 'show partitions, leaders, offsets and configuration of topics',
       options: {},
-      async run(client, options) {
+      async run(client, options, context) {
         const topics = await describeTopics(client, options.words)
         const configs = await describeConfigs(
           client,
           topics.map(({ name }) => ({ type: ResourceType.topic, name })),
         )
-        const described: Output[] = []
-        for (const [index, each] of topics.entries()) {
-          described.push(await description(client, each, configs[index] ?? []))
-        }
-        return all(described, 'no topics')
+        const described = topics.map((each, at) =>
+          description(client, context, each, configs[at] ?? []),
+        )
+        return all(await Promise.all(described), 'no topics')
       },
     },
     analyze,
@@ -229,20 +232,20 @@ function changesOf(options: ParsedOptions): ConfigChange[] {
 
 async function description(
   client: KafkaClient,
+  context: ToolContext,
   topic: TopicDescription,
   configs: readonly ConfigEntry[],
 ): Promise<Output> {
   const { name, topicId, partitions } = topic
-  const led = partitions.filter(({ leader }) => leader >= 0)
-  const offsets = async (time: number) => {
-    const questions = led.map(({ partition }) => ({ topic: name, partition, time }))
-    const responses = await listOffsets(client, questions)
-    return new Map(responses.map(({ partition, offset }) => [partition, offset]))
-  }
-  const [starts, ends] = await Promise.all([
-    offsets(OffsetTime.earliest),
-    offsets(OffsetTime.latest),
+  const led = partitions.flatMap(({ partition, leader }) =>
+    leader < 0 ? [] : { topic: name, partition },
+  )
+  const [starts, ends, backlogs] = await Promise.all([
+    knownOffsets(client, led, OffsetTime.earliest),
+    knownOffsets(client, led, OffsetTime.latest),
+    backlogSection(client, context, topic, configs),
   ])
+  warnOfGaps(context, 'offsets are unknown in', new Map([...starts.failures, ...ends.failures]))
   const own = configs.filter(({ configSource }) => configSource === ConfigSource.dynamicTopic)
   return sections({
     topic: facts(name, [
@@ -258,18 +261,20 @@ async function description(
         leader < 0 ? 'none' : leader,
         replicas.join(', '),
         isr.join(', '),
-        starts.get(partition),
-        ends.get(partition),
+        ...[starts, ends].map(({ offsets }) =>
+          offsets.get(partitionKey({ topic: name, partition })),
+        ),
       ]),
       'no partitions',
     ),
-    ...(await backlogSection(client, topic, configs)),
+    ...backlogs,
   })
 }
 
 /** The section of `ottla topic describe` on back-pressure; none for a topic without a limit. */
 async function backlogSection(
   client: KafkaClient,
+  context: ToolContext,
   { name: topic, partitions }: TopicDescription,
   configs: readonly ConfigEntry[],
 ): Promise<{ backlogs?: Output }> {
@@ -278,14 +283,19 @@ async function backlogSection(
     return {}
   const policy = valueOfKey('ottla.backlog.policy') ?? 'throttle'
   const leaders = new Set(partitions.map(({ leader }) => leader).filter((id) => id >= 0))
-  const responses = await Promise.all(
-    [...leaders].map(async (id) =>
+  const failures = new Map<string, Error>()
+  const asking = [...leaders].map(async (id) => {
+    const response = await orOutage(client, async () =>
       (await client.broker(id)).requestIn(0, 'OttlaDescribeBacklogs', { topic }),
-    ),
-  )
-  for (const response of responses) throwIfError(response)
-  const rows = responses
-    .flatMap(({ backlogs }) => backlogs)
+    )
+    if (response instanceof Error) failures.set(`broker ${id}`, response)
+    else throwIfError(response)
+    return response instanceof Error ? [] : response.backlogs
+  })
+  const answers = await Promise.all(asking)
+  warnOfGaps(context, 'backlogs are unknown on', failures)
+  const rows = answers
+    .flat()
     .sort((one, other) => one.partition - other.partition)
     .map(({ partition, groupId, offset, backlogBytes, maxBytes, heldMs }) => [
       partition,

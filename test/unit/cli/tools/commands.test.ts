@@ -227,6 +227,18 @@ describe('ottla produce and consume', () => {
     expect(await told('group delete team')).toBe('deleted team\n')
   })
 
+  it('seek moves only the partitions that it is given', async () => {
+    await told('topic create left right -p 2')
+    for (const partition of [0, 1]) await told(`produce left --partition ${partition} -v x`)
+    await told('group seek stuck -t left -t right --to start')
+    expect((await ottla('group seek stuck -p 1 --by 1')).stderr).toContain('needs --topic')
+    expect((await ottla('group seek stuck -t left -p 1,2 --to end')).stderr).toContain(
+      'no partition left-2',
+    )
+    await told('group seek stuck -t left -p 1 --by 1')
+    expect(await told('group describe stuck')).toMatch(/^left +0 +0 .*\nleft +1 +1 /m)
+  })
+
   it('a share group shows who reads, and how many records wait', async () => {
     await told('topic create jobs -p 1')
     const [worker] = await Promise.all(

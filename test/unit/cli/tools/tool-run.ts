@@ -22,7 +22,7 @@ export interface ToolInput {
   /** Width of the terminal. Default: unknown. */
   readonly width?: number
   /** Called after each message on standard error. */
-  readonly whenTold?: () => void
+  readonly whenTold?: (stderr: string) => void
   /** Called with all output so far. Returns true to stop the tool, like Ctrl-C. */
   readonly stopWhen?: (stdout: string) => boolean
   /** Parts that replace those of the real machine. */
@@ -59,7 +59,7 @@ class RecordingTerminal implements Terminal {
 
   complain(text: string): void {
     this.stderr += text
-    this.#given.whenTold?.()
+    this.#given.whenTold?.(this.stderr)
   }
 
   async *input(): AsyncIterable<Buffer> {
