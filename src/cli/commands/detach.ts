@@ -59,7 +59,7 @@ async function startOnce(flags: StartFlags, fingerprint: string): Promise<number
       printPage((style) => statusText(style, status))
       if (status.health === 'unavailable') throw new UsageError(howToEnd(same, 'already runs'))
       new ReadyFile(flags.readyFile).write(same.addresses ?? [])
-      process.stdout.write(`it already runs; ottla stop ends it; its log is ${same.log}\n`)
+      process.stdout.write('it already runs; ottla stop ends it\n')
       return 0
     }
     if (!hasWaited) complain(`waiting for the same ${same.command}, which is ${status.state}`)

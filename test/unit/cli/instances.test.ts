@@ -153,6 +153,13 @@ describe('a second start', () => {
     expect(read('shop/ready')).toBe(ready)
   })
 
+  it('fails if the running broker has lost its data', async () => {
+    const { path, ottla } = user()
+    await ottla(SERVE)
+    fs.rmSync(path('shop/data/meta.properties'))
+    expect(await ottla(SERVE)).toMatchObject({ code: 1, stdout: expect.stringMatching(/deleted/) })
+  })
+
   it('keeps the log of a failure, and only the ten newest logs', async () => {
     const { path, ottla, status, read } = user({ 'app.js': 'throw new Error("the cause")' })
     await ottla('run --detach -- node ../app.js')

@@ -1,7 +1,7 @@
 // This process as an instance: it keeps its file up to date, and answers on its control port.
+import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
-import { BrokerConfig } from '../../../config/broker-config.ts'
 import { ownIdentity } from '../../../env/node/directory-lock.ts'
 import type { ClusterStatus } from '../../local-cluster/cluster-status.ts'
 import type { StartFlags } from '../../options.ts'
@@ -36,7 +36,7 @@ export function detachedSelf(): Instance | undefined {
 
 /** Describes this process, with a place in the user's list if there is one. */
 export function newInstance({ command }: StartFlags): Instance {
-  const id = crypto.randomUUID()
+  const id = randomUUID()
   const path = pathInList(id)
   return {
     id,
@@ -78,9 +78,10 @@ export function reportReady(planned: Planned, ready: Ready): void {
 }
 
 function dataDirsOf({ flags, plan }: Planned): string[] {
-  const { settings, dataDirs } = plan.nodes[0]!
-  if (flags.memory || new BrokerConfig(settings).get('ottla.storage') === 'memory') return []
-  return (plan.whole && flags.dataDir ? [flags.dataDir] : dataDirs).map((it) => resolve(it))
+  return plan.nodes.flatMap(({ settings, dataDirs }) => {
+    const storage = settings.findLast(({ key }) => key === 'ottla.storage')?.value
+    return flags.memory || storage === 'memory' ? [] : dataDirs
+  })
 }
 
 /** Takes over the file that the user's command has reserved. */
