@@ -97,6 +97,7 @@ it('each file of the environment with synchronous calls of node:fs has a reason'
     'A start, a login or a connection to another node waits for the file.': ['config-file'],
     'They run when the node starts or stops.': ['descriptor-limit', 'directory-lock'],
     'They read /proc.': ['guarded-process', 'network-host', 'process-figures', 'starvation'],
+    'It reads /proc when the program of a command ends.': ['process-tree'],
     'They run in a test, or in a thread of their own.': ['threaded-http', 'watchdog-thread'],
     'They use a standard stream, as the log lines do.': ['broken-pipe', 'line-writer', 'terminal'],
     'Commands and services use them, and a broker does not.': [

@@ -23,9 +23,8 @@ export interface Clusters {
   /** The program is told of the first cluster. Only a Compose file can have several. */
   readonly all: readonly CommandNodes[]
   readonly planned: Planned
-  /** The lines of the ready file. */
+  /** The lines of the ready file. The program is told the first. */
   readonly addresses: readonly string[]
-  readonly bootstrapServers: string
   readonly serviceUrls: ServiceUrls
   /** Resolves when a node has failed, which is in the log then. */
   readonly failed: Promise<void>
@@ -105,7 +104,6 @@ async function startPlanned(
     all,
     planned,
     addresses,
-    bootstrapServers: addresses[0] ?? '',
     serviceUrls: { ...first?.services?.urls, ...(registry && { registry }) },
     failed,
     hasHadClient: async () =>

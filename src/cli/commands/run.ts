@@ -41,7 +41,8 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const variables = process.env
   const project = new JvmProject(program)
   const clusters = await startClusters(withAdminPort(flags, project, variables), note)
-  const { bootstrapServers: servers, serviceUrls, planned } = clusters
+  const { addresses, serviceUrls, planned } = clusters
+  const [servers = ''] = addresses
   const first = clusters.all[0]!
   const refusals = clusters.all.map(({ nodes }) => watchRefusals(nodes))
   const facts = clientFacts(first.here.view.running[0]!.config)
@@ -55,7 +56,6 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const ids = first.nodes.map(({ id }) => id)
   if (flags.readyLines !== undefined) process.stdout.write(readyLinesOf(flags, ids))
   const failure = clusters.failed.then(() => ({ code: 1, hasRun: false }))
-  const { addresses } = clusters
   const urls = [...first.urls, serviceUrls]
   const onStart = (programGroup?: number) =>
     reportReady(planned, {

@@ -141,7 +141,7 @@ describe('a start that fails', () => {
     await first.ready()
     const { code, stderr } = await serve('--data-dir', 'shared').end()
     expect(stderr).toBe(
-      `ottla: the directory ${join(directory, 'shared')} is in use by process ${first.process.pid}\n`,
+      `ottla: the directory ${join(directory, 'shared')} is in use by process ${first.process.pid}. An ottla serve already runs in this folder as process ${first.process.pid}; Ctrl-C in its terminal ends it\n`,
     )
     expect(code).toBe(1)
   })

@@ -2,7 +2,13 @@ import { NODE_ACTIONS } from '../../../launch/node-actions.ts'
 import { type CommandRow, isKafkaCommand } from '../../command-table.ts'
 import { helpOption } from '../../help.ts'
 import { kafkaDumpOptions, logsOptions } from '../../logs/options.ts'
-import { clusterOptions, runOptions, serveOptions, stopOptions } from '../../options.ts'
+import {
+  clusterOptions,
+  runOptions,
+  serveOptions,
+  statusOptions,
+  stopOptions,
+} from '../../options.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { serverStartOptions } from '../../parse-serve.ts'
 import { listedCommands, optionsOf } from '../ottla/command.ts'
@@ -27,6 +33,7 @@ const OF_BROKER: Readonly<Record<string, Verbs>> = {
   serve: { '': { options: serveOptions, words: '' } },
   run: { '': { options: runOptions, words: 'FILE…' } },
   cluster: each(['', 'status', ...NODE_ACTIONS], { options: clusterOptions, words: '' }),
+  status: { '': { options: statusOptions, words: '' } },
   stop: { '': { options: stopOptions, words: '' } },
   logs: Object.fromEntries(
     Object.entries(logsOptions).map(([verb, options]) => [verb, { options, words: 'FILE…' }]),
