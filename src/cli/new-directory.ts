@@ -1,8 +1,9 @@
 /** Writes a new data directory without a broker, for `ottla import` and `ottla restore`. */
-import { basename, dirname } from 'node:path'
+import { basename } from 'node:path'
 import type { MetadataRecord } from '#protocol'
 import { initialFeatureLevels, supportedFeatures } from '../broker/controller/features.ts'
 import { resetLog } from '../broker/log/deletion/reset-log.ts'
+import { makeLogDirectory } from '../broker/log/directories/make-directory.ts'
 import { writeMetaProperties } from '../broker/log/directories/meta-properties.ts'
 import {
   holdsLog,
@@ -90,7 +91,7 @@ export async function fillDirectory<Result extends object>(
   to: string,
   fill: () => Promise<Result>,
 ): Promise<Result | undefined> {
-  const isNew = disk.makeDirectory(to)
+  const isNew = await makeLogDirectory(disk, to)
   const lock = await disk.lockDirectory(to)
   try {
     if (!isFree(disk, to)) return undefined
@@ -125,7 +126,7 @@ async function emptyDirectory(disk: Disk, to: string): Promise<void> {
 /** Marks the directory as unfinished, so that no broker starts on it until `finishDirectory`. */
 export async function beginDirectory(disk: Disk, to: string): Promise<void> {
   const folder = `${to}/${CLUSTER_METADATA_FOLDER}`
-  disk.makeDirectory(folder)
+  await makeLogDirectory(disk, folder)
   await noteUnfinished(disk, folder)
 }
 
@@ -143,7 +144,6 @@ export async function finishDirectory(
   await resetLog(env, folder, endOffset)
   await new LogOrigin(disk, folder).commit(origin)
   await disk.syncDirectory(to)
-  await disk.syncDirectory(dirname(to))
   const nobody = { leaderId: -1, votedId: -1, votedDirectoryId: '' }
   await writeQuorumState(disk, folder, { clusterId, leaderEpoch: epoch, ...nobody })
 }

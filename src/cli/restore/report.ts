@@ -113,7 +113,7 @@ function nextSteps({ isRehearsal, start, advice }: ReportOptions): string[] {
     ...(start.length === 1
       ? [`Start it with: ${start[0]}`]
       : [
-          'Copy each directory to its machine, and start it there with:',
+          'Copy each directory to its machine, run sync there, and start it with:',
           ...start.map((each) => `  ${each}`),
         ]),
   ]

@@ -152,6 +152,13 @@ describe('docs/operating/backup.md', () => {
     ])
   })
 
+  it('syncs each copy before it starts a node', () => {
+    const scripts = [...sections.values()].map((commands) => commands.join('\n'))
+    const copies = scripts.flatMap((script) => script.split(/\btar /).slice(1))
+    expect(copies).toHaveLength(6)
+    for (const copy of copies) expect(copy.split('ottla ')[0]).toMatch(/\bsync$/m)
+  })
+
   it('restores a node from its bucket, and three nodes from that of the restored one', async () => {
     const reader = new Reader()
     await reader.follow('In a bucket')

@@ -164,7 +164,7 @@ export class Site {
   }
 
   /** Restores a single node into `/data` of the disk. */
-  restore(disk: MemoryDisk, options: Partial<RestoreOptions> = {}) {
+  restore(disk: RestoreOptions['env']['disk'], options: Partial<RestoreOptions> = {}) {
     return restoreCluster({
       env: { disk, clock: new NodeClock(), random: new NodeRandom(), logger: quietLogger },
       store: this.bucket.connect(),

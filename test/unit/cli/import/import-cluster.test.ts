@@ -8,6 +8,7 @@ import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
 import { startTestBroker } from '../../../start-broker.ts'
 import { ManualClock } from '../../manual-clock.ts'
 import { tool } from '../tools/tool-run.ts'
@@ -52,6 +53,26 @@ async function metadataAfter(...records: Buffer[]) {
   const snapshots = new SnapshotFiles({ ...env, directory: '/data/__cluster_metadata-0' })
   return { imported, records: snapshots.readNewest()?.records ?? [] }
 }
+
+it('an import loses no file in a power cut', async () => {
+  const device = new SimulatedDisk({})
+  await importCluster({
+    env: { ...env, disk: device },
+    from: [await kafkaDirectory(device, 2, orders)],
+    to: '/new/data',
+    nodeId: 1,
+    copyFile: (from, to) => {
+      const file = device.open(to, 'create')
+      file.writeSync(device.readWhole(from)!, 0)
+      return file.sync()
+    },
+  })
+  const written = device.files().filter((file) => /^.new.data.(?!.gitignore)/.test(file))
+  const before = written.map((file) => device.readWhole(file))
+  expect(written).toContain(`/new/data/${LOG}`)
+  device.cutPower('lost')
+  expect(written.map((file) => device.readWhole(file))).toEqual(before)
+})
 
 describe('the metadata', () => {
   it('puts all partitions on the new node, in a new leader epoch', async () => {

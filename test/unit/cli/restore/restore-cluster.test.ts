@@ -4,6 +4,7 @@ import { committedOffsets } from '../../../../src/client/committed-offsets.ts'
 import { moveShareGroup, shareOffsets } from '../../../../src/client/share-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
 import { CLUSTER_ID, OFTEN, Site, type SiteNode, TIERED } from '../../broker/backup/site.ts'
 import { record } from '../../client/with-client.ts'
 
@@ -196,6 +197,17 @@ describe('a restore', () => {
     await expect(site.restore(disk)).rejects.toThrow('/data is not empty')
     expect(site.content()).toEqual(before)
     expect(await site.restore(new MemoryDisk())).toEqual(dry)
+  })
+
+  it.each([[[1]], [[1, 2, 3]]])('loses no file of nodes %j in a power cut', async (brokerIds) => {
+    const disk = new SimulatedDisk({})
+    const layout = { brokerIds, controllerIds: [], isCluster: brokerIds.length > 1 }
+    await (await lost()).restore(disk, { to: '/new/restored', layout })
+    const files = () => disk.files().filter((file) => !file.endsWith('.gitignore'))
+    const content = () => new Map(files().map((file) => [file, disk.readWhole(file)]))
+    const before = content()
+    disk.cutPower('lost')
+    expect(content()).toEqual(before)
   })
 
   it('can be repeated after it was killed at any request', async () => {
