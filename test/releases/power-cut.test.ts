@@ -7,6 +7,7 @@ import { connected } from '../connected.ts'
 import { built } from '../unit/cli/process.ts'
 import { extract } from './archives.ts'
 import { kafkaOf, linesOf, resume, told } from './content.ts'
+import { extractDamaged } from './damaged-wal.ts'
 import { nodes } from './deployments.ts'
 
 /** Returns the names of all files below a folder, with one sign for any number. */
@@ -68,3 +69,28 @@ it('format 11 opens whole after a stop that kept the write-ahead log, and a powe
   await until('the commit', async () => (await consume('payments --committed')).includes('resumed'))
   expect(await consume('payments --committed')).toBe('committed\nresumed\n')
 }, 180_000)
+
+it.each([
+  [11, extractDamaged],
+  [12, (folder: string) => extract('format-12', 'damaged-wal', folder)],
+])(
+  'format %d keeps a damaged write-ahead log, its intact frames and all offsets',
+  async (_, fill) => {
+    const folder = mkdtempSync(join(tmpdir(), 'ottla-release-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    fill(folder)
+    const deployment = await nodes(1, 'SIGTERM')(built, folder)
+    onTestFinished(() => deployment.end())
+    const admin = await connected(kafkaOf(deployment.brokers).admin())
+    const ends = await admin.fetchTopicOffsets('orders')
+    await admin.disconnect()
+    expect(ends.reduce((sum, { high }) => sum + Number(high), 0)).toBe(100)
+    expect(await told(deployment, 'consume payments --from start -e')).toBe(
+      'committed\naborted\nopen\n',
+    )
+    expect(kindsOfFiles(folder)).toEqual(
+      expect.arrayContaining(['ottla-#.wal.damaged-#', 'damaged-offsets-checkpoint']),
+    )
+  },
+  180_000,
+)

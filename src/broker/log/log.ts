@@ -134,7 +134,7 @@ export class Log {
     this.#truncator = new LogTruncator(this, this.#trimmer, parts)
     this.#parts = parts
     this.#keys = new IndexLifecycle(context, this, found.hasKeyIndexFiles)
-    this.appends = new LogAppends(this, parts, this.#keys)
+    this.appends = new LogAppends(this, parts, this.#keys, options.hints)
     this.lookups = new LogLookups(this, parts)
     this.checkpoints = new LogCheckpoints(this, parts, this.#truncator)
     this.tiering = new LogTiering(this, parts, this.#trimmer)

@@ -17,10 +17,9 @@ import {
 import { type Repair, repairPartition } from '../../broker/log/inspection/repair.ts'
 import { hasWalName, isWalPath, WalReport } from '../../broker/log/inspection/wal-report.ts'
 import { restoreFromWal } from '../../broker/log/inspection/wal-restore.ts'
-import { walFileAt } from '../../broker/log/inspection/wal-walk.ts'
 import { REMOTE_PART } from '../../broker/log/remote-part.ts'
 import { fileName } from '../../broker/log/segments/file-names.ts'
-import type { FoundWalFile } from '../../broker/log/wal/reader.ts'
+import { type FoundWalFile, walFileAt } from '../../broker/log/wal/reader.ts'
 import { checkSnapshots } from '../../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
@@ -111,11 +110,13 @@ class Sum {
   lostOffsets = 0
   rebuildable = 0
   isWalDamaged = false
+  wasWalDamaged = false
   hasBucket = false
 
-  addWal({ readBytes, isDamaged }: WalReport): void {
+  addWal({ readBytes, isDamaged, wasDamaged }: WalReport): void {
     this.bytes += readBytes
     this.isWalDamaged ||= isDamaged
+    this.wasWalDamaged ||= wasDamaged
   }
 
   add({ segments, lostOffsets, findings }: PartitionReport): void {
@@ -134,9 +135,10 @@ class Sum {
     const { partitions, bytes, lostOffsets, rebuildable } = this
     const read = `${countWithNoun(partitions, 'partition')} checked, ${sizeText(bytes)} read`
     const count = `${lostOffsets === 0 ? 'no' : lostOffsets} records`
-    const lost = this.isWalDamaged
-      ? `the write-ahead log is damaged, ${count} known to be lost`
-      : `${count} lost${this.hasBucket ? ' on this disk' : ''}`
+    const lost =
+      this.isWalDamaged || this.wasWalDamaged
+        ? `the write-ahead log ${this.isWalDamaged ? 'is damaged' : 'was set aside'}, ${count} known to be lost`
+        : `${count} lost${this.hasBucket ? ' on this disk' : ''}`
     const files = rebuildable === 0 ? '' : `, ${countWithNoun(rebuildable, 'file')} to rebuild`
     return `${read}: ${lost}${files}`
   }

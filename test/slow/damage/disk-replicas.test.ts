@@ -183,7 +183,7 @@ it.each(['led', 'followed'])(
       const down = role === 'led' ? cluster.nodes : [victim]
       await Promise.all(down.map((node) => (role === 'led' ? node.kill() : node.stop())))
       const report = await verify()
-      expect(report.text, `after ${[...tried].slice(-7)}`).toContain('no records lost')
+      expect(report.text, `after ${[...tried].slice(-7)}`).toMatch(/no records (known to be )?lost/)
       const damages = nextRound(imageOf(directory), tried, round)
       apply(damages)
       try {
@@ -246,7 +246,7 @@ it.each([
         await Promise.all(TOPIC_NAMES.map((topic) => expectWhole(victim, topic)))
         await victim.stop()
         image = imageOf(directory)
-        expect((await verify()).text).toContain('no records lost')
+        expect((await verify()).text).toMatch(/no records (known to be )?lost/)
         await startVictim(damages)
       } catch (cause) {
         throw failureAfter(damages, cause)

@@ -132,6 +132,8 @@ async function wornState(): Promise<State> {
   const disk = new MemoryDisk(stopped.image)
   await disk.remove(lost)
   await withNode(state, disk, async () => undefined)
+  // As a file, the marker is what a node without a write-ahead log leaves.
+  await disk.remove('/data/.ottla-doubtful')
   markCacheUntrusted(disk, '/data')
   return { ...state, image: disk.image() }
 }
@@ -190,6 +192,10 @@ const PASSING = {
   '*.cleaned': 'is removed by the next start',
   '*.part.tmp': 'is removed by the next start; test/unit/broker/log/healing-crash.test.ts',
   '.ottla-ballast': 'is never read',
+  '.ottla-lost': 'is empty; test/unit/broker/log/damaged-wal.test.ts',
+  '*.wal.damaged-N': 'is never read',
+  '*.wal.cut-N': 'is never read',
+  '*.log.cut-N': 'is never read',
   '*.swap': 'exists during a swap; test/unit/broker/log/crash.test.ts',
   '*.start': 'is empty, and exists while a disk is full; test/unit/broker/log/absence.test.ts',
   'bootstrap.ottla': 'is only read before there are records',
@@ -317,7 +323,7 @@ const verify = (disk: MemoryDisk) =>
 async function expectRepaired(state: State, path: string, disk: MemoryDisk, home?: string) {
   const repair = await logs(disk, { name: 'logs repair', paths: ['/data'], giveUpDamaged: true })
   expect(repair.code, repair.text).toBe(0)
-  // A start erases a damaged write-ahead log.
+  // A start sets a damaged write-ahead log aside.
   await withNode(state, disk, (running) => expectServed(state, path, running, true), home)
   const { code, text } = await verify(disk)
   expect(code, text).toBe(0)

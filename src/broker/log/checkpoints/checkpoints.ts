@@ -48,6 +48,8 @@ export class Checkpoints {
   readonly hasUnsyncedStop: boolean
   /** Names of the files that exist and cannot be used. */
   readonly damagedFiles: string[] = []
+  /** False for those of Kafka and early releases, which may exceed what was durable. */
+  readonly #hasOwnHighWatermarks: boolean
   readonly #disk: Disk
   readonly #directory: string
   #generation = 0
@@ -61,7 +63,9 @@ export class Checkpoints {
     this.#directory = directory
     const recoveryPoints = this.#readOffsets(RECOVERY_POINTS)
     const logStarts = this.#readOffsets(LOG_STARTS)
-    this.highWatermarks = this.#readOffsets(HIGH_WATERMARKS)?.offsets ?? new Map()
+    const highWatermarks = this.#readOffsets(HIGH_WATERMARKS)
+    this.highWatermarks = highWatermarks?.offsets ?? new Map()
+    this.#hasOwnHighWatermarks = Boolean(highWatermarks?.generation)
     this.cleaned = this.#readOffsets(CLEANED)?.offsets ?? new Map()
     const own = this.#read(SUMMARIES)
     // If Kafka's files lack a checksum, Kafka or an earlier release wrote them after the summaries.
@@ -121,7 +125,20 @@ export class Checkpoints {
   /** Returns where the records of a folder ended at least, or 0 if that is unknown. */
   knownEndOf(folder: string): number {
     if (!this.areSummariesCurrent || this.summaries.get(folder)?.topicId === undefined) return 0
-    return Math.max(this.recoveryPoints.get(folder) ?? 0, this.highWatermarks.get(folder) ?? 0)
+    const listed = [this.recoveryPoints, this.highWatermarks].map((each) => each.get(folder) ?? 0)
+    return Math.max(...listed, this.durableOffsetOf(folder, false))
+  }
+
+  /**
+   * Returns an offset below which the records of a folder were durable, even above its recovery
+   * point. If `wasUnsynced`, as with flush policy `os`, the high watermark does not show that.
+   */
+  durableOffsetOf(folder: string, wasUnsynced: boolean): number {
+    const summary = this.summaries.get(folder)
+    if (!this.areSummariesCurrent || summary?.topicId === undefined) return 0
+    const isSound = this.#hasOwnHighWatermarks && !wasUnsynced
+    const committed = isSound ? (this.highWatermarks.get(folder) ?? 0) : 0
+    return Math.max(committed, summary.stop?.endOffset ?? 0, summary.knownEnd ?? 0)
   }
 
   /** Makes the next writes store every file. */

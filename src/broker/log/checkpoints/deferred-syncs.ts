@@ -41,16 +41,17 @@ export class DeferredSyncs {
   deferAtStart(found: RecoveredLog, hints: LogHints): boolean {
     const { segments, files, writer, epochs } = this.#parts
     const { active } = segments
-    const { deferral, summary } = hints
+    const { defersSyncs, durableOffset = 0, logged, summary } = hints
+    const hasEntries = Boolean(logged?.runs.length)
     const { logStartOffset, logEndOffset } = found
-    if (deferral === undefined || this.#wal === undefined) return false
-    const isKnown = summary !== undefined || hints.isIdLogged === true || deferral.hasEntries
+    if (!defersSyncs || this.#wal === undefined) return false
+    const isKnown = summary !== undefined || hints.isIdLogged === true || hasEntries
     if (!isKnown || active?.baseOffset !== found.checkedFrom) return false
     if (!found.damaged.isEmpty || found.hasOpenGap || summary?.isBeingCut) return false
     const synced = Math.min(Math.max(syncedOffsetOf(hints), logStartOffset), logEndOffset)
     writer.foundUnsynced(active, synced)
-    this.#wal.countDurable(0, Math.min(deferral.durableOffset, logEndOffset))
-    files.folder.skipSync(hints.recoveryPoint > 0 || deferral.hasEntries)
+    this.#wal.countDurable(0, Math.min(durableOffset, logEndOffset))
+    files.folder.skipSync(hints.recoveryPoint > 0 || hasEntries)
     if (found.uncutBytes > 0) this.#cut = { segment: active, sizeBytes: found.uncutBytes }
     const hasRebuilt =
       epochs.changed ||

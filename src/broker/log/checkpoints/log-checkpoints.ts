@@ -86,6 +86,8 @@ export class LogCheckpoints {
       const checksum = segment.abortsChecksum(bounds.recoveryPoint)
       if (checksum !== 0) aborts.push([segment.baseOffset, checksum])
     }
+    const damagedEnd = this.#parts.damaged.ranges.reduce((end, { to }) => Math.max(end, to), 0)
+    const knownEnd = Math.min(damagedEnd, this.#truncator.cutOffset)
     return {
       topicId: this.#log.topicId,
       segments: this.#parts.damaged.isEmpty ? segmentsChecksum(segments, bounds) : undefined,
@@ -94,6 +96,7 @@ export class LogCheckpoints {
       gaps: this.#parts.segments.gaps.filter(({ to }) => to > bounds.logStartOffset),
       isBeingCut: this.#truncator.cutOffset < Number.POSITIVE_INFINITY || undefined,
       stop: this.deferred.stop,
+      knownEnd: knownEnd > bounds.recoveryPoint ? knownEnd : undefined,
     }
   }
 

@@ -30,6 +30,8 @@ export interface LogSummary {
   /** True during a truncation, of which a killed process may leave steps unsynced. */
   readonly isBeingCut?: boolean | undefined
   readonly stop?: UnsyncedStop | undefined
+  /** An offset that the log has reached. Set while lost offsets lie above the recovery point. */
+  readonly knownEnd?: number | undefined
 }
 
 /** What a clean stop records of a log that it leaves to the write-ahead log. */

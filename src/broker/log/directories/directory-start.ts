@@ -3,16 +3,23 @@ import { Checkpoints } from '../checkpoints/checkpoints.ts'
 import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
 import { lostFolders, topicIdOf } from '../recovery/lost-folders.ts'
-import { markCacheTrusted, markCacheUntrusted, placeMarker } from '../recovery/markers.ts'
+import {
+  barEarlyReleases,
+  DOUBTFUL,
+  markCacheTrusted,
+  markCacheUntrusted,
+  placeMarker,
+} from '../recovery/markers.ts'
 import {
   CLEAN_SHUTDOWN,
   isDeletedFolder,
+  LOST,
   STOPPED,
   strayFolderName,
   UNSYNCED,
 } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
-import { recoverWal, removeOutdatedWal } from '../wal/replay.ts'
+import { keepUnusedFrames, recoverWal, removeOutdatedWal } from '../wal/replay.ts'
 import { storeTails } from '../wal/tails.ts'
 import { LastRun } from './last-run.ts'
 import type { LogDirectory } from './log-directory.ts'
@@ -53,10 +60,12 @@ export async function beginStart(
   if (markers.cleanShutdown) await disk.remove(`${path}/${CLEAN_SHUTDOWN}`)
   if (plan.marksUnsynced && !markers.unsynced) placeMarker(disk, `${path}/${UNSYNCED}`)
   if (!plan.marksUnsynced && markers.unsynced) await disk.remove(`${path}/${UNSYNCED}`)
+  if (plan.wasClean && markers.lost) await disk.remove(`${path}/${LOST}`)
+  if (wal.isEnabled) barEarlyReleases(disk, path)
   await disk.syncDirectory(path)
 
   const names = disk.list(path).flatMap(({ name, isDirectory }) => (isDirectory ? name : []))
-  const present = new Set(names.filter((name) => !isDeletedFolder(name)))
+  const present = new Set(names.filter((name) => !isDeletedFolder(name) && name !== DOUBTFUL))
   directory.hasDeferredSyncs = plan.wal === 'resume' && present.size > 0
   // If this process is killed in its recovery, the next one cannot see what is left to sync.
   if (directory.hasDeferredSyncs) markCacheUntrusted(disk, path)
@@ -104,35 +113,45 @@ export async function replayWal(context: LogContext, directory: LogDirectory): P
   const { wal, path, hasDeferredSyncs } = directory
   if (wal === undefined || directory.lastRun.plan.wal === 'remove') return
   const logs = [...directory.logs.values()]
-  const { isDamaged } = await recoverWal(context, path, wal, logs, hasDeferredSyncs)
-  if (isDamaged) {
+  const replayed = await recoverWal(context, path, wal, logs, hasDeferredSyncs)
+  const hasLoss = directory.lastRun.logged.isDamaged || hasNewDamage(directory)
+  if (hasLoss) {
     directory.mayHaveLost = true
-    placeMarker(env.disk, `${path}/${UNSYNCED}`)
+    placeMarker(env.disk, `${path}/${LOST}`)
     await env.disk.syncDirectory(path)
-  }
-  if (!directory.mayHaveLost) reportCutLogs(env, directory)
+    wal.keepAdopted(() => directory.writer.write())
+  } else await keepUnusedFrames(env, replayed)
+  reportCutLogs(env, directory)
   // Clients must notice lost records, as after a crash.
   directory.wasClean &&= !directory.mayHaveLost
-  const isNeeded = isDamaged || logs.some((log) => log.checkpoints.deferred.awaitsCheckpoint)
+  const files = replayed.map(({ file }) => file)
+  if (hasDeferredSyncs) await wal.resume(files, replayed.at(-1)?.endPosition)
+  const isNeeded = hasLoss || logs.some((log) => log.checkpoints.deferred.awaitsCheckpoint)
   if (isNeeded || !hasDeferredSyncs) await wal.tryCheckpoint()
-  if (!hasDeferredSyncs) return
-  await storeTails(wal, logs)
-  await trustCache(env, directory)
+  if (hasDeferredSyncs || hasLoss) await storeTails(wal, logs)
+  if (hasDeferredSyncs) await trustCache(env, directory)
+}
+
+/** Reports whether a log has lost records above its recovery point, so that its end is in doubt. */
+function hasNewDamage({ logs, checkpoints }: LogDirectory): boolean {
+  return [...logs].some(([folder, { damage }]) =>
+    damage.some(({ to }) => to > (checkpoints.recoveryPoints.get(folder) ?? 0)),
+  )
 }
 
 /**
- * Reports logs that end below their checkpointed high watermark. Recovery has cut damage there as
- * if it were a torn write, but a torn write is never committed.
+ * Reports logs that still end below their checkpointed high watermark. Flush policy `os` allows
+ * that: as in Kafka, new records get the offsets, with a new leader epoch.
  */
 function reportCutLogs({ logger }: LogEnv, directory: LogDirectory): void {
-  // Checkpoints of earlier releases prove no loss: they may exceed what was durable.
+  // Checkpoints of earlier releases prove no loss: they may exceed what was written.
   if (!directory.checkpoints.hasSummaries) return
   for (const [folder, log] of directory.logs) {
     const toOffset = directory.checkpoints.highWatermarks.get(folder) ?? 0
     if (log.logEndOffset >= toOffset) continue
     directory.mayHaveLost = true
     const fields = { directory: log.directory, fromOffset: log.logEndOffset, toOffset }
-    logger.error(fields, 'a damaged log has lost committed records at its end')
+    logger.warn(fields, 'a log has lost committed records that were not synced')
   }
 }
 
@@ -163,6 +182,7 @@ async function trustCache({ disk }: LogEnv, directory: LogDirectory): Promise<vo
   if (directory.offline !== undefined) return
   try {
     await markCacheTrusted(disk, directory.path)
+    if (directory.wal?.isEnabled) barEarlyReleases(disk, directory.path)
     if (directory.offline !== undefined) markCacheUntrusted(disk, directory.path)
   } catch (error) {
     directory.tolerate(error, 'the marker of a failed sync could not be removed')

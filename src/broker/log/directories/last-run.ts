@@ -43,12 +43,7 @@ export class LastRun {
     const stop = checkpoints.stopOf(folder)
     // Without a checkpoint it is 0, until the leader or the followers say what is committed.
     const highWatermark = checkpoints.highWatermarks.get(folder) ?? 0
-    const isCommittedDurable = summary !== undefined && !markers.unsynced
     const key = keyOfPartition(topicId ?? '', partitionOfFolder(folder)?.partition ?? -1)
-    const deferral = {
-      durableOffset: stop?.endOffset ?? (isCommittedDurable ? highWatermark : 0),
-      hasEntries: this.logged.withBatches.has(key),
-    }
     const noted = {
       highWatermark,
       cleanedOffset: checkpoints.cleaned.get(folder),
@@ -56,7 +51,9 @@ export class LastRun {
       summary,
       stop,
       isIdLogged: topicId !== undefined && this.logged.topicIds.get(folder) === topicId,
-      deferral: plan.wal === 'resume' && topicId !== undefined ? deferral : undefined,
+      logged: this.logged.offsetsOf(key),
+      durableOffset: checkpoints.durableOffsetOf(folder, markers.unsynced),
+      defersSyncs: plan.wal === 'resume' && topicId !== undefined,
     }
     if (recoveryPoint !== undefined) {
       return { recoveryPoint, logStartOffset, clean: plan.wasClean && stop === undefined, ...noted }

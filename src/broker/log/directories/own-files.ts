@@ -15,7 +15,7 @@ import {
 } from '../segments/partition-metadata.ts'
 
 const NUMBERED_FILE =
-  /^\d{20}(\.(log|index|timeindex|txnindex|snapshot|start)|-\d{20}\.keyindex|-\d{10}\.checkpoint)(\.(\d+|cleaned|swap|deleted|tmp|part|damaged-\d+)){0,3}$/
+  /^\d{20}(\.(log|index|timeindex|txnindex|snapshot|start)|-\d{20}\.keyindex|-\d{10}\.checkpoint)(\.(\d+|cleaned|swap|deleted|tmp|part|(damaged|cut)-\d+)){0,3}$/
 const NAMED_FILE =
   /^(partition\.metadata|quorum-state|log-origin|(leader-epoch|remote-part|damaged-offsets|own-offsets)-checkpoint)(\.tmp)?$/
 const DIRECTORY_FILE =
@@ -79,12 +79,20 @@ function beginsWithBatch(disk: Disk, folder: string, name: string): boolean {
   }
 }
 
+/** The files that a crash may leave of a log without records, and how each begins. */
+const FIRST_FILES = new Map([
+  [PARTITION_METADATA, formatPartitionMetadata('').toString()],
+  [`${LEADER_EPOCH_CHECKPOINT}.tmp`, '0\n'],
+])
+
 /** Returns a file that a new log in this folder would overwrite or take for its own. */
 export function fileInTheWay(disk: Disk, path: string): string | undefined {
-  const isHarmless = ({ name, sizeBytes }: DirectoryEntry) =>
-    name === PARTITION_METADATA
-      ? mayBeTorn(disk.readWhole(`${path}/${name}`), formatPartitionMetadata('').toString())
-      : sizeBytes === 0
+  const isHarmless = ({ name, sizeBytes }: DirectoryEntry) => {
+    const start = FIRST_FILES.get(name)
+    return start === undefined
+      ? sizeBytes === 0
+      : mayBeTorn(disk.readWhole(`${path}/${name}`), start)
+  }
   return disk.list(path).find((entry) => {
     if (entry.isDirectory) return isLogFile({ ...entry, isDirectory: false })
     return isLogFile(entry) && !isHarmless(entry)

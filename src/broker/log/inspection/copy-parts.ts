@@ -28,7 +28,7 @@ export async function copyParts(
       const source = disk.open(part.path, 'read')
       try {
         for (let done = 0; done < part.sizeBytes; ) {
-          const chunk = Buffer.allocUnsafe(Math.min(COPY_BYTES, part.sizeBytes - done))
+          const chunk = Buffer.alloc(Math.min(COPY_BYTES, part.sizeBytes - done))
           await source.read(chunk, part.position + done)
           await target.write([chunk], written)
           done += chunk.length

@@ -1,3 +1,4 @@
+import { subtractRanges } from '../checkpoints/log-summary.ts'
 import type { OffsetRange } from './finding.ts'
 import type { SegmentReport } from './segment-report.ts'
 
@@ -51,6 +52,8 @@ export function holesOf(
 export interface ReplayForecast {
   /** Where the log ends before replay. */
   readonly cutOffset: number
+  /** The first offset that neither the segments nor the write-ahead log have. */
+  readonly missingOffset: number
   /** Where the log ends after replay. */
   readonly endOffset: number
   /** Offsets that only the write-ahead log has, and that are replayed. */
@@ -63,10 +66,11 @@ export interface ReplayForecast {
 export function forecastReplay(
   holes: readonly Hole[],
   runs: readonly OffsetRange[],
+  knownEnd: number,
 ): ReplayForecast {
   const cutOffset = holes[0]?.wantedFrom ?? 0
-  const endOffset =
-    runs.find(({ from, to }) => from <= cutOffset && cutOffset < to)?.to ?? cutOffset
+  const missing = holes.flatMap(({ wantedFrom: from, to }) => subtractRanges({ from, to }, runs))
+  const endOffset = missing.find(({ from }) => from >= knownEnd)?.from ?? knownEnd
   const restored: OffsetRange[] = []
   const stranded: OffsetRange[] = []
   for (let holeAt = 0, runAt = 0; ; ) {
@@ -79,5 +83,5 @@ export function forecastReplay(
     if (hole.to < run.to) holeAt++
     else runAt++
   }
-  return { cutOffset, endOffset, restored, stranded }
+  return { cutOffset, missingOffset: missing[0]?.from ?? 0, endOffset, restored, stranded }
 }

@@ -11,18 +11,19 @@ import { runNamesIn } from '../keys/run-names.ts'
 import { RunScanner } from '../keys/run-scanner.ts'
 import { decodeProducers } from '../producers/producer-snapshot.ts'
 import { TransactionIndex } from '../producers/transaction-index.ts'
+import { keptFilesIn } from '../recovery/kept-files.ts'
 import { endsBatch, logStartOf } from '../recovery/log-start.ts'
 import { topicIdOf } from '../recovery/lost-folders.ts'
-import { type LogHints, syncedOffsetOf } from '../recovery/recovery-options.ts'
+import { knownEndOf, type LogHints, syncedOffsetOf } from '../recovery/recovery-options.ts'
 import { parseRemotePart, REMOTE_PART, UNKNOWN_REMOTE_PART } from '../remote-part.ts'
 import { DAMAGED_OFFSETS, DamagedOffsets } from '../scrub/damaged-offsets.ts'
 import { fileName, LEADER_EPOCH_CHECKPOINT, offsetOfName } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
 import { swapsIn } from '../segments/segment-swap.ts'
+import { type LoggedOffsets, NOTHING_LOGGED } from '../wal/logged-folders.ts'
 import { type Finding, type OffsetRange, offsetsText, rangesText } from './finding.ts'
 import { forecastReplay, type Hole, holesOf, type ReplayForecast } from './holes.ts'
 import { reportSegment, type SegmentReport } from './segment-report.ts'
-import { type LoggedOffsets, NOTHING_LOGGED } from './wal-report.ts'
 
 /** The file name that findings give when they concern the whole write-ahead log. */
 export const WAL_NAME = 'write-ahead log'
@@ -34,6 +35,8 @@ export interface PartitionReport {
   readonly logEndOffset: number
   /** Recovery point of the last checkpoint. */
   readonly recoveryPoint: number
+  /** The offset that the log has to reach, if need be with the write-ahead log. */
+  readonly knownEnd: number
   readonly stop: UnsyncedStop | undefined
   readonly segments: readonly SegmentReport[]
   readonly holes: readonly Hole[]
@@ -63,7 +66,7 @@ export async function reportPartition(
     const baseOffset = offsetOfName(name, '.log')
     return baseOffset === undefined ? [] : [{ baseOffset, sizeBytes }]
   })
-  const known = { ...hints, logStartOffset: logStartOf(hints, names, epochs) }
+  const known = { ...hints, logged, logStartOffset: logStartOf(hints, names, epochs) }
   if (known.logStartOffset < (bases[0]?.baseOffset ?? 0)) {
     // The checkpoints are read again, since a running broker may have deleted segments.
     const { logStartOffset } = hintsOf(disk, path, new Checkpoints(disk, dirname(path)), names)
@@ -87,11 +90,11 @@ export async function reportPartition(
     }
     segments.push(await reportSegment(input))
   }
-  const check = new PartitionCheck(segments, { explained, ...known }, logged)
+  const check = new PartitionCheck(segments, { explained, ...known })
   const findings = [
     ...(isReplaced ? [OF_ANOTHER_TOPIC] : []),
     ...check.findings(ranges),
-    ...checkSmallFiles(disk, path),
+    ...checkSmallFiles(disk, path, check.checkedFrom),
     ...checkSummary(disk, path, hints, epochs),
     ...(basename(path) === CLUSTER_METADATA_FOLDER ? checkFirstEpoch(known, epochs) : []),
     ...(await checkKeyIndex(disk, path)),
@@ -102,6 +105,7 @@ export async function reportPartition(
     logStartOffset: check.logStartOffset,
     logEndOffset: check.logEndOffset,
     recoveryPoint: known.recoveryPoint,
+    knownEnd: knownEndOf(known),
     stop: known.stop,
     segments,
     holes: check.holes,
@@ -145,23 +149,25 @@ class PartitionCheck {
   readonly logEndOffset: number
   readonly holes: readonly Hole[]
   readonly replay: ReplayForecast
+  /** The base offset of the first segment whose indexes the next start loads. */
+  readonly checkedFrom: number
   readonly lost: OffsetRange[] = []
   lostOffsets = 0
-  readonly #logged: LoggedOffsets
   readonly #segments: readonly SegmentReport[]
   readonly #known: KnownOffsets
   readonly #findings: Finding[] = []
 
-  constructor(segments: readonly SegmentReport[], known: KnownOffsets, logged: LoggedOffsets) {
-    this.#logged = logged
+  constructor(segments: readonly SegmentReport[], known: KnownOffsets) {
     this.#segments = segments
     this.#known = known
     this.logStartOffset = known.logStartOffset
     const endOffset = segments.at(-1)?.endOffset ?? 0
     this.logEndOffset = Math.max(endOffset, this.logStartOffset)
+    const first = segments.findLast(({ baseOffset }) => baseOffset <= known.recoveryPoint)
+    this.checkedFrom = first?.baseOffset ?? 0
     const floor = Math.max(syncedOffsetOf(known), known.cleanedOffset ?? 0, this.logStartOffset)
     this.holes = holesOf(segments, this.logStartOffset, floor)
-    this.replay = forecastReplay(this.holes, logged.runs)
+    this.replay = forecastReplay(this.holes, known.logged?.runs ?? [], knownEndOf(known))
   }
 
   /** Returns all findings. `recorded` are the offsets that an earlier start found damaged. */
@@ -187,13 +193,9 @@ class PartitionCheck {
   }
 
   #lost(file: string, fromOffset: number, toOffset: number, why: string): void {
-    const { cutOffset, endOffset } = this.replay
-    if (fromOffset >= endOffset || toOffset <= cutOffset || cutOffset === endOffset) {
-      this.#unreadable(file, fromOffset, toOffset, why)
-      return
-    }
-    if (fromOffset < cutOffset) this.#unreadable(file, fromOffset, cutOffset, why)
-    if (toOffset > endOffset) this.#unreadable(file, endOffset, toOffset, why)
+    const range = { from: fromOffset, to: toOffset }
+    const parts = fromOffset < toOffset ? subtractRanges(range, this.replay.restored) : [range]
+    for (const { from, to } of parts) this.#unreadable(file, from, to, why)
   }
 
   #unreadable(file: string, fromOffset: number, toOffset: number, why: string): void {
@@ -215,7 +217,7 @@ class PartitionCheck {
   #checkBatches(segment: SegmentReport): void {
     const file = fileName(segment.baseOffset, '.log')
     for (const { position, sizeBytes, fromOffset, toOffset } of segment.damaged) {
-      const isCut = fromOffset >= Math.max(syncedOffsetOf(this.#known), this.logStartOffset)
+      const isCut = toOffset > Math.max(knownEndOf(this.#known), this.logStartOffset)
       const danger = '; the next start of the broker would truncate the log there'
       const why = `${sizeBytes} bytes at position ${position} are damaged${isCut ? danger : ''}`
       this.#lost(file, fromOffset, toOffset, why)
@@ -224,16 +226,13 @@ class PartitionCheck {
       const text = `the batch at offset ${offset} has a valid checksum, but its records cannot be read: ${why}`
       this.#findings.push({ kind: 'note', file, text })
     }
-    // Wrong indexes do not matter here: the next start rebuilds those of segments it replays into.
-    if (this.#isReplayedInto(segment)) return
-    for (const { suffix, why } of segment.wrongIndexes) {
+    const { clean, recoveryPoint } = this.#known
+    for (const { suffix, why, offset } of segment.wrongIndexes) {
       const index = fileName(segment.baseOffset, suffix)
-      this.#findings.push({ kind: 'rebuildable', file: index, text: `the index is wrong: ${why}` })
+      const isNoticed = offset === undefined || (!clean && offset >= recoveryPoint)
+      const isRebuilt = isNoticed && segment.baseOffset >= this.checkedFrom
+      this.#findings.push(ofIndex(index, `the index is wrong: ${why}`, isRebuilt))
     }
-  }
-
-  #isReplayedInto({ baseOffset }: SegmentReport): boolean {
-    return this.replay.restored.length > 0 && baseOffset >= (this.holes[0]?.baseOffset ?? 0)
   }
 
   #checkReplay(): void {
@@ -241,24 +240,11 @@ class PartitionCheck {
     const note = (text: string) => this.#findings.push({ kind: 'note', file: WAL_NAME, text })
     if (restored.length > 0) {
       note(`has the only copy of ${rangesText(restored)}, which the next start restores`)
-      const isCutAnyway = this.holes.some(({ from, to }) => from <= endOffset && endOffset < to)
-      if (!isCutAnyway) {
-        note(
-          `ends before offset ${endOffset}, where the next start truncates the log; a repair keeps the rest`,
-        )
-      }
     }
     if (stranded.length === 0) return
     const why = `cannot be replayed, since it lacks offset ${endOffset}`
     const remedy = 'repair --give-up-damaged keeps that copy'
     note(`has the only copy of ${rangesText(stranded)}, which ${why}; ${remedy}`)
-    // If the write-ahead log is intact, its gap is a lost write; nothing later was acknowledged.
-    if (!this.#logged.isDamaged) return
-    let from = Math.max(this.logEndOffset, endOffset, this.#known.recoveryPoint)
-    for (const kept of stranded) {
-      if (kept.from > from) this.#unreadable(WAL_NAME, from, kept.from, 'its frames are damaged')
-      from = Math.max(from, kept.to)
-    }
   }
 
   #checkBorder(segment: SegmentReport, next: SegmentReport): void {
@@ -284,14 +270,9 @@ class PartitionCheck {
     } else this.#lost(file, from, to, `they are missing ${where}`)
   }
 
-  /** The offset that the log has to reach, if need be with the write-ahead log. */
-  get #durableEnd(): number {
-    return this.#known.stop?.endOffset ?? this.#known.recoveryPoint
-  }
-
   #checkEnd({ baseOffset, endOffset, tailBytes, sizeBytes }: SegmentReport): void {
     const file = fileName(baseOffset, '.log')
-    const recoveryPoint = this.#durableEnd
+    const recoveryPoint = knownEndOf(this.#known)
     const position = sizeBytes - tailBytes
     if (endOffset < recoveryPoint) {
       const damage = `the ${tailBytes} bytes from position ${position} on are damaged`
@@ -306,7 +287,7 @@ class PartitionCheck {
   }
 
   #checkMissing(): void {
-    const recoveryPoint = this.#durableEnd
+    const recoveryPoint = knownEndOf(this.#known)
     if (recoveryPoint <= this.logStartOffset) return
     this.#lost(fileName(this.logStartOffset, '.log'), 0, recoveryPoint, 'the file is missing')
   }
@@ -336,9 +317,17 @@ function checkRemotePart(
   return [{ kind: 'note', file: REMOTE_PART, text }]
 }
 
+/** An index is not synced with each batch, so one that the next start rebuilds is no fault. */
+function ofIndex(file: string, text: string, isRebuilt: boolean): Finding {
+  if (!isRebuilt) return { kind: 'rebuildable', file, text }
+  return { kind: 'note', file, text: `${text}; the next start rebuilds it` }
+}
+
 /** Checks the files whose content can be restored from the batches. */
-function checkSmallFiles(disk: Disk, path: string): Finding[] {
-  const findings: Finding[] = []
+function checkSmallFiles(disk: Disk, path: string, checkedFrom: number): Finding[] {
+  const findings = keptFilesIn(disk, path, 'cut').map(({ name: file }): Finding => {
+    return { kind: 'note', file, text: 'a start has cut these bytes off the end of the log' }
+  })
   const broken = (file: string, text: string) => {
     findings.push({ kind: 'rebuildable', file, text })
   }
@@ -353,7 +342,9 @@ function checkSmallFiles(disk: Disk, path: string): Finding[] {
       ofTransactions !== undefined &&
       TransactionIndex.load(content(), ofTransactions) === undefined
     ) {
-      broken(name, 'the transaction index is damaged')
+      findings.push(
+        ofIndex(name, 'the transaction index is damaged', ofTransactions >= checkedFrom),
+      )
     }
   }
   const epochs = read(LEADER_EPOCH_CHECKPOINT)

@@ -119,10 +119,9 @@ class PartitionRepair {
 
   /** The recovery point, or the later offset that a clean stop has recorded in its place. */
   get #syncedOffset(): number {
-    const { recoveryPoint, stop } = this.#report
+    const { recoveryPoint, stop, knownEnd } = this.#report
     // What the write-ahead log has not restored by now is given up too.
-    const ofStop = this.#options.giveUpDamaged ? stop?.endOffset : stop?.syncedOffset
-    return Math.max(recoveryPoint, ofStop ?? 0)
+    return this.#options.giveUpDamaged ? knownEnd : Math.max(recoveryPoint, stop?.syncedOffset ?? 0)
   }
 
   #placeOf(baseOffset: number): SegmentPlace {
@@ -243,7 +242,7 @@ class PartitionRepair {
   /** Records the recovery point, the gaps that are given up, and which indexes must be rebuilt. */
   async #checkpoint(recoveryPoint: number): Promise<void> {
     const { disk, giveUpDamaged } = this.#options
-    const { path, logStartOffset, segments, lost } = this.#report
+    const { path, logStartOffset, segments, lost, knownEnd } = this.#report
     const own = this.#path(OWN_CHECKPOINT)
     if (parseOwnCheckpoint(disk.readWhole(own)) !== undefined) {
       await disk.replaceWhole(own, formatOwnCheckpoint({ logStartOffset, recoveryPoint }))
@@ -275,6 +274,7 @@ class PartitionRepair {
       epochs: isRaised ? undefined : before?.epochs,
       aborts: [...aborts],
       gaps: giveUpDamaged ? [...accepted, ...lost] : accepted,
+      knownEnd: knownEnd > recoveryPoint ? knownEnd : undefined,
     })
     recoveryPoints.set(folder, recoveryPoint)
     if (logStartOffset > 0) logStarts.set(folder, logStartOffset)

@@ -47,7 +47,12 @@ export interface SegmentReport {
   /** Offsets of batches with a valid checksum and invalid records. */
   readonly unreadable: { readonly offset: number; readonly why: string }[]
   readonly epochs: { readonly epoch: number; readonly startOffset: number }[]
-  readonly wrongIndexes: { readonly suffix: '.index' | '.timeindex'; readonly why: string }[]
+  readonly wrongIndexes: {
+    readonly suffix: '.index' | '.timeindex'
+    readonly why: string
+    /** The offset of the first wrong entry; undefined if the file cannot be loaded at all. */
+    readonly offset?: number | undefined
+  }[]
 }
 
 export interface SegmentInput {
@@ -208,10 +213,12 @@ class IndexCheck {
   defects(): SegmentReport['wrongIndexes'] {
     const why = 'an entry does not point to its batch'
     if (this.#nextOffsetEntry < (this.#offsets?.count ?? 0)) {
-      this.#defects.push({ suffix: '.index', why })
+      const offset = this.#offsets?.offsetAt(this.#nextOffsetEntry)
+      this.#defects.push({ suffix: '.index', why, offset })
     }
     if (this.#nextTimeEntry < (this.#times?.count ?? 0)) {
-      this.#defects.push({ suffix: '.timeindex', why })
+      const offset = this.#times?.offsetAt(this.#nextTimeEntry)
+      this.#defects.push({ suffix: '.timeindex', why, offset })
     }
     return this.#defects
   }

@@ -1,28 +1,17 @@
 import { basename, dirname } from 'node:path'
-import { getOrMake } from '../../../base/get-or-make.ts'
 import { keyOfPartition } from '../../../base/partition-key.ts'
 import type { Disk } from '../../../env/env.ts'
-import { baseOffsetOf, lastOffsetOf } from '../../../records/batch.ts'
 import { Checkpoints } from '../checkpoints/checkpoints.ts'
 import { LastRun } from '../directories/last-run.ts'
 import { holdsLog } from '../directories/own-files.ts'
+import { keptFilesIn } from '../recovery/kept-files.ts'
 import { partitionOfFolder } from '../segments/file-names.ts'
 import { PARTITION_METADATA, parsePartitionMetadata } from '../segments/partition-metadata.ts'
-import { batchesOf, WAL_FILES } from '../wal/format.ts'
-import { LoggedFolders } from '../wal/logged-folders.ts'
+import { WAL_FILES } from '../wal/format.ts'
+import { LoggedFolders, type LoggedOffsets } from '../wal/logged-folders.ts'
 import { type FoundWalFile, findWalFiles } from '../wal/reader.ts'
-import type { Finding, OffsetRange } from './finding.ts'
+import type { Finding } from './finding.ts'
 import { walkWal } from './wal-walk.ts'
-
-/** What the write-ahead log has of one partition. */
-export interface LoggedOffsets {
-  /** Runs of consecutive offsets, in ascending order. */
-  readonly runs: readonly OffsetRange[]
-  /** True if other entries may have been in damaged frames. */
-  readonly isDamaged: boolean
-}
-
-export const NOTHING_LOGGED: LoggedOffsets = { runs: [], isDamaged: false }
 
 /**
  * The content of the write-ahead log of one log directory. It keeps offsets and no batches. Read it
@@ -33,13 +22,22 @@ export class WalReport {
   readonly files: FoundWalFile[] = []
   readonly findings: Finding[] = []
   readBytes = 0
+  /** True if an earlier start has set a damaged file aside. */
+  wasDamaged = false
   readonly #logged = new LoggedFolders()
-  readonly #runs = new Map<string, OffsetRange[]>()
   /** The `keyOfPartition` of each partition that has entries, by the path of its folder. */
   readonly #keys = new Map<string, string>()
 
   static async of(disk: Disk, directory: string): Promise<WalReport> {
     const report = new WalReport()
+    for (const { name } of keptFilesIn(disk, directory, 'damaged')) {
+      report.wasDamaged = true
+      report.#found(
+        'note',
+        name,
+        'a start has found damage, and has used the intact frames of this file',
+      )
+    }
     const files = findWalFiles(disk, directory)
     if (files.length > 0 && isWalOutdated(disk, directory)) {
       for (const { path } of files) report.#found('note', path, OUTDATED)
@@ -47,10 +45,10 @@ export class WalReport {
     }
     for (const file of files) await report.#read(disk, file)
     report.files.push(...files)
-    if (report.#runs.size === 0) return report
+    if (report.#logged.offsets.size === 0) return report
     report.#logged.dropReplaced(new Checkpoints(disk, directory))
     for (const [key, folder] of foldersByKey(disk, directory, report.#logged.topicIds)) {
-      if (report.#runs.has(key)) report.#keys.set(`${directory}/${folder}`, key)
+      if (report.#logged.offsets.has(key)) report.#keys.set(`${directory}/${folder}`, key)
     }
     return report
   }
@@ -73,10 +71,6 @@ export class WalReport {
         const text = `${what} damaged; after a power failure, acknowledged records may be lost`
         this.#found('lost', file.path, text)
       }
-      for (const { topicId, partition, batches } of entries ?? []) {
-        const runs = getOrMake(this.#runs, keyOfPartition(topicId, partition), () => [])
-        for (const batch of batchesOf(batches)) extend(runs, batch)
-      }
     }
   }
 
@@ -98,21 +92,11 @@ export class WalReport {
   }
 
   offsetsOf(folder: string): LoggedOffsets {
-    const runs = this.#runs.get(this.keyOf(folder) ?? '')
-    return runs === undefined ? NOTHING_LOGGED : { runs, isDamaged: this.isDamaged }
+    return this.#logged.offsetsOf(this.keyOf(folder) ?? '')
   }
 }
 
 export const OUTDATED = 'older than the last clean stop, and therefore not replayed'
-
-/** Adds a batch's offsets to the ranges. Batches may repeat, since a failed write is retried. */
-function extend(runs: OffsetRange[], batch: Buffer): void {
-  const from = baseOffsetOf(batch, 0)
-  const to = lastOffsetOf(batch, 0) + 1
-  const last = runs.at(-1)
-  if (last === undefined || from > last.to) runs.push({ from, to })
-  else if (to > last.to) runs[runs.length - 1] = { from: last.from, to }
-}
 
 /** Reports whether a start would remove the write-ahead log unread. */
 export function isWalOutdated(disk: Disk, directory: string): boolean {
@@ -143,7 +127,7 @@ export function foldersByKey(
 /** Reports whether the path is a write-ahead log file, also a copy or one that was set aside. */
 export function isWalPath(disk: Disk, path: string): boolean {
   const name = basename(path)
-  if (!/\.wal(\.outdated-\d+)?$/.test(name)) return false
+  if (!/\.wal(\.(outdated|damaged|cut)-\d+)?$/.test(name)) return false
   return disk.list(dirname(path)).some((entry) => entry.name === name && !entry.isDirectory)
 }
 

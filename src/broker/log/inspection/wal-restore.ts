@@ -43,7 +43,8 @@ export async function restoreFromWal(
     const lastLogged = wal.offsetsOf(folder).runs.at(-1)?.to ?? 0
     if (lastLogged <= report.replay.cutOffset) continue
     const skipped = giveUpDamaged ? lostBeforeLogged(report) : []
-    const hasGaps = giveUpDamaged && (lastLogged > report.replay.endOffset || skipped.length > 0)
+    const hasGaps =
+      giveUpDamaged && (lastLogged > report.replay.missingOffset || skipped.length > 0)
     const repairs = skipped.map((range) => ({
       file: basename(folder),
       text: `${rangesText([range])} given up`,
@@ -64,13 +65,15 @@ export async function restoreFromWal(
     await disk.syncDirectory(folder)
     noteRestored(repairs, written)
     const report = await reportOf(folder)
+    const { restored, stranded, missingOffset } = report.replay
+    const behindLoss = [...restored, ...stranded].filter(({ from }) => from > missingOffset)
     if (giveUpDamaged && lacksLogged(report)) {
       inserted.set(
         folder,
         report.holes.map((hole) => new HoleWriter(folder, hole, 'inserted')),
       )
-    } else if (report.replay.stranded.length > 0) {
-      const what = rangesText(report.replay.stranded)
+    } else if (behindLoss.length > 0) {
+      const what = rangesText(behindLoss)
       const text = `${what} not restored, since earlier ones are missing; --give-up-damaged skips those`
       repairs.push({ file: WAL_NAME, text, isDone: false })
     }

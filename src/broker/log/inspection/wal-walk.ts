@@ -1,15 +1,6 @@
 import { type Disk, DiskError, type DiskFile } from '../../../env/env.ts'
-import { decodeFrame, decodeHeader, frameLengthAt, PAGE_BYTES } from '../wal/format.ts'
-import { type FoundWalFile, type WalFrame, walFrames } from '../wal/reader.ts'
-
-/** Reads the header of a file of any name. Returns undefined if there is no such file. */
-export function walFileAt(disk: Disk, path: string): FoundWalFile | undefined {
-  return withFile(disk, path, (file) => {
-    const header = decodeHeader(bytesAt(file, 0, PAGE_BYTES))
-    if (header === 'newer') throw new DiskError('EPROTO', path, 'reading a later format')
-    return { path, sizeBytes: file.sizeBytes(), header }
-  })
-}
+import { decodeFrame, frameLengthAt, PAGE_BYTES } from '../wal/format.ts'
+import { type FoundWalFile, type WalFrame, walFileAt, walFrames } from '../wal/reader.ts'
 
 /**
  * Like `walFrames`, for a file that a broker may be writing, reusing or removing. Ends where the
@@ -31,7 +22,8 @@ export async function* walkWal(disk: Disk, found: FoundWalFile): AsyncGenerator<
  * header is read last, since it is erased before any frame is overwritten.
  */
 function isStillDamaged(disk: Disk, { path, header }: FoundWalFile, position: number): boolean {
-  if (typeof header === 'string') return walFileAt(disk, path)?.header === 'damaged'
+  if (typeof header === 'string' || position === 0)
+    return walFileAt(disk, path)?.hasDamagedHeader === true
   const isValid = withFile(disk, path, (file) => {
     const length = frameLengthAt(bytesAt(file, position, PAGE_BYTES), 0, header.salt)
     return length !== undefined && decodeFrame(bytesAt(file, position, length)) !== undefined

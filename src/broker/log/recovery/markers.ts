@@ -1,14 +1,18 @@
 import { lacksDescriptor } from '../../../base/descriptors.ts'
 import { type Disk, DiskError } from '../../../env/env.ts'
-import { CLEAN_SHUTDOWN, STOPPED, UNSYNCED } from '../segments/file-names.ts'
+import { isRetriable } from '../disk-errors.ts'
+import { CLEAN_SHUTDOWN, LOST, STOPPED, UNSYNCED } from '../segments/file-names.ts'
 
-const CACHE_UNTRUSTED = '.ottla-doubtful'
+/** The marker of an untrusted cache. While it is a folder, `IN_FOLDER` takes its place. */
+export const DOUBTFUL = '.ottla-doubtful'
+const IN_FOLDER = `${DOUBTFUL}/cache`
 
 /** Which of the marker files a log directory has. */
 export interface Markers {
   readonly cleanShutdown: boolean
   readonly stopped: boolean
   readonly unsynced: boolean
+  readonly lost: boolean
   readonly cacheUntrusted: boolean
 }
 
@@ -17,6 +21,7 @@ export function readMarkers(disk: Disk, directory: string): Markers {
     cleanShutdown: hasMarker(disk, `${directory}/${CLEAN_SHUTDOWN}`),
     stopped: hasMarker(disk, `${directory}/${STOPPED}`),
     unsynced: hasMarker(disk, `${directory}/${UNSYNCED}`),
+    lost: hasMarker(disk, `${directory}/${LOST}`),
     cacheUntrusted: isCacheUntrusted(disk, directory),
   }
 }
@@ -28,7 +33,7 @@ export function readMarkers(disk: Disk, directory: string): Markers {
  * matters only as long as the page cache exists: after a reboot, what is read is what is stored.
  */
 export function markCacheUntrusted(disk: Disk, directory: string): void {
-  placeMarker(disk, `${directory}/${CACHE_UNTRUSTED}`)
+  for (const name of [DOUBTFUL, IN_FOLDER]) placeMarker(disk, `${directory}/${name}`)
 }
 
 /** Creates an empty file, if the device can take one. Without a descriptor it creates a folder. */
@@ -45,13 +50,22 @@ export function placeMarker(disk: Disk, path: string): void {
   }
 }
 
-function hasMarker(disk: Disk, path: string): boolean {
+function kindAt(disk: Disk, path: string): 'file' | 'folder' | undefined {
   try {
-    return disk.readWhole(path) !== undefined
+    return disk.readWhole(path) && 'file'
   } catch (error) {
-    if (error instanceof DiskError && error.code === 'EISDIR') return true
+    if (error instanceof DiskError && error.code === 'EISDIR') return 'folder'
     throw error
   }
+}
+
+function hasMarker(disk: Disk, path: string): boolean {
+  return kindAt(disk, path) !== undefined
+}
+
+function cacheMarkerOf(disk: Disk, directory: string): string {
+  const isFolder = kindAt(disk, `${directory}/${DOUBTFUL}`) === 'folder'
+  return `${directory}/${isFolder ? IN_FOLDER : DOUBTFUL}`
 }
 
 /**
@@ -59,10 +73,30 @@ function hasMarker(disk: Disk, path: string): boolean {
  * before it is used.
  */
 export function isCacheUntrusted(disk: Disk, directory: string): boolean {
-  return hasMarker(disk, `${directory}/${CACHE_UNTRUSTED}`)
+  return hasMarker(disk, cacheMarkerOf(disk, directory))
 }
 
 /** Called when everything above the recovery points has been written and synced again. */
 export function markCacheTrusted(disk: Disk, directory: string): Promise<void> {
-  return disk.remove(`${directory}/${CACHE_UNTRUSTED}`)
+  return disk.remove(cacheMarkerOf(disk, directory))
+}
+
+/**
+ * Makes releases before 0.3.0 refuse the directory, since they would miss records that only the
+ * write-ahead log has. They fail on this folder before they change anything, while 0.3.0 takes it
+ * for an untrusted cache. A new version of the write-ahead log would bar 0.3.0, and not 0.1.0.
+ */
+export function barEarlyReleases(disk: Disk, directory: string): void {
+  const path = `${directory}/${DOUBTFUL}`
+  try {
+    if (!hasMarker(disk, path)) disk.makeDirectory(path)
+  } catch (error) {
+    // A full disk must not prevent the start.
+    if (!isRetriable(error)) throw error
+  }
+}
+
+/** Called when the write-ahead log is durably removed. */
+export async function admitEarlyReleases(disk: Disk, directory: string): Promise<void> {
+  if (!isCacheUntrusted(disk, directory)) await disk.remove(`${directory}/${DOUBTFUL}`)
 }

@@ -1,5 +1,6 @@
 import type { LogSummary, UnsyncedStop } from '../checkpoints/log-summary.ts'
 import type { LogContext } from '../log-context.ts'
+import type { LoggedOffsets } from '../wal/logged-folders.ts'
 
 /** What the checkpoints say about one log. */
 export interface LogHints {
@@ -27,15 +28,16 @@ export interface LogHints {
   readonly stop?: UnsyncedStop | undefined
   /** True if the write-ahead log has the folder's topic id. */
   readonly isIdLogged?: boolean
-  /** Set if the start may leave the syncs of this log to the next checkpoint. */
-  readonly deferral?: SyncDeferral | undefined
+  readonly logged?: LoggedOffsets
+  /** The offset below which the checkpoints show that all was durable, in whichever file. */
+  readonly durableOffset?: number
+  /** True if the start may leave the syncs of this log to the next checkpoint. */
+  readonly defersSyncs?: boolean
 }
 
-export interface SyncDeferral {
-  /** The offset below which all is known to be durable, in segments or the write-ahead log. */
-  readonly durableOffset: number
-  /** True if the write-ahead log has batches of the log. */
-  readonly hasEntries: boolean
+/** Returns the offset below which none is given to a new record, even if its batch is lost. */
+export function knownEndOf({ recoveryPoint, durableOffset = 0, logged }: LogHints): number {
+  return Math.max(recoveryPoint, durableOffset, logged?.endBehindDamage ?? 0)
 }
 
 /** Returns the offset below which an invalid or missing batch is damage, and not a torn write. */

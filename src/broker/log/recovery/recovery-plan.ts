@@ -65,7 +65,7 @@ export function recoveryPlan(
     wasClean,
     wal: shutdown === 'synced' ? 'remove' : afterReplay,
     distrustsCache,
-    mayHaveLost: marksUnsynced && !wasClean,
+    mayHaveLost: (marksUnsynced || markers.lost) && !wasClean,
     marksUnsynced,
   }
 }

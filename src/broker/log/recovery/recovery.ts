@@ -21,9 +21,11 @@ import type { DamagedOffsets, OffsetRange } from '../scrub/damaged-offsets.ts'
 import { MAX_OFFSETS, NO_CHECKSUM, Segment } from '../segments/segment.ts'
 import { forEachBatchOf } from '../segments/segment-batches.ts'
 import { type FolderContent, readFolder } from './folder-content.ts'
+import { InvalidTail } from './invalid-tail.ts'
 import { endsBatch } from './log-start.ts'
 import type { RecoveredLog } from './recovered-log.ts'
 import { type LogHints, type RecoveryOptions, syncedOffsetOf } from './recovery-options.ts'
+import { rewrite } from './rewrite.ts'
 import { gapsBetween } from './segment-gaps.ts'
 
 const PROGRESS_BYTES = 16 * 1024 * 1024
@@ -35,7 +37,7 @@ export const NO_HINTS: LogHints = { recoveryPoint: 0, logStartOffset: 0, clean: 
  * are. Otherwise all batches from the recovery point on are read and checked:
  *
  * - at or above the recovery point, an invalid batch is an incomplete write: the log ends before
- *   it;
+ *   it, unless `InvalidTail` knows better;
  * - below the recovery point, it is damage: the batch stays in place, is never served, and its
  *   offsets are never reused.
  *
@@ -65,6 +67,7 @@ class Recovery {
   #uncutBytes = 0
   #hasOpenGap = false
   readonly #syncedOffset: number
+  readonly #tail: InvalidTail
 
   constructor(options: RecoveryOptions, folder: FolderContent) {
     this.#options = {
@@ -74,6 +77,7 @@ class Recovery {
     this.#folder = folder
     this.#syncedOffset = syncedOffsetOf(options.hints)
     this.#segments = folder.segments
+    this.#tail = new InvalidTail(this.#options, folder.segments)
     this.#snapshots = folder.snapshots
     this.#damaged = folder.damaged
     this.#epochs = folder.epochs
@@ -376,12 +380,6 @@ class Recovery {
     this.#checkedFrom = this.#segments[Math.max(0, behind - 1)]?.baseOffset ?? 0
     for (let index = Math.max(0, behind - 1); index < this.#segments.length; index++) {
       const segment = this.#segments[index]!
-      if (index > 0 && segment.baseOffset > this.#endOffset && index >= behind) {
-        // The end of the previous segment is lost, so the following records were never
-        // acknowledged.
-        const isLost = this.#endOffset >= hints.recoveryPoint && segment.baseOffset > this.#gapsUpTo
-        if (isLost) return this.#dropFrom(index)
-      }
       if (await segment.hold(() => this.#checkSegment(segment))) {
         // Indexes are stored inside the loop, or more segments might be open than the process may
         // have files.
@@ -439,7 +437,7 @@ class Recovery {
   /** Checks a segment's batches, and cuts off a torn end. Returns false if the log ends in it. */
   async #checkSegment(segment: Segment): Promise<boolean> {
     const { context, hints } = this.#options
-    const fileBytes = segment.sizeBytes
+    let fileBytes = segment.sizeBytes
     const hadIndexes = segment.loadIndexes(context.env.disk)
     if (!hadIndexes)
       await segment.rebuildIndexes(this.#open(segment), this.#options.indexIntervalBytes)
@@ -450,6 +448,16 @@ class Recovery {
     while (position < fileBytes && this.#endOffset < this.#syncedOffset) {
       position = await this.#scanPastDamage(segment, position, fileBytes, resyncPositions)
     }
+    while (position < fileBytes || this.#lacksEnd(segment)) {
+      const next = await this.#tail.placeToGoOn(segment, { position, offset: this.#endOffset })
+      fileBytes = this.#open(segment).sizeBytes()
+      if (next === undefined) break
+      this.#damaged.add(this.#endOffset, next.offset)
+      this.#endOffset = next.offset
+      // Only an index entry leads readers past damage.
+      segment.bytesSinceIndexEntry = Number.POSITIVE_INFINITY
+      position = await this.#scan(segment, next.position, fileBytes, true)
+    }
     if (hints.distrustsCache) await rewrite(this.#open(segment), start, position)
     segment.ownFromBytes = fileBytes
     segment.knowsMaxTimestamp = true
@@ -457,6 +465,7 @@ class Recovery {
     this.#readFirstTimestamp(segment)
     const isWhole = position >= fileBytes
     if (!isWhole) {
+      await this.#tail.keepEnd(segment, { position, offset: this.#endOffset }, fileBytes)
       this.#cutBytes += fileBytes - position
       this.#uncutBytes = fileBytes
       this.#open(segment).truncate(position)
@@ -464,7 +473,14 @@ class Recovery {
     }
     segment.sizeBytes = isWhole ? fileBytes : position
     segment.writtenBytes = segment.sizeBytes
-    return isWhole
+    return isWhole && !this.#lacksEnd(segment)
+  }
+
+  /** Reports whether offsets above the recovery point are missing before the next segment. */
+  #lacksEnd(segment: Segment): boolean {
+    const nextOffset = this.#segments[this.#segments.indexOf(segment) + 1]?.baseOffset ?? 0
+    const isAbove = this.#endOffset >= this.#options.hints.recoveryPoint
+    return isAbove && nextOffset > Math.max(this.#endOffset, this.#gapsUpTo)
   }
 
   /** Skips a damaged batch below the recovery point, and continues with the next valid one. */
@@ -526,7 +542,9 @@ class Recovery {
   /** Removes segments, last first, so that a crash in between leaves no gap. */
   async #dropFrom(index: number): Promise<void> {
     const { disk } = this.#options.context.env
-    for (const segment of this.#segments.splice(index).reverse()) {
+    for (const segment of this.#segments.slice(index).reverse()) {
+      await this.#tail.keepWhole(segment)
+      this.#segments.pop()
       this.#cutBytes += segment.sizeBytes
       await this.#remove(segment)
       await disk.syncDirectory(this.#options.directory)
@@ -555,21 +573,4 @@ class Recovery {
     this.#epochs.truncateFromEnd(logEndOffset)
     this.#epochs.truncateFromStart(logStartOffset)
   }
-}
-
-const REWRITE_BYTES = 1024 * 1024
-
-/**
- * Writes [start, end) again with the same content, so that the pages are dirty, and syncs them
- * before the file can be closed.
- */
-async function rewrite(file: DiskFile, start: number, end: number): Promise<void> {
-  const window = Buffer.allocUnsafe(Math.min(REWRITE_BYTES, Math.max(0, end - start)))
-  for (let position = start; position < end; ) {
-    const filled = await file.read(window.subarray(0, end - position), position)
-    if (filled === 0) break
-    await file.write([window.subarray(0, filled)], position)
-    position += filled
-  }
-  await file.sync()
 }

@@ -40,14 +40,15 @@ export function withoutErrors(file: SegmentFile): SegmentFile {
   return { path: file.path, read }
 }
 
-/** Returns the intact parts of a segment. The first one begins with it, and may be empty. */
+/** Returns the intact parts of a segment. The first one begins at `position`, and may be empty. */
 export async function intactParts(
   file: SegmentFile,
   baseOffset: number,
   end: BatchPlace,
+  position = 0,
 ): Promise<IntactPart[]> {
   const parts: IntactPart[] = []
-  let start: BatchPlace | undefined = { position: 0, offset: baseOffset }
+  let start: BatchPlace | undefined = { position, offset: baseOffset }
   let isCertain = true
   while (start !== undefined && parts.length < MAX_PARTS) {
     const next = await scanIntact(file, start, end)

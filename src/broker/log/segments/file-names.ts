@@ -128,7 +128,12 @@ export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
  */
 export const STOPPED = '.ottla-stopped'
 /**
- * A marker file: acknowledged records may be unsynced. A start with flush policy `os` or a damaged
- * write-ahead log creates it, and a start with `sync` after a clean shutdown removes it.
+ * A marker file: acknowledged records may be unsynced. A start with flush policy `os` creates it,
+ * and a start with `sync` after a clean shutdown removes it.
  */
 export const UNSYNCED = '.ottla-unsynced'
+/**
+ * A marker file: a start has found a loss, of which the controller may not know yet. A start after
+ * a clean shutdown removes it.
+ */
+export const LOST = '.ottla-lost'

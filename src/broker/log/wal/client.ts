@@ -2,7 +2,7 @@ import { keyOfPartition } from '../../../base/partition-key.ts'
 import { folderName } from '../segments/file-names.ts'
 import { entryPrefix, folderPrefix } from './format.ts'
 import type { SyncedLog } from './frame.ts'
-import type { WriteAheadLog } from './write-ahead-log.ts'
+import { MAX_ENTRY_BYTES, type WriteAheadLog } from './write-ahead-log.ts'
 
 export interface LogIdentity {
   readonly topic: string
@@ -37,6 +37,8 @@ export class LogWalClient implements SyncedLog {
   #floor = 0
   /** False while the write-ahead log has at most the topic id, as under flush policy `os`. */
   #mayHaveBatches = false
+  /** True while a single frame has the topic id, whose damage would hide all entries of the log. */
+  #repeatsFolder = false
 
   constructor(wal: WriteAheadLog, identity: LogIdentity, host: WalClientHost) {
     const { topicId, partition } = identity
@@ -59,6 +61,10 @@ export class LogWalClient implements SyncedLog {
   /** Adds batches to the write-ahead log. Returns false if they must be synced in their segment. */
   add(from: number, end: number, chunks: readonly Buffer[], sizeBytes: number): boolean {
     this.#mayHaveBatches = true
+    if (this.#repeatsFolder && sizeBytes <= MAX_ENTRY_BYTES) {
+      void this.addFolder()
+      this.#repeatsFolder = false
+    }
     const done = (isDurable: boolean) =>
       isDurable ? this.#logged(from, end) : this.#host.requestSync()
     return this.#wal.add({ log: this, prefix: this.#prefix, sizeBytes, done }, chunks)
@@ -67,6 +73,7 @@ export class LogWalClient implements SyncedLog {
   /** Stores which topic id the log's folder has. Resolves to false if that was not possible. */
   addFolder(): Promise<boolean> {
     const { topic, topicId, partition } = this.#identity
+    this.#repeatsFolder = true
     const name = Buffer.from(folderName(topic, partition))
     const prefix = folderPrefix(topicId, partition)
     return new Promise((done) => {

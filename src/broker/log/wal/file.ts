@@ -2,6 +2,7 @@ import { dirname } from 'node:path'
 import type { DiskFile } from '../../../env/env.ts'
 import { isRetriable } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
+import type { KeptFiles } from '../recovery/kept-files.ts'
 import { encodeHeader, PAGE_BYTES, SALT_BYTES, wholePages } from './format.ts'
 import type { Frame, SyncedLog } from './frame.ts'
 
@@ -39,6 +40,8 @@ export class WalFile {
   needsWipe = false
   /** True for the file of an earlier process, which may have had records to wipe. */
   isAdopted = false
+  /** Set if the file is the evidence of a loss. It is then set aside, and never erased. */
+  keptIn: KeptFiles | undefined
   readonly #context: LogContext
   /**
    * The file, opened once for each frame in flight. The kernel reports a failure to one sync of a
@@ -177,10 +180,11 @@ export class WalFile {
     }
   }
 
-  /** Removes a file that is durably erased. Its next frame creates it again. */
+  /** Removes the file, or sets it aside. Its next frame creates it again. */
   async remove(): Promise<void> {
     this.close()
-    await this.#context.env.disk.remove(this.path)
+    await (this.keptIn?.move(this.path) ?? this.#context.env.disk.remove(this.path))
+    this.keptIn = undefined
     this.exists = false
     this.#isNameDurable = false
     this.isAdopted = false

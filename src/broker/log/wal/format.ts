@@ -91,6 +91,22 @@ export function decodeHeader(page: Buffer): WalHeader | 'empty' | 'damaged' | 'n
   return { sequence: Number(page.readBigUInt64BE(SEQUENCE_AT)), salt }
 }
 
+/**
+ * Finds the header that differs from a damaged one in a single byte. The frames cannot stand in for
+ * it: if it had been erased, they may have records that were truncated since.
+ */
+export function mendHeader(page: Buffer): WalHeader | 'damaged' {
+  for (let at = 0; at < HEADER_BYTES; at++) {
+    const trial = Buffer.from(page.subarray(0, HEADER_BYTES))
+    for (let byte = 0; byte < 256; byte++) {
+      trial[at] = byte
+      const header = decodeHeader(trial)
+      if (typeof header !== 'string') return header
+    }
+  }
+  return 'damaged'
+}
+
 /** Returns the start of the header of every entry of this partition. */
 export function entryPrefix(topicId: string, partition: number): Buffer {
   const prefix = Buffer.alloc(TOPIC_ID_BYTES + 4)

@@ -4,6 +4,7 @@ import {
   decodeHeader,
   type FrameContent,
   frameLengthAt,
+  mendHeader,
   PAGE_BYTES,
   WAL_FILES,
   type WalHeader,
@@ -16,9 +17,11 @@ export interface FoundWalFile {
   readonly path: string
   readonly sizeBytes: number
   readonly header: WalHeader | 'empty' | 'damaged'
+  /** True even if `header` could be mended. */
+  readonly hasDamagedHeader: boolean
 }
 
-interface Pages {
+export interface Pages {
   readonly position: number
   readonly sizeBytes: number
 }
@@ -32,12 +35,13 @@ export type WalFrame =
 
 /** Returns the files of a log directory, oldest first. Throws for those of a later release. */
 export function findWalFiles(disk: Disk, directory: string): FoundWalFile[] {
-  const found = WAL_FILES.flatMap((name) => examine(disk, `${directory}/${name}`) ?? [])
+  const found = WAL_FILES.flatMap((name) => walFileAt(disk, `${directory}/${name}`) ?? [])
   const age = ({ header }: FoundWalFile) => (typeof header === 'string' ? -1 : header.sequence)
   return found.sort((one, other) => age(one) - age(other))
 }
 
-function examine(disk: Disk, path: string): FoundWalFile | undefined {
+/** Reads the header of a file of any name. Returns undefined if there is no such file. */
+export function walFileAt(disk: Disk, path: string): FoundWalFile | undefined {
   let file: DiskFile
   try {
     file = disk.open(path, 'read')
@@ -50,7 +54,14 @@ function examine(disk: Disk, path: string): FoundWalFile | undefined {
     file.readSync(page, 0)
     const header = decodeHeader(page)
     if (header === 'newer') throw new DiskError('EPROTO', path, 'replay of a later format')
-    return { path, sizeBytes: file.sizeBytes(), header }
+    const hasDamagedHeader = header === 'damaged'
+    const sizeBytes = file.sizeBytes()
+    return {
+      path,
+      sizeBytes,
+      header: hasDamagedHeader ? mendHeader(page) : header,
+      hasDamagedHeader,
+    }
   } finally {
     file.close()
   }
@@ -61,8 +72,10 @@ function examine(disk: Disk, path: string): FoundWalFile | undefined {
  * its sync, and otherwise a torn write. The memory of the entries is not reused.
  */
 export async function* walFrames(disk: Disk, found: FoundWalFile): AsyncGenerator<WalFrame> {
-  if (found.header === 'damaged')
-    yield { position: 0, sizeBytes: found.sizeBytes, entries: undefined }
+  if (found.hasDamagedHeader) {
+    const sizeBytes = found.header === 'damaged' ? found.sizeBytes : PAGE_BYTES
+    yield { position: 0, sizeBytes, entries: undefined }
+  }
   const undecided: ValidFrame[] = []
   let expected = PAGE_BYTES
   for await (const latest of validFrames(disk, found)) {
@@ -78,6 +91,21 @@ export async function* walFrames(disk: Disk, found: FoundWalFile): AsyncGenerato
     }
   }
   yield* undecided
+}
+
+/** Returns the pages of a frame that was begun at `position`, behind the last valid one. */
+export function tornFrameAt(disk: Disk, { path, header }: FoundWalFile, position: number): Pages[] {
+  if (typeof header === 'string') return []
+  const file = disk.open(path, 'read')
+  try {
+    const page = Buffer.alloc(PAGE_BYTES)
+    file.readSync(page, position)
+    const length = frameLengthAt(page, 0, header.salt)
+    if (length === undefined) return []
+    return [{ position, sizeBytes: Math.min(wholePages(length), file.sizeBytes() - position) }]
+  } finally {
+    file.close()
+  }
 }
 
 async function* validFrames(disk: Disk, found: FoundWalFile): AsyncGenerator<ValidFrame> {

@@ -1,22 +1,23 @@
 import { keyOfPartition } from '../../../base/partition-key.ts'
+import { baseOffsetOf } from '../../../records/batch.ts'
 import type { Log } from '../log.ts'
 import type { LogContext, LogEnv } from '../log-context.ts'
+import { KeptFiles } from '../recovery/kept-files.ts'
 import { partitionOfFolder } from '../segments/file-names.ts'
 import { batchesOf, PAGE_BYTES } from './format.ts'
 import type { SyncedLog } from './frame.ts'
-import { type FoundWalFile, findWalFiles, walFrames } from './reader.ts'
+import { type FoundWalFile, findWalFiles, type Pages, tornFrameAt, walFrames } from './reader.ts'
 import type { WriteAheadLog } from './write-ahead-log.ts'
 
 /** After this many bytes, replay waits for the segments to take them. */
 const STEP_BYTES = 16 * 1024 * 1024
 
 interface Replayed {
+  readonly file: FoundWalFile
   /** The logs that have entries in the file. */
   readonly logs: SyncedLog[]
-  /** Bytes that the segments lacked. */
-  readonly replayedBytes: number
-  /** Bytes of the file that cannot be read. */
-  readonly damagedBytes: number
+  /** Torn frames, and those with a batch that lies beyond the end of its log. */
+  readonly unused: Pages[]
   /** The position after the last frame, or undefined if the frames have a gap. */
   readonly endPosition: number | undefined
 }
@@ -38,7 +39,8 @@ export async function removeOutdatedWal(
 
 /**
  * Replays the files that an earlier process has left in `directory`, and hands them to `wal`, whose
- * next checkpoint erases them. If `isTrusted`, their entries count as durable until then.
+ * next checkpoint erases them. If `isTrusted`, their entries count as durable until then, and
+ * `WriteAheadLog.resume` must follow.
  */
 export async function recoverWal(
   context: LogContext,
@@ -46,36 +48,30 @@ export async function recoverWal(
   wal: WriteAheadLog,
   recovered: readonly Log[],
   isTrusted: boolean,
-): Promise<{ readonly isDamaged: boolean }> {
-  const { disk, logger } = context.env
-  let isDamaged = false
-  let position: number | undefined
-  const files = findWalFiles(disk, directory)
-  for (const file of files) {
-    const { path } = file
-    const { logs, replayedBytes, damagedBytes, endPosition } = await replay(
-      context,
-      file,
-      recovered,
-      isTrusted,
-    )
-    position = damagedBytes === 0 ? endPosition : undefined
-    wal.adopt(file, logs)
-    if (replayedBytes > 0) logger.info({ path, replayedBytes }, 'write-ahead log replayed')
-    if (damagedBytes === 0) continue
-    isDamaged = true
-    const message = 'the write-ahead log is damaged: after a power failure, records may be lost'
-    logger.error({ path, damagedBytes }, message)
+): Promise<Replayed[]> {
+  const all: Replayed[] = []
+  for (const file of findWalFiles(context.env.disk, directory)) {
+    const replayed = await replay(context, file, recovered, isTrusted)
+    wal.adopt(file, replayed.logs)
+    all.push(replayed)
   }
-  if (isTrusted) await wal.resume(files, position)
+  for (const log of recovered) log.appends.endReplay()
   for (const log of recovered) await log.written()
-  return { isDamaged }
+  return all
+}
+
+/** Copies the frames that replay could not use, behind the header of their file. */
+export async function keepUnusedFrames(env: LogEnv, all: readonly Replayed[]): Promise<void> {
+  const kept = new KeptFiles(env, 'cut')
+  const header = { position: 0, sizeBytes: PAGE_BYTES }
+  for (const { file, unused } of all) {
+    if (unused.length > 0) await kept.copy(file.path, [header, ...unused])
+  }
 }
 
 /**
- * Appends to recovered logs the batches that continue them. Those below the end of a log are there
- * already, or were deleted or compacted. Those beyond follow a write that was lost before anything
- * after it was acknowledged. Nothing is ever overwritten, and no folder is created.
+ * Appends to recovered logs the batches that continue them; see `LogAppends.replay`. Nothing is ever
+ * overwritten, and no folder is created.
  */
 async function replay(
   context: LogContext,
@@ -83,6 +79,8 @@ async function replay(
   recovered: readonly Log[],
   isTrusted: boolean,
 ): Promise<Replayed> {
+  const { disk, logger } = context.env
+  const { path } = file
   const byKey = new Map<string, Log>()
   for (const log of recovered) {
     if (log.topicId !== undefined) byKey.set(keyOfPartition(log.topicId, log.partition), log)
@@ -92,9 +90,14 @@ async function replay(
   let replayedBytes = 0
   let damagedBytes = 0
   let readBytes = 0
-  let endPosition: number | undefined = PAGE_BYTES
-  for await (const { entries, folders, position, sizeBytes } of walFrames(context.env.disk, file)) {
-    endPosition = position === endPosition ? position + sizeBytes : undefined
+  let end = PAGE_BYTES
+  let hasGap = false
+  const unused: Pages[] = []
+  for await (const { entries, folders, position, sizeBytes } of walFrames(disk, file)) {
+    if (position > end) unused.push({ position: end, sizeBytes: position - end })
+    hasGap ||= position > end
+    end = position + sizeBytes
+    let isUsed = true
     for (const { topicId, folder } of folders ?? []) {
       keys.add(keyOfPartition(topicId, partitionOfFolder(folder)?.partition ?? -1))
     }
@@ -107,11 +110,13 @@ async function replay(
       for (const batch of batchesOf(batches)) {
         const isAppended = log.appends.replay(batch)
         log.checkpoints.deferred.foundInWal(batch, isTrusted)
+        isUsed &&= baseOffsetOf(batch, 0) < log.logEndOffset
         if (!isAppended) continue
         appended.add(log)
         replayedBytes += batch.length
       }
     }
+    if (!isUsed) unused.push({ position, sizeBytes })
     readBytes += sizeBytes
     if (readBytes < STEP_BYTES) continue
     context.onChecked(readBytes)
@@ -119,9 +124,15 @@ async function replay(
     for (const log of appended) await log.written()
     appended.clear()
   }
+  unused.push(...tornFrameAt(disk, file, end))
+  if (replayedBytes > 0) logger.info({ path, replayedBytes }, 'write-ahead log replayed')
+  if (damagedBytes > 0) {
+    const message = 'the write-ahead log is damaged: after a power failure, records may be lost'
+    logger.error({ path, damagedBytes }, message)
+  }
   const logs = [...keys].map((key) => ({
     key,
     sync: async () => byKey.get(key)?.checkpoints.deferred.syncReplayed(),
   }))
-  return { logs, replayedBytes, damagedBytes, endPosition }
+  return { file, logs, unused, endPosition: hasGap ? undefined : end }
 }

@@ -3,6 +3,7 @@ import { DiskError, type Timer } from '../../../env/env.ts'
 import { allDone } from '../all-done.ts'
 import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
+import { KeptFiles } from '../recovery/kept-files.ts'
 import { SerialQueue } from '../serial-queue.ts'
 import { CheckpointPauses } from './checkpoint-pauses.ts'
 import {
@@ -85,6 +86,15 @@ export class WriteAheadLog {
     if (typeof header !== 'string') this.#sequence = Math.max(this.#sequence, header.sequence)
   }
 
+  /** Lets the next checkpoint set the adopted files aside, once `recordLoss` has succeeded. */
+  keepAdopted(recordLoss: () => Promise<void>): void {
+    const kept = new KeptFiles(this.#context.env, 'damaged')
+    for (const file of this.#files.filter(({ isAdopted }) => isAdopted)) {
+      file.keptIn = kept
+      file.logs.set('', { log: { key: '', sync: recordLoss }, sizeBytes: 0 })
+    }
+  }
+
   /**
    * Syncs the adopted files, so that their entries count as durable without a checkpoint. The last
    * one takes further frames at `position`, unless that is undefined.
@@ -94,6 +104,7 @@ export class WriteAheadLog {
       const header = found.find(({ path }) => path === file.path)?.header
       if (header === undefined) continue
       await this.#sync(file)
+      if (file.keptIn !== undefined) continue
       if (header === 'empty') {
         await file.remove()
         file.state = 'free'
@@ -290,10 +301,11 @@ export class WriteAheadLog {
     await this.framesDone()
     await this.#syncLogsOf(file, pauses)
     if (this.#isStopped) throw storageError()
+    if (file.keptIn !== undefined) await file.remove()
     if (file.exists) {
       await file.erase()
       await this.#sync(file)
-    }
+    } else await this.#context.env.disk.syncDirectory(this.#host.path)
     if (file.isAdopted) await file.remove()
     // The frames are zeroed after the header: behind a valid header they would look like damage.
     if (file.needsWipe) {
@@ -377,7 +389,7 @@ export class WriteAheadLog {
   async remove(): Promise<void> {
     const { disk } = this.#context.env
     const existing = this.#files.filter(({ exists }) => exists)
-    for (const { path } of existing) await disk.remove(path)
+    for (const file of existing) await file.remove()
     if (existing.length > 0) await disk.syncDirectory(this.#host.path)
   }
 }

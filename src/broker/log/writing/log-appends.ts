@@ -20,6 +20,7 @@ import { reusesSequence } from '../keys/client-batches.ts'
 import type { IndexLifecycle } from '../keys/index-lifecycle.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
+import { knownEndOf, type LogHints } from '../recovery/recovery-options.ts'
 import { type Admission, type AppendRules, admit, admitAgain } from './append-check.ts'
 import {
   type AppendResult,
@@ -46,8 +47,10 @@ export class LogAppends {
   readonly #log: LogState
   readonly #parts: LogParts
   readonly #keys: IndexLifecycle
+  readonly #hints: LogHints
 
-  constructor(log: LogState, parts: LogParts, keys: IndexLifecycle) {
+  constructor(log: LogState, parts: LogParts, keys: IndexLifecycle, hints: LogHints) {
+    this.#hints = hints
     this.#log = log
     this.#parts = parts
     this.#keys = keys
@@ -175,12 +178,39 @@ export class LogAppends {
 
   /**
    * Appends a batch from the write-ahead log. It has been acknowledged, so on a full disk it waits
-   * in memory. Returns false if it does not continue the log.
+   * in memory. Returns false if it does not continue the log. One below the end is there already, or
+   * was deleted or compacted. One beyond it follows a write that was torn before anything after it
+   * was acknowledged, unless the start knows that the log was longer.
    */
   replay(batch: Buffer): boolean {
+    const end = this.#log.logEndOffset
+    if (baseOffsetOf(batch, 0) > end && end < knownEndOf(this.#hints)) {
+      // A later frame may have the missing batches.
+      this.#loseUpTo(this.#hints.logged?.runs.find(({ to }) => to > end)?.from ?? end)
+    }
     if (baseOffsetOf(batch, 0) > this.#log.logEndOffset) this.#parts.writer.leftOutByReplay()
     if (baseOffsetOf(batch, 0) !== this.#log.logEndOffset) return false
     return this.#log.isOpen && this.fromLeader(batch).errorCode === ErrorCode.NONE
+  }
+
+  /** Marks the end of the log as damaged if replay has not restored it. */
+  endReplay(): void {
+    this.#loseUpTo(knownEndOf(this.#hints))
+  }
+
+  #loseUpTo(toOffset: number): void {
+    const { writer, damaged, epochs, files, context } = this.#parts
+    const { directory, logEndOffset: fromOffset, isOpen } = this.#log
+    if (toOffset <= fromOffset || !isOpen) return
+    const message = 'a log has lost records that were durable; their offsets are not reused'
+    context.env.logger.error({ directory, fromOffset, toOffset }, message)
+    files.areOutdated = true
+    damaged.add(fromOffset, toOffset)
+    // Other replicas compare their logs with this one by its epochs.
+    for (const { epoch, startOffset } of this.#hints.stop?.epochs ?? []) {
+      if (startOffset < toOffset) epochs.assign(epoch, startOffset)
+    }
+    writer.skipTo(toOffset)
   }
 
   #openGap(offset: number): void {

@@ -6,6 +6,7 @@ import { lastOffsetOf } from '../../../records/batch.ts'
 import { isDueToRoll } from '../deletion/retention.ts'
 import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
+import type { OffsetRange } from '../scrub/damaged-offsets.ts'
 import type { LogFiles } from '../segments/log-files.ts'
 import { MAX_OFFSETS, Segment } from '../segments/segment.ts'
 import type { SegmentList } from '../segments/segment-list.ts'
@@ -64,6 +65,8 @@ export class LogWriter {
   /** True if a write since the last `#writesDone` is not in the write-ahead log. */
   #needsSync = false
   #hasStaleEntries = false
+  /** Lost offsets that count as written once the batches before them are. */
+  #skipped: OffsetRange | undefined
   #failure: DiskError | undefined
   #isStopped = false
   #flushWaiters: FlushWaiter[] = []
@@ -199,6 +202,18 @@ export class LogWriter {
     return this.#begin(baseOffset, this.#host.config())
   }
 
+  /** Continues the log at `offset`, in a new segment, since the records before it are lost. */
+  skipTo(offset: number): void {
+    assert(offset > this.endOffset, 'lost offsets advance the end of the log')
+    const { active } = this.#segments
+    // A segment without batches would never get a file.
+    if (active?.sizeBytes === 0 && !active.exists) this.#segments.popFrom(active.baseOffset)
+    if (this.#segments.count > 0) this.roll(offset)
+    if (this.writtenOffset === this.endOffset) this.writtenOffset = offset
+    else this.#skipped = { from: this.endOffset, to: offset }
+    this.endOffset = offset
+  }
+
   /**
    * Begins a segment at the written offset, so that `deleted`, whose written records are all below
    * the log start, can be removed. Batches that a full disk did not take move to the new segment.
@@ -265,6 +280,10 @@ export class LogWriter {
     const fromOffset = this.writtenOffset
     assert(endOffset > fromOffset, 'a write advances the written offset')
     this.writtenOffset = endOffset
+    if (this.#skipped?.from === endOffset) {
+      this.writtenOffset = this.#skipped.to
+      this.#needsSync = true
+    }
     this.#assertOrder()
     this.isStalled = false
     this.#flusher.wrote(segment)
@@ -478,6 +497,7 @@ export class LogWriter {
    * truncated ones.
    */
   #endsAt(offset: number): void {
+    this.#skipped = undefined
     this.#flusher.truncated(offset)
     if (this.#flushWaiters.length === 0) return
     this.#flushWaiters = this.#flushWaiters.map((waiter) => ({

@@ -43,8 +43,7 @@ export function brokenWalBy(point: WalPoint, variant: LostWrite): Promise<string
     async (world, disk) => {
       const logs = await Logs.start(world, point.seenBy(disk))
       const broken: string[] = []
-      if (disk.files().includes('/data/.ottla-unsynced'))
-        broken.push('a torn frame counts as damage')
+      if (disk.files().includes('/data/.ottla-lost')) broken.push('a torn frame counts as damage')
       for (const expected of point.logs) {
         const log = await logs.open(expected.topic, expected.topicId)
         broken.push(...(await wrongWith(log, expected)))

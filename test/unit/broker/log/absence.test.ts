@@ -165,7 +165,7 @@ it('committed records that a start has cut off as a torn write are named', async
   cutPower()
   disk.flipBit(segment(6), 1000, 1)
   expect((await open()).logs.mayHaveLost).toBe(true)
-  expect(JSON.stringify(env.lines)).toContain('has lost committed records')
+  expect(JSON.stringify(env.lines)).toContain('has lost records that were durable')
 })
 
 it('a log start that an earlier release has written counts, whatever the summaries say', async () => {

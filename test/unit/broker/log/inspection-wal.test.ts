@@ -247,9 +247,8 @@ describe('ottla logs and the write-ahead log', () => {
     machine.damage(WAL, 4)
     const { code, text } = await machine.run('logs verify /data')
     expect(text).toContain(`LOST     ottla-0.wal: 4096 bytes at position ${position} are damaged`)
-    expect(text).toContain('only copy of offsets 1 to 3, which the next start restores')
-    expect(text).toContain('offsets 5 to 9, which cannot be replayed, since it lacks offset 4')
-    expect(text).toContain('LOST     write-ahead log: offset 4 cannot be read')
+    expect(text).toContain('only copy of offsets 1 to 3, 5 to 9, which the next start restores')
+    expect(text).toMatch(/LOST .*: offset 4 cannot be read/)
     expect(code).toBe(1)
     expect(await machine.run('logs repair /data')).toEqual({
       code: 1,
@@ -296,7 +295,7 @@ describe('ottla logs and the write-ahead log', () => {
     expect(started.abortedTransactions(0, 10)).toEqual([{ producerId: 4, firstOffset: 1 }])
   })
 
-  it('warns if a start would restore a batch and drop later ones, which repair keeps', async () => {
+  it('repairs a batch before later ones that it lacks', async () => {
     const machine = new Machine()
     const log = await machine.start()
     await store(log, 3)
@@ -304,7 +303,7 @@ describe('ottla logs and the write-ahead log', () => {
     machine.disk.cutPower('kept')
     machine.damage(SEGMENT, 1)
     const { text } = await machine.run('logs verify /data')
-    expect(text).toContain('ends before offset 3, where the next start truncates the log')
+    expect(text).toContain('only copy of offset 1, which the next start restores')
     await machine.run('logs repair /data')
     expect(await offsetsOf(await machine.start())).toEqual(upTo(4))
   })
@@ -378,7 +377,7 @@ describe('ottla logs and the write-ahead log', () => {
       '  frame at 12288  1 entry, 4.0 KiB',
     ])
     expect((await machine.run('logs dump /data/t-0')).text).toContain(
-      '! write-ahead log: has the only copy of offset 1, which the next start restores',
+      '! write-ahead log: has the only copy of offsets 1, 3 to 9, which the next start restores',
     )
     await machine.disk.remove('/data/t-0')
     expect((await machine.run(`logs dump ${WAL}`)).text).toContain(

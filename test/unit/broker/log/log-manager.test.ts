@@ -235,7 +235,9 @@ describe('partitions', () => {
     const log = await again.create('t', 0, OTHER_ID, owner())
     expect(log.logEndOffset).toBe(0)
     expect(log.topicId).toBe(OTHER_ID)
-    const folders = env.disk.list('/data').filter(({ isDirectory }) => isDirectory)
+    const folders = env.disk
+      .list('/data')
+      .filter(({ name, isDirectory }) => isDirectory && name[0] !== '.')
     expect(folders.map(({ name }) => name)).toEqual([
       't-0',
       expect.stringMatching(/^t-0\.[0-9a-f]{32}-stray$/),
@@ -978,7 +980,7 @@ describe('a directory that fails', () => {
     env.disk.inject({ operation: 'read', path: /^\/b\/t-\d+\//, code: 'EIO' })
     const again = await openLogs(env, { directories })
     const partitionsIn = (directory: string) =>
-      env.disk.list(directory).filter(({ isDirectory }) => isDirectory)
+      env.disk.list(directory).filter(({ name, isDirectory }) => isDirectory && name[0] !== '.')
     expect([partitionsIn('/a').length, partitionsIn('/b').length]).toEqual([10, 10])
     for (const { name } of partitionsIn('/b')) {
       const opening = again.create('t', Number(name.slice(2)), TOPIC_ID, owner())

@@ -166,7 +166,7 @@ describe('a log that moves to another directory', () => {
     await moving.logs.delete(moving.log)
     await until(() => {
       moving.env.clock.advance(5)
-      return moving.env.disk.list('/a').every(({ isDirectory }) => !isDirectory)
+      return moving.env.disk.list('/a').every(({ name }) => !name.startsWith('t-'))
     })
     expect(moving.logs.get('t', 0)).toBeUndefined()
   })
@@ -354,7 +354,7 @@ describe('a log that moves to another directory', () => {
     await moving.open()
     expect(moving.log.logEndOffset).toBe(10)
     const folders = [...disk.list('/a'), ...disk.list('/b')].filter(
-      ({ isDirectory }) => isDirectory,
+      ({ name, isDirectory }) => isDirectory && name[0] !== '.',
     )
     expect(folders.map(({ name }) => name.replace(/[0-9a-f]{32}/, 'x')).sort()).toEqual([
       't-0',

@@ -52,7 +52,9 @@ describe('after a lack of descriptors', () => {
     const owner = { config: topicConfig, flushPolicy: () => 'sync' as const, onProgress() {} }
     await logs.delete(await logs.create('t', 0, TOPIC_ID, owner))
     env.disk.inject({ operation: 'remove', path: /delete/, code: 'EMFILE', times: 1 })
-    await inTime(() => !env.disk.list('/data').some(({ isDirectory }) => isDirectory))
+    await inTime(
+      () => !env.disk.list('/data').some(({ name, isDirectory }) => isDirectory && name[0] !== '.'),
+    )
     expect(env.lines).toMatchObject([{ message: 'a deleted partition could not be removed' }])
   })
 

@@ -23,13 +23,14 @@ const STEPS = {
   'cache-untrusted .': { wasClean: false, wal: 'checkpoint', distrustsCache: true },
 }
 
-/** Inputs: wasClean, the flush policy is `os`, unsynced. */
+/** Inputs: wasClean, the flush policy is `os`, unsynced, lost. */
 const LOSSES = {
-  'yy.': { mayHaveLost: false, marksUnsynced: true },
-  'yn.': { mayHaveLost: false, marksUnsynced: false },
-  'ny.': { mayHaveLost: true, marksUnsynced: true },
-  nny: { mayHaveLost: true, marksUnsynced: true },
-  nnn: { mayHaveLost: false, marksUnsynced: false },
+  'yy..': { mayHaveLost: false, marksUnsynced: true },
+  'yn..': { mayHaveLost: false, marksUnsynced: false },
+  'ny..': { mayHaveLost: true, marksUnsynced: true },
+  'nny.': { mayHaveLost: true, marksUnsynced: true },
+  nnny: { mayHaveLost: true, marksUnsynced: false },
+  nnnn: { mayHaveLost: false, marksUnsynced: false },
 }
 
 function onlyRow<Row>(table: Record<string, Row>, inputs: boolean[], prefix = ''): Row {
@@ -40,19 +41,20 @@ function onlyRow<Row>(table: Record<string, Row>, inputs: boolean[], prefix = ''
 }
 
 it('plans a start for every combination of markers, checkpoints and settings', () => {
-  for (let bits = 0; bits < 2 ** 8; bits++) {
+  for (let bits = 0; bits < 2 ** 9; bits++) {
     const bit = (index: number) => (bits & (1 << index)) !== 0
     const markers = {
       cacheUntrusted: bit(0),
       cleanShutdown: bit(2),
       stopped: bit(3),
       unsynced: bit(7),
+      lost: bit(8),
     }
     const checkpoints = { hasRecoveryPoints: bit(1), hasUnsyncedStop: bit(4) }
     const settings = { hasWal: bit(5), flushPolicy: bit(6) ? 'os' : 'sync' } as const
     const shutdown = onlyRow(SHUTDOWNS, [0, 1, 2, 3, 4].map(bit))
     const steps = onlyRow(STEPS, [settings.hasWal], `${shutdown} `)
-    const losses = onlyRow(LOSSES, [steps.wasClean, bit(6), markers.unsynced])
+    const losses = onlyRow(LOSSES, [steps.wasClean, bit(6), markers.unsynced, markers.lost])
     const inputs = JSON.stringify([markers, checkpoints, settings])
     expect(shutdownOf(markers, checkpoints), inputs).toBe(shutdown)
     expect(recoveryPlan(markers, checkpoints, settings), inputs).toEqual({ ...steps, ...losses })

@@ -139,7 +139,7 @@ describe('a stop that keeps the write-ahead log', () => {
     expect((await machine.tool('verify /data')).code).toBe(1)
     await machine.start()
     expect([machine.manager.wasClean, machine.manager.mayHaveLost]).toEqual([false, true])
-    expect(JSON.stringify(machine.env.lines)).toContain('lost committed records')
+    expect(JSON.stringify(machine.env.lines)).toContain('lost records that were durable')
   })
 
   it('is completed by a start and a stop without one', async () => {

@@ -34,9 +34,11 @@ export class Machine {
   manager!: LogManager
   logs: Log[] = []
   readonly #partitions: number
+  readonly #topic: Record<string, string>
   readonly #policy: FlushPolicy
 
-  constructor(partitions: number, policy: FlushPolicy = 'sync') {
+  constructor(partitions: number, policy: FlushPolicy = 'sync', topic = {}) {
+    this.#topic = topic
     this.#partitions = partitions
     this.#policy = policy
   }
@@ -57,7 +59,7 @@ export class Machine {
     const config = BrokerConfig.of({ 'ottla.flush.policy': this.#policy, ...keys })
     const options = { env: this.env, config, directories: ['/data'], nodeId: 1 }
     this.manager = await this.finish(LogManager.open(options))
-    const settings = topicConfig({ 'retention.ms': '-1' })
+    const settings = topicConfig({ 'retention.ms': '-1', ...this.#topic })
     const owner = {
       config: () => settings,
       flushPolicy: () => this.#policy,

@@ -292,7 +292,7 @@ describe('a start after a power cut', () => {
     await machine.cutPower()
     expect(JSON.stringify(machine.env.lines)).toContain('the write-ahead log is damaged')
     expect(machine.logs.mayHaveLost).toBe(true)
-    await expectValues(await machine.open(0), ['first'])
+    expect((await machine.open(0)).damage).toEqual([{ from: 1, to: 2 }])
     await expectValues(await machine.open(1), ['first', 'c'])
   })
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { batchesIn } from '../log/harness.ts'
+import { batchesIn, readAll } from '../log/harness.ts'
 import { ReplicaCluster, type Settings } from './replica-cluster.ts'
 import { batchOf } from './world.ts'
 
@@ -101,6 +101,31 @@ describe('the scrub', () => {
     expect(scrubberOf(1).endedMs).toBeUndefined()
   })
 })
+
+describe.each([[[0]], [[2]], [[5]], [[1, 4, 5]], [[0, 1, 2, 3, 4, 5]]])(
+  'a replica whose write-ahead log has lost offsets %j',
+  (lost) => {
+    it.each(['follows', 'leads'])('gets them back if it %s at first', async (role) => {
+      const { cluster, stored } = await written(3, {})
+      const { disk } = cluster.node(1)
+      // The high watermark is checkpointed.
+      await cluster.pass(6_000)
+      const down = role === 'leads' ? [3, 2, 1] : [1]
+      for (const id of down) cluster.node(id).crash('process')
+      disk.cutPower('lost')
+      const wal = disk.readWhole('/data/ottla-0.wal')!
+      const batches = batchesIn([stored])
+      for (const at of lost) disk.flipBit('/data/ottla-0.wal', wal.indexOf(batches[at]!.bytes), 0)
+      await cluster.finish(cluster.node(1).start(), 'start')
+      const { log, isLeader } = cluster.node(1).find('t')!
+      expect([log.firstDamagedOffset, isLeader]).toEqual([lost[0], role === 'leads'])
+      for (const id of down.slice(0, -1)) await cluster.finish(cluster.node(id).start(), 'start')
+      await cluster.until(() => log.damage.length === 0 && cluster.isInSync('t'), 'it is healed')
+      expect(await cluster.finish(readAll(log), 'read')).toEqual(batches)
+      expect([2, 3].map((id) => cluster.node(id).find('t')!.log.cutCount)).toEqual([0, 0])
+    })
+  },
+)
 
 it('a leader whose batch a follower needs hands over, and both get it from the third', async () => {
   const { cluster, flip, stored } = await written(3, {})

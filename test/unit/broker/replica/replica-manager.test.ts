@@ -19,7 +19,9 @@ async function append(world: World, partition: Partition, ...values: string[]) {
 }
 
 function folders(world: World): string[] {
-  const entries = world.disk.list('/data').filter(({ isDirectory }) => isDirectory)
+  const entries = world.disk
+    .list('/data')
+    .filter(({ name, isDirectory }) => isDirectory && name[0] !== '.')
   return entries.map(({ name }) => name)
 }
 
