@@ -33,7 +33,8 @@ export const SETS = {
       'broker/group': 'lost-responses,restart',
       'broker/like': 'library',
       'broker/log': 'check-pool,cleaner-thread,compaction-model,damage-fuzz,inspection-wal',
-      'broker/log/**': 'cut-crash,log-manager,model,open-files,read,truncation,two-disks',
+      'broker/log/**':
+        'cut-crash,damaged-wal,log-manager,model,open-files,read,truncation,two-disks',
       'broker/metrics': 'metrics,uncommitted-lag',
       'broker/quorum': 'sole-voter-log',
       'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication',

@@ -78,8 +78,6 @@ export class Log {
    * that the copy needs.
    */
   isBeingCopied = false
-  /** True if recovery has found that records are missing at the end of the log. */
-  readonly hasLostEnd: boolean
   readonly appends: LogAppends
   readonly lookups: LogLookups
   readonly checkpoints: LogCheckpoints
@@ -105,7 +103,6 @@ export class Log {
     this.partition = partition
     this.topicId = topicId
     this.#owner = options
-    this.hasLostEnd = found.tailIsDamaged
     this.#hintedHighWatermark = options.hints.highWatermark
     const { epochs, damaged, producers } = found
     const segments = new SegmentList(found.segments, found.gaps)
@@ -511,6 +508,11 @@ export class Log {
    */
   get damage(): readonly OffsetRange[] {
     return this.#parts.reader.damage.with(this.#parts.damaged)
+  }
+
+  /** True if the start has found that records are missing at the end of the log. */
+  get hasLostEnd(): boolean {
+    return this.#parts.damaged.overlaps(this.logEndOffset - 1, this.logEndOffset)
   }
 
   get firstDamagedOffset(): number | undefined {

@@ -205,7 +205,10 @@ export class LogAppends {
     const message = 'a log has lost records that were durable; their offsets are not reused'
     context.env.logger.error({ directory, fromOffset, toOffset }, message)
     files.areOutdated = true
-    damaged.add(fromOffset, toOffset)
+    // A lost end is one range, even if recovery has found a part of it.
+    const from = damaged.ranges.find(({ to }) => to === fromOffset)?.from ?? fromOffset
+    damaged.clip(0, from)
+    damaged.add(from, toOffset)
     // Other replicas compare their logs with this one by its epochs.
     for (const { epoch, startOffset } of this.#hints.stop?.epochs ?? []) {
       if (startOffset < toOffset) epochs.assign(epoch, startOffset)

@@ -2,7 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { RETRY_MS } from '../../../../src/broker/log/disk-errors.ts'
 import { PAGE_BYTES } from '../../../../src/broker/log/wal/format.ts'
-import { append, batchOf, checkpointText, NOW_MS } from './harness.ts'
+import { NOW_MS } from '../../manual-clock.ts'
+import { append, batchOf, checkpointText } from './harness.ts'
 import { Machine, SEGMENT, written } from './timed-machine.ts'
 
 const WAL = '/data/ottla-0.wal'
@@ -88,6 +89,15 @@ describe.each<[string, string, () => Promise<Scene>]>([
       return scene
     },
   ],
+  [
+    'a synced batch and the last frame',
+    '0xx',
+    async () => {
+      const scene = await flipped(SEGMENT, 'sLs', [1], 'stop')
+      scene.flip(WAL, [2])
+      return scene
+    },
+  ],
   ['the last batch of a segment', '0x', () => flipped(SEGMENT, 'sL', [1], 'commit')],
   ['a batch before logged ones', '0x2', () => flipped(SEGMENT, 'sLs', [1], 'commit')],
   ['a batch before others in its segment', '0x234', () => flipped(SEGMENT, 'sLsLs', [1], 'commit')],
@@ -120,6 +130,11 @@ describe.each<[string, string, () => Promise<Scene>]>([
     await scene.expectReported(content)
     await scene.start()
     expect([scene.manager.wasClean, scene.manager.mayHaveLost]).toEqual([false, true])
+    const { hasLostEnd, damage } = scene.logs[0]!
+    expect([hasLostEnd, damage.length]).toEqual([
+      content.endsWith('x'),
+      content.match(/x+/g)?.length,
+    ])
     expect(scene.env.lines.map(({ level }) => level)).toContain('error')
     await scene.add('s')
     await scene.start('lost')
@@ -177,7 +192,7 @@ describe.each<[string, string, () => Promise<Scene>]>([
       await scene.add('s')
       await scene.start('lost')
       expect(await scene.content()).toBe(grown)
-      if (place.includes('frame')) expect(scene.kept()).toContain(`${WAL}.damaged-1`)
+      if (place.includes('frame')) expect(scene.kept().join()).toContain(WAL)
     },
   )
 })

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { buildMarker } from '../../../../src/records/transaction-marker.ts'
-import { append, batchOf, NOW_MS, readAll } from './harness.ts'
+import { NOW_MS } from '../../manual-clock.ts'
+import { append, batchOf, readAll } from './harness.ts'
 import { Machine, SEGMENT, SYNC_MS, written } from './timed-machine.ts'
 
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
