@@ -364,7 +364,12 @@ class ClusterSimulation {
       this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${whom}, ${blow}`)
       world.note(whom)
       const victims = this.#victims(whom)
-      if (victims.length === 0) {
+      if (blow === 'blackout') {
+        if (this.#cluster.isWhole)
+          await this.#blackout(
+            victims.length === 1 ? victims[0]! : random.pick(this.#cluster.brokers),
+          )
+      } else if (victims.length === 0) {
         this.#internet.traits = { maxDelayMs: random.between(1, 50), resetOneIn: 30 }
         await world.sleep(random.between(100, 3_000))
         this.#internet.traits = { maxDelayMs: 2, resetOneIn: 0 }
@@ -381,8 +386,6 @@ class ClusterSimulation {
         if (this.#tiering !== undefined && random.oneIn(2)) {
           this.#faults.push(`${world.nowMs.toFixed(1)} ms: ${this.#tiering.damage.strikeAny()}`)
         } else if (this.#cluster.isWhole) await this.#damageAnyFile(random.pick(victims))
-      } else if (blow === 'blackout') {
-        if (this.#cluster.isWhole) await this.#blackout(random.pick(victims))
       } else if (blow === 'running') {
         if (this.#cluster.isWhole) await this.#damageRunning(random.pick(victims))
       } else if (blow === 'each replica') {
@@ -442,6 +445,9 @@ class ClusterSimulation {
   async #blackout(bad: SimBroker): Promise<void> {
     const note = (text: string) => this.#faults.push(`${this.world.nowMs.toFixed(1)} ms: ${text}`)
     await blackout(this.world, this.#cluster, { bad, damage: this.#damage.get(bad)! }, note)
+    while (!this.#cluster.isWhole) await this.world.sleep(100)
+    // After the last fault, more records would only cost time.
+    this.#scene.isEnding ||= this.#isHealing && this.#tiering === undefined
     await this.#healed(bad)
   }
 
