@@ -193,6 +193,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'tests-sim': SIMULATED,
   'tests-sim-breakages': SIMULATED,
   'tests-sim-cluster': CRASHES,
+  'tests-sim-bad-disk': CRASHES,
   'tests-sim-services': [...SERVICES, ...GATEWAYS, 'test/sim/'],
   'tests-log': LOG,
   'tests-replication': [...LOG, ...REPLICATION],

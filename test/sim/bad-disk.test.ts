@@ -148,6 +148,29 @@ it('a failover compares nothing, and the former leader drops what was never comm
   expect(run.setAside(1)).toEqual([])
 })
 
+it('a later record that was never committed does not replace a committed one', async () => {
+  const run = await threeNodes({ ...ONE_VOTER, replicas: [1, 2] })
+  // Each node leads in turn, and writes a record that the other does not get.
+  for (const [id, value] of [
+    [1, 'a'],
+    [2, 'b'],
+  ] as const) {
+    await run.until(() => run.node(id).replicaOf(ORDERS)!.refusal(-1) === ErrorCode.NONE)
+    if (id === 1) run.isolate(1)
+    await run.writeToLeaderOnly(value)
+    run.cutPower(id)
+    await run.pass(3_000)
+  }
+  run.internet.unblock()
+  // Node 1 and a new replica commit a, without a record of their own epoch.
+  await run.start(1)
+  await run.finish(run.client.reassign(ORDERS, [1, 2, 0]))
+  await run.until(() => run.node(1).replicaOf(ORDERS)!.highWatermark === 1)
+  await run.start(2)
+  await run.whole()
+  expect(await run.read()).toBe('a')
+})
+
 describe('metadata that only a good and a bad disk had', () => {
   async function loseTopic() {
     const run = await threeNodes({ voters: 3, replicas: [0, 1, 2] })

@@ -4,6 +4,7 @@ import { Run } from '../../src/broker/log/keys/run.ts'
 import { MetadataDelta } from '../../src/broker/metadata/metadata-delta.ts'
 import { FetchResponseBuilder } from '../../src/broker/replica/fetch-response-builder.ts'
 import { FollowerHealing } from '../../src/broker/replica/follower-healing.ts'
+import { LogComparison } from '../../src/broker/replica/log-comparison.ts'
 import { RemoteReader } from '../../src/broker/tiered/reading/remote-reader.ts'
 import {
   acknowledgementsLost,
@@ -185,4 +186,17 @@ test('the checks detect a damaged replica that discards its log to fetch it agai
   })
   onTestFinished(() => spy.mockRestore())
   expect(await earlyLossIn({ damage: true })).toMatch(/cut its log/)
+}, 300_000)
+
+test('the checks detect a leader that trusts its log after a blackout', async () => {
+  vi.spyOn(LogComparison.prototype, 'report').mockReturnValue(false)
+  vi.spyOn(LogComparison.prototype, 'next').mockReturnValue({ type: 'serve' })
+  onTestFinished(() => void vi.restoreAllMocks())
+  const options = { cast: counters, tiered: false, blackouts: true, durationMs: 1_300 }
+  let broken = ''
+  // The bad disk must hide its loss, and its node must be elected.
+  for (let seed = 1; seed <= 4 * FEW_SEEDS && broken === ''; seed++) {
+    broken = (await simulateCluster({ seed, ...options })).broken.join('\n')
+  }
+  expect(broken).toMatch(/nothing-lost|no-copy-goes-early|nothing-set-aside|one-chain/)
 }, 300_000)

@@ -103,6 +103,7 @@ export class LogComparison {
     const { log, leaderEpochStartOffset } = this.#partition
     // Another leader would lose what this one has accepted.
     if (log.logEndOffset > leaderEpochStartOffset) return false
+    if (this.image.inSyncReplicas.includes(brokerId)) return false
     if (this.#completeness === 'complete' && !this.#isRecorded(brokerId)) return false
     const { fetchOffset, lastFetchedEpoch, logStartOffset } = fetched
     const relation = this.#relationOf(brokerId, fetched)
