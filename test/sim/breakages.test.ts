@@ -30,6 +30,7 @@ import type { Cast } from './workload/cast.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
+import { light } from './workload/light.ts'
 import { transactions } from './workload/transactions.ts'
 
 /**
@@ -192,11 +193,11 @@ test('the checks detect a leader that trusts its log after a blackout', async ()
   vi.spyOn(LogComparison.prototype, 'report').mockReturnValue(false)
   vi.spyOn(LogComparison.prototype, 'next').mockReturnValue({ type: 'serve' })
   onTestFinished(() => void vi.restoreAllMocks())
-  const options = { cast: counters, tiered: false, blackouts: true, durationMs: 1_300 }
+  const options = { cast: light, tiered: false, blackouts: true, durationMs: 1_300 }
   let broken = ''
   // The bad disk must hide its loss, and its node must be elected.
   for (let seed = 1; seed <= 4 * FEW_SEEDS && broken === ''; seed++) {
     broken = (await simulateCluster({ seed, ...options })).broken.join('\n')
   }
-  expect(broken).toMatch(/nothing-lost|no-copy-goes-early|nothing-set-aside|one-chain/)
+  expect(broken).toMatch(/nothing-lost|committed-offsets|no-copy-goes-early/)
 }, 300_000)

@@ -301,6 +301,14 @@ export class Client {
     await this.send('AlterPartitionReassignments', 0, request)
   }
 
+  async electUncleanly(): Promise<void> {
+    await this.send('ElectLeaders', 2, {
+      electionType: 1,
+      topicPartitions: null,
+      timeoutMs: 10_000,
+    })
+  }
+
   /** Moves a broker's replica to another of its log directories. Failures are of no interest. */
   async moveLog(address: Address, { topic, index }: Partition, path: string): Promise<void> {
     const dirs = [{ path, topics: [{ name: topic, partitions: [index] }] }]

@@ -39,7 +39,11 @@ export class FileDamage {
   /** Damages one file, and returns which and how. Each kind of file has the same chance. */
   strikeAny(): string {
     const random = this.#random
-    const files = this.#disk.files().filter((file) => !UNUSED.test(file))
+    const all = this.#disk.files()
+    // Until its first checkpoint, only this file tells a log directory from a folder of the user's.
+    const isOnlyClaim = (file: string) =>
+      file === '/more/meta.properties' && !all.some((it) => /^\/more\/[^/]+checkpoint$/.test(it))
+    const files = all.filter((file) => !UNUSED.test(file) && !isOnlyClaim(file))
     // Segments count twice.
     const kinds = [
       ...groupBy(files, kindOf).values(),

@@ -8,6 +8,7 @@ import { simulateCluster } from './simulate-cluster.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
+import { light } from './workload/light.ts'
 import { records } from './workload/records.ts'
 import { transactions } from './workload/transactions.ts'
 
@@ -25,6 +26,8 @@ const { values, positionals } = parseArgs({
     groups: { type: 'boolean', default: false },
     /** With `--cluster`, runs the workload that trims, deletes and recreates logs. */
     records: { type: 'boolean', default: false },
+    /** Runs one producer and one client that commits offsets. */
+    light: { type: 'boolean', default: false },
     /** Runs the workload of conditional appends. */
     counters: { type: 'boolean', default: false },
     /** Runs transactions, `--groups`, `--records` or `--counters` on three brokers. */
@@ -66,7 +69,7 @@ if (values['crash-points']) {
   process.exit(isWhole ? 0 : 1)
 }
 
-const casts = { groups, records, counters, transactions }
+const casts = { groups, records, counters, light, transactions }
 const cast =
   Object.entries(casts).find(([name]) => Reflect.get(values, name))?.[1] ??
   (values.cluster ? transactions : everyday)

@@ -34,7 +34,7 @@ const VICTIMS = ['coordinator', 'leader', 'controller', 'two', 'all', 'nobody'] 
  * damage to a segment of a node that keeps running; a network partition
  * (incoming traffic, outgoing traffic, or both); a full, slow or failing disk, or an empty one in
  * its place; a step of the wall clock, or a process that is suspended (SIGSTOP). Partitions only
- * block traffic between brokers. A blackout is a power cut of all nodes that meets one bad disk.
+ * block traffic between brokers.
  */
 const BLOWS = [
   'process',
@@ -53,7 +53,6 @@ const BLOWS = [
   'clock',
   'suspended',
   'suspended',
-  'blackout',
 ] as const
 /**
  * These are over soon, so that a short run has several. `full start` is a power cut after which
@@ -73,8 +72,11 @@ const CRASHES = [
 ] as const
 /** With `each replica`, all replicas of a partition are damaged at once, in different batches. */
 const DAMAGE = ['any file', 'running', 'each replica'] as const
+/** A blackout is a power cut of all nodes that meets one bad disk. */
 const BLACKOUTS = ['blackout'] as const
-type Blow = (typeof BLOWS | typeof CRASHES | typeof DAMAGE)[number]
+/** Every second seed mixes blackouts with all other faults. */
+const MIXED = [...BLOWS, 'blackout', 'blackout'] as const
+type Blow = (typeof MIXED | typeof CRASHES | typeof DAMAGE)[number]
 /** The default, which no run fills, and two limits at which the files take turns all the time. */
 const WAL_LIMITS: readonly Settings[] = [
   {},
@@ -152,7 +154,8 @@ export async function simulateCluster(options: {
 }): Promise<SimulationResult> {
   const { seed, cast = transactions, upkeep = false, crashes = false, damage = false } = options
   const { tiered = isTieredSeed(seed), like = likeOfSeed(seed, cast) } = options
-  const blows = options.blackouts ? BLACKOUTS : damage ? DAMAGE : crashes ? CRASHES : BLOWS
+  const usual = seed % 2 === 0 ? MIXED : BLOWS
+  const blows = options.blackouts ? BLACKOUTS : damage ? DAMAGE : crashes ? CRASHES : usual
   const simulation = new ClusterSimulation(seed, cast, like, { upkeep, blows, tiered })
   const { durationMs = DURATION_MS } = options
   return simulation.world.failingOnRejections(() => simulation.run(durationMs))
@@ -186,7 +189,7 @@ class ClusterSimulation {
     this.#cast = cast
     this.#hasUpkeep = upkeep
     this.#blows = blows
-    this.#isQuick = blows !== BLOWS
+    this.#isQuick = blows !== BLOWS && blows !== MIXED
     const world = new World(seed)
     this.world = world
     const tiering = tiered ? new Tiering(world) : undefined
@@ -217,6 +220,7 @@ class ClusterSimulation {
       topicConfigs: tiering?.topicConfigs,
       release: like === null ? undefined : factsOf(like),
     })
+    if (blows.includes('blackout')) this.#scene.leastInSync = 2
     const recorder = new Recorder(world, this.#history)
     const copies = new CopyWatch(world, [...cast.partitions, ...cast.coordinators])
     for (const broker of cluster.brokers) {
@@ -278,7 +282,7 @@ class ClusterSimulation {
     this.#scene.isEnding = true
     await world.finish(clients, HEAL_LIMIT_MS, 'clients end')
     await this.#tiering?.end()
-    await world.finish(world.sleep(SETTLE_MS), HEAL_LIMIT_MS, 'quiet')
+    await world.finish(world.sleep(this.#cast.settleMs ?? SETTLE_MS), HEAL_LIMIT_MS, 'quiet')
     await world.finish(this.#cast.readAll(this.#scene), HEAL_LIMIT_MS, 'the last reading')
     this.#scene.closeClients()
     await this.#whole('the end')

@@ -19,6 +19,8 @@ export interface Cast {
   readonly settings: Settings
   /** The values of `ottla.like` under which the clients can work. Default: all. */
   readonly releases?: readonly Release[]
+  /** How long a cluster is left alone before the last reading. Default: until transactions expire. */
+  readonly settleMs?: number
   /** Creates the topics. */
   prepare(scene: Scene): Promise<void>
   /** Resolves when all clients have ended, some time after `scene.isEnding` is set. */

@@ -93,7 +93,7 @@ async function changeMinInSync(scene: Scene, random: SeededRandom): Promise<void
       client.configure('topic', STEADY.topic, { 'min.insync.replicas': String(count) }),
     )
   while (!scene.isEnding) {
-    await change(random.between(1, 3))
+    await change(random.between(scene.leastInSync, 3))
     await scene.pause(random, 4_000)
   }
   while ((await change(2)) !== ErrorCode.NONE) await scene.pause(random, 200)

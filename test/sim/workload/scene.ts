@@ -42,6 +42,8 @@ export class Scene {
   readonly trimmed: readonly Partition[]
   /** Tells clients to finish their current work and end. */
   isEnding = false
+  /** The lowest `min.insync.replicas` that clients may set. With 1, a bad disk may have the only copy. */
+  leastInSync = 1
   readonly #options: SceneOptions
   readonly #clients: Client[] = []
 
