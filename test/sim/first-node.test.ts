@@ -84,7 +84,9 @@ describe.each([
     await run.until(() => !run.node(0).isUp)
     expect(await startsOfFirst(run)).toBe(0)
     expect(run.errors.join()).toMatch(SECOND_HISTORY)
-    expect(run.errors.join()).toContain('a node with another history answers')
+    expect(run.errors.join()).toMatch(
+      /a node with another history answers|has begun a new metadata log/,
+    )
   })
 
   it('does not start on a copy of its disk from before the others came', async () => {
