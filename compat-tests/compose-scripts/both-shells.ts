@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path'
 import { planned } from '../../test/unit/cli/compose/planned.ts'
 
 const TEXT_TOOLS =
-  'bash echo cat grep sed awk cut tr sort uniq head wc seq xargs basename dirname env tee rm mkdir touch expr ls find date'
+  'bash echo cat grep sed awk cut tr sort uniq head wc seq xargs basename dirname env tee rm mkdir touch expr ls find date paste tac'
 const TOOLS = ['kafka-topics', 'kafka-topics.sh', 'kafka-configs', 'kafka-configs.sh', 'rpk']
 /** The programs that wait, or that ask whether a service is up. They succeed at once. */
 const IDLE = ['sleep', 'nc', 'cub', 'curl', 'kafka-broker-api-versions', 'kafka-server-start']

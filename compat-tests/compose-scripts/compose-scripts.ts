@@ -37,6 +37,17 @@ for (const text of cases) {
   })
 }
 
+await check('admin', 'calls that differ from those of the real tools get a warning', async () => {
+  const calls = readFileSync(new URL('differing.txt', import.meta.url), 'utf8')
+  for (const call of calls.trimEnd().split('\n')) {
+    const make = `kafka-topics --create --topic "x$(tr -c a-zA-Z0-9 _ < out)"`
+    const files = { 'setup.sh': `${call} > out\n${make}\n`, list: 'a.b:10\n cc 9\n' }
+    const { topics, warnings } = await topicsOfOttla(files)
+    notDeepEqual(topics, ofBash(files), `${call} is imitated well`)
+    match(warnings.join('\n'), /setup\.sh line 1: /, `${call} gets no warning`)
+  }
+})
+
 const seed = Number(process.env['OTTLA_TEST_SEED'] ?? 1)
 const count = Number(process.env['OTTLA_TEST_RUNS'] ?? 150)
 await check('admin', `${count} random scripts of the seed ${seed}`, async () => {

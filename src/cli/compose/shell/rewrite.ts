@@ -3,6 +3,7 @@
 // also mends where just-bash differs from bash: a command's name is split into words, `exec` ends
 // the script, `&` and `|` start subshells, and `set -e` spares `$(…)` and the left of `&&` or `||`.
 import type { CommandNode, ScriptNode, SimpleCommandNode, StatementNode, WordNode } from 'just-bash'
+import { overflowTestOf } from './arithmetic.ts'
 import {
   branch,
   fieldOf,
@@ -60,8 +61,12 @@ export interface Watcher {
   readonly functions: Map<string, readonly string[]>
   readonly definitions: Map<string, CommandNode>
   exportFunctions(names: readonly string[]): void
-  /** Returns a command that notes a doubt. */
-  doubt(place: string, cause: string): SimpleCommandNode
+  /** Returns a command that notes a doubt, if it `applies` to the variables at that time. */
+  doubt(
+    place: string,
+    cause: string,
+    applies?: (variables: ReadonlyMap<string, string>) => boolean,
+  ): SimpleCommandNode
   /** Starts a decision that reads these variables. */
   beginDecision(
     names: readonly string[],
@@ -160,8 +165,17 @@ export class Rewriter {
       const isPlain = target.type === 'Word' && ![...nodesIn(target)].some(isScript)
       return operator === '<' && isPlain ? harmless(this.#watcher.input(target)) : []
     })
+    const before = [...inputs, ...this.#overflowCheck(node)]
     const rewritten = this.#command(node)
-    return inputs.length === 0 ? rewritten : group(...inputs, statement(rewritten))
+    return before.length === 0 ? rewritten : group(...before, statement(rewritten))
+  }
+
+  #overflowCheck(node: CommandNode): StatementNode[] {
+    const overflows = overflowTestOf(node)
+    if (overflows === undefined) return []
+    const line = (this.#substitutions === 0 && lineOf(node)) || this.#line
+    const cause = 'this arithmetic may need more bits than the interpreter has'
+    return [harmless(this.#watcher.doubt(this.#origin.placeAt(line), cause, overflows))]
   }
 
   #command(node: CommandNode): CommandNode {
@@ -180,6 +194,10 @@ export class Rewriter {
       case 'CStyleFor': {
         const { body, ...head } = node
         const check = this.#checkOf(node.type === 'For' ? lossyIn(head) : head)
+        if (node.type === 'For' && node.words?.some(matchesFolders)) {
+          const place = this.#origin.placeAt(this.#line)
+          check.push(harmless(this.#watcher.doubt(place, 'this pattern also matches files here')))
+        }
         this.#substitute(head)
         const loop = { ...node, body: this.#inLoop(body, () => this.#block(body)) }
         return check.length === 0 ? loop : group(...check, statement(loop))
@@ -364,6 +382,12 @@ export class Rewriter {
 
 function isScript(node: object): node is ScriptNode {
   return fieldOf(node, 'type') === 'Script'
+}
+
+/** Reports whether a word is a pattern that ends with a slash, which just-bash drops. */
+function matchesFolders({ parts }: WordNode): boolean {
+  const endsWithSlash = fieldOf(parts.at(-1) ?? {}, 'value').endsWith('/')
+  return endsWithSlash && parts.some(({ type }) => type === 'Glob')
 }
 
 /** Reports whether a substitution is `$(<FILE)`. */

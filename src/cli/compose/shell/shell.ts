@@ -6,6 +6,7 @@ import { getOrMake } from '../../../base/get-or-make.ts'
 import { ScriptFiles } from './files.ts'
 import { Guesses } from './guesses.ts'
 import { type Context, Interpreter, type Process, type Result, result } from './interpreter.ts'
+import { isPartlyImitated } from './partial-tools.ts'
 import {
   BUILTIN,
   innerCommand,
@@ -131,9 +132,9 @@ export class Shell {
       functions: new Map(),
       definitions: new Map(),
       exportFunctions: (names) => this.#exported.push(...names),
-      doubt: (place, cause) =>
-        interpreter.command(([status = '']) => {
-          guesses.doubt(place, cause)
+      doubt: (place, cause, applies = () => true) =>
+        interpreter.command(([status = ''], { env }) => {
+          if (applies(env)) guesses.doubt(place, cause)
           return result(Number(status))
         }),
       hook: (hook, arrays = []) =>
@@ -227,6 +228,7 @@ export class Shell {
     }
     if (name !== '[' && name !== 'test') this.#guesses.current = undefined
     else if (args.some(isUnknown)) this.#guesses.current ??= 'a value'
+    this.#checkImitation(name, args, place)
     const given = name === 'set' ? withoutTrace(args) : args
     return [statement({ ...simple(name, ...given), assignments })]
   }
@@ -402,7 +404,13 @@ export class Shell {
     const isLacking =
       lacksOption(program, args) ||
       /(invalid|unrecognized|unknown) option|not supported/.test(done.stderr)
-    if (missed === undefined && !isLacking && !texts.some(isUnknown)) return done
+    if (missed === undefined && !isLacking && !texts.some(isUnknown)) {
+      // Scripts call these two on files that may be missing.
+      const hasFailed = (done.exitCode > 1 || done.stderr !== '') && !/^(ls|rm)$/.test(program)
+      if (hasFailed) this.#guesses.doubt(place, `${program} fails here`)
+      this.#checkImitation(program, args, place, done.stdout)
+      return done
+    }
     if (isLacking) this.#guesses.doubt(place, `this use of ${program} cannot be interpreted`)
     const isCopy = /^(cat|envsubst)$/.test(program) && missed === undefined
     if (!isCopy || child.input.trim() === UNKNOWN) {
@@ -411,6 +419,11 @@ export class Shell {
     this.#guesses.current = missed ? `the file ${shown(missed)}` : `the input of ${program}`
     if (isCopy) return done
     return result(0, /^(cp|mv|rm|ln)$/.test(program) ? '' : `${UNKNOWN}\n`)
+  }
+
+  #checkImitation(program: string, args: readonly string[], place: string, output?: string): void {
+    if (!isPartlyImitated(program, args, output)) return
+    this.#guesses.doubt(place, `this use of ${program} is imitated only in part`)
   }
 
   async #textResult(program: string, args: readonly string[], child: Process): Promise<Result> {

@@ -41,6 +41,19 @@ describe('a script', () => {
     expect(notes).toContain(`line 2: init: the script was stopped here, at the limit of ${limit}`)
   })
 
+  it.each([
+    ["grep -oP '(?<=a)b' 2>/dev/null <<< ab", 'grep fails here'],
+    ["awk -F. '{ print %1 }' <<< a.b", 'this use of awk is imitated only in part'],
+    ['echo %((size * size))', 'this arithmetic may need more bits'],
+  ])('gets a warning for %s', async (call, cause) => {
+    const script = `size=%((4 << 30))\nname=%(${call})\n${CREATE} a%size`
+    const { names, notes } = await withScript(script)
+    expect(names).toEqual(['a4294967296'])
+    expect(notes.match(/line \d: init: .*/g)).toEqual([
+      expect.stringContaining(`2: init: ${cause}`),
+    ])
+  })
+
   it('reads what the Dockerfile copies into a folder', async () => {
     const files = {
       '/app/Dockerfile': 'FROM alpine\nCOPY setup.sh /s/\nCOPY name /s/',
