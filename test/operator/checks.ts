@@ -25,9 +25,23 @@ export function whenInSync({ nodes }: Cluster): Promise<void> {
   })
 }
 
+/** Resolves when at least three nodes vote, each with the disk that it has now. */
+export function whenAllVote({ nodes }: Cluster): Promise<void> {
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
+  return eventually(async () => {
+    const response = await nodes[0]!.ask('admin', 'DescribeQuorum', 2, { topics })
+    const voters = response.topics[0]?.partitions[0]?.currentVoters ?? []
+    const found = voters.map(({ replicaDirectoryId }) => replicaDirectoryId).sort()
+    const wanted = nodes.filter(({ isVoter }) => isVoter).map(({ directoryId }) => directoryId)
+    assert.deepEqual(found, wanted.sort(), 'the voters are not the disks of the nodes')
+    assert(found.length >= 3, `only ${found.length} nodes vote`)
+  })
+}
+
 /** Checks what must hold after every step. */
 export async function checkAll(cluster: Cluster, clients: Clients): Promise<void> {
   await whenInSync(cluster)
+  await whenAllVote(cluster)
   for (const node of cluster.nodes) {
     await checkRights(node)
     await checkSettings(node, cluster.settings)

@@ -12,6 +12,14 @@ import { Node, PASSWORD } from './node.ts'
 
 const FIRST_EPHEMERAL_PORT = 32_768
 const LIMIT_MS = 120_000
+export const OF_THREE = { 'default.replication.factor': '3', 'min.insync.replicas': '2' }
+const OF_FIRST_NODES = {
+  'super.users': 'User:admin',
+  'offsets.topic.num.partitions': '3',
+  'group.initial.rebalance.delay.ms': '0',
+  'log.initial.task.delay.ms': '0',
+  'log.retention.check.interval.ms': '1000',
+}
 
 /** Repeats a check until it passes. After the limit, rejects with its last error. */
 export async function eventually<T>(check: () => T | Promise<T>): Promise<T> {
@@ -31,11 +39,9 @@ export class Cluster {
   /** The installed program. */
   main: string
   nodes: Node[] = []
-  /** What every node must go by. Only the first three get this in their files. */
+  /** What every node must go by. Only the first nodes get this in their files. */
   readonly settings: Record<string, string> = {
     'log.retention.ms': '-1',
-    'default.replication.factor': '3',
-    'min.insync.replicas': '2',
     'auto.create.topics.enable': 'false',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   }
@@ -48,23 +54,27 @@ export class Cluster {
     process.prependListener('exit', this.#removeFiles)
   }
 
-  async start(): Promise<void> {
+  async startOne(): Promise<void> {
+    const node = await this.newNode()
+    this.nodes = [node]
+    node.command = `ottla serve ${node.options}`
+    Object.assign(node.properties, this.settings, OF_FIRST_NODES)
+    await node.start(this.main)
+  }
+
+  async startThree(): Promise<void> {
+    Object.assign(this.settings, OF_THREE)
     this.nodes = [await this.newNode(), await this.newNode(), await this.newNode()]
     const controllerOf = ({ port }: Node) => `127.0.0.1:${port + CONTROLLER_PORT_DISTANCE}`
     const voters = this.nodes.map((node, at) => `${at + 1}@${controllerOf(node)}`)
     for (const [at, node] of this.nodes.entries()) {
       node.command = commandOf('cluster', 'ottla serve -c')
-      Object.assign(node.properties, this.settings, {
+      Object.assign(node.properties, this.settings, OF_FIRST_NODES, {
         'node.id': String(at + 1),
         'process.roles': 'broker,controller',
         listeners: `PLAINTEXT://${node.address},CONTROLLER://${controllerOf(node)}`,
         'controller.listener.names': 'CONTROLLER',
         'controller.quorum.voters': voters.join(),
-        'super.users': 'User:admin',
-        'offsets.topic.num.partitions': '3',
-        'group.initial.rebalance.delay.ms': '0',
-        'log.initial.task.delay.ms': '0',
-        'log.retention.check.interval.ms': '1000',
       })
     }
     await Promise.all(this.nodes.map((node) => node.start(this.main)))

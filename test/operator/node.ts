@@ -20,7 +20,9 @@ const LOGIN = {
 /** A broker process with a folder, and a small volume of its own if one can be mounted. */
 export class Node {
   id = -1
+  directoryId = ''
   isVoter = true
+  hadVoterOption = false
   isDrained = false
   /** The command that starts the node. */
   command = ''
@@ -39,6 +41,11 @@ export class Node {
     this.folder = join(parent, String(port))
     this.dataDirectory = join(this.folder, 'data')
     this.replaceDisk()
+  }
+
+  /** The options of every start, unless the node's file has its listeners. */
+  get options(): string {
+    return `-p ${this.port} -c server.properties`
   }
 
   replaceDisk(): void {
@@ -70,6 +77,7 @@ export class Node {
     await this.process.start()
     const meta = readFileSync(join(dataDirectory, 'meta.properties'), 'utf8')
     this.id = Number(/^node\.id=(\d+)/m.exec(meta)?.[1])
+    this.directoryId = /^directory\.id=(.+)/m.exec(meta)?.[1] ?? ''
   }
 
   log(): string {

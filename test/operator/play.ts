@@ -31,10 +31,12 @@ export async function play(seed: number, report: (done: StepReport) => void): Pr
     report({ step, note, pauseMs: clients.takeLongestPauseMs() })
   }
   try {
+    await (seed % 2 === 1 ? cluster.startOne() : cluster.startThree())
     await setUp(cluster, clients)
+    if (cluster.nodes.length === 1) await carryOut('grow')
     // `Object.keys` forgets the type of the keys.
     for (const step of shuffled(Object.keys(PROCEDURES) as Step[], random)) {
-      if (!begun.includes(step)) await carryOut(step)
+      if (step !== 'grow' && !begun.includes(step)) await carryOut(step)
     }
   } catch (cause) {
     const steps = ['set-up', ...begun].join(', ')
@@ -45,7 +47,6 @@ export async function play(seed: number, report: (done: StepReport) => void): Pr
 }
 
 async function setUp(cluster: Cluster, clients: Clients): Promise<void> {
-  await cluster.start()
   await whenInSync(cluster)
   await cluster.type(`ottla topic create history orders -p ${PARTITIONS.length}`)
   await cluster.type(commandOf('security', 'ottla user create shop'), PASSWORD)

@@ -5,8 +5,8 @@ import { ottlaMain } from '../../compat-tests/servers/ottla.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../../src/config/cluster-nodes.ts'
 import { fill } from '../disk/full.ts'
 import type { SeededRandom } from '../sim/seeded-random.ts'
-import { checkSettings, whenInSync } from './checks.ts'
-import { type Cluster, eventually } from './cluster.ts'
+import { checkSettings, whenAllVote, whenInSync } from './checks.ts'
+import { type Cluster, eventually, OF_THREE } from './cluster.ts'
 import { commandOf } from './guides.ts'
 import type { Node } from './node.ts'
 
@@ -14,6 +14,7 @@ import type { Node } from './node.ts'
 type Procedure = (cluster: Cluster, random: SeededRandom) => Promise<string>
 
 export const PROCEDURES = {
+  grow,
   join,
   rebalance,
   drain,
@@ -49,12 +50,39 @@ function joinCommand(node: Node, { address }: Node): string {
   return `${command}${node.isVoter ? ' --voter' : ''} -c server.properties`
 }
 
+/** Makes three nodes of a plain one. The restart is also its upgrade. */
+async function grow(cluster: Cluster, random: SeededRandom): Promise<string> {
+  const first = cluster.nodes[0]!
+  await first.process?.stop()
+  cluster.main = ottlaMain
+  first.command = `${commandOf('cluster', 'ottla serve --joinable')} ${first.options}`
+  await first.start(cluster.main)
+  for (const [port, folder] of Object.entries({ 9093: './second', 9094: './third' })) {
+    const node = await cluster.newNode()
+    const ours = { '127.0.0.1:9092': first.address, [port]: node.port, [folder]: './data' }
+    const command = commandOf('cluster', `ottla serve --join 127.0.0.1:9092 -p ${port}`, ours)
+    node.command = `${command} -c server.properties`
+    await node.start(cluster.main)
+    cluster.nodes.push(node)
+  }
+  for (const node of cluster.nodes) mayDropOptions(node, random)
+  Object.assign(cluster.settings, OF_THREE)
+  return move(cluster, commandOf('cluster', 'ottla cluster rebalance --replicas'))
+}
+
+/** Later starts need none of --joinable, --join and --voter. */
+function mayDropOptions(node: Node, random: SeededRandom): void {
+  if (random.oneIn(2)) node.command = `ottla serve ${node.options}`
+}
+
 async function join(cluster: Cluster, random: SeededRandom): Promise<string> {
   const node = await cluster.newNode()
   node.isVoter = random.oneIn(2) || needsVoter(cluster)
+  node.hadVoterOption = node.isVoter
   node.command = joinCommand(node, random.pick(cluster.nodes))
   await node.start(cluster.main)
   cluster.nodes.push(node)
+  mayDropOptions(node, random)
   return `node ${node.id}${node.isVoter ? ', a voter' : ''}`
 }
 
@@ -108,17 +136,26 @@ async function remove(cluster: Cluster, random: SeededRandom): Promise<string> {
   return `node ${node.id}`
 }
 
+/** Replaces the disk of the oldest node, and that of another. */
 async function replaceDisk(cluster: Cluster, random: SeededRandom): Promise<string> {
-  const node = random.pick(cluster.nodes)
-  await node.process?.stop()
-  node.replaceDisk()
-  if (node.command.includes('--join')) {
-    // Only its disk knew its id, and the node that it has joined may be gone.
-    node.properties['node.id'] = String(node.id)
-    node.command = joinCommand(node, random.pick(cluster.nodes.filter((other) => other !== node)))
+  const notes: string[] = []
+  for (const node of shuffled([cluster.nodes[0]!, random.pick(cluster.nodes.slice(1))], random)) {
+    await node.process?.stop()
+    node.replaceDisk()
+    const joins = !('controller.quorum.voters' in node.properties)
+    if (joins) {
+      // Only its disk knew its id, and the node that it has joined may be gone.
+      const { address } = random.pick(cluster.nodes.filter((other) => other !== node))
+      const ours = { 'node.id=1': `node.id=${node.id}`, '127.0.0.1:9093': address }
+      const command = commandOf('cluster', 'ottla serve --set node.id', ours)
+      node.command = `${command}${node.hadVoterOption ? ' --voter' : ''} ${node.options}`
+    }
+    await node.start(cluster.main)
+    await whenInSync(cluster)
+    await whenAllVote(cluster)
+    notes.push(`node ${node.id} ${joins ? 'with --join' : 'as usual'}`)
   }
-  await node.start(cluster.main)
-  return `node ${node.id}`
+  return notes.join(', ')
 }
 
 /** Another program takes the last byte, and the operator gives up the records of a topic. */
