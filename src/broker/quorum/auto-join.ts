@@ -9,6 +9,8 @@ import type { RaftDriver } from './raft-driver.ts'
  */
 const PAUSE_MS = 200
 const VOTERS = 3
+/** A spare node lets this many attempts pass, since a voter with a new disk leaves for a moment. */
+const SPARE_ATTEMPTS = 50
 
 /**
  * Lets a node of a joinable cluster ask for a vote only if it had one, or to make three voters.
@@ -18,12 +20,15 @@ export function whenVoteIsNeeded(
   metadataLog: RaftDriver,
   metadata: MetadataView,
 ): Pick<RaftDriver, 'joinVoters'> {
+  let hadVote = false
+  let attemptsToPass = 0
   const isNeeded = () => {
     const { voters, self } = metadataLog.raft
-    const inService = [...metadata.current.brokers.values()].filter(({ fenced }) => !fenced)
-    return (
-      voters.byId(self.id) !== undefined || (voters.size < VOTERS && inService.length >= VOTERS)
-    )
+    hadVote ||= voters.byId(self.id) !== undefined
+    if (hadVote) return true
+    if (voters.size >= VOTERS) attemptsToPass = SPARE_ATTEMPTS
+    if (attemptsToPass-- > 0) return false
+    return [...metadata.current.brokers.values()].filter(({ fenced }) => !fenced).length >= VOTERS
   }
   return { joinVoters: async () => (isNeeded() ? metadataLog.joinVoters() : 'nobody to ask') }
 }

@@ -112,7 +112,7 @@ it('a plain node grows to three, any of which may fail, and restarts without opt
   expect(offsets.match(/^group-\d +orders +0 +1 /gm)).toHaveLength(4)
 }, 300_000)
 
-it('neither a second node nor a fourth gets a vote', async () => {
+it('a second node gets no vote, and a fourth only that of a removed voter', async () => {
   await serve(1, '--joinable').ready()
   await serve(2, `--join ${addressOf(1)}`).ready()
   await ottla('topic create before')
@@ -124,6 +124,10 @@ it('neither a second node nor a fourth gets a vote', async () => {
   await serve(4, `--join ${addressOf(3)}`).ready()
   await ottla('topic create after')
   await expect.poll(voters, PATIENT).toBe('1,2,3')
+  const { stdout } = await ottla('kafka-metadata-quorum describe --replication')
+  const [, directoryId] = /^2\s+(\S+)/m.exec(stdout) ?? []
+  await ottla(`kafka-metadata-quorum remove-controller -i 2 -d=${directoryId}`)
+  await expect.poll(voters, PATIENT).toBe('1,3,4')
   const rehearsed = await configOfServe('--data-dir', join(folder, '4'), '--rehearse')
   expect(rehearsed.get('controller.quorum.bootstrap.servers')).toEqual([])
 }, 120_000)
