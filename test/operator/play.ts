@@ -33,10 +33,11 @@ export async function play(seed: number, report: (done: StepReport) => void): Pr
   try {
     await (seed % 2 === 1 ? cluster.startOne() : cluster.startThree())
     await setUp(cluster, clients)
-    if (cluster.nodes.length === 1) await carryOut('grow')
+    if (cluster.nodes.length === 1) await carryOut('grow').then(() => carryOut('replace a disk'))
+    const early = begun.length
     // `Object.keys` forgets the type of the keys.
     for (const step of shuffled(Object.keys(PROCEDURES) as Step[], random)) {
-      if (step !== 'grow' && !begun.includes(step)) await carryOut(step)
+      if (step !== 'grow' && !begun.includes(step, early)) await carryOut(step)
     }
   } catch (cause) {
     const steps = ['set-up', ...begun].join(', ')

@@ -64,8 +64,8 @@ async function grow(cluster: Cluster, random: SeededRandom): Promise<string> {
     node.command = `${command} -c server.properties`
     await node.start(cluster.main)
     cluster.nodes.push(node)
+    mayDropOptions(node, random)
   }
-  for (const node of cluster.nodes) mayDropOptions(node, random)
   Object.assign(cluster.settings, OF_THREE)
   return move(cluster, commandOf('cluster', 'ottla cluster rebalance --replicas'))
 }
@@ -142,7 +142,8 @@ async function replaceDisk(cluster: Cluster, random: SeededRandom): Promise<stri
   for (const node of shuffled([cluster.nodes[0]!, random.pick(cluster.nodes.slice(1))], random)) {
     await node.process?.stop()
     node.replaceDisk()
-    const joins = !('controller.quorum.voters' in node.properties)
+    const isJoinable = node.command.includes('--joinable')
+    const joins = !isJoinable && !('controller.quorum.voters' in node.properties)
     if (joins) {
       // Only its disk knew its id, and the node that it has joined may be gone.
       const { address } = random.pick(cluster.nodes.filter((other) => other !== node))
@@ -153,6 +154,8 @@ async function replaceDisk(cluster: Cluster, random: SeededRandom): Promise<stri
     await node.start(cluster.main)
     await whenInSync(cluster)
     await whenAllVote(cluster)
+    // The first node comes back with --join the next time.
+    if (isJoinable) node.command = `ottla serve ${node.options}`
     notes.push(`node ${node.id} ${joins ? 'with --join' : 'as usual'}`)
   }
   return notes.join(', ')

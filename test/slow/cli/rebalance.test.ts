@@ -191,6 +191,15 @@ describe('ottla cluster rebalance and drain', () => {
     await expect.poll(() => throttles('unread')).toEqual([])
   })
 
+  it('cancel the new copies of --replicas at Ctrl-C', async () => {
+    await createSkewed('growing', 100)
+    const stopped = await startSlowly('cluster rebalance --replicas 4')
+    stopped.process.kill('SIGINT')
+    expect(await stopped.end()).toMatchObject({ code: 1 })
+    await expect.poll(moving).toBe(NONE_MOVING)
+    expect((await layoutOf('growing')).replicas).toEqual([8, 8, 8, 0])
+  })
+
   it('cancel at Ctrl-C, and take over after a crash, but keep what an operator has set', async () => {
     await createSkewed('large', 100)
     await told(`config set --broker 1 ${LEADER_RATE}=999999999`)

@@ -66,6 +66,15 @@ describe('a restored cluster', () => {
     ])
   })
 
+  it('can create topics, though the old default needs more brokers than it has', async () => {
+    const { site, old } = await withEvents()
+    await old.ask('config set default.replication.factor=3')
+    await old.broker.stop('alone')
+    const { node } = await site.restored()
+    await node.ask('topic create later')
+    expect(await node.ask('topic list')).toContain('later')
+  })
+
   it('has groups at their offsets, or at the end, also when it is restored again', async () => {
     const { site, old } = await withEvents()
     await old.ask('group seek behind -t events --to 1')
