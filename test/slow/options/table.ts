@@ -516,7 +516,7 @@ export const STARTS: readonly Record<string, Option>[] = [
   },
   {
     joinable: {
-      spell: spelled('--joinable'),
+      spell: keyed('--joinable', 'ottla.joinable.enable'),
       needs: ['host', 'port'],
       async probe(trial) {
         const line = `serve --join ${trial.started.brokers} --host ${HOST} -p 0 --memory`
