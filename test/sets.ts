@@ -72,7 +72,7 @@ export const SETS = {
       'security/sasl': 'http-login,oauth-bearer',
       services: 'new-topics,own-topics,secret-commands,secrets,state-topics',
       'services/connect/files': 'changing-types,exactly-once,options',
-      'services/console': 'acting,copying,services',
+      'services/console': 'acting,copying,outages,search,services,stuck',
       'services/registry': 'lasting-ids,registry,stored-versions',
       'services/schemas': '*-properties,json-schema,record-decoder,samples,schema-workers',
       'services/sql': 'changing-json,other-dialects',

@@ -12,9 +12,11 @@ import { checkCopying } from './copying.ts'
 import { checkLooks } from './looks.ts'
 import { checkManaging } from './managing.ts'
 import { checkOrigins } from './origins.ts'
+import { checkOutages } from './outages.ts'
+import { checkSearching } from './searching.ts'
 import { startShop } from './shop.ts'
 import { checkSql } from './sql.ts'
-import { rowOf, visiting } from './visit.ts'
+import { press, rowOf, visiting } from './visit.ts'
 
 /** The web console as a person uses it, beside a stock client. */
 const server = await startServer()
@@ -59,6 +61,8 @@ await check(
     visit('', async (page) => {
       await page.getByText('Nothing needs attention.').waitFor()
       await rowOf(page, 'billing').getByText('120').waitFor()
+      equal(await page.getByRole('link', { name: 'MQTT' }).count(), 0)
+      await press(page, 'Other services')
       await page.getByRole('link', { name: 'MQTT' }).click()
       await page.getByText('ottla serve --with console,mqtt').waitFor()
       await page.goto(`${url}/#/?search=pay`)
@@ -139,6 +143,8 @@ if (server.kind !== 'external') {
 }
 
 await checkOrigins(browser)
+await checkSearching(browser)
+await checkOutages(browser)
 
 const shop = await startShop()
 await checkLooks(browser, shop)

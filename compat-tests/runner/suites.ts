@@ -352,7 +352,7 @@ export const suites: readonly Suite[] = [
   {
     name: 'browser',
     what: 'the web console in Chromium',
-    limitMs: minutes(12),
+    limitMs: minutes(15),
     lane: 'busy',
     ownBroker: true,
     prepare() {

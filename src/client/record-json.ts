@@ -4,6 +4,7 @@ import type { ReceivedRecord } from './received-records.ts'
 export interface Decoded {
   readonly key?: string | undefined
   readonly value?: string | undefined
+  readonly headers?: readonly (string | undefined)[] | undefined
 }
 
 /**
@@ -13,7 +14,7 @@ export interface Decoded {
  */
 export function recordToJson(record: ReceivedRecord, decoded: Decoded = {}): string {
   const { topic, partition, offset, timestampMs, key, value, headers } = record
-  const texts = headers.map((header) => inJson('value', header.value))
+  const texts = headers.map((header, at) => inJson('value', header.value, decoded.headers?.[at]))
   const named = Object.fromEntries(headers.map((header, at) => [header.key, texts[at]?.['value']]))
   const names = Object.keys(named)
   const isWhole = headers.every(

@@ -168,7 +168,6 @@ describe('conventions', () => {
       'metadata-delta.ts replay': 99,
       'overview.tsx Page': 79,
       'produce.ts produce': 71,
-      'reading.ts useRecords': 87,
       'serve-parent.ts serveParent': 71,
       'sink.ts sinkOf': 79,
       'streaming-pull.ts streamingPullOf': 92,

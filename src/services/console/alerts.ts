@@ -2,6 +2,7 @@ import { stateOf } from '../connect/rest/progress-text.ts'
 import type { List } from '../offers.ts'
 import { connectorsData } from './connectors.ts'
 import type { AlertData } from './data.ts'
+import { promptly } from './outages.ts'
 import { type ConsoleRequest, partOfView } from './request.ts'
 import { queriesData } from './sql.ts'
 
@@ -48,7 +49,7 @@ export async function serviceAlerts(request: ConsoleRequest): Promise<AlertData[
         return rows
       },
     )
-    return listing === undefined ? [] : read(kind, page, listing)
+    return listing === undefined ? [] : read(kind, page, promptly(request.client, listing))
   }
   const [connectors, queries, webhooks, subscriptions] = await Promise.all([
     read('Connectors', 'connectors', connectorsData(request)),

@@ -4,6 +4,7 @@ import { analyzeTopic } from '../analysis/analyze.ts'
 import type { TopicAnalysis } from '../analysis/report.ts'
 import { authorize, type ConsoleRequest, chargeReading, decodingFor } from './request.ts'
 import { maySeeSizes } from './sizes.ts'
+import { allChosen } from './topics.ts'
 
 /** The sample is smaller than that of the command, so that it takes about a second. */
 const SAMPLE = { records: 20_000, bytes: 20_000_000 }
@@ -16,6 +17,7 @@ export async function analysisData(request: ConsoleRequest): Promise<TopicAnalys
   request.http.onClose(() => {
     hasLeft = true
   })
+  await allChosen(client, name)
   const free = request.exportSlots.take(request.callerName)
   try {
     return await analyzeTopic(client, name, {

@@ -4,12 +4,13 @@ import { describeConnector } from '../connect/runtime/description.ts'
 import { CONNECTORS } from '../connect/runtime/names.ts'
 import { mayChange, maySee } from '../jobs/access.ts'
 import { descriptionOf } from '../jobs/description.ts'
+import { promptly } from './outages.ts'
 import type { ConsoleRequest } from './request.ts'
 
 export async function connectorsData(request: ConsoleRequest): Promise<ConnectorData[]> {
   const { client, user } = request
   const store = request.queryStores.of(client, CONNECTORS)
-  await store.catchUp()
+  await promptly(client, store.catchUp())
   const nowMs = client.world.clock.now()
   return store.listed
     .filter((job) => maySee(user, job))

@@ -3,7 +3,7 @@ import type { ReceivedRecord } from '../../client/received-records.ts'
 import type { Decoded } from '../../client/record-json.ts'
 import { dateAt } from '../../env/node/date-at.ts'
 import { textCell } from './csv-cell.ts'
-import { CONTROL } from './fields.ts'
+import { CONTROL } from './decoders.ts'
 
 /** Without the byte order mark, Excel does not take the file for UTF-8. */
 export const CSV_HEAD = '\ufeffpartition,offset,timestamp,key,value,headers\r\n'
@@ -18,7 +18,8 @@ export function csvRow(record: ReceivedRecord, decoded: Decoded = {}): string {
   const { partition, offset, timestampMs, key, value, headers } = record
   const isTime = timestampMs >= 0 && timestampMs <= LATEST_MS
   const named = headers.map(
-    (each) => `${JSON.stringify(each.key)}:${JSON.stringify(textOf(each.value))}`,
+    (each, at) =>
+      `${JSON.stringify(each.key)}:${JSON.stringify(decoded.headers?.[at] ?? textOf(each.value))}`,
   )
   const cells = [
     String(partition),

@@ -2,7 +2,12 @@
 // nothing.
 
 export interface SessionData {
-  readonly pages: readonly { readonly name: string; readonly title: string }[]
+  readonly pages: readonly {
+    readonly name: string
+    readonly title: string
+    /** True if the page's service does not run beside the console. */
+    readonly isOff?: boolean
+  }[]
   /** The services beside the console, by their names for `--with`. Undefined without a broker. */
   readonly services?: readonly string[]
   /** The ports of the consoles of other nodes on this host. */
@@ -19,6 +24,10 @@ export interface ClusterData {
   readonly leaderless: number
   readonly underReplicated: number
   readonly brokers: readonly BrokerData[]
+  /** The brokers that are fenced or do not answer. An unknown address is empty. */
+  readonly unavailable: readonly BrokerData[]
+  /** Why the metadata may be out of date, such as a missing quorum. */
+  readonly problem: string | undefined
 }
 
 export interface AlertData {
@@ -33,7 +42,7 @@ export interface AlertData {
 
 export interface OverviewData {
   readonly brokers: number
-  /** The number of brokers that have replicas, and are not available. */
+  /** The number of brokers that are not available. */
   readonly missingBrokers: number
   /** The counts of topics and partitions leave out internal topics. */
   readonly topics: number
@@ -51,6 +60,10 @@ export interface TrafficData {
   readonly topics: readonly (readonly [name: string, perSecond: number])[]
   readonly groups: readonly (readonly [groupId: string, lag: number])[]
   readonly alerts: readonly AlertData[]
+  /** Groups that may be stuck, which the console cannot tell, or not yet. */
+  readonly doubts: readonly AlertData[]
+  /** False if the latest figures lack partitions or groups. */
+  readonly isWhole: boolean
 }
 
 export interface TopicClientsData {
@@ -149,16 +162,24 @@ export interface SettingData {
   readonly documentation: string
 }
 
+/** The values of `keyDecoder`, `valueDecoder` and `headerDecoder` in a query. */
+export const DECODERS = ['auto', 'text', 'integer', 'unsigned', 'float', 'hex', 'base64'] as const
+export type Decoder = (typeof DECODERS)[number]
+
 /** A position in each partition, such as `0:17,1:4`. */
 export type Cursor = string
+
+export const PAGE_RECORDS = 50
 
 export interface RecordsData {
   readonly records: readonly RecordData[]
   /** Says which batches on this page cannot be read, and why. */
   readonly unreadable: readonly string[]
+  /** Sentences that name the partitions that were not read, and schemas that were not applied. */
+  readonly gaps: readonly string[]
   /** Where the next page begins, in the same direction. */
   readonly position: Cursor
-  /** Whether no records are left in the direction of reading. */
+  /** Whether no records are left in the direction of reading, apart from `gaps`. */
   readonly isComplete: boolean
   /** Number of records read, which is larger than that of `records` if they were filtered. */
   readonly scanned: number
@@ -290,6 +311,7 @@ export interface GroupData {
 export interface GroupDetails {
   readonly groupId: string
   readonly state: string
+  readonly isShareGroup: boolean
   readonly assignor: string
   readonly coordinator: number
   readonly timeMs: number
@@ -319,6 +341,10 @@ export interface ProgressData {
   readonly lag?: number
   /** The age of the first record that is not committed. Undefined if it was not read. */
   readonly lagSeconds: number | undefined
+  /** The offset of the first record that waits for the group, if the visitor may read it. */
+  readonly nextOffset: number | undefined
+  readonly topicId: string | undefined
+  readonly isStuck: boolean
   /** The client ids of the members that read the partition. */
   readonly readBy: readonly string[]
 }
@@ -377,6 +403,9 @@ export interface AclData {
   readonly resourceName: string
   readonly isPrefix: boolean
 }
+
+/** The header in which a list says what it may lack, as percent-encoded sentences. */
+export const GAPS_HEADER = 'ottla-gaps'
 
 /** The body of every response that is not a success. */
 export interface ProblemData {

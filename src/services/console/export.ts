@@ -7,7 +7,8 @@ import { Slots } from '../../http/slots.ts'
 import { type OffsetRange, offsetsIn } from '../analysis/strata.ts'
 import { CSV_HEAD, csvRow } from './csv.ts'
 import type { ExportSize } from './data.ts'
-import { decodedInTurns } from './decoding.ts'
+import { decodersIn } from './decoders.ts'
+import { decodedInTurns, exportedTexts } from './decoding.ts'
 import { committedRanges } from './ranges.ts'
 import { isEmpty } from './record-pages.ts'
 import { recordsAt, scan } from './record-scan.ts'
@@ -89,6 +90,7 @@ async function* partsOf(
   const { client, user, name } = request
   const { clock } = client.world
   const toJson = strictDecodingFor(request, name)
+  const decoders = decodersIn(request.query)
   let hasLeft = false
   request.http.onClose(() => {
     hasLeft = true
@@ -113,8 +115,8 @@ async function* partsOf(
         quota = quotaOf(request)
       }
       if (hasLeft) return
-      for await (const some of decodedInTurns(await select(records), toJson, clock)) {
-        for (const [record, decoded] of some) part += line(record, decoded)
+      for await (const some of decodedInTurns(await select(records), decoders, toJson, clock)) {
+        for (const each of some) part += line(each.record, exportedTexts(each, decoders))
         if (part.length < PART_CHARACTERS) continue
         yield part
         part = ''

@@ -5,24 +5,32 @@ import {
   isList,
   MAX_NUMBER_LENGTH,
   member,
-  parseExactJson,
 } from '../../base/json/exact-json.ts'
-import { type Search, searchFor } from '../../base/text-search.ts'
-import type { ReceivedRecord } from '../../client/received-records.ts'
-import type { Decoded } from '../../client/record-json.ts'
 import { HttpError } from '../../http/http-error.ts'
+import type { Field } from './decoders.ts'
+import type { DecodedRecord } from './decoding.ts'
+import { jsonIn } from './json-text.ts'
+import { type Match, matchFor } from './text-match.ts'
 
 export type Condition = (fields: RecordFields) => boolean
 
 type Part = 'key' | 'value'
-/** Tests all occurrences of a field: it may be in each element of a list, or in several headers. */
-type Test = (found: readonly string[], wanted: string, indexIn: Search) => boolean
+
+/** All occurrences of a field: it may be in each element of a list, or in several headers. */
+interface Found {
+  readonly texts: readonly string[]
+  /** Other ways in which the page or the bytes spell these texts. They have no order. */
+  readonly spellings: readonly string[]
+}
+
+type Test = (found: Found, wanted: string, match: Match) => boolean
 
 const ordered =
   (isWanted: (order: number) => boolean): Test =>
-  (found, wanted) =>
-    found.some((text) => isWanted(compare(text, wanted)))
-const equals = ordered((order) => order === 0)
+  ({ texts }, wanted) =>
+    texts.some((text) => isWanted(compare(text, wanted)))
+const equals: Test = ({ texts, spellings }, wanted) =>
+  texts.some((text) => compare(text, wanted) === 0) || spellings.includes(wanted)
 
 const TESTS: ReadonlyMap<string, Test> = new Map<string, Test>([
   ['eq', equals],
@@ -31,9 +39,9 @@ const TESTS: ReadonlyMap<string, Test> = new Map<string, Test>([
   ['ge', ordered((order) => order >= 0)],
   ['lt', ordered((order) => order < 0)],
   ['le', ordered((order) => order <= 0)],
-  ['has', (found, _, indexIn) => found.some((text) => indexIn(text.toLowerCase()) !== -1)],
-  ['set', (found) => found.length > 0],
-  ['unset', (found) => found.length === 0],
+  ['has', ({ texts, spellings }, _, match) => texts.some(match) || spellings.some(match)],
+  ['set', ({ texts }) => texts.length > 0],
+  ['unset', ({ texts }) => texts.length === 0],
 ])
 
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?$/
@@ -52,69 +60,74 @@ export function conditionOf(field: string, operator: string, wanted: string): Co
   if (field === '' || field.length > MAX_FIELD_LENGTH) {
     throw new HttpError(400, `the name of a field has 1 to ${MAX_FIELD_LENGTH} characters`)
   }
-  const indexIn = searchFor(wanted.toLowerCase())
+  const match = matchFor(wanted)
   const [, header] = /^headers\.(.+)$/s.exec(field) ?? []
-  if (header !== undefined) return (fields) => test(fields.headers(header), wanted, indexIn)
+  if (header !== undefined) return (fields) => test(fields.headers(header), wanted, match)
   const [, part = 'value', path = ''] = /^(key|value)(?:\.(.+))?$/s.exec(field) ?? [
     '',
     'value',
     field,
   ]
-  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path), wanted, indexIn)
+  return (fields) => test(fields.at(part === 'key' ? 'key' : 'value', path), wanted, match)
 }
 
 /** The texts in a record. Its JSON is parsed once, when a condition needs it. */
 export class RecordFields {
-  readonly #record: ReceivedRecord
-  readonly #decoded: Decoded
-  readonly #json: { [Name in Part]?: ExactJson } = {}
+  readonly #record: DecodedRecord
+  readonly #json: { [Name in Part]?: readonly ExactJson[] } = {}
 
-  constructor(record: ReceivedRecord, decoded: Decoded = {}) {
+  constructor(record: DecodedRecord) {
     this.#record = record
-    this.#decoded = decoded
   }
 
-  /** Reports whether `indexIn` finds its text in the lower-cased key, value or a header. */
-  contains(indexIn: Search): boolean {
-    const has = (text: string | undefined) =>
-      text !== undefined && indexIn(text.toLowerCase()) !== -1
-    return (
-      has(this.#text('value')) ||
-      has(this.#text('key')) ||
-      this.#record.headers.some(({ value }) => has(value?.toString()))
-    )
+  /** Reports whether the key, the value, or the value of a header matches. */
+  contains(match: Match): boolean {
+    const { key, value, headers } = this.#record
+    const has = (field: Field | null, of = spellingsOf) => field !== null && of(field).some(match)
+    return has(value) || has(key) || headers.some((each) => has(each.value, headerSpellings))
   }
 
-  headers(name: string): readonly string[] {
-    return this.#record.headers.flatMap(({ key, value }) =>
-      key === name && value !== null ? [value.toString()] : [],
-    )
+  hasHeader(lowerCaseName: string): boolean {
+    return this.#record.headers.some(({ name }) => name.toLowerCase() === lowerCaseName)
   }
 
-  /** Returns the texts at a path in the key or the value. Null counts as missing. */
-  at(part: Part, path: string): readonly string[] {
-    if (path === '' && this.#decoded[part] === undefined) {
-      const text = this.#text(part)
-      return text === undefined ? [] : [text]
-    }
-    if (this.#json[part] === undefined) this.#json[part] = jsonIn(this.#text(part))
-    return textsAt(this.#json[part], path)
+  headers(name: string): Found {
+    const fields = this.#record.headers.flatMap((each) => (each.name === name && each.value) || [])
+    return { texts: fields.flatMap(wholeTexts), spellings: fields.flatMap(headerSpellings) }
   }
 
-  #text(part: Part): string | undefined {
-    return this.#decoded[part] ?? this.#record[part]?.toString()
+  /** Returns what is at a path in the key or the value. Null counts as missing. */
+  at(part: Part, path: string): Found {
+    const field = this.#record[part]
+    if (field === null) return { texts: [], spellings: [] }
+    if (path === '') return { texts: wholeTexts(field), spellings: spellingsOf(field) }
+    // JSON with one byte that is no UTF-8 is shown with dots, and still has members.
+    this.#json[part] ??= (field.form === 'dots' ? spellingsOf(field) : [field.text]).map(jsonIn)
+    const texts = this.#json[part].flatMap((json) => textsAt(json, path))
+    return { texts, spellings: texts.flatMap(escapedForms) }
   }
 }
 
-function jsonIn(text: string | undefined): ExactJson {
-  // This test saves texts that are clearly not JSON the cost of an exception.
-  if (text === undefined || !/^\s*[[{"\d-]/.test(text)) return null
-  try {
-    return parseExactJson(text)
-  } catch (error) {
-    if (error instanceof SyntaxError) return null
-    throw error
-  }
+/** Returns a field's text. A string with a schema loses its quotes, and a list gives its items. */
+function wholeTexts({ text, form }: Field): readonly string[] {
+  const isJson = form === 'schema' && text !== 'true' && text !== 'false'
+  return isJson ? textsAt(jsonIn(text), '') : [text]
+}
+
+/** Returns the text that the page shows, and the text in the bytes if that is another. */
+function spellingsOf({ text, source }: Field): readonly string[] {
+  return source === text ? [text] : [text, source]
+}
+
+/** A header may look like data with a schema only by chance, so its bytes always count. */
+function headerSpellings(field: Field): readonly string[] {
+  return field.form === 'schema' ? [field.text, field.bytes.toString()] : spellingsOf(field)
+}
+
+/** Returns how a string looks between the quotes of JSON, where PHP also escapes slashes. */
+function escapedForms(text: string): readonly string[] {
+  const escaped = JSON.stringify(text).slice(1, -1)
+  return [escaped, escaped.replaceAll('/', '\\/')]
 }
 
 /** Returns the texts at a path. Names may have dots. Without an index, all list items count. */

@@ -6,7 +6,8 @@ import {
   type GroupProgress,
   wholeProgress,
 } from '../../client/group-offsets.ts'
-import { type GroupListing, listGroups } from '../../client/groups.ts'
+import type { GroupListing } from '../../client/groups.ts'
+import { knownGroups } from '../../client/partial-reads.ts'
 import { shareProgress } from '../../client/share-offsets.ts'
 import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
@@ -14,10 +15,12 @@ import { totalLag } from '../../client/uncommitted-lag.ts'
 import { eachInChunks } from '../../env/time-budget.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { Operation, ResourceType } from '../../security/acls/acl.ts'
-import { ifAllowed, ifAnswered } from '../refusals.ts'
+import { ifAllowed } from '../refusals.ts'
 import type { GroupData, GroupDetails } from './data.ts'
+import { ifKnown, promptly } from './outages.ts'
 import { recordsAt } from './record-scan.ts'
 import { authorize, type ConsoleRequest } from './request.ts'
+import { topicIds } from './same-topic.ts'
 
 /** Above this number, asking for the progress of every group would be a burden on the cluster. */
 const MAX_MEASURED_GROUPS = 200
@@ -31,7 +34,9 @@ export async function groupsData(request: ConsoleRequest): Promise<GroupData[]> 
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await ifAnswered(progressOf(request, groupId)) : undefined
+      const progress = isMeasured
+        ? await ifKnown(request.client, progressOf(request, groupId))
+        : undefined
       return { groupId, type, state, ...(progress === undefined ? {} : summaryOf(progress)) }
     }),
   )
@@ -50,13 +55,13 @@ export async function groupsOfTopic(request: ConsoleRequest): Promise<GroupData[
     throw new HttpError(400, `the groups of a topic are found among at most ${MAX_ASKED_GROUPS}`)
   }
   const reads = await eachInChunks(client.world.clock, all, (group) =>
-    ifAllowed(isReader(request, group, ofTopic)),
+    ifAllowed(promptly(client, isReader(request, group, ofTopic))),
   )
   const groups = all.filter((_, index) => reads[index] === true)
   const isMeasured = groups.length <= MAX_MEASURED_GROUPS
   return Promise.all(
     groups.map(async ({ groupId, type, state }) => {
-      const progress = isMeasured ? await ifAnswered(progressOf(request, groupId)) : undefined
+      const progress = isMeasured ? await ifKnown(client, progressOf(request, groupId)) : undefined
       if (progress === undefined) return { groupId, type, state }
       const partitions = progress.partitions.filter(({ topic }) => topic === name)
       const ages = await lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS / groups.length)
@@ -76,10 +81,30 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
   authorize(user, 'DESCRIBE', 'GROUP', groupId)
   const { group, partitions } = await progressOf(request, groupId)
   const timeMs = client.world.clock.now()
-  const ages = await lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS)
+  const stuck = new Set(
+    request.sampler
+      .waitsOf(client)
+      .filter((each) => each.groupId === groupId && each.verdict === 'stuck')
+      .map((each) => `${partitionKey(each)} ${each.committed}`),
+  )
+  const isStuck = (each: GroupPartition) =>
+    stuck.has(`${partitionKey(each)} ${each.committed?.offset}`)
+  const urgentFirst = partitions.toSorted(
+    (one, other) =>
+      Number(isStuck(other)) - Number(isStuck(one)) || (other.lag ?? 0) - (one.lag ?? 0),
+  )
+  const [ages, next, ids] = await Promise.all([
+    lagsInSeconds(request, partitions, MAX_TIMED_PARTITIONS),
+    nextOffsets(request, urgentFirst),
+    topicIds(
+      client,
+      partitions.map(({ topic }) => topic),
+    ),
+  ])
   return {
     groupId,
     state: group.state,
+    isShareGroup: group.kind === 'share',
     assignor: group.assignor,
     coordinator: group.coordinator.id,
     timeMs,
@@ -92,15 +117,21 @@ export async function groupDetails(request: ConsoleRequest): Promise<GroupDetail
       host: host.replace(/^\//, ''),
       partitions: assignment.length,
     })),
-    partitions: partitions.map(({ topic, partition, committed, endOffset, lag, members }) => ({
-      topic,
-      partition,
-      ...(endOffset === undefined ? {} : { endOffset }),
-      ...(committed === undefined ? {} : { committedOffset: committed.offset }),
-      ...(lag === undefined ? {} : { lag }),
-      lagSeconds: ages.get(partitionKey({ topic, partition })),
-      readBy: members.map(({ clientId }) => clientId),
-    })),
+    partitions: partitions.map((each) => {
+      const { topic, partition, committed, endOffset, lag, members } = each
+      return {
+        topic,
+        partition,
+        ...(endOffset === undefined ? {} : { endOffset }),
+        ...(committed === undefined ? {} : { committedOffset: committed.offset }),
+        ...(lag === undefined ? {} : { lag }),
+        lagSeconds: ages.get(partitionKey(each)),
+        nextOffset: next.get(partitionKey(each)),
+        topicId: ids.get(topic),
+        isStuck: isStuck(each),
+        readBy: members.map(({ clientId }) => clientId),
+      }
+    }),
   }
 }
 
@@ -109,17 +140,19 @@ export async function progressOf(
   { client, user }: ConsoleRequest,
   groupId: string,
 ): Promise<GroupProgress> {
-  const [group] = await describeAnyGroups(client, [groupId])
+  const [group] = await promptly(client, describeAnyGroups(client, [groupId]))
   if (group === undefined) throw new HttpError(404, `there is no group ${groupId}`)
-  const progress = await wholeProgress(client, group)
+  const progress = await promptly(client, wholeProgress(client, group))
   const partitions = progress.partitions.filter(({ topic }) =>
     user.may(Operation.DESCRIBE, ResourceType.TOPIC, topic),
   )
   return { ...progress, partitions }
 }
 
-async function visibleGroups({ client, user }: ConsoleRequest): Promise<GroupListing[]> {
-  return (await listGroups(client)).filter(({ groupId }) =>
+async function visibleGroups({ client, user, gaps }: ConsoleRequest): Promise<GroupListing[]> {
+  const known = await promptly(client, knownGroups(client))
+  if (known.gaps.length > 0) gaps.push(`Groups may be missing: ${known.gaps.join('; ')}.`)
+  return known.groups.filter(({ groupId }) =>
     user.may(Operation.DESCRIBE, ResourceType.GROUP, groupId),
   )
 }
@@ -158,7 +191,7 @@ async function lagsInSeconds(
       partition,
       offset: committed?.offset ?? endOffset - lag,
     }))
-  const records = await ifAnswered(recordsAt(client, behind))
+  const records = await ifKnown(client, recordsAt(client, behind))
   const nowMs = client.world.clock.now()
   for (const [index, position] of records === undefined ? [] : behind.entries()) {
     // If no record was found, only a transaction marker is left, and the age is 0.
@@ -166,6 +199,27 @@ async function lagsInSeconds(
     if (timestampMs >= 0) ages.set(partitionKey(position), Math.max(0, nowMs - timestampMs) / 1_000)
   }
   return ages
+}
+
+/**
+ * Returns the offset of the first committed record at or after a group's offset, by partition.
+ * Where the group has no offset, that is the oldest record.
+ */
+async function nextOffsets(
+  { client, user }: ConsoleRequest,
+  partitions: readonly GroupPartition[],
+) {
+  const positions = partitions
+    .filter(({ endOffset, lag }) => endOffset !== undefined && lag !== 0)
+    .filter(({ topic }) => user.may(Operation.READ, ResourceType.TOPIC, topic))
+    .slice(0, MAX_TIMED_PARTITIONS)
+    .map(({ topic, partition, committed }) => ({
+      topic,
+      partition,
+      offset: committed?.offset ?? 0,
+    }))
+  const records = await ifKnown(client, recordsAt(client, positions, 'read_committed'))
+  return new Map(records?.flatMap((each) => (each ? [[partitionKey(each), each.offset]] : [])))
 }
 
 /** Returns the largest age, or undefined if it would be 0 only because some ages are unknown. */

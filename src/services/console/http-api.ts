@@ -13,7 +13,7 @@ import type { SchemaEncoder } from '../schemas/schema-encoder.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import { Body } from './body.ts'
 import type { ConsoleLogin } from './console-login.ts'
-import type { ProblemData, SessionData } from './data.ts'
+import { GAPS_HEADER, type ProblemData, type SessionData } from './data.ts'
 import { newExportSlots } from './export.ts'
 import { PAGES } from './pages.ts'
 import type { QueryStores } from './query-stores.ts'
@@ -27,12 +27,12 @@ export interface ConsoleOptions {
   readonly writes: boolean
   readonly login: ConsoleLogin
   readonly decoder: RecordDecoder
-  readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
   readonly tasks: RequestedTasks
   readonly queryStores: QueryStores
   readonly sampler: Sampler
   readonly offers: Offers | undefined
+  readonly whyNotReady: ConsoleRequest['whyNotReady']
   readonly host: string
   readonly peerPorts: readonly string[]
   readonly logger: Pick<Logger, 'info'>
@@ -40,6 +40,7 @@ export interface ConsoleOptions {
 
 /** The limit on a request body leaves room for a record of 1 MiB, which is larger as JSON. */
 const MAX_BODY_BYTES = 4 * 1024 * 1024
+const MAX_GAPS_BYTES = 1_000
 const ONLY_READS = 'the console only reads'
 /** These headers forbid frames, in which another site could trick a visitor into clicks. */
 const NO_FRAMES = { 'content-security-policy': "frame-ancestors 'none'", 'x-frame-options': 'DENY' }
@@ -60,12 +61,20 @@ export function consoleApi(options: ConsoleOptions): HttpApi {
       name: parameters['name'] ?? '',
       parameters,
       query: request.query,
+      gaps: [],
       ...shared,
       ...caller,
     } satisfies ConsoleRequest
   }
   const showing = (show: View[1]) =>
-    handlerOf(async (request, parameters) => show(await requestOf(request, parameters)))
+    handlerOf(async (http, parameters) => {
+      const request = await requestOf(http, parameters)
+      const data = await show(request)
+      if (request.gaps.length === 0) return data
+      const text = Buffer.from(request.gaps.join(' ')).toString('utf8', 0, MAX_GAPS_BYTES)
+      const gaps = encodeURIComponent(text)
+      return new Download(withHeaders(jsonResponse(200, data ?? {}), { [GAPS_HEADER]: gaps }))
+    })
   const acting = (action: Action) =>
     handlerOf(async (request, parameters) => {
       if (!writes) throw new HttpError(405, ONLY_READS, { allow: 'GET' })
@@ -135,7 +144,11 @@ function sessionData(
   const { name } = user.principal
   const reason = writes ? whyReadOnly : 'it was started without --write'
   return {
-    pages: PAGES.map(({ name, title }) => ({ name, title })),
+    pages: PAGES.map(({ name, title, service, worksAlone }) => ({
+      name,
+      title,
+      ...(service && !(offers ? offers[service] : worksAlone) && { isOff: true }),
+    })),
     peerPorts,
     ...(offers === undefined ? {} : { services: Object.keys(offers) }),
     ...(name === ANONYMOUS.name ? {} : { user: name }),

@@ -6,6 +6,7 @@ import { InputError } from '../input/input-error.ts'
 import { KEY_ENCODINGS, keyBytesOf } from '../input/key-encodings.ts'
 import { keyAsJson } from '../input/key-field.ts'
 import type { KeyData } from './data.ts'
+import { promptly } from './outages.ts'
 import { shown } from './records.ts'
 import {
   authorize,
@@ -21,8 +22,8 @@ const readers = new WeakMap<KafkaClient, KeyReader>()
 
 /**
  * Returns a page of the records of a key, the newest first. Parameters of the query: `key`;
- * `encoding`, which may also be `schema` for the subject `TOPIC-key`; `asOf` in ms; and `before`,
- * an offset.
+ * `encoding`, which may also be `int32`, `int64`, or `schema` for the subject `TOPIC-key`; `asOf`
+ * in ms; and `before`, an offset.
  */
 export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
   const { client, user, name, query } = request
@@ -33,7 +34,7 @@ export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
   })
   const reader = getOrMake(readers, client, () => new KeyReader(client))
   const selection = { asOfMs, beforeOffset, maxRecords: PAGE }
-  const page = await reader.read(name, await keyIn(request), selection)
+  const page = await promptly(client, reader.read(name, await keyIn(request), selection))
   const { partition, expectedOffset, records, next } = page
   chargeReading(
     request,
@@ -42,7 +43,7 @@ export async function keyHistory(request: ConsoleRequest): Promise<KeyData> {
   return {
     partition,
     expectedOffset,
-    records: await shown(client, records, decodingFor(request, name)),
+    records: await shown(client, records, query, decodingFor(request, name)),
     ...(next?.beforeOffset === undefined ? {} : { before: next.beforeOffset }),
   }
 }
@@ -52,6 +53,7 @@ async function keyIn(request: ConsoleRequest): Promise<Buffer> {
   if (given === 'schema') {
     return encodeWithSchema(request, 'key', { subject: `${request.name}-key` }, keyAsJson(text))
   }
+  if (given === 'int32' || given === 'int64') return integerKey(text, given === 'int32' ? 32 : 64)
   const encoding = KEY_ENCODINGS.find((each) => each === given)
   if (encoding === undefined) throw new HttpError(400, `"${given}" is not an encoding of keys`)
   try {
@@ -59,4 +61,13 @@ async function keyIn(request: ConsoleRequest): Promise<Buffer> {
   } catch (error) {
     throw error instanceof InputError ? new HttpError(400, error.message) : error
   }
+}
+
+function integerKey(text: string, bits: number): Buffer {
+  if (!/^-?\d{1,19}$/.test(text) || BigInt.asIntN(bits, BigInt(text)) !== BigInt(text)) {
+    throw new HttpError(400, `the key is not an integer of ${bits} bits`)
+  }
+  const bytes = Buffer.alloc(8)
+  bytes.writeBigInt64BE(BigInt(text))
+  return bytes.subarray(-bits / 8)
 }

@@ -3,6 +3,7 @@ import type { JsonObject } from '../../base/json/json.ts'
 import { isLoopback } from '../../base/loopback.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { Changes, List, Offers, Order } from '../offers.ts'
+import { promptly } from './outages.ts'
 import { type Action, type ConsoleRequest, forLog, numberIn, type View } from './request.ts'
 import { isLocal } from './write-access.ts'
 
@@ -16,10 +17,11 @@ export function listView<Name extends keyof Offers>(
   service: Name,
   listOf: (offer: NonNullable<Offers[Name]>) => List<unknown>,
 ): View[1] {
-  return ({ offers, user, query }) => {
+  return ({ client, offers, user, query }) => {
     const search = (query.get('search') ?? '').trim().toLowerCase()
     const start = numberIn(query.get('start') ?? '0')
-    return listOf(running(offers?.[service], service))(user, { search, start, count: PAGE_ROWS })
+    const list = listOf(running(offers?.[service], service))
+    return promptly(client, list(user, { search, start, count: PAGE_ROWS }))
   }
 }
 
@@ -36,7 +38,7 @@ export function changeAction<Name extends Changing>(service: Name, verb: Verbs[N
 }
 
 export function webhookData(request: ConsoleRequest): Promise<unknown> {
-  return running(request.offers?.http, 'http').webhook(orderOf(request))
+  return promptly(request.client, running(request.offers?.http, 'http').webhook(orderOf(request)))
 }
 
 /** Returns a connector's config for the dialog that edits it, so only to visitors who may write. */

@@ -33,10 +33,9 @@ export async function planReset(request: ConsoleRequest): Promise<OffsetChange[]
   if (only !== null) authorize(user, 'DESCRIBE', 'TOPIC', only)
   const { partitions: read } = await progressOf(request, name)
   const current = new Map(read.map((each) => [partitionKey(each), each.committed?.offset]))
-  // Skip the committed offsets of topics that no longer exist.
-  const alive = read.filter(({ endOffset }) => endOffset !== undefined)
-  const topics = only === null ? [...new Set(alive.map(({ topic }) => topic))].sort() : [only]
-  const ids = await topicIds(client, topics)
+  const ids = await topicIds(client, only === null ? read.map(({ topic }) => topic) : [only])
+  // The committed offsets of topics that no longer exist are left out.
+  const topics = only === null ? [...ids.keys()].flatMap((topic) => topic ?? []).sort() : [only]
   const chosen = topics.map((topic) => allChosen(client, topic, only && query.get('partition')))
   const isShift = typeof destination === 'object' && 'shiftBy' in destination
   const partitions = (await Promise.all(chosen))

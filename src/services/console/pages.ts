@@ -1,3 +1,4 @@
+import type { Offers } from '../offers.ts'
 import { aclsData, addAcl, removeAcl } from './acls.ts'
 import { serviceAlerts } from './alerts.ts'
 import { analysisData } from './analysis.ts'
@@ -12,6 +13,7 @@ import { planReset, resetOffsets } from './offset-reset.ts'
 import { overviewData } from './overview.ts'
 import { rateData } from './rate.ts'
 import { copyData } from './record-copy.ts'
+import { skipRecord } from './record-skip.ts'
 import { oneRecord, pageOfRecords } from './records.ts'
 import { planRedrive, redrive } from './redrive.ts'
 import type { Action, View } from './request.ts'
@@ -27,6 +29,10 @@ export interface PageRow {
   /** The page is at `#/NAME`, and `page/pages/NAME.tsx` exports it as `Page`. */
   readonly name: string
   readonly title: string
+  /** The service without which the navigation has the page under "Other services". */
+  readonly service?: keyof Offers
+  /** Whether the page reads its service's topic, and so has its tab in `ottla console`. */
+  readonly worksAlone?: boolean
   /** The routes that only read. Their paths, like those of `actions`, are below `/api/`. */
   readonly views: readonly View[]
   readonly actions?: readonly Action[]
@@ -84,6 +90,7 @@ export const PAGES: readonly PageRow[] = [
     ],
     actions: [
       ['POST', 'groups/:name/reset', 'reset offsets', resetOffsets],
+      ['POST', 'groups/:name/skip', 'skip a record', skipRecord],
       ['DELETE', 'groups/:name', 'delete a group', deleteGroup],
     ],
   },
@@ -99,6 +106,8 @@ export const PAGES: readonly PageRow[] = [
   {
     name: 'connectors',
     title: 'Connectors',
+    service: 'connect',
+    worksAlone: true,
     views: [
       ['connectors', connectorsData],
       ['connectors/:name/config', connectorConfig],
@@ -120,6 +129,8 @@ export const PAGES: readonly PageRow[] = [
   {
     name: 'schemas',
     title: 'Schemas',
+    service: 'registry',
+    worksAlone: true,
     views: [
       ['schemas', subjectsData],
       ['schemas/:name', subjectDetails],
@@ -135,6 +146,7 @@ export const PAGES: readonly PageRow[] = [
   {
     name: 'webhooks',
     title: 'Webhooks',
+    service: 'http',
     views: [
       ['webhooks', listView('http', ({ webhooks }) => webhooks)],
       ['webhooks/:name', webhookData],
@@ -151,6 +163,7 @@ export const PAGES: readonly PageRow[] = [
   {
     name: 'mqtt',
     title: 'MQTT',
+    service: 'mqtt',
     views: [
       ['mqtt/clients', listView('mqtt', ({ clients }) => clients)],
       ['mqtt/devices', listView('mqtt', ({ devices }) => devices)],
@@ -159,11 +172,13 @@ export const PAGES: readonly PageRow[] = [
   {
     name: 'kinesis',
     title: 'Kinesis',
+    service: 'kinesis',
     views: [['kinesis', listView('kinesis', ({ streams }) => streams)]],
   },
   {
     name: 'pubsub',
     title: 'Pub/Sub',
+    service: 'pubsub',
     views: [['pubsub', listView('pubsub', ({ subscriptions }) => subscriptions)]],
   },
   {

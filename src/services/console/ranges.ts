@@ -23,7 +23,7 @@ export function startIn(query: URLSearchParams): Start {
   return { from, at, given: offsetsOf(CURSORS.has(from) ? at : '') }
 }
 
-export async function wholeRanges(
+async function wholeRanges(
   client: KafkaClient,
   partitions: readonly TopicPartition[],
 ): Promise<readonly OffsetRange[]> {

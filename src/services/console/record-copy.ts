@@ -2,7 +2,8 @@ import { isUtf8 } from 'node:buffer'
 import { recordToJson } from '../../client/record-json.ts'
 import { schemaIdOf } from '../schemas/wire-format.ts'
 import type { CopyData, WholeField } from './data.ts'
-import { CONTROL } from './fields.ts'
+import { CONTROL, decodersIn } from './decoders.ts'
+import { decodeRecords, exportedTexts } from './decoding.ts'
 import { recordIn } from './records.ts'
 import { type ConsoleRequest, strictDecodingFor } from './request.ts'
 import { requireShownTopic } from './same-topic.ts'
@@ -12,8 +13,10 @@ export async function copyData(request: ConsoleRequest): Promise<CopyData> {
   const record = await recordIn(request)
   await requireShownTopic(request)
   const [key, value] = [await decoded(request, record.key), await decoded(request, record.value)]
+  const decoders = decodersIn(request.query)
+  const [shown] = await decodeRecords([record], decoders, strictDecodingFor(request, request.name))
   return {
-    json: recordToJson(record, { key: key?.text, value: value?.text }),
+    json: recordToJson(record, shown && exportedTexts(shown, decoders)),
     key: key ?? plain(record.key),
     value: value ?? plain(record.value),
     headers: record.headers.map((each) => ({ name: each.key, value: plain(each.value) })),

@@ -1,6 +1,7 @@
 import { groupBy } from '../../base/group-by.ts'
 import { Fetcher, type Take } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { IsolationLevel } from '../../client/offsets.ts'
 import { bordersOf } from '../../client/partition-sizes.ts'
 import {
   type ReceivedRecord,
@@ -63,6 +64,7 @@ export async function* scan(
 export async function recordsAt(
   client: KafkaClient,
   positions: readonly Position[],
+  isolation: IsolationLevel = 'read_uncommitted',
 ): Promise<readonly (ReceivedRecord | undefined)[]> {
   // The positions of each partition are sorted downwards, so the last is the next to find.
   const open = groupBy(
@@ -70,7 +72,7 @@ export async function recordsAt(
     partitionKey,
   )
   const firsts = [...open.values()].flatMap((own) => own.slice(-1))
-  const borders = await bordersOf(client, firsts)
+  const borders = await bordersOf(client, firsts, isolation)
   const found = new Map<Position, ReceivedRecord>()
   const take: Take = (fetched, position) => {
     const own = open.get(partitionKey(position)) ?? []
@@ -98,7 +100,7 @@ export async function recordsAt(
   const fetcher = new Fetcher(
     client,
     firsts.map(({ topic }) => topic),
-    'read_uncommitted',
+    isolation,
     LOOKUP_BYTES,
   )
   while (reading.size > 0) {

@@ -1,36 +1,39 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import { asOutage } from '../../client/partial-reads.ts'
 import { describeUnreadable, type ReceivedRecord } from '../../client/received-records.ts'
 import { HttpError } from '../../http/http-error.ts'
 import { offsetsIn } from '../analysis/strata.ts'
-import type { RecordData, RecordsData } from './data.ts'
-import { recordData, type ToJson } from './fields.ts'
-import { cursorAt, rangesFrom, startIn, wholeRanges } from './ranges.ts'
+import { PAGE_RECORDS, type RecordData, type RecordsData } from './data.ts'
+import { decodersIn } from './decoders.ts'
+import { decodeRecords, type ToJson } from './decoding.ts'
+import { recordData } from './fields.ts'
+import { cursorAt, rangesFrom, startIn } from './ranges.ts'
 import { isEmpty, readPage } from './record-pages.ts'
 import { recordsAt } from './record-scan.ts'
 import { selectionOf } from './record-search.ts'
 import { authorize, type ConsoleRequest, chargeReading, decodingFor, numberIn } from './request.ts'
-import { chosenPartitions } from './topics.ts'
+import { allChosen, readableRanges } from './topics.ts'
 import { findUncommitted } from './transactions.ts'
 
-const PAGE = 50
-/**
- * Limits the fields that one page decodes. A record may have thousands of headers with a schema.
- */
-const MAX_DECODED = 500
 const BACKWARDS: ReadonlySet<string> = new Set(['newest', 'before', 'since'])
 
 export async function pageOfRecords(request: ConsoleRequest): Promise<RecordsData> {
   const { client, user, name, query } = request
   authorize(user, 'READ', 'TOPIC', name)
-  const data = await recordsData(client, name, query, decodingFor(request, name))
+  const toJson = decodingFor(request, name)
+  const data = await recordsData(client, name, query, toJson).catch((error: unknown) => {
+    asOutage(error)
+    // A leader was lost while the page was read. A second attempt names its partitions in `gaps`.
+    return recordsData(client, name, query, toJson)
+  })
   const bytes = data.records.reduce((sum, { value }) => sum + (value?.bytes ?? 0), 0)
   chargeReading(request, bytes)
-  return data
+  return { ...data, gaps: [...data.gaps, ...request.gaps] }
 }
 
 export async function oneRecord(request: ConsoleRequest): Promise<RecordData | undefined> {
   const toJson = decodingFor(request, request.name)
-  const [data] = await shown(request.client, [await recordIn(request)], toJson)
+  const [data] = await shown(request.client, [await recordIn(request)], request.query, toJson)
   return data
 }
 
@@ -39,7 +42,7 @@ export async function recordIn(request: ConsoleRequest): Promise<ReceivedRecord>
   const { client, user, name: topic, parameters } = request
   authorize(user, 'READ', 'TOPIC', topic)
   const [partition, offset] = [numberIn(parameters['partition']), numberIn(parameters['offset'])]
-  await chosenPartitions(client, topic, String(partition))
+  await allChosen(client, topic, String(partition))
   const [record] = await recordsAt(client, [{ topic, partition, offset }])
   if (record?.offset !== offset) {
     throw new HttpError(404, `partition ${partition} of ${topic} has no record at offset ${offset}`)
@@ -61,16 +64,17 @@ export async function recordsData(
   query: URLSearchParams,
   toJson: ToJson,
 ): Promise<RecordsData> {
-  const { led } = await chosenPartitions(client, topic, query.get('partition'))
-  const whole = await wholeRanges(client, led)
+  const { ranges: whole, gap } = await readableRanges(client, topic, query.get('partition'))
+  if (gap !== undefined && whole.length === 0) throw new HttpError(503, gap)
   const start = startIn(query)
   const direction = BACKWARDS.has(start.from) ? 'newest first' : 'oldest first'
   const ranges = await rangesFrom(client, topic, whole, start)
   const select = selectionOf(query, toJson, client.world.clock)
-  const page = await readPage(client, { topic, ranges, direction, limit: PAGE, select })
+  const page = await readPage(client, { topic, ranges, direction, limit: PAGE_RECORDS, select })
   return {
-    records: await shown(client, page.records, toJson),
-    unreadable: page.unreadable.slice(0, PAGE).map(describeUnreadable),
+    records: await shown(client, page.records, query, toJson),
+    unreadable: page.unreadable.slice(0, PAGE_RECORDS).map(describeUnreadable),
+    gaps: gap === undefined ? [] : [`Some records were not read: ${gap}.`],
     position: cursorAt(page.rest, direction === 'newest first' ? 'end' : 'start', start.given),
     isComplete: page.rest.every(isEmpty),
     scanned: page.scanned,
@@ -82,16 +86,13 @@ export async function recordsData(
 export async function shown(
   client: KafkaClient,
   records: readonly ReceivedRecord[],
+  query: URLSearchParams,
   toJson: ToJson,
 ): Promise<RecordData[]> {
   const transactions = await findUncommitted(client, records)
-  let left = MAX_DECODED
-  const limited: ToJson = async (bytes) => (left-- > 0 ? toJson(bytes) : undefined)
-  return Promise.all(
-    records.map(async (record) => {
-      const transaction = transactions.get(record)
-      const data = await recordData(record, limited)
-      return transaction === undefined ? data : { ...data, transaction }
-    }),
-  )
+  return (await decodeRecords(records, decodersIn(query), toJson)).map((decoded) => {
+    const transaction = transactions.get(decoded.record)
+    const data = recordData(decoded)
+    return transaction === undefined ? data : { ...data, transaction }
+  })
 }

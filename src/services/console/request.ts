@@ -12,17 +12,18 @@ import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../schemas/record-decoder.ts'
 import type { SchemaName } from '../schemas/schema-cache.ts'
 import { type SchemaEncoder, ValueMismatch } from '../schemas/schema-encoder.ts'
+import { schemaIdOf } from '../schemas/wire-format.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
 import type { Caller } from './console-login.ts'
-import type { ToJson } from './fields.ts'
+import type { ToJson } from './decoding.ts'
+import { promptly } from './outages.ts'
 import type { QueryStores } from './query-stores.ts'
 import type { Sampler } from './sampler.ts'
 
 export interface ConsoleRequest extends Caller {
+  /** It rejects if a record cannot be decoded for a temporary reason. */
   readonly decoder: RecordDecoder
-  /** Like `decoder`, but rejects if a record cannot be decoded for a temporary reason. */
-  readonly strictDecoder: RecordDecoder
   readonly encoder: SchemaEncoder
   readonly exportSlots: Slots
   readonly tasks: RequestedTasks
@@ -30,6 +31,10 @@ export interface ConsoleRequest extends Caller {
   readonly sampler: Sampler
   /** What the other services of this node offer to the console, or undefined without a broker. */
   readonly offers: Offers | undefined
+  /** Returns why the console's node is not ready. Undefined without a broker. */
+  readonly whyNotReady: (() => readonly string[]) | undefined
+  /** A view adds a sentence here for each part that it lacks. See `GAPS_HEADER`. */
+  readonly gaps: string[]
   /** The address of the console's port. */
   readonly host: string
   /** Whether the console was started with `--write`. */
@@ -136,32 +141,46 @@ export function chargeReading(caller: Caller, bytes: number): void {
   if (quota !== undefined && !quota.fetched(bytes)) throw overQuota(quota, 'reading')
 }
 
-/** Decodes the records of a topic, if the visitor may see schemas. */
-export function decodingFor(
-  request: ConsoleRequest,
-  topic: string,
-  decoder = request.decoder,
-): ToJson {
-  let maySee: Promise<boolean> | undefined
-  return async (bytes) => {
-    maySee ??= request.maySeeSchemas()
-    const decoding = { topic, client: request.callerName }
-    return (await maySee) ? decoder.toJson(bytes, decoding) : undefined
-  }
-}
-
 /**
- * Like `decodingFor`, but rejects if the workers are busy or the schemas have no leader. The filter
- * of an export or a redrive would select other records if some stayed undecoded.
+ * Decodes the records of a topic, if the visitor may see schemas. Rejects if the workers are busy
+ * or the schemas have no leader: the filter of an export or a redrive would select other records if
+ * some stayed undecoded.
  */
 export function strictDecodingFor(request: ConsoleRequest, topic: string): ToJson {
-  const toJson = decodingFor(request, topic, request.strictDecoder)
-  return (bytes) =>
-    toJson(bytes).catch((error: unknown) => {
+  let maySee: Promise<boolean> | undefined
+  const decoding = { topic, client: request.callerName }
+  return async (bytes) => {
+    try {
+      maySee ??= request.maySeeSchemas()
+      return (await maySee) ? await request.decoder.toJson(bytes, decoding) : undefined
+    } catch (error) {
       // A console whose own client may not read schemas never decodes.
       if (refusalFor(error)?.status === 403) return undefined
       throw error
-    })
+    }
+  }
+}
+
+/** Like `strictDecodingFor`, but a failure leaves the bytes as they are, and is noted in `gaps`. */
+export function decodingFor(request: ConsoleRequest, topic: string): ToJson {
+  const { client, encoder, gaps } = request
+  const toJson = strictDecodingFor(request, topic)
+  let reading: Promise<unknown> | undefined
+  let hasFailed = false
+  return async (bytes) => {
+    try {
+      // Only the first look-up is timed, which shows whether the schemas can be read.
+      reading ??= promptly(client, encoder.schemas.ofRecord(schemaIdOf(bytes) ?? 0, topic))
+      await reading
+      return await toJson(bytes)
+    } catch (error) {
+      const refusal = refusalFor(error)
+      if (refusal === undefined) throw error
+      if (!hasFailed) gaps.push(`Schemas were not applied to some records: ${refusal.message}.`)
+      hasFailed = true
+      return undefined
+    }
+  }
 }
 
 export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {

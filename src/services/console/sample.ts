@@ -1,10 +1,10 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import { groupBy } from '../../base/group-by.ts'
 import { ifAvailable } from '../../client/broker-error.ts'
-import { partitionLags, progressOfGroups } from '../../client/group-lags.ts'
-import { listGroups } from '../../client/groups.ts'
+import { type PartitionLag, partitionLags, progressOfGroups } from '../../client/group-lags.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { OffsetTime, offsetsOfLeader } from '../../client/offsets.ts'
+import { knownGroups } from '../../client/partial-reads.ts'
 import { ledIn } from '../../client/partition-sizes.ts'
 import { ownTopic } from '../../config/own-topics.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -19,12 +19,19 @@ interface Reader {
   readonly lag: number
 }
 
+export interface Behind extends PartitionLag {
+  readonly endOffset: number
+  readonly hasMembers: boolean
+}
+
 /** The end offsets of the users' topics at one time, and how far each group is in them. */
 export interface Offsets {
   readonly timeMs: number
   readonly topics: ReadonlyMap<string, { readonly topicId: string; readonly ends: Numbers }>
   /** The progress of each group in each topic. The key is topic id, topic name and group id. */
   readonly groups: ReadonlyMap<string, Reader & { readonly done: Numbers }>
+  /** The partitions in which a group is behind, or may be. */
+  readonly behind: readonly Behind[]
   /** False if a leader or a coordinator has not answered. */
   readonly isWhole: boolean
 }
@@ -43,7 +50,10 @@ const MAX_PARTITIONS = 50_000
 const MAX_GROUPS = 5_000
 
 export async function readOffsets(client: KafkaClient, schemasTopic: string): Promise<Offsets> {
-  const [metadata, listed] = await Promise.all([client.metadata(undefined), listGroups(client)])
+  const [metadata, { groups: listed, gaps }] = await Promise.all([
+    client.metadata(undefined),
+    knownGroups(client),
+  ])
   const ofUsers = metadata.topics.filter(
     ({ name, isInternal }) => !isInternal && !ownTopic(name ?? '', schemasTopic),
   )
@@ -92,7 +102,11 @@ export async function readOffsets(client: KafkaClient, schemasTopic: string): Pr
     reader.done[partition] = endOffset - lag
   }
   const hasEnds = [...topics.values()].every(({ ends }) => !ends.includes(undefined))
-  return { timeMs, topics, groups, isWhole: hasEnds && progress.length === listed.length }
+  const behind = lags.flatMap(({ endOffset, ...each }) =>
+    endOffset && each.lag !== 0 ? { endOffset, hasMembers: !empty.has(each.groupId), ...each } : [],
+  )
+  const isWhole = hasEnds && gaps.length === 0 && progress.length === listed.length
+  return { timeMs, topics, groups, behind, isWhole }
 }
 
 export function sampleOf(now: Offsets, before = now): Sample {

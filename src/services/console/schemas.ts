@@ -1,11 +1,12 @@
 import type { StoredSchema } from '../schemas/schema.ts'
 import type { SampleData, SchemaData, SubjectData, SubjectDetails } from './data.ts'
+import { promptly } from './outages.ts'
 import { authorizeSchemas, type ConsoleRequest, numberIn } from './request.ts'
 
 export async function subjectsData(request: ConsoleRequest): Promise<SubjectData[]> {
   await authorizeSchemas(request)
   const { log, stored } = request.encoder.schemas
-  await log.catchUp()
+  await promptly(request.client, log.catchUp())
   return stored.subjects.flatMap((subject) => {
     const versions = stored.versionsOf(subject, false)
     const latest = versions.at(-1)
@@ -18,7 +19,7 @@ export async function subjectsData(request: ConsoleRequest): Promise<SubjectData
 export async function subjectDetails(request: ConsoleRequest): Promise<SubjectDetails> {
   await authorizeSchemas(request)
   const { schemas } = request.encoder
-  const { subject } = await schemas.find({ subject: request.name })
+  const { subject } = await promptly(request.client, schemas.find({ subject: request.name }))
   const compatibility = request.offers?.registry?.compatibilityOf(subject)
   return {
     subject,
@@ -30,7 +31,10 @@ export async function subjectDetails(request: ConsoleRequest): Promise<SubjectDe
 export async function schemaData(request: ConsoleRequest): Promise<SchemaData> {
   await authorizeSchemas(request)
   const version = numberIn(request.parameters['version'])
-  const found = await request.encoder.schemaOf({ subject: request.name, version })
+  const found = await promptly(
+    request.client,
+    request.encoder.schemaOf({ subject: request.name, version }),
+  )
   return { ...versionData(found), schema: found.schema, references: found.references }
 }
 
@@ -40,7 +44,8 @@ export async function sampleData(request: ConsoleRequest): Promise<SampleData> {
   const { encoder, name: subject, callerName: client, query } = request
   const version = numberIn(request.parameters['version'])
   const messageName = query.get('message') || undefined
-  return encoder.sample(await encoder.schemaOf({ subject, version }), { client, messageName })
+  const schema = await promptly(request.client, encoder.schemaOf({ subject, version }))
+  return encoder.sample(schema, { client, messageName })
 }
 
 function versionData({ version, id, schemaType }: StoredSchema) {

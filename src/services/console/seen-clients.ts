@@ -1,11 +1,11 @@
 // Clients that no service and no group knows: those that brokers see, and those that records name.
 import { describeProducers } from '../../client/active-producers.ts'
 import { leaseRoutes, sendToLeader } from '../../client/lease-requests.ts'
+import type { OffsetRange } from '../analysis/strata.ts'
 import type { ClientData } from './data.ts'
-import { wholeRanges } from './ranges.ts'
+import { promptly } from './outages.ts'
 import { readPage } from './record-pages.ts'
 import { authorize, type ConsoleRequest, chargeReading, forLog, partOfView } from './request.ts'
-import { chosenPartitions } from './topics.ts'
 
 /** The names of the gateways by client id. A broker sees a gateway in place of its clients. */
 const GATEWAYS: ReadonlyMap<string, string> = new Map([
@@ -36,7 +36,7 @@ export async function watchedClients({ client, name }: ConsoleRequest, gaps: str
     return topicClients?.clients ?? []
   }
   const answers = nodes.map(({ id }) =>
-    partOfView(ask(id), (reason) =>
+    partOfView(promptly(client, ask(id)), (reason) =>
       gaps.push(`The clients of broker ${id} are missing: ${reason}.`),
     ),
   )
@@ -67,13 +67,15 @@ export async function watchedClients({ client, name }: ConsoleRequest, gaps: str
 }
 
 /** Lists a topic's idempotent producers, the only ones that Kafka's protocol reveals. */
-export async function idempotentProducers({
-  client,
-  user,
-  name,
-}: ConsoleRequest): Promise<ClientData[]> {
+export async function idempotentProducers(
+  { client, user, name }: ConsoleRequest,
+  ranges: readonly OffsetRange[],
+): Promise<ClientData[]> {
   authorize(user, 'READ', 'TOPIC', name)
-  const producers = await describeProducers(client, (await chosenPartitions(client, name)).led)
+  const producers = await describeProducers(
+    client,
+    ranges.map(({ partition }) => ({ topic: name, partition })),
+  )
   return producers.map(({ producerId, lastTimestampMs }) => ({
     name: `Producer ${producerId}`,
     through: 'Kafka',
@@ -82,10 +84,12 @@ export async function idempotentProducers({
 }
 
 /** The MQTT clients and the devices in the headers of the newest records. */
-export async function namedSenders(request: ConsoleRequest): Promise<ClientData[]> {
+export async function namedSenders(
+  request: ConsoleRequest,
+  ranges: readonly OffsetRange[],
+): Promise<ClientData[]> {
   const { client, user, name: topic } = request
   authorize(user, 'READ', 'TOPIC', topic)
-  const ranges = await wholeRanges(client, (await chosenPartitions(client, topic)).led)
   const { records } = await readPage(client, {
     topic,
     ranges,

@@ -14,10 +14,7 @@ export const start: StartService = async (context) => {
   const client = context.client('ottla-console')
   const schemasTopic = config.get('ottla.schema.registry.topic')
   const writes = config.get('ottla.console.write')
-  const decoders = {
-    decoder: schemas.decoder(),
-    strictDecoder: schemas.decoder({ isStrict: true }),
-  }
+  const decoder = schemas.decoder({ isStrict: true })
   const encoder = schemas.encoder()
   const login = new ConsoleLogin({ client, security, schemasTopic, writes, isStandalone })
   const tasks = new RequestedTasks(context)
@@ -27,12 +24,13 @@ export const start: StartService = async (context) => {
     sampler,
     peerPorts: config.get('ottla.console.peer.ports'),
     offers,
+    whyNotReady: context.whyNotReady,
     host: security.host,
     login,
     encoder,
     tasks,
     queryStores,
-    ...decoders,
+    decoder,
   }
   const api = consoleApi({ page, writes, logger: env.logger, ...parts })
   const { url, close } = await security.open((tls) =>
@@ -43,10 +41,12 @@ export const start: StartService = async (context) => {
       tls,
     }),
   )
+  sampler.watch(client)
   return {
     url,
     restored: () => {
       for (const part of [login, queryStores, sampler]) part.forget()
+      sampler.watch(client)
     },
     close: () =>
       close().finally(() => {

@@ -5,6 +5,7 @@ import type { QueryData } from '../sql/data.ts'
 import { QUERIES, queryDataFor } from '../sql/query-data.ts'
 import { sqlRefusalFor, whyNoSql } from '../sql/requests.ts'
 import type { SqlData } from './data.ts'
+import { promptly } from './outages.ts'
 import { type ConsoleRequest, Download } from './request.ts'
 
 export async function sqlData(): Promise<SqlData> {
@@ -24,7 +25,7 @@ export async function runSql({ tasks, http, user, client }: ConsoleRequest): Pro
 export async function queriesData(request: ConsoleRequest): Promise<QueryData[]> {
   const { client, user } = request
   const store = request.queryStores.of(client, QUERIES)
-  await store.catchUp()
+  await promptly(client, store.catchUp())
   const nowMs = client.world.clock.now()
   return store.listed
     .filter((job) => maySee(user, job))

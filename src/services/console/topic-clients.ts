@@ -5,11 +5,12 @@ import { connectorsData } from './connectors.ts'
 import type { ClientData, TopicClientsData } from './data.ts'
 import { groupsOfTopic } from './groups.ts'
 import { PAGE_ROWS } from './offered.ts'
+import { promptly } from './outages.ts'
 import { authorize, type ConsoleRequest, partOfView } from './request.ts'
 import { idempotentProducers, namedSenders, watchedClients } from './seen-clients.ts'
 import { maySeeSizes } from './sizes.ts'
 import { queriesData } from './sql.ts'
-import { chosenPartitions } from './topics.ts'
+import { readableRanges } from './topics.ts'
 
 const MAX_ROWS = 1_000
 
@@ -17,8 +18,8 @@ const MAX_ROWS = 1_000
 export async function topicClients(request: ConsoleRequest): Promise<TopicClientsData> {
   const { client, user, offers, name: topic } = request
   authorize(user, 'DESCRIBE', 'TOPIC', topic)
-  await chosenPartitions(client, topic)
-  const gaps: string[] = []
+  const { ranges, gap } = await readableRanges(client, topic)
+  const gaps = gap === undefined ? [] : [`Some clients may be missing: ${gap}.`]
   const read = <Row>(kind: string, rows: Promise<readonly Row[]>) =>
     partOfView(rows, (reason) => gaps.push(`The ${kind} are missing: ${reason}.`))
   const list = <Row>(kind: string, of: List<Row> | undefined) => {
@@ -29,7 +30,7 @@ export async function topicClients(request: ConsoleRequest): Promise<TopicClient
         return rows
       },
     )
-    return listing === undefined ? [] : read(kind, listing)
+    return listing === undefined ? [] : read(kind, promptly(client, listing))
   }
   // Like the sizes of logs, the users and addresses of clients need DESCRIBE on the cluster.
   const isWatched = offers !== undefined && maySeeSizes(user)
@@ -47,9 +48,9 @@ export async function topicClients(request: ConsoleRequest): Promise<TopicClient
     devices,
   ] = await Promise.all([
     isWatched ? watchedClients(request, gaps) : [],
-    isWatched ? [] : read('producers', idempotentProducers(request)),
-    read('senders of MQTT', namedSenders(request)),
-    read('groups', groupsOfTopic(request)),
+    isWatched ? [] : read('producers', idempotentProducers(request, ranges)),
+    read('senders of MQTT', namedSenders(request, ranges)),
+    read('groups', groupsOfTopic({ ...request, gaps })),
     read('connectors', connectorsData(request)),
     read('queries', queriesData(request)),
     list('webhooks', offers?.http?.webhooks),
@@ -92,7 +93,7 @@ export async function topicClients(request: ConsoleRequest): Promise<TopicClient
   const readers = [
     ...groups
       .filter(({ groupId }) => !ofServices.has(groupId))
-      .map(({ groupId: name, lag }) => ({
+      .map(({ groupId: name, lag = null }) => ({
         name,
         through: 'Kafka',
         details: 'group',

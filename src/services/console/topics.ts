@@ -2,8 +2,8 @@ import type { MetadataResponse } from '#protocol'
 import { totalOf } from '../../base/total.ts'
 import { ConfigSource, describeConfigs, ResourceType } from '../../client/configs.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
-import { bordersOf, ledIn } from '../../client/partition-sizes.ts'
-import { partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
+import { type LedPartition, ledIn } from '../../client/partition-sizes.ts'
+import { numbersOf, partitionKey, type TopicPartition } from '../../client/topic-partition.ts'
 import { describeTopics } from '../../client/topics.ts'
 import { ownTopic } from '../../config/own-topics.ts'
 import { HttpError } from '../../http/http-error.ts'
@@ -11,6 +11,7 @@ import type { EndUser } from '../../http/listener-security.ts'
 import { Operation, ResourceType as Resource } from '../../security/acls/acl.ts'
 import { ifAllowed } from '../refusals.ts'
 import type { TopicData, TopicDetails, TopicKind, TopicSize } from './data.ts'
+import { knownBorders, silentBrokers } from './outages.ts'
 import { authorize, type ConsoleRequest, numberIn } from './request.ts'
 import { bytesOf } from './sizes.ts'
 
@@ -22,13 +23,17 @@ type PartitionMetadata = TopicMetadata['partitions'][number]
  */
 const MAX_COUNTED_PARTITIONS = 5_000
 const MAX_MEASURED_TOPICS = 200
+const MAX_NAMED_PARTITIONS = 100
 
 /** Lists the topics. With `records=false` in the query, their records are not counted. */
 export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> {
   const { client, user, query } = request
   const metadata = await client.withRetries(() => client.metadata(undefined))
   const topics = visibleTo(user, metadata.topics)
-  const counts = await recordCounts(client, query.get('records') === 'false' ? [] : topics)
+  const [counts, silent] = await Promise.all([
+    recordCounts(client, query.get('records') === 'false' ? [] : topics),
+    silentBrokers(client),
+  ])
   return topics
     .map((topic) => {
       const name = topic.name ?? ''
@@ -38,7 +43,7 @@ export async function topicsData(request: ConsoleRequest): Promise<TopicData[]> 
         ...kindOf(request, name, topic.isInternal),
         partitions: topic.partitions.length,
         replicas: topic.partitions[0]?.replicaNodes.length ?? 0,
-        ...healthOf(topic.partitions),
+        ...healthOf(topic.partitions, silent),
         ...(records === undefined ? {} : { records }),
       }
     })
@@ -74,7 +79,7 @@ export async function topicDetails(request: ConsoleRequest): Promise<TopicDetail
       ? ifAllowed(describeConfigs(client, [{ type: ResourceType.topic, name }]))
       : undefined,
     bytesOf(client, user, led),
-    bordersOf(client, led),
+    knownBorders(client, led),
   ])
   return {
     name,
@@ -106,43 +111,57 @@ export function kindOf({ encoder }: ConsoleRequest, name: string, isInternal: bo
   return own === undefined ? { isInternal } : { isInternal: true, owner: own.owner }
 }
 
-/** Returns the partitions that have a leader: all, or `only` that with this number. */
-export async function chosenPartitions(
+/** Returns a topic's partitions with their leaders or -1: all, or `only` that of this number. */
+async function chosenPartitions(
   client: KafkaClient,
   topic: string,
   only: string | null = null,
-): Promise<{ readonly led: readonly TopicPartition[]; readonly isWhole: boolean }> {
+): Promise<readonly LedPartition[]> {
   const [described] = await describeTopics(client, [topic])
   const chosen = (described?.partitions ?? []).filter(
     ({ partition }) => only === null || partition === numberIn(only),
   )
   if (chosen.length === 0) throw new HttpError(404, `${topic} has no partition ${only}`)
-  // A partition without a leader must not hide the others.
-  const led = chosen
-    .filter(({ leader }) => leader >= 0)
-    .map(({ partition }) => ({ topic, partition }))
-  if (led.length === 0) throw new HttpError(503, `${topic} has no leader at the moment`)
-  return { led, isWhole: led.length === chosen.length }
+  return chosen.map(({ partition, leader }) => ({ topic, partition, leader }))
 }
 
-/** Like `chosenPartitions`, but rejects if one of the partitions has no leader. */
+/** Like `chosenPartitions`, but rejects if one of them has no leader that answers. */
 export async function allChosen(
   ...choice: Parameters<typeof chosenPartitions>
 ): Promise<readonly TopicPartition[]> {
-  const { led, isWhole } = await chosenPartitions(...choice)
-  if (isWhole) return led
-  throw new HttpError(503, `a partition of ${choice[1]} has no leader at the moment`)
+  const { ranges, gap } = await readableRanges(...choice)
+  if (gap !== undefined) throw new HttpError(503, gap)
+  return ranges.map(({ partition }) => ({ topic: choice[1], partition }))
+}
+
+/** Returns the offsets of the chosen partitions that can be read. `gap` names the others. */
+export async function readableRanges(...choice: Parameters<typeof chosenPartitions>) {
+  const [client, topic] = choice
+  const chosen = await chosenPartitions(...choice)
+  const borders = await knownBorders(client, chosen)
+  const ranges = chosen.flatMap((each) => {
+    const own = borders.get(partitionKey(each))
+    return own ? { partition: each.partition, start: own.startOffset, end: own.endOffset } : []
+  })
+  const missing = numbersOf(chosen.filter((each) => !borders.has(partitionKey(each))))
+  if (missing.length === 0) return { ranges, gap: undefined }
+  const [noun, verb] = missing.length === 1 ? ['partition', 'has'] : ['partitions', 'have']
+  const more = missing.splice(MAX_NAMED_PARTITIONS).length
+  const names = `${missing.join(', ')}${more === 0 ? '' : ` and ${more} more`}`
+  return { ranges, gap: `${noun} ${names} of ${topic} ${verb} no leader that answers` }
 }
 
 export function visibleTo(user: EndUser, topics: readonly TopicMetadata[]): TopicMetadata[] {
   return topics.filter(({ name }) => user.may(Operation.DESCRIBE, Resource.TOPIC, name ?? ''))
 }
 
-export function healthOf(partitions: readonly PartitionMetadata[]) {
+/** Counts partitions in trouble. The metadata may still name brokers that are `down`. */
+export function healthOf(partitions: readonly PartitionMetadata[], down: readonly number[]) {
+  const isUp = (id: number) => id >= 0 && !down.includes(id)
   return {
-    leaderless: partitions.filter(({ leaderId }) => leaderId < 0).length,
+    leaderless: partitions.filter(({ leaderId }) => !isUp(leaderId)).length,
     underReplicated: partitions.filter(
-      ({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length,
+      ({ isrNodes, replicaNodes }) => isrNodes.filter(isUp).length < replicaNodes.length,
     ).length,
   }
 }
@@ -150,7 +169,7 @@ export function healthOf(partitions: readonly PartitionMetadata[]) {
 /** Counts the records of each topic. No count is known if there are too many partitions. */
 async function recordCounts(client: KafkaClient, topics: readonly TopicMetadata[]) {
   const led = ledIn(topics)
-  const borders = await bordersOf(client, led.length > MAX_COUNTED_PARTITIONS ? [] : led)
+  const borders = await knownBorders(client, led.length > MAX_COUNTED_PARTITIONS ? [] : led)
   return totalsByTopic(topics, (key) => {
     const known = borders.get(key)
     return known && known.endOffset - known.startOffset

@@ -269,6 +269,7 @@ export const webConsole: Door = {
     ['GET /api/groups/:name', 'group'],
     ['GET /api/groups/:name/reset?to=latest&topic=$topic', 'group describe'],
     ['POST /api/groups/:name/reset', 'group read', { offsets: [PLACE] }],
+    ['POST /api/groups/:name/skip', 'group read', { ...PLACE, offset: 0 }, { served: 409 }],
     ['DELETE /api/groups/:name', 'manage', undefined, { at: '/api/groups/$id-none', served: 404 }],
     ['POST /api/topics/:name/records', 'topic', { value: 'a', headers: [] }],
     ['POST /api/topics/:name/records/:partition/:offset/resend', 'read topic', {}],

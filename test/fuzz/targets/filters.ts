@@ -3,6 +3,7 @@ import { covers, overlap, partsOfFilter } from '../../../src/gateways/mqtt/model
 import { isFilter, isTopicName } from '../../../src/gateways/mqtt/model/topics.ts'
 import { TopicTree } from '../../../src/gateways/mqtt/routing/topic-tree.ts'
 import { HttpError } from '../../../src/http/http-error.ts'
+import { guessedField } from '../../../src/services/console/decoders.ts'
 import { conditionOf, RecordFields } from '../../../src/services/console/field-conditions.ts'
 import { FilterError, parseFilter } from '../../../src/services/push/filter.ts'
 import { oneOf, type Parser, Refused } from '../parser.ts'
@@ -41,7 +42,17 @@ function matchTopic(input: Buffer): void {
 /** Field, operator, wanted text and the value of a record, in four lines. */
 function searchRecord(input: Buffer): void {
   const [field = '', operator = '', wanted = '', value = ''] = `${input}`.split('\n')
-  conditionOf(field, operator, wanted)(new RecordFields({ value: Buffer.from(value), ...record }))
+  const bytes = Buffer.from(value)
+  const fields = new RecordFields({
+    record: { value: bytes, ...record },
+    key: guessedField(record.key),
+    value: guessedField(bytes),
+    headers: record.headers.map(({ key, value }) => ({
+      name: key,
+      value: value && guessedField(value),
+    })),
+  })
+  conditionOf(field, operator, wanted)(fields)
 }
 
 export const parsers: readonly Parser[] = [

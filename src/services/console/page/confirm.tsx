@@ -13,6 +13,8 @@ interface ConfirmProps {
   readonly done: string
   /** The address to go to afterwards. */
   readonly next?: string
+  /** Why the change cannot be made yet. An open dialog follows it. */
+  readonly whyNot?: string | undefined
   /** Makes the button small enough for a row of a table. */
   readonly isSmall?: boolean
   /** The text in the dialog that says what will happen. */
@@ -44,7 +46,13 @@ function Question(props: ConfirmProps & Closing) {
     if (next !== undefined) location.hash = next
   }
   return (
-    <Dialog title={`${verb} ${what}`} action={verb} {...{ isDestructive, submit, close }}>
+    <Dialog
+      title={`${verb} ${what}`}
+      action={verb}
+      isDisabled={props.whyNot !== undefined}
+      {...{ isDestructive, submit, close }}
+    >
+      {props.whyNot !== undefined && <p class="warning">{props.whyNot}</p>}
       <p class={isDestructive ? 'warning' : undefined}>{children}</p>
     </Dialog>
   )

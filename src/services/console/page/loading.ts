@@ -1,9 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ProblemData } from '../data.ts'
+import { GAPS_HEADER, type ProblemData } from '../data.ts'
 
 export interface Loaded<Data> {
   /** The last data, also when a later request has failed. */
   readonly data?: Data
+  /** What the data may lack. */
+  readonly gaps?: readonly string[]
   readonly problem?: string
 }
 
@@ -59,10 +61,7 @@ export function useView<Data>(path: string | undefined, refreshMs = REFRESH_MS):
 }
 
 export function get<Data>(path: string, signal: AbortSignal): Promise<Loaded<Data>> {
-  return request<Data>(path, { signal }).then(
-    (data) => ({ data }),
-    ({ message }: Error) => ({ problem: message }),
-  )
+  return answerTo<Data>(path, { signal }).catch(({ message }: Error) => ({ problem: message }))
 }
 
 /** Makes a change, and has all views loaded again. Rejects with `Problem`. */
@@ -83,6 +82,10 @@ export function apiUrl(path: string): URL {
 
 /** Calls the console's API, and resolves to its JSON. Rejects with `Problem`. */
 export async function request<Data>(path: string, options: RequestInit = {}): Promise<Data> {
+  return (await answerTo<Data>(path, options)).data
+}
+
+async function answerTo<Data>(path: string, options: RequestInit) {
   let answer: [Response, unknown]
   try {
     const response = await fetch(apiUrl(path), options)
@@ -91,7 +94,8 @@ export async function request<Data>(path: string, options: RequestInit = {}): Pr
     const doubt = options.method === undefined ? '' : ' The change may have been made.'
     throw new Problem(`The console does not answer. Is it still running?${doubt}`)
   }
+  const gaps = answer[0].headers.get(GAPS_HEADER)
   // The types of the server's answers are those of data.ts, which it shares.
-  if (answer[0].ok) return answer[1] as Data
+  if (answer[0].ok) return { data: answer[1] as Data, gaps: gaps ? [decodeURIComponent(gaps)] : [] }
   throw new Problem((answer[1] as ProblemData).problem)
 }

@@ -104,7 +104,7 @@ export function Table<Row>({ rows, keyOf, columns, empty }: TableProps<Row>) {
 
 /** Shows data once it has loaded, and the reason if the latest attempt to load it has failed. */
 export function WhenLoaded<Data>({
-  loaded: { data, problem },
+  loaded: { data, gaps, problem },
   children,
 }: {
   readonly loaded: Loaded<Data>
@@ -113,6 +113,7 @@ export function WhenLoaded<Data>({
   return (
     <>
       <Trouble problem={problem} />
+      <Gaps gaps={gaps} />
       {data !== undefined && children(data)}
       {data === undefined && problem === undefined && <p class="empty late">Loading …</p>}
     </>
@@ -124,6 +125,16 @@ export function Trouble({ problem }: { readonly problem: string | undefined }) {
   return (
     <p class="problem" role="alert">
       {problem}
+    </p>
+  )
+}
+
+/** Says what a view lacks, and why. */
+export function Gaps({ gaps = [] }: { readonly gaps: readonly string[] | undefined }) {
+  if (gaps.length === 0) return null
+  return (
+    <p class="warning" role="status">
+      {gaps.join(' ')}
     </p>
   )
 }

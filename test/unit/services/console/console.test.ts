@@ -33,6 +33,7 @@ import type {
 } from '../../../../src/services/console/data.ts'
 import { consoleApi } from '../../../../src/services/console/http-api.ts'
 import { PAGES } from '../../../../src/services/console/pages.ts'
+import { Sampler } from '../../../../src/services/console/sampler.ts'
 import { SharedSchemas } from '../../../../src/services/schemas/shared-schemas.ts'
 import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
@@ -84,7 +85,7 @@ function open(of: KafkaClient): Promise<HttpPort> {
     writes: false,
     login,
     decoder,
-    strictDecoder: decoder,
+    sampler: new Sampler(schemas.cache.topic, logger),
     encoder,
     logger,
   })

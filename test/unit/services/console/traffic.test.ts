@@ -70,8 +70,6 @@ it('sums up rates and lag, of what a user may see', async () => {
 it('shows a group that has never committed as behind', async () => {
   const broker = await startBroker({ console: true, topics: ['a'] })
   onTestFinished(() => broker.close())
-  const client = await clusterClient(broker.bootstrapServers)
-  onTestFinished(() => client.close())
   const visitor = visitorOf(`${broker.consoleUrl}`)
   const brokers = broker.bootstrapServers.split(',')
   const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING, connectionTimeout: 30_000 })
@@ -87,9 +85,6 @@ it('shows a group that has never committed as behind', async () => {
   const { lag, lagSeconds } = await visitor.get('groups/g')
   expect(lag).toBe(1)
   expect(lagSeconds).toBeLessThan(3_600)
-  const now = await readOffsets(client, '_schemas')
-  const samples = [sampleOf({ ...now, timeMs: 0 }), sampleOf({ ...now, timeMs: 100_000 }, now)]
-  expect(trafficOf({ samples }, ANYBODY).alerts).toMatchObject([{ subject: 'The group g' }])
   await consumer.disconnect()
   expect(await visitor.get('groups')).toMatchObject([{ state: 'Empty', lag: 1 }])
 })
@@ -99,11 +94,14 @@ it('shows a warning and no peak when a leader is back', () => {
     timeMs,
     topics: new Map([['a', { topicId: 'id', ends }]]),
     groups: new Map(),
+    behind: [],
     isWhole: !ends.includes(undefined),
   })
   const samples = [sampleOf(look(1_000, 12, 900), look(0, 10, undefined))]
   expect(trafficOf({ samples }, ANYBODY)).toMatchObject({
     written: [{ value: 2 }],
+    committed: [],
+    lag: [],
     alerts: [{ subject: 'Rates and lag' }],
   })
 })

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { GroupDetails, MemberData, ProgressData } from '../../data.ts'
+import type { GroupDetails, MemberData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { Opener } from '../dialog.tsx'
 import { useView } from '../loading.ts'
@@ -9,6 +9,7 @@ import { amount, count, duration } from '../words.ts'
 import { DeleteGroup } from './delete.tsx'
 import { State } from './group-table.tsx'
 import { extendHistory, type History } from './history.ts'
+import { NextRecord } from './next-record.tsx'
 import { ResetOffsets } from './reset.tsx'
 
 export function Group({ id }: { readonly id: string }) {
@@ -39,7 +40,7 @@ export function Group({ id }: { readonly id: string }) {
             />
             <Charts group={group} />
             <h2>Progress</h2>
-            <Progress partitions={group.partitions} />
+            <Progress group={group} />
             <h2>Members</h2>
             <Members members={group.members} />
           </>
@@ -66,14 +67,22 @@ function Charts({ group }: { readonly group: GroupDetails }) {
   )
 }
 
-function Progress({ partitions }: { readonly partitions: readonly ProgressData[] }) {
+function Progress({ group }: { readonly group: GroupDetails }) {
   return (
     <Table
-      rows={partitions}
+      rows={group.partitions.toSorted((one, other) => Number(other.isStuck) - Number(one.isStuck))}
       keyOf={({ topic, partition }) => `${topic} ${partition}`}
       empty="The group has not read anything yet."
       columns={[
-        { head: 'Topic', cell: ({ topic }) => <a href={placeOf('topics', topic)}>{topic}</a> },
+        {
+          head: 'Topic',
+          cell: ({ topic, isStuck }) => (
+            <>
+              <a href={placeOf('topics', topic)}>{topic}</a>{' '}
+              {isStuck && <span class="tag bad">stuck</span>}
+            </>
+          ),
+        },
         { head: 'Partition', isNumber: true, cell: ({ partition }) => partition },
         {
           head: 'Committed',
@@ -83,6 +92,7 @@ function Progress({ partitions }: { readonly partitions: readonly ProgressData[]
         { head: 'End offset', isNumber: true, cell: ({ endOffset }) => count(endOffset) },
         { head: 'Lag', isNumber: true, cell: ({ lag }) => count(lag) },
         { head: 'Behind by', isNumber: true, cell: ({ lagSeconds }) => duration(lagSeconds) },
+        { head: 'Next', cell: (progress) => <NextRecord {...{ group, progress }} /> },
         {
           head: 'Read by',
           cell: ({ readBy }) => readBy.join(', ') || <span class="dim">nobody</span>,

@@ -8,11 +8,11 @@ export function Page() {
     <>
       <Heading title="Brokers" />
       <WhenLoaded loaded={useView<ClusterData>('cluster')}>
-        {({ clusterId, brokers }) => (
+        {({ clusterId, brokers, unavailable }) => (
           <>
             <Facts of={{ Cluster: clusterId }} />
             <Table
-              rows={brokers}
+              rows={[...brokers, ...unavailable].sort((one, other) => one.id - other.id)}
               keyOf={({ id }) => id}
               empty="No broker is available."
               columns={[
@@ -21,10 +21,13 @@ export function Page() {
                   cell: ({ id, isController }) => (
                     <>
                       Broker {id} {isController && <span class="tag">controller</span>}
+                      {unavailable.some((each) => each.id === id) && (
+                        <span class="tag bad">not available</span>
+                      )}
                     </>
                   ),
                 },
-                { head: 'Address', cell: ({ address }) => address },
+                { head: 'Address', cell: ({ address }) => address || '–' },
                 { head: 'Rack', cell: ({ rack }) => rack ?? '–' },
                 { head: 'Leads', isNumber: true, cell: ({ leads }) => count(leads) },
                 { head: 'Replicas', isNumber: true, cell: ({ replicas }) => count(replicas) },

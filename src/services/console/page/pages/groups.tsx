@@ -12,19 +12,19 @@ export function Page({ parts: [id], query }: PageAddress) {
 
 function Groups({ query }: Pick<PageAddress, 'query'>) {
   const isFound = makeTextFilter(query)
+  const loaded = useView<readonly GroupData[]>('groups')
+  const none = loaded.gaps?.length ? 'No group is known.' : 'There are no groups yet.'
   return (
     <>
       <Heading title="Groups" />
       <div class="tools">
         <Finder label="Find a group" query={query} />
       </div>
-      <WhenLoaded loaded={useView<readonly GroupData[]>('groups')}>
+      <WhenLoaded loaded={loaded}>
         {(groups) => (
           <GroupTable
             groups={groups.filter(({ groupId }) => isFound(groupId))}
-            empty={
-              groups.length === 0 ? 'There are no groups yet.' : 'No group has that in its name.'
-            }
+            empty={groups.length === 0 ? none : 'No group has that in its name.'}
           />
         )}
       </WhenLoaded>

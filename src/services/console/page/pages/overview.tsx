@@ -14,7 +14,9 @@ export function Page() {
   const services = useView<readonly AlertData[]>('alerts', ALERTS_MS)
   const problem = cluster.problem ?? traffic.problem ?? services.problem
   const sources = [cluster.data?.alerts, services.data, traffic.data?.alerts]
+  const { doubts = [], isWhole = traffic.problem === undefined } = traffic.data ?? {}
   const alerts = sources.flatMap((each) => each ?? [])
+  const waiting = isWhole ? 'Measuring …' : 'Not known.'
   const isKnown = problem === undefined && !sources.includes(undefined)
   const { brokers, missingBrokers = 0, topics, partitions } = cluster.data ?? {}
   const { written = [], committed = [], lag = [] } = traffic.data ?? {}
@@ -40,26 +42,19 @@ export function Page() {
       />
       <h2>Needs attention</h2>
       <ul class="alerts">
-        {alerts.map(({ isSevere, subject, text, place }) => (
-          <li key={`${place} ${subject}`}>
-            <span class={`tag ${isSevere ? 'bad' : 'busy'}`}>
-              {isSevere ? 'problem' : 'warning'}
-            </span>
-            <span>
-              <a href={placeOf(...place)}>{subject}</a> {text}
-              {text.endsWith('.') ? '' : '.'}
-            </span>
-          </li>
-        ))}
-        {alerts.length === 0 && (
+        {alerts.map((each) =>
+          each.isSevere ? line(each, 'problem', 'bad') : line(each, 'warning', 'busy'),
+        )}
+        {doubts.map((each) => line(each, 'unclear'))}
+        {alerts.length + doubts.length === 0 && (
           <li class="dim">{isKnown ? 'Nothing needs attention.' : 'Checking …'}</li>
         )}
       </ul>
       <h2>Records</h2>
       <div class="charts">
-        <Chart title="Written per second" points={written} format={amount} />
-        <Chart title="Consumed per second" points={committed} format={amount} />
-        <Chart title="Lag of all groups" points={lag} format={amount} />
+        <Chart title="Written per second" points={written} waiting={waiting} format={amount} />
+        <Chart title="Consumed per second" points={committed} waiting={waiting} format={amount} />
+        <Chart title="Lag of all groups" points={lag} waiting={waiting} format={amount} />
       </div>
       <div class="charts">
         <Top
@@ -68,7 +63,7 @@ export function Page() {
           heads={['Topic', 'Records per second']}
           rows={traffic.data?.topics}
           format={amount}
-          empty={written.length === 0 ? 'Measuring …' : 'Nothing is written at the moment.'}
+          empty={written.length === 0 || !isWhole ? waiting : 'Nothing is written at the moment.'}
         />
         <Top
           title="Groups furthest behind"
@@ -76,15 +71,26 @@ export function Page() {
           heads={['Group', 'Lag in records']}
           rows={traffic.data?.groups}
           format={count}
-          empty={lag.length === 0 ? 'Measuring …' : 'No group is known to be behind.'}
+          empty={lag.length === 0 ? waiting : 'No group is known to be behind.'}
         />
       </div>
       <p class="dim">
-        The charts cover the whole cluster, without internal topics. They begin when the overview is
-        first opened, and reach back up to an hour. A record counts as consumed when a group commits
-        it.
+        The charts cover the whole cluster, without internal topics. They reach back up to an hour.
+        A record counts as consumed when a group commits it.
       </p>
     </div>
+  )
+}
+
+function line({ subject, text, place }: AlertData, label: string, mood = '') {
+  return (
+    <li>
+      <span class={`tag ${mood}`}>{label}</span>
+      <span>
+        <a href={placeOf(...place)}>{subject}</a> {text}
+        {text.endsWith('.') ? '' : '.'}
+      </span>
+    </li>
   )
 }
 

@@ -5,6 +5,7 @@ import { Dialog, Opener } from '../dialog.tsx'
 import { get, type Loaded, request } from '../loading.ts'
 import { Trouble } from '../parts.tsx'
 import { pathOf } from '../place.ts'
+import { useDecoders } from './decoders.tsx'
 import { ProduceCopy } from './produce.tsx'
 import type { RecordDialogProps } from './sending.tsx'
 import { useShownTopic } from './shown-topic.ts'
@@ -30,7 +31,8 @@ export function CopyButtons({ topic, record }: Omit<RecordDialogProps, 'close'>)
 }
 
 function useCopyPath(topic: string, { partition, offset }: RecordData): string {
-  return useShownTopic()(pathOf('topics', topic, 'records', partition, offset, 'copy'))
+  const path = pathOf('topics', topic, 'records', partition, offset, 'copy')
+  return useShownTopic()(`${path}?${new URLSearchParams(useDecoders())}`)
 }
 
 async function wholeValue(path: string): Promise<Copied> {

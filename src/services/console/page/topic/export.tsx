@@ -6,6 +6,7 @@ import { request, useView } from '../loading.ts'
 import { WhenLoaded } from '../parts.tsx'
 import { changeQuery, pathOf } from '../place.ts'
 import { formatCount } from '../words.ts'
+import { useDecoders } from './decoders.tsx'
 
 const FORMATS: Options = [
   ['jsonl', 'JSON Lines'],
@@ -23,13 +24,14 @@ interface ExportProps extends Closing {
 
 export function Export({ topic, query, close }: ExportProps) {
   const [format, setFormat] = useState('jsonl')
+  const decoders = useDecoders()
   const sizePath = `${pathOf('topics', topic, 'export-size')}?${query}`
   const loaded = useView<ExportSize>(sizePath)
   const submit = async () => {
     await request(sizePath)
     // The browser writes the stream to a file, and shows how far it is.
     const link = document.createElement('a')
-    link.href = `api/${pathOf('topics', topic, 'export')}?${changeQuery(query, { format })}`
+    link.href = `api/${pathOf('topics', topic, 'export')}?${changeQuery(query, { format, ...decoders })}`
     link.download = `${topic}.${format}`
     link.click()
     close()

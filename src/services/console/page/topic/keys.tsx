@@ -17,6 +17,8 @@ const ENCODINGS: Options = [
   ['hex', 'hex'],
   ['base64', 'Base64'],
   ['schema', 'JSON for its schema'],
+  ['int32', '32-bit integer'],
+  ['int64', '64-bit integer'],
 ]
 
 export function Keys({ topic, query }: KeysProps) {

@@ -3,9 +3,10 @@ import { Opener } from '../dialog.tsx'
 import { Json } from '../json.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, WhenLoaded } from '../parts.tsx'
-import { pathOf, placeOf } from '../place.ts'
+import { changeQuery, pathOf, placeOf } from '../place.ts'
 import { count, size, time } from '../words.ts'
 import { CopyButtons } from './copy.tsx'
+import { DecoderChoice, useDecoderQuery } from './decoders.tsx'
 import { Redrive } from './redrive.tsx'
 import { Resend, recordPlace } from './sending.tsx'
 
@@ -19,11 +20,12 @@ const REFRESH_MS = 30_000
 
 export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offset', string>>) {
   const { topic, partition, offset } = place
+  const decoders = useDecoderQuery()
   const loaded = useView<RecordData>(
-    pathOf('topics', topic, 'records', partition, offset),
+    pathOf('topics', topic, 'records', partition, offset) + decoders,
     REFRESH_MS,
   )
-  const around = new URLSearchParams({ partition, from: `offset:${offset}` })
+  const around = changeQuery(new URLSearchParams(decoders), { partition, from: `offset:${offset}` })
   return (
     <>
       <Heading
@@ -38,6 +40,7 @@ export function RecordPage(place: Readonly<Record<'topic' | 'partition' | 'offse
         </a>
         {loaded.data !== undefined && <RecordButtons topic={topic} record={loaded.data} />}
       </Heading>
+      <DecoderChoice />
       <WhenLoaded loaded={loaded}>
         {(record) => (
           <>

@@ -2,9 +2,10 @@ import { useEffect, useState } from 'preact/hooks'
 import type { FieldData, RecordData } from '../../data.ts'
 import { Opener } from '../dialog.tsx'
 import { Check, Committed, type Options, partitionOptions, Select } from '../inputs.tsx'
-import { Trouble } from '../parts.tsx'
+import { Gaps, Trouble } from '../parts.tsx'
 import { ask, changeQuery } from '../place.ts'
 import { count, formatCount, localTime, time, zone } from '../words.ts'
+import { DecoderChoice, useDecoderQuery } from './decoders.tsx'
 import { Export } from './export.tsx'
 import { AddCondition, Conditions } from './filter.tsx'
 import { keyOf, useRecords } from './reading.ts'
@@ -35,7 +36,8 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
     [query.get(name) ?? '', (value: string) => ask(changeQuery(query, { [name]: value }))] as const
   const isNewest = (query.get('from') ?? 'newest') === 'newest'
   const reading = useRecords(topic, query, follows && isNewest)
-  const { records, unreadable, problem } = reading
+  const { records, unreadable, gaps, problem } = reading
+  const isSearch = query.has('search') || query.has('field')
   return (
     <>
       <div class="tools">
@@ -65,8 +67,11 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
           </Opener>
         </div>
       </div>
+      <DecoderChoice />
       <Conditions query={query} />
       <Trouble problem={problem} />
+      <Gaps gaps={gaps} />
+      {isSearch && <SearchProgress reading={reading} />}
       {unreadable.length > 0 && (
         <ul class="unreadable" aria-label="Batches that cannot be read">
           {unreadable.map((text) => (
@@ -78,7 +83,7 @@ export function Records({ topic, partitionCount, query }: RecordsProps) {
       {records.length > 0 && (
         <RecordTable topic={topic} records={records} opened={() => setFollows(false)} />
       )}
-      <Rest reading={reading} isSearch={query.has('search') || query.has('field')} />
+      <Rest reading={reading} isSearch={isSearch} />
     </>
   )
 }
@@ -121,31 +126,51 @@ function Start({
   )
 }
 
-/** What is below the records: how far a search is, and the button to go on. */
-function Rest({
-  reading,
-  isSearch,
-}: {
+interface ReadingProps {
   readonly reading: ReturnType<typeof useRecords>
-  readonly isSearch: boolean
-}) {
-  const { records, last, isReading, readOn } = reading
-  if (last === undefined) return isReading ? <p class="empty late">Reading …</p> : null
-  if (last.isComplete) {
+}
+
+/** How far a search is. It stands above the records, so that finds do not push its button away. */
+function SearchProgress({ reading: { records, last, isReading, stop } }: ReadingProps) {
+  if (last === undefined && !isReading) return null
+  const found = records.length === 0 ? 'Nothing' : count(records.length)
+  const left = last?.isComplete === false ? `; ${count(last.left)} are left` : ''
+  return (
+    <div class="tools">
+      {isReading && (
+        <>
+          <button type="button" onClick={stop}>
+            Stop
+          </button>
+          <progress
+            aria-label="Searched"
+            {...(last && { value: last.scanned, max: last.scanned + last.left })}
+          />
+        </>
+      )}
+      <span class="dim" role="status">
+        {last ? `${found} found in ${formatCount(last.scanned, 'record')}${left}.` : 'Searching …'}
+      </span>
+    </div>
+  )
+}
+
+/** What is below the records: why there are none, or the button to go on. */
+function Rest({ reading, isSearch }: ReadingProps & { readonly isSearch: boolean }) {
+  const { records, unreadable, gaps, last, isReading, readOn } = reading
+  if (isReading && records.length === 0)
+    return isSearch ? null : <p class="empty late">Reading …</p>
+  if (last?.isComplete) {
     if (records.length > 0) return null
-    return <p class="empty">{isSearch ? 'No record fits the search.' : 'No records here.'}</p>
+    const none = isSearch ? 'No record fits the search' : 'No records here'
+    const isWhole = gaps.length + unreadable.length === 0
+    return <p class="empty">{isWhole ? `${none}.` : 'Nothing was found in what could be read.'}</p>
   }
   return (
     <div class="pager">
       <button type="button" aria-disabled={isReading} onClick={() => isReading || readOn()}>
-        {isReading ? 'Reading …' : isSearch ? 'Search on' : 'More'}
+        {isReading ? 'Reading …' : isSearch ? 'Search on' : last ? 'More' : 'Try again'}
       </button>
-      {isSearch && (
-        <span class="dim" role="status">
-          {records.length === 0 ? 'Nothing found yet' : `${count(records.length)} found`} in{' '}
-          {formatCount(last.scanned, 'record')}; {count(last.left)} are left.
-        </span>
-      )}
     </div>
   )
 }
@@ -184,6 +209,7 @@ export function RecordTable({
 
 function Row({ topic, record, opened }: RowProps) {
   const [isOpen, setIsOpen] = useState(false)
+  const decoders = useDecoderQuery()
   const toggle = () => {
     setIsOpen(!isOpen)
     if (!isOpen) opened()
@@ -215,7 +241,7 @@ function Row({ topic, record, opened }: RowProps) {
           <td colSpan={5}>
             <RecordFields record={record} />
             <div class="buttons">
-              <a class="button" href={recordPlace({ topic, partition, offset })}>
+              <a class="button" href={recordPlace({ topic, partition, offset }) + decoders}>
                 Link to this record
               </a>
               <RecordButtons topic={topic} record={record} />

@@ -137,14 +137,17 @@ function Rate({ name, query }: Omit<TopicProps, 'tab'>) {
 }
 
 function Groups({ name }: { readonly name: string }) {
+  const loaded = useView<readonly GroupData[]>(pathOf('topics', name, 'groups'))
+  const none = loaded.gaps?.length ? 'No group is known.' : 'No group reads this topic.'
   return (
-    <WhenLoaded loaded={useView<readonly GroupData[]>(pathOf('topics', name, 'groups'))}>
-      {(groups) => <GroupTable groups={groups} empty="No group reads this topic." />}
+    <WhenLoaded loaded={loaded}>
+      {(groups) => <GroupTable groups={groups} empty={none} />}
     </WhenLoaded>
   )
 }
 
 function Partitions({ topic }: { readonly topic: TopicDetails }) {
+  const minimum = topic.settings.find(({ name }) => name === 'min.insync.replicas')
   return (
     <>
       <Table
@@ -160,12 +163,9 @@ function Partitions({ topic }: { readonly topic: TopicDetails }) {
               </a>
             ),
           },
-          {
-            head: 'Leader',
-            cell: ({ leader }) => (leader < 0 ? <span class="tag bad">none</span> : leader),
-          },
+          { head: 'Leader', cell: leaderOf },
           { head: 'Replicas', cell: ({ replicas }) => replicas.join(', ') },
-          { head: 'In sync', cell: inSyncOf },
+          { head: 'In sync', cell: (each) => inSyncOf(each, Number(minimum?.value)) },
           { head: 'Start offset', isNumber: true, cell: ({ startOffset }) => count(startOffset) },
           { head: 'End offset', isNumber: true, cell: ({ endOffset }) => count(endOffset) },
           { head: 'Size', isNumber: true, cell: ({ bytes }) => size(bytes) },
@@ -182,7 +182,15 @@ function Partitions({ topic }: { readonly topic: TopicDetails }) {
   )
 }
 
-function inSyncOf({ inSync, replicas }: PartitionData) {
+function leaderOf({ leader, endOffset }: PartitionData) {
+  if (endOffset !== undefined) return leader
+  return <span class="tag bad">{leader < 0 ? 'none' : `${leader} does not answer`}</span>
+}
+
+function inSyncOf({ inSync, replicas }: PartitionData, minimum: number) {
   if (inSync.length === replicas.length) return inSync.join(', ')
+  if (inSync.length > 0 && inSync.length < minimum) {
+    return <span class="tag bad">{inSync.join(', ')}: below min.insync.replicas</span>
+  }
   return <span class="tag busy">{inSync.join(', ') || 'none'}</span>
 }
