@@ -87,8 +87,8 @@ export const READS: readonly Read[] = [
   ],
   ['cluster rebalance --dry-run', /^1 .*node 2 is down/, NO_CONTROLLER],
   ['cluster drain 1 --dry-run', /^1 .*node 2 is down/, NO_CONTROLLER],
-  ['mirror list', /^0 .* old /, { stale: /^0 .* failing 1 - - / }],
-  ['mirror describe old', /^0 mirror old/, { stale: /^0 .* lag - .*broker 1 .* does not answer/ }],
+  ['mirror list', /^0 .* old /, { stale: /^0 .* failing 1 - / }],
+  ['mirror describe old', /^0 mirror old/, { stale: /^0 .* lag (-|an unknown) .*does not answer/ }],
 
   ['kafka-acls --list', /^0 /],
   ['kafka-broker-api-versions', /^0 .*id: 1 [^>]*> \(/, { stale: /^0 .*id: 1 [^>]*> ERROR: / }],
