@@ -63,7 +63,12 @@ export class Broker {
    * and the configuration, and with those that `failed` would report later. Nothing is left running
    * then.
    */
-  static async start(options: BrokerOptions): Promise<Broker> {
+  static start(options: BrokerOptions): Promise<Broker> {
+    return Broker.#attempt(options)
+  }
+
+  /** A node that finds its former cluster makes a second attempt, with that cluster's id. */
+  static async #attempt(options: BrokerOptions): Promise<Broker> {
     let fail: (error: Error) => void = () => undefined
     const failed = new Promise<Error>((resolve) => {
       fail = resolve
@@ -83,7 +88,7 @@ export class Broker {
       await stopParts(parts, 'before service')
       if (!(error instanceof VoterOfOtherCluster && isEmpty)) throw error
       await takeOverClusterId(options, parts.logs, error)
-      return Broker.start({ ...options, knownLeader: error.leader })
+      return Broker.#attempt({ ...options, knownLeader: error.leader })
     }
   }
 
@@ -362,6 +367,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     })
     await lifecycle?.seen()
     parts.metadata.announce()
+    parts.missingVoters?.start()
   }
   options.onStep?.('opening its partitions')
   await parts.replicas.caughtUp()
@@ -379,6 +385,7 @@ async function stopParts(
   const { logs, metadata, context, lifecycle, autoJoin, onStopStep } = parts
   const startMs = parts.connectionClock.monotonicMs()
   autoJoin?.stop()
+  parts.missingVoters?.stop()
   parts.settingsWatch.stop()
   parts.replicaReview?.stop()
   context.mirrors?.stop()

@@ -21,11 +21,13 @@ import { setMetadataAside } from './lost-metadata.ts'
 import { followBrokerConfigs } from './metadata/broker-configs.ts'
 import { MetadataStore } from './metadata/metadata-store.ts'
 import { type BrokerOptions, noFile } from './options.ts'
+import { BrokerPeers } from './peer/broker-peers.ts'
 import { MovingPeer } from './peer/moving-peer.ts'
 import { Peers } from './peer/peers.ts'
 import { AdaptiveTimeouts } from './quorum/adaptive-timeouts.ts'
 import { readFirstRecords } from './quorum/first-records.ts'
 import { LastLeader } from './quorum/last-leader.ts'
+import { MissingVoters } from './quorum/missing-voters.ts'
 import { quorumPlace } from './quorum/quorum-config.ts'
 import { RaftDriver } from './quorum/raft-driver.ts'
 import type { RaftDriverOptions } from './quorum/raft-driver-options.ts'
@@ -41,6 +43,9 @@ export interface OpenListeners {
   readonly ofController: OpenListener[]
   readonly ofClients: OpenListener[]
 }
+
+/** A single broker is called on its port for clients, who must not be able to stop it later on. */
+const PLAIN_HEED_MS = 10_000
 
 /** What the steps of `makeNode` share. */
 type NodeContext = ReturnType<typeof makeContext>
@@ -112,6 +117,7 @@ export function makeNode(
     controller,
     brokerAt,
     diskWatch,
+    missingVoters: makeMissingVoters(node, metadataLog, brokerAt),
     timeouts,
     peers: [brokers, controllers],
     ...makeReviews(node, metadataLog, channel, { brokers, controllers, listenerName }),
@@ -197,11 +203,14 @@ function makeMetadataLog(
   })
 }
 
-/** Returns undefined for a node without a fixed controller port, and for nodes in one process. */
+/** Returns undefined for nodes in one process, and for one whose port nobody else can know. */
 function makeGuard(node: NodeContext, failed: (error: Error) => void): SoleVoterGuard | undefined {
-  const { env, config, clock, knownLeader, onWaiting } = node
-  if (node.clusterClock !== undefined || !servedListeners(config).ofController[0]?.port)
-    return undefined
+  const { env, config, connectionClock: clock = node.clock, knownLeader, onWaiting } = node
+  const { ofController, ofClients } = servedListeners(config)
+  const isPlain = isAlone(config)
+  const startsAtOnce = isPlain || config.get('ottla.storage') === 'memory'
+  const [listener] = isPlain ? ofClients : ofController
+  if (node.clusterClock !== undefined || !listener?.port) return undefined
   return new SoleVoterGuard({
     ...{ clock, knownLeader, onWaiting, failed },
     logger: env.logger.child({ room: 'quorum' }),
@@ -209,8 +218,19 @@ function makeGuard(node: NodeContext, failed: (error: Error) => void): SoleVoter
     nodeId: node.brokerId,
     directory: node.firstDirectory.path,
     // A leader calls twice per fetch timeout.
-    listenMs: 0.75 * config.get('controller.quorum.fetch.timeout.ms'),
+    listenMs: startsAtOnce ? 0 : 0.75 * config.get('controller.quorum.fetch.timeout.ms'),
+    heedMs: isPlain ? PLAIN_HEED_MS : Number.POSITIVE_INFINITY,
   })
+}
+
+function makeMissingVoters(
+  { env, clock, clusterClock, metadata }: NodeContext,
+  metadataLog: RaftDriver,
+  brokerAt: (id: number) => MovingPeer,
+): MissingVoters | undefined {
+  if (clusterClock !== undefined) return undefined
+  const [logger, brokers] = [env.logger.child({ room: 'quorum' }), new BrokerPeers(brokerAt)]
+  return new MissingVoters({ clock, logger, metadata, brokers, raft: () => metadataLog.raft })
 }
 
 /** Returns undefined if this node is no broker. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Settings } from './broker.ts'
+import { type Settings, startSimBroker } from './broker.ts'
 import { controllerOf, Machines, ORDERS } from './machines.ts'
 
 const SECOND_HISTORY = /has another history, in which it is alone/
@@ -106,6 +106,26 @@ describe.each([
     await allVote(run)
     expect(run.node(0).exits).toBe(0)
   })
+})
+
+it('a first node that starts with an empty disk and no options is stopped by the others', async () => {
+  const { run } = await grown({})
+  await loseFirstDisk(run)
+  const { world, internet } = run
+  const plain = await startSimBroker(world, internet, 'node 0', { 'node.id': '0' })
+  const startMs = world.nowMs
+  await run.until(() => !plain.isUp)
+  expect(world.nowMs - startMs).toBeLessThan(300)
+  expect(plain.logger.lines.join()).toMatch(SECOND_HISTORY)
+})
+
+it('another cluster at the address of a missing voter is reported, and goes on', async () => {
+  const { run } = await grown({})
+  await loseFirstDisk(run)
+  const other = await startSimBroker(run.world, run.internet, 'node 0', { 'node.id': '7' })
+  await run.pass(2_000)
+  expect(run.errors).toEqual([expect.stringContaining('a node with another history answers')])
+  expect(other.exits).toBe(0)
 })
 
 it('a node without a controller listener waits for no call', async () => {

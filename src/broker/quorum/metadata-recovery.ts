@@ -33,7 +33,11 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   try {
     return await storage.read(self.id, isAlone)
   } catch (error) {
-    if (!(error instanceof DamagedMetadataLog) || (isAlone && !options.guard)) throw error
+    if (
+      !(error instanceof DamagedMetadataLog) ||
+      (isAlone && !(options.guard && place.endpoint?.port))
+    )
+      throw error
     const reason = error.message
     env.logger.error({ reason }, 'the metadata log is damaged: looking for a leader that has it')
     if (!(await hasOtherLeader(options))) throw error

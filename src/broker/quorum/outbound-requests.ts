@@ -17,8 +17,8 @@ import { requestToWire, responseFromWire } from './raft-wire.ts'
 /** How long a stopping leader waits for the requests that tell the others that it resigns. */
 const LAST_REQUESTS_MS = 500
 const REPORT_INTERVAL_MS = 60_000
-const OTHER_HISTORY =
-  'a node with another history answers at the address of a voter; what clients write to it does not reach this cluster. Restart it with its former data directory, or with an empty one'
+export const OTHER_HISTORY =
+  'a node with another history answers at the address of a voter; what clients write to it does not reach this cluster. Restart it with its former data directory, or with an empty one and --join'
 const BEGUN_ANEW =
   'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
 

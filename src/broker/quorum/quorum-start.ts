@@ -42,7 +42,10 @@ export async function startInQuorum(options: QuorumStartOptions): Promise<Quorum
   const hasFollowed = durable !== undefined && ![-1, own.id].includes(durable.leaderId)
   const isNew = shape.endOffset === 0 || (hasFollowed && directoryId !== own.directoryId)
   const wasMember = hasFollowed || stored.ownDirectoryId !== undefined
-  const leader = isNew ? await guard.findLeader(place.endpoint, wasMember) : undefined
+  const leader =
+    isNew && place.endpoint.port !== 0
+      ? await guard.findLeader(place.endpoint, wasMember)
+      : undefined
   if (leader === undefined) {
     await guard.goOnAlone(self, Math.max(durable?.epoch ?? 0, shape.lastEpoch))
     return start

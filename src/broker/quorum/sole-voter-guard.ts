@@ -15,8 +15,10 @@ export interface SoleVoterGuardOptions {
   readonly clusterId: string
   readonly nodeId: number
   readonly directory: string
-  /** A leader calls a silent voter at least once in this time. */
+  /** How long the start waits for a call. */
   readonly listenMs: number
+  /** For how long after that calls are heeded. */
+  readonly heedMs: number
   /** The leader that has called during an earlier attempt of this start. */
   readonly knownLeader?: NodeEndpoint | undefined
   readonly onWaiting?: OnWaiting | undefined
@@ -78,7 +80,9 @@ export class SoleVoterGuard {
 
   /** Notes a message from any cluster. Throws `KafkaError` if it shows a second history. */
   heard(message: ControlRequest): void {
-    const request = this.#isEnded ? undefined : requestFromWire(message)?.request
+    const { clock, heedMs } = this.#options
+    const isOver = this.#alone !== undefined && clock.monotonicMs() > this.#listenedUntilMs + heedMs
+    const request = this.#isEnded || isOver ? undefined : requestFromWire(message)?.request
     if (request === undefined || !isFromMember(request, this.#options.nodeId)) return
     const call = { clusterId: message.clusterId ?? '', senderId: message.senderId ?? 0, request }
     this.#calls.set(request.type, call)
@@ -152,7 +156,7 @@ export class SoleVoterGuard {
     const isKnown = fits(request.voter, this.#alone.self) && ledEpoch <= this.#alone.epoch
     if (isKnown && clusterId === this.#options.clusterId) return undefined
     return new MetadataLogError(
-      `node ${senderId} of the cluster ${clusterId} has this node as one of several voters, but ${this.#options.directory} has another history, in which it is alone. To rejoin that cluster, move this node's data directories away and start it again. If that cluster is obsolete, stop its nodes`,
+      `node ${senderId} of the cluster ${clusterId} has this node as one of several voters, but ${this.#options.directory} has another history, in which it is alone. To rejoin that cluster, move this node's data directories away, and start it with --join and its node.id. If that cluster is obsolete, stop its nodes`,
     )
   }
 }
