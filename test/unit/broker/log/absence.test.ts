@@ -17,7 +17,7 @@ import { formatPartitionMetadata } from '../../../../src/broker/log/segments/par
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { NOW_MS } from '../../manual-clock.ts'
-import { append, files, TOPIC_ID, testEnv, topicConfig, until } from './harness.ts'
+import { append, files, openLog, TOPIC_ID, testEnv, topicConfig, until } from './harness.ts'
 
 // What test/slow/damage cannot show with one fault of one file.
 
@@ -172,6 +172,34 @@ it('a log start that an earlier release has written counts, whatever the summari
   const { disk, open } = await filled()
   await disk.replaceWhole(`/data/${LOG_STARTS}`, formatCheckpoint(['t 0 3']))
   expect((await open()).log.logStartOffset).toBe(3)
+})
+
+it('leader epochs that differ from their checkpointed checksum are rebuilt', async () => {
+  const { disk, open } = await filled()
+  await disk.replaceWhole('/data/t-0/leader-epoch-checkpoint', formatCheckpoint(['4 0']))
+  expect((await open()).log.epochAt(3)).toBe(0)
+})
+
+it('a transaction index stays if its segment is lost, and goes if that was deleted', async () => {
+  const { disk, open } = await filled()
+  const [lost, deleted] = [2, 20].map((offset) => fileName(offset, '.txnindex'))
+  for (const name of [lost, deleted]) await disk.replaceWhole(`/data/t-0/${name}`, Buffer.alloc(0))
+  await disk.remove(segment(2))
+  await open()
+  expect([files(disk, '.txnindex'), disk.sizeOf(segment(2))]).toEqual([[lost], 0])
+})
+
+it('a standalone log records a restart and its growth, so that a loss shows', async () => {
+  const env = testEnv(new SimulatedDisk({}))
+  const recorded = () => String(env.disk.readWhole('/data/t-0/own-offsets-checkpoint'))
+  const log = await openLog(env)
+  await log.restartAt(5)
+  expect(recorded()).toContain('\n5 5\n')
+  append(log, 'x'.repeat(300_000))
+  await until(() => recorded().includes('\n5 6\n'))
+  env.disk.killProcess()
+  await env.disk.remove(segment(5))
+  expect((await openLog(env)).damage).toEqual([{ from: 5, to: 6 }])
 })
 
 describe('a folder', () => {

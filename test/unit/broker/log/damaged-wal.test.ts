@@ -214,6 +214,14 @@ describe('no record is lost', () => {
     expect([await scene.content(), scene.kept()]).toEqual(['012345', []])
   })
 
+  it('with a logged batch that is damaged two segments before the end', async () => {
+    const scene = await Scene.of('sLs', 1, { 'segment.bytes': '270100' })
+    expect(scene.logs[0]!.segmentCount).toBe(3)
+    scene.flip(SEGMENT, [0])
+    await scene.start()
+    expect([await scene.content(), scene.kept()]).toEqual(['012', []])
+  })
+
   it('if a later frame fills a gap', async () => {
     const scene = await Scene.of('s')
     const log = await scene.start(undefined, { 'ottla.log.wal.max.bytes': '200000' })

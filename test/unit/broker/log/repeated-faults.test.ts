@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
+import { Checkpoints, HIGH_WATERMARKS } from '../../../../src/broker/log/checkpoints/checkpoints.ts'
 import { RETRY_MS } from '../../../../src/broker/log/disk-errors.ts'
-import { append } from './harness.ts'
+import { SimulatedDisk } from '../../../sim/disk.ts'
+import { append, TOPIC_ID } from './harness.ts'
 import { Machine, SEGMENT, SYNC_MS, written } from './timed-machine.ts'
 
 it('a record that was read after a kill survives a power cut', async () => {
@@ -47,4 +49,57 @@ it('a frame that failed while another was in flight does not look like damage', 
   await machine.start('lost')
   expect([machine.env.lines, machine.manager.mayHaveLost]).toEqual([[], false])
   await machine.expectRecords(14)
+})
+
+it('a topic id that only the write-ahead log had outlasts a kill and the next checkpoint', async () => {
+  const machine = new Machine(1)
+  const log = await machine.start()
+  await machine.finish(log.checkpoints.deferred.prepareFolder())
+  await machine.start()
+  await machine.finish(machine.manager.checkpoint())
+  machine.disk.cutPower('lost')
+  expect(String(machine.disk.readWhole('/data/t-0/partition.metadata'))).toContain(TOPIC_ID)
+})
+
+it('a truncation holds if a full disk cannot even overwrite the write-ahead log', async () => {
+  const machine = await written(1)
+  await machine.write()
+  machine.disk.inject({ operation: 'write', path: /\.wal$/, code: 'ENOSPC' })
+  await machine.finish(machine.logs[0]!.truncateTo(1))
+  await machine.start('lost')
+  await machine.expectRecords(1)
+})
+
+it('a logged record does not wait for ever behind one that was not synced', async () => {
+  const machine = new Machine(1, 'os')
+  const log = await machine.start()
+  await machine.write()
+  log.attach({ ...log.owner, flushPolicy: () => 'sync' })
+  append(log, 'b')
+  await machine.finish(machine.world.sleep(10 * SYNC_MS))
+  await machine.expectRecords(2)
+})
+
+it('a checkpoint whose sync has failed is written again, by this process or the next', async () => {
+  const disk = new SimulatedDisk({})
+  const store = (checkpoints: Checkpoints, offset: number) => {
+    checkpoints.highWatermarks.set('t-0', offset)
+    return checkpoints.storeOffsets(HIGH_WATERMARKS)
+  }
+  const first = new Checkpoints(disk, '/')
+  const failToStore = (offset: number) => {
+    disk.inject({ operation: 'syncDirectory', code: 'EMFILE', times: 1 })
+    return expect(store(first, offset)).rejects.toThrow('EMFILE')
+  }
+  const stored = () => new Checkpoints(disk, '/').highWatermarks.get('t-0')
+  await store(first, 1)
+  await failToStore(2)
+  await store(first, 1)
+  expect(stored()).toBe(1)
+  await failToStore(3)
+  const next = new Checkpoints(disk, '/')
+  next.distrustFiles()
+  await store(next, 3)
+  disk.cutPower('lost')
+  expect(stored()).toBe(3)
 })

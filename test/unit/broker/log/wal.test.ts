@@ -482,7 +482,10 @@ describe('the files', () => {
     await store(log, 'a')
     await pause()
     expect(log.recoveryPoint).toBe(1)
+    // With so many logs in the file, no early checkpoint is due.
+    for (let at = 1; at < 12; at++) await store(await machine.used(at), 'a')
     await store(log, ...Array.from({ length: 50 }, () => 'x'.repeat(200_000)))
+    expect(log.recoveryPoint).toBe(1)
     await pause()
     expect(log.recoveryPoint).toBe(52)
   })
