@@ -12,6 +12,11 @@ import {
 } from '../../../../src/broker/log/checkpoints/checkpoints.ts'
 import { reportPartition } from '../../../../src/broker/log/inspection/partition-report.ts'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
+import {
+  formatRemotePart,
+  REMOTE_PART,
+  UNKNOWN_REMOTE_PART,
+} from '../../../../src/broker/log/remote-part.ts'
 import { fileName } from '../../../../src/broker/log/segments/file-names.ts'
 import { formatPartitionMetadata } from '../../../../src/broker/log/segments/partition-metadata.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
@@ -200,6 +205,16 @@ it('a standalone log records a restart and its growth, so that a loss shows', as
   env.disk.killProcess()
   await env.disk.remove(segment(5))
   expect((await openLog(env)).damage).toEqual([{ from: 5, to: 6 }])
+})
+
+it('a tiered log knows the leader epochs of its records in the bucket after a start', async () => {
+  const { env, disk, open } = await filled()
+  const { logs, log } = await open()
+  await log.advanceLogStart(4)
+  await logs.close()
+  const part = { ...UNKNOWN_REMOTE_PART, startOffset: 1, epochs: [{ epoch: 0, startOffset: 1 }] }
+  await disk.replaceWhole(`/data/t-0/${REMOTE_PART}`, formatRemotePart(part))
+  expect([(await open()).log.epochs, env.lines]).toEqual([part.epochs, []])
 })
 
 describe('a folder', () => {
