@@ -5,7 +5,7 @@ import { type ClusterHealth, healthOf } from '../../local-cluster/cluster-health
 import type { ClusterStatus } from '../../local-cluster/cluster-status.ts'
 import { sendTo } from '../../local-cluster/remote-control.ts'
 import type { Style } from '../../style.ts'
-import { brokersOf, type Instance, isAlive, isDetached } from './instance-file.ts'
+import { brokersOf, type Instance, isAlive, isDetached, reread } from './instance-file.ts'
 
 const ANSWER_MS = 10_000
 
@@ -58,7 +58,7 @@ export async function statusOf(instance: Instance): Promise<InstanceStatus> {
 type Condition = Pick<InstanceStatus, 'state' | 'health' | 'reasons'>
 
 async function conditionOf(instance: Instance): Promise<Condition> {
-  const { id, end, control, addresses, dataDirs, isStopping } = instance
+  const { id, control, addresses, dataDirs, isStopping } = instance
   const only = (state: Condition['state'], ...reasons: string[]) => ({
     state,
     health: null,
@@ -69,6 +69,8 @@ async function conditionOf(instance: Instance): Promise<Condition> {
     health: 'unavailable',
   })
   const presence = await presenceOf(instance)
+  // The process may have ended while it was asked.
+  const end = instance.end ?? reread(instance)?.end
   if (end?.code === 0) return only('stopped')
   if (presence === 'gone') return only('failed', end ? `exit code ${end.code}` : 'it was killed')
   if (presence === 'silent') return unavailable('it does not answer')
