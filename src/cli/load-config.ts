@@ -65,6 +65,7 @@ export function describeCluster(
     ),
     fallbacks: environment.forListeners,
     defaults: joiningSettings(flags),
+    hasAdminPort: flags.adminPort !== undefined,
     settings: withOldNames(withProvidedValues(written, variables, readFile)),
     topics: [...environment.topics, ...flags.topics],
     init: undefined,

@@ -22,6 +22,7 @@ export interface ClusterSpec {
   /** The folder of the data. Without one, a node has what its key `log.dirs` names. */
   readonly dataDir: string | undefined
   readonly isInMemory: boolean
+  readonly hasAdminPort?: boolean
   /** The certificate of the listeners for clients, if they are to have TLS. */
   readonly certificate: Certificate | undefined
   /** Whether clients log in. The users are among the settings. */

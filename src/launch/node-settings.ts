@@ -38,6 +38,9 @@ export function nodeConfig(spec: ClusterSpec, place: NodePlace): BrokerConfig {
   if (index > 0 && !entry.isAlwaysCluster) layers.push(portsOfNode(configOf(), index))
   for (const step of securedBy(spec)) layers.push(step(configOf()))
   if (isSingle(spec) && !entry.isLibrary) layers.push(movedListener(spec, configOf))
+  if ((entry.isLibrary || spec.hasAdminPort) && configOf().get('ottla.console.port') !== null) {
+    layers.unshift([{ key: 'ottla.console.watch.enable', value: 'false', source: entry.name }])
+  }
   return configOf()
 }
 

@@ -165,6 +165,12 @@ export const brokerOnlyKeys = {
     check: (text) => problemOfList(text, /^\d{1,5}$/, 'a port'),
     doc: 'Ports of other web consoles of the cluster on this host. An open page links to them when its own console does not answer. `ottla cluster` sets this.',
   },
+  'ottla.console.watch.enable': {
+    type: 'boolean',
+    scope: 'node',
+    default: true,
+    doc: 'Whether the web console samples offsets without a visitor, to notice stuck partitions. It is off in the library and with --admin-port, where its requests would use up injected faults.',
+  },
   'ottla.console.write': {
     type: 'boolean',
     scope: 'node',

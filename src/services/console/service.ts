@@ -41,12 +41,15 @@ export const start: StartService = async (context) => {
       tls,
     }),
   )
-  sampler.watch(client)
+  const watch = () => {
+    if (config.get('ottla.console.watch.enable')) sampler.watch(client)
+  }
+  watch()
   return {
     url,
     restored: () => {
       for (const part of [login, queryStores, sampler]) part.forget()
-      sampler.watch(client)
+      watch()
     },
     close: () =>
       close().finally(() => {

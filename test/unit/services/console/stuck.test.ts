@@ -86,11 +86,18 @@ describe('the overview', () => {
     expect(await pass(20)).toMatch(/^is stuck in t-1 at offset 3:/)
   })
 
-  it('watches before anybody opens it', async () => {
-    const broker = await startBroker({ console: true })
+  it('watches before anybody opens it, but uses up no fault of a test unasked', async () => {
+    const usual = await startBroker({ console: true })
+    onTestFinished(() => usual.close())
+    const spared = usual.faults.add({ api: 'ListGroups', action: { delayMs: 1 } })
+    const broker = await startBroker({
+      console: true,
+      config: { 'ottla.console.watch.enable': true },
+    })
     onTestFinished(() => broker.close())
     const rule = broker.faults.add({ api: 'ListGroups', action: { delayMs: 1 } })
     await vi.waitUntil(() => rule.fired > 1, { timeout: 60_000 })
+    expect(spared.fired).toBe(0)
     const openedMs = Date.now()
     const { lag } = await visitorOf(`${broker.consoleUrl}`).get('traffic')
     expect(lag[0].timeMs).toBeLessThan(openedMs)
