@@ -366,6 +366,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
       if (changed.has('cordoned.log.dirs')) lifecycle?.reportCordoning()
     })
     await lifecycle?.seen()
+    await parts.guard?.cleared()
     parts.metadata.announce()
     parts.missingVoters?.start()
   }

@@ -65,11 +65,10 @@ export function makeNode(
   const { toBrokers, toControllers } = nodeLogins(options)
   const [brokers, controllers] = [makePeers(node, toBrokers), makePeers(node, toControllers)]
   const lastLeader = new LastLeader(clock, () => controller.brokers.longestSessionMs)
+  const guard = makeGuard(node, failed)
   const metadataLog: RaftDriver = makeMetadataLog(node, open, {
-    peers: controllers,
-    lastLeader,
+    ...{ peers: controllers, lastLeader, guard, failed },
     setAside: (lost) => setMetadataAside(replicas.truncated, env.logger, lost),
-    failed,
   })
   logs.tasks.metadataLog = () => metadataLog.log
   const channel = isAlone(config)
@@ -117,7 +116,8 @@ export function makeNode(
     controller,
     brokerAt,
     diskWatch,
-    missingVoters: makeMissingVoters(node, metadataLog, brokerAt),
+    guard,
+    missingVoters: makeMissingVoters(node, metadataLog, brokerAt, controllers),
     timeouts,
     peers: [brokers, controllers],
     ...makeReviews(node, metadataLog, channel, { brokers, controllers, listenerName }),
@@ -183,7 +183,7 @@ function makePeers(node: NodeContext, login: NodeLogin | undefined): Peers {
 function makeMetadataLog(
   node: NodeContext,
   open: OpenListeners,
-  parts: Pick<RaftDriverOptions, 'peers' | 'lastLeader' | 'setAside' | 'failed'>,
+  parts: Pick<RaftDriverOptions, 'peers' | 'lastLeader' | 'guard' | 'setAside' | 'failed'>,
 ): RaftDriver {
   const { env, config, clock, timeouts, onWaiting } = node
   const { path: directory, directoryId, wasClean } = node.firstDirectory
@@ -198,7 +198,6 @@ function makeMetadataLog(
     place: () => quorumPlace(config, open.ofController, directoryId, node.hostname),
     timeouts,
     onWaiting,
-    guard: makeGuard(node, parts.failed),
     ...parts,
   })
 }
@@ -227,10 +226,15 @@ function makeMissingVoters(
   { env, clock, clusterClock, metadata }: NodeContext,
   metadataLog: RaftDriver,
   brokerAt: (id: number) => MovingPeer,
+  controllers: Peers,
 ): MissingVoters | undefined {
   if (clusterClock !== undefined) return undefined
-  const [logger, brokers] = [env.logger.child({ room: 'quorum' }), new BrokerPeers(brokerAt)]
-  return new MissingVoters({ clock, logger, metadata, brokers, raft: () => metadataLog.raft })
+  const raft = () => metadataLog.raft
+  const voterAt = (id: number) =>
+    new MovingPeer(controllers, () => raft().voters.byId(id)?.endpoint)
+  const peers = [new BrokerPeers(voterAt), new BrokerPeers(brokerAt)]
+  const logger = env.logger.child({ room: 'quorum' })
+  return new MissingVoters({ clock, logger, metadata, peers, raft })
 }
 
 /** Returns undefined if this node is no broker. */

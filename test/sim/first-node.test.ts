@@ -81,6 +81,8 @@ describe.each([
     await loseFirstDisk(run)
     await run.start(0)
     await run.start(1, 2)
+    await run.until(() => run.node(1).image?.brokers.get(0)?.fenced === true)
+    expect(run.node(0).exits).toBeGreaterThan(0)
     await run.until(() => !run.node(0).isUp)
     expect(await startsOfFirst(run)).toBe(0)
     expect(run.errors.join()).toMatch(SECOND_HISTORY)

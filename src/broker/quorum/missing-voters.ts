@@ -13,16 +13,17 @@ export interface MissingVotersOptions {
   readonly logger: Logger
   readonly metadata: MetadataView
   readonly raft: () => Raft
-  readonly brokers: BrokerPeers
+  /** The connections to the controller listeners, and those to the brokers. */
+  readonly peers: readonly BrokerPeers[]
 }
 
-const PAUSE_MS = 250
+const PAUSE_MS = 100
 const TIMEOUT_MS = 2_000
 
 /**
- * Lets the leader call voters that are down at the address of their broker, too. A node that starts
- * there with an empty disk and no options has no controller listener, and begins another cluster
- * for the same clients. The call makes it stop; see `SoleVoterGuard`.
+ * Lets the leader call voters that are down, so that one which starts with a new disk or an old copy
+ * soon learns of its cluster; see `SoleVoterGuard`. Their brokers are called too, since a node that
+ * starts with an empty disk and no options has no controller listener.
  */
 export class MissingVoters {
   readonly #options: MissingVotersOptions
@@ -64,20 +65,23 @@ export class MissingVoters {
   }
 
   async #call(voter: Voter, endpoint: NodeEndpoint): Promise<void> {
-    const { raft, brokers, logger } = this.#options
+    const { raft, peers, logger } = this.#options
     const { epoch, leaderId } = raft()
     const request = requestToWire(
       { type: 'beginEpoch', epoch, leaderId, endpoint, voter },
       { maxBytes: 0, maxWaitMs: 0 },
     )
-    try {
-      const { errorCode, errorMessage } = await brokers.to(voter.id).control(request, TIMEOUT_MS)
-      if (errorCode !== ErrorCode.INCONSISTENT_CLUSTER_ID || this.#reported.has(voter.id)) return
+    const ask = async (each: BrokerPeers) => each.to(voter.id).control(request, TIMEOUT_MS)
+    const answers = await Promise.all(peers.map((each) => ask(each).catch(unlessSilent)))
+    const foreign = answers.find((it) => it?.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID)
+    if (foreign === undefined) this.#reported.delete(voter.id)
+    else if (!this.#reported.has(voter.id)) {
       this.#reported.add(voter.id)
-      logger.error({ brokerId: voter.id, reason: errorMessage }, OTHER_HISTORY)
-    } catch (error) {
-      if (!isNoResponse(error)) throw error
-      this.#reported.delete(voter.id)
+      logger.error({ brokerId: voter.id, reason: foreign.errorMessage }, OTHER_HISTORY)
     }
   }
+}
+
+function unlessSilent(error: unknown): undefined {
+  if (!isNoResponse(error)) throw error
 }

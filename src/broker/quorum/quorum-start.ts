@@ -47,7 +47,8 @@ export async function startInQuorum(options: QuorumStartOptions): Promise<Quorum
       ? await guard.findLeader(place.endpoint, wasMember)
       : undefined
   if (leader === undefined) {
-    await guard.goOnAlone(self, Math.max(durable?.epoch ?? 0, shape.lastEpoch))
+    const epoch = Math.max(durable?.epoch ?? 0, shape.lastEpoch)
+    guard.goOnAlone({ self, epoch, leaderId: durable?.leaderId })
     return start
   }
   guard.end()

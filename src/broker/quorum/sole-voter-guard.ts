@@ -15,7 +15,7 @@ export interface SoleVoterGuardOptions {
   readonly clusterId: string
   readonly nodeId: number
   readonly directory: string
-  /** How long the start waits for a call. */
+  /** How long a start without metadata waits for a call. */
   readonly listenMs: number
   /** For how long after that calls are heeded. */
   readonly heedMs: number
@@ -39,13 +39,22 @@ export class VoterOfOtherCluster extends MetadataLogError {
   }
 }
 
+/** A node, with the last epoch and leader that its disk knows. */
+interface StoredState {
+  readonly self: ReplicaKey
+  readonly epoch: number
+  readonly leaderId: number | undefined
+}
+
 interface Call {
   readonly clusterId: string
   readonly senderId: number
   readonly request: RaftRequest
 }
 
-const LOOK_MS = 25
+/** A start with metadata waits only for a call of `MissingVoters`, and works meanwhile. */
+const RESTART_LISTEN_MS = 150
+const LOOK_MS = 10
 const FIRST_REPORT_MS = 1_000
 const REPORT_INTERVAL_MS = 10_000
 const NO_LEADER =
@@ -59,9 +68,10 @@ export class SoleVoterGuard {
   readonly #options: SoleVoterGuardOptions
   /** The last call of each type from a node that has metadata, while this one starts. */
   readonly #calls = new Map<RaftRequest['type'], Call>()
+  #openedMs = 0
   #listenedUntilMs = 0
-  /** This node and the epoch of its start, once it goes on as the only voter. */
-  #alone: { readonly self: ReplicaKey; readonly epoch: number } | undefined
+  /** Set once this node goes on as the only voter. */
+  #alone: StoredState | undefined
   #isEnded = false
 
   constructor(options: SoleVoterGuardOptions) {
@@ -70,7 +80,8 @@ export class SoleVoterGuard {
 
   /** Called when the controller listener is open. */
   begin(): void {
-    this.#listenedUntilMs = this.#options.clock.monotonicMs() + this.#options.listenMs
+    this.#openedMs = this.#options.clock.monotonicMs()
+    this.#listenedUntilMs = this.#openedMs + this.#options.listenMs
   }
 
   /** Called when this node knows other voters, or stops. */
@@ -129,31 +140,35 @@ export class SoleVoterGuard {
         const controller = hostPort(own.host, own.port)
         onWaiting?.([{ controller, hasAnswered: true, reason: NO_LEADER }])
       }
-      await this.#pause()
+      await pause(clock, LOOK_MS)
+      if (this.#isEnded) throw notController()
     }
     return this.leader
   }
 
-  /** Resolves when this node may lead alone. Rejects with `MetadataLogError` if it must not. */
-  async goOnAlone(self: ReplicaKey, epoch: number): Promise<void> {
-    this.#alone = { self, epoch }
-    while (this.#isListening) await this.#pause()
+  goOnAlone(stored: StoredState): void {
+    this.#alone = stored
+    this.#listenedUntilMs = Math.min(this.#listenedUntilMs, this.#openedMs + RESTART_LISTEN_MS)
+  }
+
+  /** Resolves when this node may open its partitions. Rejects with `MetadataLogError` otherwise. */
+  async cleared(): Promise<void> {
+    while (this.#isListening && !this.#isEnded) await pause(this.#options.clock, LOOK_MS)
     for (const call of this.#calls.values()) {
       const error = this.#conflictWith(call)
       if (error !== undefined) throw error
     }
   }
 
-  async #pause(): Promise<void> {
-    await pause(this.#options.clock, LOOK_MS)
-    if (this.#isEnded) throw notController()
-  }
-
   #conflictWith({ clusterId, senderId, request }: Call): MetadataLogError | undefined {
     if (this.#alone === undefined || !('voter' in request)) return undefined
-    // A voter that has missed its own removal knows this disk, and no later leader.
-    const ledEpoch = request.type === 'vote' ? request.lastEpoch : request.epoch
-    const isKnown = fits(request.voter, this.#alone.self) && ledEpoch <= this.#alone.epoch
+    // A voter that was removed may still ask for votes, or be about to resign.
+    const { self, epoch, leaderId } = this.#alone
+    const isOfPast =
+      request.type === 'vote'
+        ? request.lastEpoch <= epoch
+        : request.epoch === epoch && request.leaderId === leaderId
+    const isKnown = isOfPast && fits(request.voter, self)
     if (isKnown && clusterId === this.#options.clusterId) return undefined
     return new MetadataLogError(
       `node ${senderId} of the cluster ${clusterId} has this node as one of several voters, but ${this.#options.directory} has another history, in which it is alone. To rejoin that cluster, move this node's data directories away, and start it with --join and its node.id. If that cluster is obsolete, stop its nodes`,

@@ -134,7 +134,10 @@ export class LogComparison {
     if (lead > 0 || replacesDamage)
       return this.#mayReplace(brokerId, fetched) ? 'longer' : 'unclear'
     const isPrefix = fetchOffset <= log.logStartOffset || log.epochAt(fetchOffset - 1) === epoch
-    return isPrefix && fetchOffset <= ownEnd ? 'prefix' : 'replaced'
+    if (isPrefix && fetchOffset <= ownEnd) return 'prefix'
+    // The epochs of lost records may be lost with them.
+    const endsInDamage = log.damage.some(({ from, to }) => from < fetchOffset && fetchOffset <= to)
+    return endsInDamage ? 'unclear' : 'replaced'
   }
 
   /** The end of the log, without the offsets whose records the start has found missing. */

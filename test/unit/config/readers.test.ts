@@ -6,7 +6,8 @@ describe('keys and the modules that read them', () => {
   // All modules, and the files of config that read keys for them.
   const code = sourcesBelow('src')
     .filter(
-      ({ path }) => !path.startsWith('src/config/') || /\/(listeners|tiering)\.ts$/.test(path),
+      ({ path }) =>
+        !path.startsWith('src/config/') || /\/(listeners|recovery-timeout|tiering)\.ts$/.test(path),
     )
     .map(({ text }) => text)
     .join('\n')

@@ -80,7 +80,6 @@ export class TieredCluster extends ReplicaCluster {
   /** Writes batches of one record each, whose value repeats `letter`. */
   async write(count: number, letter = 'a', options: Partial<BatchToBuild> = {}): Promise<void> {
     const node = this.node(this.leaderId)
-    await this.until(() => !node.find('t')?.isComparing, 'the logs are compared')
     const records = [{ key: null, value: Buffer.alloc(100, letter) }]
     const appends = Array.from({ length: count }, () =>
       node.produceBatch('t', buildBatch({ records, timestampMs: node.clock.now(), ...options })),
@@ -127,6 +126,7 @@ export class TieredCluster extends ReplicaCluster {
   async elect(leaderId: number, inSyncReplicas = [leaderId]): Promise<void> {
     this.controller.change('t', 0, { leaderId, inSyncReplicas })
     await this.until(() => this.node(leaderId).find('t')?.isLeader === true, 'the election')
+    await this.until(() => !this.node(leaderId).find('t')?.isComparing, 'the logs are compared')
   }
 
   async restart(id: number): Promise<void> {
