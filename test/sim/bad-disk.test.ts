@@ -218,3 +218,14 @@ describe('metadata that only a good and a bad disk had', () => {
     expect(run.gauge(good, 'ottla_log_directory_set_aside_logs')).toBe(1)
   })
 })
+
+it('brokers set aside the metadata that the disk of the only voter has lost', async () => {
+  const run = await threeNodes({ ...ONE_VOTER, replicas: [1, 2] })
+  const restore = run.copyDisk(0)
+  await run.createTopic('late')
+  await run.pass(100)
+  run.cutPower(0, 1, 2)
+  restore()
+  await run.start(0, 1, 2)
+  expect(run.errors.join()).toMatch(/lacks metadata that may have been committed.*TopicRecord/)
+})

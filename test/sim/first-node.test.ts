@@ -100,6 +100,17 @@ describe.each([
     expect(run.errors.join()).toMatch(SECOND_HISTORY)
   })
 
+  it('does not lead the others back to such a copy after a power cut of all', async () => {
+    const { run, restoreLoneDisk } = await grown(settings)
+    run.cutPower(0, 1, 2)
+    restoreLoneDisk()
+    await run.start(0)
+    await run.start(1, 2)
+    expect(run.errors.join()).toMatch(SECOND_HISTORY)
+    run.cutPower(0)
+    expect(run.node(1).replicaOf(ORDERS)?.log.logEndOffset).toBe(1)
+  })
+
   it('replaces a damaged metadata log with that of the others', async () => {
     const { run } = await grown(settings)
     await run.stop(0)

@@ -48,7 +48,7 @@ export async function startInQuorum(options: QuorumStartOptions): Promise<Quorum
       : undefined
   if (leader === undefined) {
     const epoch = Math.max(durable?.epoch ?? 0, shape.lastEpoch)
-    guard.goOnAlone({ self, epoch, leaderId: durable?.leaderId })
+    guard.goOnAlone({ self, epoch, leaderId: durable?.leaderId, log: shape, voters })
     return start
   }
   guard.end()

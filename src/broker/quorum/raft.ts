@@ -1000,7 +1000,8 @@ export class Raft {
       this.#actions.push({ type: 'fatal', reason })
       return
     }
-    const mayBeCommitted = this.#epoch - this.log.epochAt(endOffset - 1) >= SKIPPED_EPOCHS
+    const mayBeCommitted =
+      this.voters.size === 1 || this.#epoch - this.log.epochAt(endOffset - 1) >= SKIPPED_EPOCHS
     this.log.truncated(endOffset)
     this.voterHistory.truncate(endOffset)
     this.#actions.push({ type: 'truncate', endOffset, mayBeCommitted })

@@ -2,12 +2,13 @@ import { type ControlRequest, ErrorCode, KafkaError } from '#protocol'
 import { hostPort } from '../../base/host-port.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
+import type { LogShape } from './log-shape.ts'
 import { notController } from './metadata-log.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 import type { RaftRequest } from './raft-messages.ts'
 import { requestFromWire } from './raft-wire.ts'
 import type { OnWaiting } from './start-watch.ts'
-import { fits, type NodeEndpoint, type ReplicaKey } from './voter-set.ts'
+import { fits, type NodeEndpoint, type ReplicaKey, type VoterHistory } from './voter-set.ts'
 
 export interface SoleVoterGuardOptions {
   readonly clock: Clock
@@ -39,11 +40,13 @@ export class VoterOfOtherCluster extends MetadataLogError {
   }
 }
 
-/** A node, with the last epoch and leader that its disk knows. */
+/** A node, with what its disk knows of the quorum. */
 interface StoredState {
   readonly self: ReplicaKey
   readonly epoch: number
   readonly leaderId: number | undefined
+  readonly log: LogShape
+  readonly voters: VoterHistory
 }
 
 interface Call {
@@ -161,19 +164,29 @@ export class SoleVoterGuard {
   }
 
   #conflictWith({ clusterId, senderId, request }: Call): MetadataLogError | undefined {
-    if (this.#alone === undefined || !('voter' in request)) return undefined
-    // A voter that was removed may still ask for votes, or be about to resign.
-    const { self, epoch, leaderId } = this.#alone
-    const isOfPast =
-      request.type === 'vote'
-        ? request.lastEpoch <= epoch
-        : request.epoch === epoch && request.leaderId === leaderId
-    const isKnown = isOfPast && fits(request.voter, self)
-    if (isKnown && clusterId === this.#options.clusterId) return undefined
+    if (this.#alone === undefined) return undefined
+    const isOther =
+      clusterId === this.#options.clusterId ? contradicts(request, this.#alone) : 'voter' in request
+    if (!isOther) return undefined
     return new MetadataLogError(
       `node ${senderId} of the cluster ${clusterId} has this node as one of several voters, but ${this.#options.directory} has another history, in which it is alone. To rejoin that cluster, move this node's data directories away, and start it with --join and its node.id. If that cluster is obsolete, stop its nodes`,
     )
   }
+}
+
+/** Reports whether the sender is a voter in a history that the only voter's disk lacks. */
+function contradicts(request: RaftRequest, { self, log, voters, ...last }: StoredState): boolean {
+  if ('voter' in request && !fits(request.voter, self)) return true
+  // A voter that was removed may be about to resign, or may not know of its removal.
+  if ('leaderId' in request)
+    return request.epoch !== last.epoch || request.leaderId !== last.leaderId
+  if (request.type === 'fetch' && request.endpoint === undefined) return false
+  const [sender, endOffset] =
+    request.type === 'vote'
+      ? [request.candidate, request.endOffset]
+      : [request.replica, request.offset]
+  if (voters.mayCount(0).some((set) => set.has(sender))) return false
+  return log.standingOf(endOffset, request.lastEpoch).kind === 'diverging'
 }
 
 /** Reports whether the sender has metadata, and takes this node for a voter. */
