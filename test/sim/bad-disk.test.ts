@@ -55,8 +55,27 @@ describe('after a power cut of all nodes, in which the disk of the leader has lo
     expect(await run.read()).toBe('ab')
   })
 
-  it('records that were deleted do not come back', async () => {
+  it('a leader that cannot open its log hands over', async () => {
     const run = await threeNodes({ ...ONE_VOTER, replicas: [1, 2, 0] })
+    await run.write('a')
+    run.cutPower(0, 1, 2)
+    // Nothing shows that the folder is a partition, so it counts as the user's.
+    const { disk } = run.node(1)
+    for (const file of disk
+      .files()
+      .filter((it) => /orders-0|^\/data\/[^/]+(wal|checkpoint)$/.test(it))) {
+      disk.damage(file, 'missing', 0)
+    }
+    disk.open(`/data/orders-0/${'0'.repeat(20)}.log`, 'create').writeSync(Buffer.alloc(99), 0)
+    for (const id of [0, 1]) await run.start(id)
+    await run.until(() => run.node(0).replicaOf(ORDERS)?.leaderId === 1)
+    await run.start(2)
+    expect(await run.read()).toBe('a')
+    expect(run.errors.join()).toContain('partition could not be opened')
+  })
+
+  it('records that were deleted do not come back', async () => {
+    const run = await threeNodes({ ...ONE_VOTER, minInSync: 1, replicas: [1, 2, 0] })
     await run.write('a', 'b')
     const restore = run.copyDisk(1)
     await run.finish(run.client.deleteRecords(ORDERS, 1))

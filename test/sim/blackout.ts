@@ -23,12 +23,14 @@ const BAD_DISKS = [
   'new disks',
 ] as const
 const CACHED_FILES = [/./, /\.wal$/, /\.(wal|log)$/, /__cluster_metadata/] as const
+const IN_THE_WAY = /"([^"]+)\/[\w.-]+ does not belong to this partition; move it away/g
 /** All nodes are back within `ottla.unclean.recovery.timeout.ms`. */
 const MAX_START_GAP_MS = 1_500
 
 /**
  * Cuts the power of all nodes of a whole cluster, of which `bad` has a bad disk, and starts them in
  * any order. Half of the time one node lags, so that only two disks have the last records.
+ * Resolves when all replicas are in sync again.
  */
 export async function blackout(
   world: World,
@@ -66,10 +68,18 @@ export async function blackout(
   if (fault === 'one new disk' || fault === 'new disks') disk.loseMount('more')
   if (fault === 'new disks') disk.loseMount('data')
 
+  let seen = bad.logger.lines.length
   for (const down = [...cluster.brokers]; down.length > 0; ) {
     await world.sleep(random.between(1, random.oneIn(2) ? 50 : MAX_START_GAP_MS))
     const next = down.splice(random.below(down.length), 1)[0]!
     note(`${next.name} starts`)
     next.start()
+  }
+  // A new folder may be damaged beyond recognition. The operator then does as the error says.
+  while (!cluster.isWhole) {
+    await world.sleep(100)
+    const news = bad.logger.lines.slice(seen)
+    seen += news.length
+    for (const [, folder] of news.join().matchAll(IN_THE_WAY)) await disk.remove(folder!)
   }
 }

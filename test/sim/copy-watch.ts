@@ -56,7 +56,12 @@ export class CopyWatch {
       } else if (localLogStartOffset >= Math.max(committed, replica.highWatermark)) {
         this.#committed.delete(replica)
       } else if (sizeBytes > 0) {
-        this.#committed.set(replica, Math.max(committed, replica.highWatermark))
+        // A lost end has offsets, but no batches.
+        const intactEnd = replica.log.hasLostEnd ? replica.log.damage.at(-1)!.from : logEndOffset
+        this.#committed.set(
+          replica,
+          Math.max(committed, Math.min(replica.highWatermark, intactEnd)),
+        )
       }
     }
   }

@@ -177,6 +177,7 @@ class ClusterSimulation {
   readonly #isQuick: boolean
   readonly #damage = new Map<SimBroker, FileDamage>()
   readonly #tiering: Tiering | undefined
+  readonly #hadBadDisk = new Set<SimBroker>()
   #isHealing = false
   #hasDamaged = false
 
@@ -292,7 +293,9 @@ class ClusterSimulation {
     const alarm = lines.find((line) => line.includes('stored batches are damaged'))
     if (alarm !== undefined) throw new Error(`no-false-damage: ${alarm}`)
     // With the other faults, a node may be away for longer than a leader waits.
-    const files = this.#isQuick ? brokers.flatMap(({ disk }) => disk.files()) : []
+    // A damaged log cannot be compared, so it keeps a copy even of an end that was not committed.
+    const good = brokers.filter((broker) => !this.#hadBadDisk.has(broker))
+    const files = this.#isQuick ? good.flatMap(({ disk }) => disk.files()) : []
     const aside = files.find((file) => file.includes('.truncated_'))
     if (aside !== undefined) throw new Error(`nothing-set-aside: ${aside}`)
   }
@@ -449,7 +452,7 @@ class ClusterSimulation {
   async #blackout(bad: SimBroker): Promise<void> {
     const note = (text: string) => this.#faults.push(`${this.world.nowMs.toFixed(1)} ms: ${text}`)
     await blackout(this.world, this.#cluster, { bad, damage: this.#damage.get(bad)! }, note)
-    while (!this.#cluster.isWhole) await this.world.sleep(100)
+    this.#hadBadDisk.add(bad)
     // After the last fault, more records would only cost time.
     this.#scene.isEnding ||= this.#isHealing && this.#tiering === undefined
     await this.#healed(bad)

@@ -21,6 +21,7 @@ import { PartitionEvents } from './partition-events.ts'
 import type { Replication } from './replication.ts'
 import { RoleChanges } from './role-changes.ts'
 import { type FollowerReports, SilentFollowers } from './silent-followers.ts'
+import { handOverUnopened } from './unopened-leader.ts'
 
 /**
  * Delay before a log that could not be opened is retried: the volume was full, or the process had
@@ -371,6 +372,10 @@ export class HostedTopics {
         const reason = error.message
         logger.error({ topic: name, partition: index, reason }, 'partition could not be opened')
       }
+      const { image } = topic
+      const isCurrent = () =>
+        topic.failed.has(index) && topic.image.partitions[index] === image.partitions[index]
+      handOverUnopened(this.#replication, image, index, isCurrent)
       this.#openAgain ??= this.#options.clock.after(OPEN_AGAIN_MS, () => this.#openFailed())
     }
   }

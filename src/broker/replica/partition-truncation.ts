@@ -104,7 +104,12 @@ export class PartitionTruncation {
   #giveUpCommitted(offset: number): void {
     const { topic, index: partition, highWatermark, leaderId, leaderEpoch } = this.#partition
     const fields = { topic, partition, highWatermark, offset, leaderId, leaderEpoch }
-    this.#replication.logger.error(fields, 'committed records are truncated to follow the leader')
+    // Offsets whose records the disk has lost are fetched again.
+    const isLost =
+      this.#partition.log.hasLostEnd &&
+      this.#partition.log.damage.some(({ from, to }) => from <= offset && to >= highWatermark)
+    if (!isLost)
+      this.#replication.logger.error(fields, 'committed records are truncated to follow the leader')
     this.#partition.lowerHighWatermark(offset)
   }
 }

@@ -92,7 +92,7 @@ describe('the overview', () => {
     const spared = usual.faults.add({ api: 'ListGroups', action: { delayMs: 1 } })
     const broker = await startBroker({
       console: true,
-      config: { 'ottla.console.watch.enable': true },
+      properties: { 'ottla.console.watch.enable': true },
     })
     onTestFinished(() => broker.close())
     const rule = broker.faults.add({ api: 'ListGroups', action: { delayMs: 1 } })
