@@ -248,3 +248,15 @@ it('brokers set aside the metadata that the disk of the only voter has lost', as
   await run.start(0, 1, 2)
   expect(run.errors.join()).toMatch(/lacks metadata that may have been committed.*TopicRecord/)
 })
+
+it('a request waits for a comparison that is soon over, since some clients do not retry', async () => {
+  const run = await threeNodes({ ...ONE_VOTER, minInSync: 1, replicas: [0, 1] })
+  await run.write('a')
+  for (const id of [1, 0]) await run.stop(id)
+  await run.start(0)
+  expect(run.node(0).replicaOf(ORDERS)?.isComparing).toBe(true)
+  const answer = run.client.listOffset(ORDERS, -1)
+  await run.pass(100)
+  await run.start(1)
+  expect(await run.finish(answer)).toMatchObject({ errorCode: ErrorCode.NONE, offset: 1 })
+})

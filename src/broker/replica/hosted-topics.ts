@@ -10,6 +10,7 @@ import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
 import { folderName } from '../log/segments/file-names.ts'
 import type { BrokerImage, ImageDelta, MetadataView, TopicImage } from '../metadata/image.ts'
+import { ComparisonWaits } from './comparison-waits.ts'
 import { FetchWakeups } from './fetch-wakeups.ts'
 import { FolderQueue } from './folder-queue.ts'
 import { FollowerFetchers } from './follower-fetchers.ts'
@@ -107,6 +108,7 @@ export class HostedTopics {
   #othersDueMs: number | undefined
   /** False after a crash, or if the disks are older than this broker's last run. */
   wasClean: boolean
+  readonly comparisons: ComparisonWaits
   readonly truncated: TruncatedRecords
   isStopped = false
 
@@ -122,6 +124,7 @@ export class HostedTopics {
     this.wasClean = wasClean
     const online = directories.flatMap(({ offline, path }) => (offline === undefined ? path : []))
     this.truncated = new TruncatedRecords(disk, online)
+    this.comparisons = new ComparisonWaits(clock)
     this.#wakeups = new FetchWakeups(clock)
     this.#folders = new FolderQueue(clock)
     const brokerEpoch = () => this.#registered(brokerId)?.brokerEpoch ?? -1
@@ -283,6 +286,7 @@ export class HostedTopics {
     } else if (leads) {
       this.fetchers.unfollow(partition)
       partition.lead(image)
+      if (!hasSameRole) this.comparisons.add(partition)
       if (partition.hasFollowers) this.#checkLag()
     } else if (leaderId === -1) {
       this.fetchers.unfollow(partition)

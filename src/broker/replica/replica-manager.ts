@@ -235,12 +235,13 @@ export class ReplicaManager {
   }
 
   /**
-   * While requests would be refused only because the lease has just run out, returns a promise
-   * after which to check again. `leastMs` is passed to `BrokerLease.whenRenewed`.
+   * While requests would be refused only because the lease has just run out, or logs are being
+   * compared, returns a promise after which to check again. `leastMs` is passed to
+   * `BrokerLease.whenRenewed`.
    */
   whenSureToLead(leastMs: number): Promise<void> | undefined {
     const renewed = this.#options.lease?.whenRenewed(leastMs)
-    if (renewed === undefined) return undefined
+    if (renewed === undefined) return this.#topics.comparisons.whenOver()
     if (this.#lastCheck?.renewed !== renewed) {
       this.#lastCheck = { renewed, isUnsure: this.#isUnsureToLead }
     }
