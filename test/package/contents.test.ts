@@ -100,7 +100,9 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
       const { stderr } = await project
         .start('serve', '--memory', '--host', HOST, '-p', '0', taken)
         .end()
-      expect(stderr).toMatch(/^ottla: --set: ottla.console.port=\d+ cannot be used: .* in use\n$/)
+      expect(stderr).toMatch(
+        /^ottla: --set: ottla.console.port=\d+ cannot be used: .* in use\. An ottla serve already runs in this folder .*\n$/,
+      )
     },
 
     async 'services.js'() {
