@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { groupBy } from '../base/group-by.ts'
 import { hasCode } from './broker-error.ts'
 import { commitOffsets, committedOffsets } from './committed-offsets.ts'
 import { GroupMember } from './group-member.ts'
@@ -6,7 +7,6 @@ import type { KafkaClient } from './kafka-client.ts'
 import { Leaders } from './leaders.ts'
 import { type IsolationLevel, OffsetTime } from './offsets.ts'
 import { knownOffsets } from './partial-reads.ts'
-import { groupBy } from '../base/group-by.ts'
 import { Reader, type ReaderOptions } from './reader.ts'
 import type { ReceivedRecord } from './received-records.ts'
 import { type Start, startingPoints } from './starting-points.ts'
@@ -140,13 +140,21 @@ export class Consumer {
     this.#assign([...this.#reader.undelivered, ...added])
   }
 
-  async #thoseUp(partitions: readonly TopicPartition[], isFirst: boolean): Promise<readonly TopicPartition[]> {
+  async #thoseUp(
+    partitions: readonly TopicPartition[],
+    isFirst: boolean,
+  ): Promise<readonly TopicPartition[]> {
     const { start, onPostponed } = this.#options
     if (onPostponed === undefined || !(isFirst || this.#postponed.size > 0)) return partitions
     // By the time a partition is found again, its end may be past new records.
     const later = start === 'latest' ? { timeMs: this.#client.world.clock.now() } : start
     const time = start === 'earliest' ? OffsetTime.earliest : OffsetTime.latest
-    const { failures } = await knownOffsets(this.#client, partitions, time, isFirst ? {} : { retryMs: 0 })
+    const { failures } = await knownOffsets(
+      this.#client,
+      partitions,
+      time,
+      isFirst ? {} : { retryMs: 0 },
+    )
     if (isFirst) {
       // With nothing to read, the consumer waits and fails as usual.
       if (failures.size === 0 || failures.size === partitions.length) return partitions
