@@ -35,7 +35,7 @@ const layersIn: Record<string, string[][]> = {
     ['jobs', 'push', 'analysis', 'input', 'tables'],
     ['.'],
     ['schemas'],
-    ['state'],
+    ['state', 'notices'],
   ],
   'src/gateways/event-hubs': [['.'], ['events'], ['amqp']],
   'src/gateways/http': [
