@@ -295,9 +295,7 @@ export class Year {
     match(cause, /snapshot/)
     for (const [command] of cause.matchAll(/ottla topic alter [^"]+(?=")/g))
       await this.#site.shell(command)
-    await this.#site.shell(
-      'ottla connector stop shop && ottla connector offsets shop --reset && ottla connector resume shop',
-    )
+    await this.#site.shell('ottla connector snapshot shop')
     this.#unsent.clear()
   }
 

@@ -245,6 +245,7 @@ describe('ottla connect', () => {
     )
     await expect.poll(() => connector('offsets lake')).toMatch(/kafka_topic=orders +kafka_offset=2/)
     await expect.poll(() => connector('list')).toMatch(/^lake +sink +running +\S+ +2 +0 /m)
+    expect(await connector('snapshot lake')).toMatch(/lake is not a source/)
     expect(await connector('offsets lake --reset')).toMatch(/ottla connector stop lake/)
     expect(await connector('stop lake')).toBe('stopped lake\n')
     const offsets = (await connector('offsets lake -o json')).replace('offset": 2', 'offset": 1')

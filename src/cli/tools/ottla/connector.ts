@@ -1,6 +1,11 @@
 import { isObject, type JsonObject, parsedJson } from '../../../base/json/json.ts'
 import type { Config } from '../../../services/connect/plugins/definition.ts'
-import type { KeyData, PluginData, StatusData } from '../../../services/connect/rest/data.ts'
+import type {
+  InfoData,
+  KeyData,
+  PluginData,
+  StatusData,
+} from '../../../services/connect/rest/data.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -76,6 +81,26 @@ const offsets: Run = async (api, options, context) => {
   return done(`changed the offsets of ${name}`, await change('PATCH', json))
 }
 
+const snapshot: Run = async (api, options, context) => {
+  const [name = ''] = options.words
+  const { type, config } = await api.about<InfoData>(name, 'GET')
+  if (type !== 'source') {
+    throw new ToolFailure(`${name} is not a source; name the connector that writes its topics`)
+  }
+  if (/^(no_data|never)$/i.test(config['snapshot.mode']?.trim() ?? '')) {
+    const update = `ottla connector update ${name} snapshot.mode=initial`
+    throw new ToolFailure(`the snapshot.mode of ${name} allows no snapshot: ${update}`)
+  }
+  await api.about(name, 'PUT', '/stop')
+  await api.about(name, 'DELETE', '/offsets').catch((error: unknown) => {
+    if (!(error instanceof ToolFailure)) throw error
+    throw new ToolFailure(`${error.message}\n  ${name} is stopped; try again, or resume it`)
+  })
+  await api.about(name, 'PUT', '/resume')
+  const change = { name, what: `began a snapshot of ${name}`, isResumed: true }
+  return outcomeOf(api, { ...change, waitsForSnapshot: options.has('wait') }, context)
+}
+
 const plugins: Run = async (api, { words: [name] }) =>
   name === undefined
     ? pluginsOutput(await api.call<PluginData[]>('GET', '/connector-plugins?connectorsOnly=false'))
@@ -107,6 +132,7 @@ export const command: ClientCommand = {
     resume: starting('PUT', '/resume', 'resumed', 'go on after pause or stop'),
     stop: halting('PUT', '/stop', 'stopped', 'end its task, so that its offsets can be changed'),
     restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'restart its task'),
+    snapshot: verb('CONNECTOR', [1, 1], 'let a source send all rows again', snapshot, waitOption),
     adopt: starting('POST', '/adopt', 'adopted', 'become its owner, whose permissions it has'),
     delete: halting('DELETE', '', 'deleted', 'delete a connector, but not what it has written'),
     offsets: verb('CONNECTOR', [1, 1], "show or change a connector's offsets", offsets, {
