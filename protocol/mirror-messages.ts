@@ -1,3 +1,4 @@
+import type { Json } from '../src/base/json/json.ts'
 import type { MirrorRecord, MirrorState } from './mirror-records.ts'
 
 /** The JSON in the `details` field of OttlaMirror requests and responses, for each action. */
@@ -107,6 +108,8 @@ export interface MirrorDescription extends SyncStatus {
   readonly lagRecords: number | null
   readonly lagMs: number | null
   readonly topics: readonly MirroredTopicDescription[]
+  /** The notices of `src/services/notices`. A broker of a release before 0.4.0 sends none. */
+  readonly notices?: Json
 }
 
 export interface MirroredTopicDescription {

@@ -46,7 +46,7 @@ export async function adviceOn(...expressions: readonly string[]): Promise<reado
   const script = parseScript(`CREATE TABLE samples (${COLUMNS});\n${selects.join('\n')}`)
   const workspace = await Workspace.open()
   const plan = planScript(workspace, script, { isSandboxed: true, isExact: true })
-  return (await plan.finally(() => workspace.close())).advice
+  return (await plan.finally(() => workspace.close())).findings.map(({ text }) => text)
 }
 
 /** Resolves to the spelling that the warning of a case advises, or to undefined without one. */

@@ -86,10 +86,9 @@ tests:
           - { labels: '{alertname="OttlaQueryRestarting",query="flaps"}', value: 33 }
           - { labels: '{alertname="OttlaQueryRestarting",query="stopped"}', value: 4 }
 
-  - name: a connector warns, and a slot grows, but not one that is small, shrinks or stands still
+  - name: a slot grows, but not one that is small, shrinks or stands still
     interval: 1m
     input_series:
-      - { series: 'ottla_connector_warnings{job="ottla",connector="partial"}', values: 0x9 2x9 0x20 }
       - series: ottla_connector_progress{job="ottla",connector="grows",figure="slotRetainedBytes"}
         values: 0+1e8x40
       - series: ottla_connector_progress{job="ottla",connector="small",figure="slotRetainedBytes"}
@@ -104,7 +103,6 @@ tests:
       - expr: *minutes
         eval_time: 40m
         exp_samples:
-          - { labels: '{alertname="OttlaConnectorWarns",connector="partial"}', value: 5 }
           - { labels: '{alertname="OttlaSlotGrowing",connector="grows"}', value: 11 }
 
   - name: a webhook fails nearly always, and not when it fails seldom, is paused or moves
@@ -149,3 +147,47 @@ tests:
         exp_samples:
           - { labels: '{alertname="OttlaServicesDown",instance="a"}', value: 5 }
           - { labels: '{alertname="OttlaServicesDown",instance="b"}', value: 28 }
+
+  - name: each kind of harm has an alert of its own that ends, and advice has none
+    interval: 1m
+    input_series:
+      - series: ottla_connector_notices{job="ottla",connector="a",kind="stale-rows",severity="warning"}
+        values: 1x40
+      - series: ottla_connector_notices{job="ottla",connector="a",kind="advice",severity="info"}
+        values: 1x40
+      - series: ottla_query_notices{job="ottla",query="a",kind="advice",severity="info"}
+        values: 1x40
+      - series: ottla_connector_notices{job="ottla",connector="a",kind="lost-records",severity="warning"}
+        values: _x10 1x9 stale
+      - series: ottla_query_notices{job="ottla",query="a",kind="lost-records",severity="warning"}
+        values: _x10 1x9 stale
+      - series: ottla_webhook_notices{job="ottla",webhook="a",kind="lost-records",severity="warning"}
+        values: _x10 1x9 stale
+      - series: ottla_mirror_notices{job="ottla",mirror="a",kind="lost-records",severity="warning"}
+        values: _x10 1x9 stale
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="OttlaConnectorWarns",connector="a",kind="stale-rows"}', value: 36 }
+          - { labels: '{alertname="OttlaConnectorWarns",connector="a",kind="lost-records"}', value: 7 }
+          - { labels: '{alertname="OttlaQueryWarns",query="a",kind="lost-records"}', value: 7 }
+          - { labels: '{alertname="OttlaWebhookWarns",webhook="a",kind="lost-records"}', value: 7 }
+          - { labels: '{alertname="OttlaMirrorWarns",mirror="a",kind="lost-records"}', value: 7 }
+
+  - name: a connector that has been held up for long raises another alert when it fails
+    interval: 1m
+    input_series:
+      - { series: 'ottla_connector_held_up{job="ottla",connector="a"}', values: 1x19 stale }
+      - series: ottla_connector_state{job="ottla",connector="a",state="RUNNING"}
+        values: 1x19 0x20
+      - series: ottla_connector_notices{job="ottla",connector="a",kind="held-up",severity="error"}
+        values: 1x19 stale
+      - series: ottla_connector_notices{job="ottla",connector="a",kind="failed",severity="error"}
+        values: _x20 1x20
+    promql_expr_test:
+      - expr: *minutes
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="OttlaConnectorDown",connector="a",kind="held-up"}', value: 17 }
+          - { labels: '{alertname="OttlaConnectorDown",connector="a",kind="failed"}', value: 16 }

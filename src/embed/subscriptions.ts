@@ -87,6 +87,15 @@ export interface Subscription extends SubscriptionSettings {
   } | null
   /** What holds the subscription up, other than its receiver. */
   readonly problem: string | null
+  /** What is wrong with the subscription, the commands that mend it, and when that ends. */
+  readonly notices?: readonly {
+    readonly kind: string
+    readonly severity: 'error' | 'warning' | 'info'
+    readonly subject: string
+    readonly text: string
+    readonly remedy: readonly string[]
+    readonly until: string
+  }[]
   /** The progress of the latest redrive. It is over when `done` equals `total`. */
   readonly redrive: {
     readonly startedAt: number

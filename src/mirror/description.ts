@@ -7,9 +7,11 @@ import type {
 } from '#protocol'
 import { groupBy } from '../base/group-by.ts'
 import type { MirrorImage } from '../broker/metadata/image.ts'
+import type { Notice } from '../services/notices/notice.ts'
 import type { Cluster, MirroredTopic } from './cluster.ts'
 import { NEVER_SYNCED } from './coordinator.ts'
 import { gapTexts, missedIn } from './gaps.ts'
+import { mirrorNotices } from './notices.ts'
 import { failureText } from './topic-plan.ts'
 
 /** Describes a mirror from the metadata and the brokers' statuses. The result has no secrets. */
@@ -18,7 +20,7 @@ export function describeMirror(
   mirror: MirrorImage,
   statuses: readonly MirrorStatus[],
   unanswered: readonly MirrorProblem[],
-): MirrorDescription {
+): MirrorDescription & { readonly notices: readonly Notice[] } {
   const { name, sourceClusterId, patterns, excludedPatterns, isStopped } = mirror
   const copies = statuses.flatMap((status) => status.copies)
   const byTopic = groupBy(copies, ({ topic }) => topic)
@@ -36,7 +38,7 @@ export function describeMirror(
   const behind = running.filter(({ state }) => state !== 'stopping')
   const whenRunning = problems.length > 0 ? 'failing' : 'copying'
   const whenStopped = mirrored.length > 0 ? 'stopping' : 'stopped'
-  return {
+  const description: MirrorDescription = {
     name,
     state: isStopped ? whenStopped : whenRunning,
     source: mirror.properties.get('bootstrap.servers') ?? '',
@@ -51,6 +53,7 @@ export function describeMirror(
       one.topic < other.topic ? -1 : 1,
     ),
   }
+  return { ...description, notices: mirrorNotices(description) }
 }
 
 type Lag = Pick<CopyStatus, 'lagRecords' | 'lagMs'>

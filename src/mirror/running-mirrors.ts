@@ -14,6 +14,7 @@ import { isRetriable, type KafkaClient } from '../client/kafka-client.ts'
 import { LONG_ACTION_MS, mirrorAction } from '../client/mirrors.ts'
 import { NetworkError, type Timer } from '../env/env.ts'
 import { pause } from '../env/pause.ts'
+import { noticesMetric } from '../services/notices/metric.ts'
 import { Cluster } from './cluster.ts'
 import { createMirror } from './creation.ts'
 import { reencryptMirrors } from './credentials.ts'
@@ -72,6 +73,15 @@ export class RunningMirrors implements Mirroring {
     for (const mirror of this.#running.values()) mirror.stop()
     this.#running.clear()
     this.#cluster.client.close()
+  }
+
+  metrics() {
+    const cluster = this.#cluster
+    const described = [...this.#running].flatMap(([name, { status }]) => {
+      const mirror = cluster.image.mirrors.get(name)
+      return mirror === undefined ? [] : describeMirror(cluster, mirror, [status], [])
+    })
+    return [noticesMetric('mirror', described)]
   }
 
   statuses(): ReadonlyMap<string, MirrorStatus> {

@@ -1,5 +1,6 @@
-// What services tell the console. Its page shares this file, so it imports nothing. No row has a
-// secret, and of a URL it has only the origin, since the rest may be one.
+// What services tell the console. Its page shares this file, so it imports only types. No row has
+// a secret, and of a URL it has only the origin, since the rest may be one.
+import type { Notice } from './notices/notice.ts'
 
 export interface Listing<Row> {
   /** The number of rows that fit the search. `rows` is one page of them. */
@@ -27,6 +28,7 @@ export interface WebhookRow {
   readonly deadLetters: number | null
   readonly lastFailure: { readonly time: number; readonly reason: string } | null
   readonly problem: string | null
+  readonly notices: readonly Notice[]
   readonly redrive: {
     readonly total: number
     readonly done: number

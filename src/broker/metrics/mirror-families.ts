@@ -50,5 +50,6 @@ export function mirrorFamilies({ mirrors, metadata }: BrokerContext): readonly F
         labels: { mirror },
       })),
     ),
+    ...(mirrors?.metrics() ?? []),
   ]
 }

@@ -22,11 +22,20 @@ export interface MirrorHost {
   copyOf(topicId: string, index: number): Copy | undefined
 }
 
+interface NoticesMetric {
+  readonly name: string
+  readonly type: 'gauge'
+  readonly help: string
+  readonly samples: readonly { value: number; labels: Record<string, string> }[]
+}
+
 export interface Mirroring {
   /** Answers a request about mirrors. Failures become error codes; it rejects only for a bug. */
   handle(request: OttlaMirrorRequest): Promise<OttlaMirrorResponse>
   /** Returns the status of each mirror, by its name. */
   statuses(): ReadonlyMap<string, MirrorStatus>
+  /** Returns the metric of the notices that this broker knows of. */
+  metrics(): readonly NoticesMetric[]
   stop(): void
 }
 
@@ -77,6 +86,10 @@ export class Mirrors {
 
   statuses(): ReadonlyMap<string, MirrorStatus> {
     return this.#running?.statuses() ?? new Map()
+  }
+
+  metrics(): readonly NoticesMetric[] {
+    return this.#running?.metrics() ?? []
   }
 
   async #load(server: Pick<MirrorHost, 'connect'>): Promise<Mirroring> {

@@ -1,4 +1,8 @@
-import { stateOf } from '../connect/rest/progress-text.ts'
+import type { MirrorDescription } from '#protocol'
+import { mirrorAction } from '../../client/mirrors.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../../security/acls/acl.ts'
+import type { NoticeKind } from '../notices/kinds.ts'
+import { isHarm, type Notice, noticesIn } from '../notices/notice.ts'
 import type { List } from '../offers.ts'
 import { connectorsData } from './connectors.ts'
 import type { AlertData } from './data.ts'
@@ -9,8 +13,11 @@ import { queriesData } from './sql.ts'
 const MAX_OF_A_KIND = 5
 /** The most subscriptions of a kind that are checked, since each takes a few requests. */
 const MAX_CHECKED = 200
-/** For this long, a failure raises an alert for a webhook that still has records to send. */
-const RECENT_MS = 60 * 60_000
+const VERBS: Partial<Record<NoticeKind, string>> = {
+  failed: 'has failed',
+  'held-up': 'is held up',
+  unassigned: 'runs on no node',
+}
 
 export function alert(
   isSevere: boolean,
@@ -33,7 +40,7 @@ export function limitAlerts(alerts: readonly AlertData[], ...place: string[]): A
   ]
 }
 
-/** What is wrong with the connectors, queries and subscriptions that the visitor may see. */
+/** What is wrong with the connectors, queries, subscriptions and mirrors that a visitor may see. */
 export async function serviceAlerts(request: ConsoleRequest): Promise<AlertData[]> {
   const { offers, user } = request
   const gaps: AlertData[] = []
@@ -51,57 +58,26 @@ export async function serviceAlerts(request: ConsoleRequest): Promise<AlertData[
     )
     return listing === undefined ? [] : read(kind, page, promptly(request.client, listing))
   }
-  const [connectors, queries, webhooks, subscriptions] = await Promise.all([
+  const [connectors, queries, webhooks, subscriptions, mirrors] = await Promise.all([
     read('Connectors', 'connectors', connectorsData(request)),
     read('Queries', 'sql', queriesData(request)),
     list('Webhooks', 'webhooks', offers?.http?.webhooks),
     list('Subscriptions of Pub/Sub', 'pubsub', offers?.pubsub?.subscriptions),
+    read('Mirrors', 'topics', promptly(request.client, mirrorsOf(request))),
   ])
-  const ofConnectors = connectors.flatMap(({ status, progress: { problem, warnings } }) =>
-    firstOf(
-      `The connector ${status.name}`,
-      ['connectors', status.name],
-      [
-        [true, stateOf(status) === 'FAILED' && 'has failed'],
-        [false, problem && `is held up: ${problem}`],
-        [false, stateOf(status) === 'RESTARTING' && 'restarts after a failure'],
-        [false, warnings[0] && `warns: ${warnings[0]}`],
-      ],
-    ),
+  const ofConnectors = connectors.flatMap(({ status: { name }, progress }) =>
+    alertsOf(progress.notices, `The connector ${name}`, 'connectors', name),
   )
-  const ofQueries = queries.flatMap(({ name, state, problem }) =>
-    firstOf(
-      `The query ${name}`,
-      ['sql', 'queries', name],
-      [
-        [true, state === 'retrying' && 'restarts after a failure'],
-        [false, state === 'unassigned' && 'runs on no node'],
-        [false, problem && `is held up: ${problem}`],
-      ],
-    ),
+  const ofQueries = queries.flatMap(({ name, notices }) =>
+    alertsOf(notices, `The query ${name}`, 'sql', 'queries', name),
   )
-  const ofWebhooks = webhooks.flatMap(
-    ({ name, state, problem, lag, lastFailure, deadLetters, lostRecords }) => {
-      const isFailing =
-        state === 'active' &&
-        lag !== 0 &&
-        lastFailure &&
-        request.client.world.clock.now() - lastFailure.time < RECENT_MS
-      return firstOf(
-        `The webhook ${name}`,
-        ['webhooks', name],
-        [
-          [true, problem && `is held up: ${problem}`],
-          [true, state === 'disabled' && 'was disabled by its receiver'],
-          [false, isFailing && `has failed to deliver: ${lastFailure.reason}`],
-          [false, Boolean(deadLetters) && 'has dead letters'],
-          [
-            false,
-            Boolean(lostRecords) && 'has lost records, which were removed before it sent them',
-          ],
-        ],
-      )
-    },
+  const ofWebhooks = webhooks.flatMap(({ name, notices }) =>
+    alertsOf(notices, `The webhook ${name}`, 'webhooks', name),
+  )
+  const ofMirrors = mirrors.flatMap(({ name, notices }) =>
+    noticesIn(notices).flatMap((notice) =>
+      alertsOf([notice], `The mirror ${name}`, 'topics').map((each) => ({ ...each, notice })),
+    ),
   )
   const ofPubSub = subscriptions.flatMap(({ name, problem }) =>
     firstOf(`The subscription ${name}`, ['pubsub'], [[true, problem && `is held up: ${problem}`]]),
@@ -111,8 +87,33 @@ export async function serviceAlerts(request: ConsoleRequest): Promise<AlertData[
     ...limitAlerts(ofQueries, 'sql', 'queries'),
     ...limitAlerts(ofWebhooks, 'webhooks'),
     ...limitAlerts(ofPubSub, 'pubsub'),
+    ...limitAlerts(ofMirrors, 'topics'),
     ...gaps,
   ]
+}
+
+function alertsOf(notices: readonly Notice[] | undefined, subject: string, ...place: string[]) {
+  return (notices ?? [])
+    .filter(isHarm)
+    .map(({ kind, severity, text }) =>
+      alert(severity === 'error', subject, `${VERBS[kind] ?? 'warns'}: ${text}`, ...place),
+    )
+}
+
+/** A console without a broker may show Apache Kafka, which closes the connection at this request. */
+async function mirrorsOf({
+  client,
+  user,
+  offers,
+}: ConsoleRequest): Promise<readonly MirrorDescription[]> {
+  if (!offers || !user.may(Operation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_NAME)) return []
+  // The answer can wait for a broker that is away, and must not hold up the visitor's other views.
+  const own = client.fork()
+  try {
+    return await mirrorAction(await own.anyBroker(), 'describe', '', null)
+  } finally {
+    own.close()
+  }
 }
 
 /** Returns an alert for the first finding that has a text, or no alert. */

@@ -1,5 +1,6 @@
 // What the page receives from the server, as JSON. Both sides share this file, so it imports
-// nothing.
+// only types.
+import type { Notice } from '../notices/notice.ts'
 
 export interface SessionData {
   readonly pages: readonly {
@@ -38,6 +39,8 @@ export interface AlertData {
   readonly text: string
   /** The path segments of the page that the alert links to. */
   readonly place: readonly string[]
+  /** The notice whose remedy is shown here, since a mirror has no page of its own. */
+  readonly notice?: Notice
 }
 
 export interface OverviewData {

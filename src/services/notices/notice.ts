@@ -14,7 +14,13 @@ export type Notice = {
   readonly remedy: readonly string[]
   /** The condition that ends it. It completes "It ends when …". */
   readonly until: string
+  /** Whether each new worker of a job finds it again while its cause lasts. Others are handed on. */
+  readonly isRechecked?: boolean
 }
+
+/** A notice from code that does not know which work it is part of. That work completes it. */
+export type Finding = Pick<Notice, 'kind' | 'subject' | 'text'> &
+  Partial<Pick<Notice, 'remedy' | 'until' | 'isRechecked'>>
 
 export function noticeOf(kind: NoticeKind, parts: Omit<Notice, 'kind' | 'severity'>): Notice {
   return { kind, severity: KINDS[kind][0], ...parts }
@@ -23,6 +29,10 @@ export function noticeOf(kind: NoticeKind, parts: Omit<Notice, 'kind' | 'severit
 /** Returns a step of a remedy that calls `ottla`. Words in capitals are for the user to fill in. */
 export function ottla(...words: string[]): string {
   return ['ottla', ...words].map(shellWord).join(' ')
+}
+
+export function keepLonger(topic: string): string {
+  return ottla('topic', 'alter', topic, '-c', 'retention.ms=TIME')
 }
 
 export function isHarm({ severity }: Notice): boolean {

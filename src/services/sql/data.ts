@@ -1,4 +1,5 @@
 // The responses of the SQL routes. The console's page and `ottla query` use the same types.
+import type { Notice } from '../notices/notice.ts'
 
 export type Cell = null | boolean | number | string | Cell[] | { [name: string]: Cell }
 
@@ -71,6 +72,8 @@ export interface QueryData extends Progress {
     | 'unassigned'
   readonly node: number | string | null
   readonly pid: number | null
+  /** A service of a release before 0.4.0 sends no notices. */
+  readonly notices?: readonly Notice[]
   readonly restarts: number
   readonly lastError: { readonly message: string; readonly time: number } | null
   /** The owner is null for a query that `ottla query worker` runs. */

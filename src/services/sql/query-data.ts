@@ -5,8 +5,10 @@ import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { printPrincipal } from '../../security/principal.ts'
 import { mayChangeAll } from '../jobs/access.ts'
 import type { JobDescription } from '../jobs/description.ts'
+import { noticesMetric } from '../notices/metric.ts'
 import type { Metric } from '../service.ts'
 import type { Counts, QueryData } from './data.ts'
+import { queryNotices } from './query-notices.ts'
 
 export const QUERIES = { noun: 'query', plural: 'queries' } as const
 
@@ -47,6 +49,7 @@ export function queryData(description: JobDescription): QueryData {
     problem,
     warning: textIn(progress['warning']),
     lastUnreadable: textIn(progress['lastUnreadable']),
+    notices: queryNotices(description),
     ...more,
     sql: sqlOf(definition),
   }
@@ -61,7 +64,9 @@ export function queryDataFor(user: EndUser, description: JobDescription): QueryD
   const mayRead = (topic: string) => user.may(Operation.READ, ResourceType.TOPIC, topic)
   if (isOwner || reads.every(mayRead)) return query
   const message = 'it is shown only to those who may read the topics of the query'
-  return { ...query, lastUnreadable: null, lastError: lastError && { ...lastError, message } }
+  const hidden = { lastError: lastError && { ...lastError, message } }
+  const notices = queryNotices({ ...description, ...hidden })
+  return { ...query, ...hidden, lastUnreadable: null, notices }
 }
 
 /** Every node reports the unassigned queries, so they have no figure that a sum would repeat. */
@@ -91,6 +96,7 @@ export function metricsOf(own: readonly QueryData[], unassigned: readonly QueryD
     ...(['read', 'written', 'late', 'unreadable'] as const).map(ofCount),
     metric('state_bytes', 'Its open windows and joined tables.', ({ stateBytes }) => stateBytes),
     metric('restarts_total', 'Failures of its worker.', ({ restarts }) => restarts),
+    noticesMetric('query', [...own, ...unassigned]),
   ]
 }
 

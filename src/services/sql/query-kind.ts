@@ -1,10 +1,11 @@
-import type { JsonObject } from '../../base/json/json.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Job } from '../jobs/job.ts'
+import { KeptNotices } from '../jobs/kept-notices.ts'
 import type { JobKind } from '../jobs/runner.ts'
 import type { ServiceContext } from '../service.ts'
 import { removeState } from './continuous/state/remove-state.ts'
 import { QUERIES, sqlOf } from './query-data.ts'
+import { noticeFor, storedNotices } from './query-notices.ts'
 import { whyNoSql } from './requests.ts'
 import { startTask } from './tasks.ts'
 
@@ -26,36 +27,27 @@ export function queryKind(context: ServiceContext, client: KafkaClient): JobKind
       }
       return reason
     },
-    start: (job, rights, reported, last) =>
-      startTask(context, {
+    start(job, rights, reported, last) {
+      const kept = new KeptNotices(job, last, storedNotices(job, last), EARLIER)
+      return startTask(context, {
         name: 'run',
         sql: sqlOf(job.definition),
         given: { stateName: stateNameOf(job) },
         title: `query ${job.name}`,
         client,
         rights,
-        reported: ({ isRestoring, ...progress }) => {
-          const { generation } = job
-          const earlier = progress.recordWarning === null ? earlierWarning(job, last) : null
-          const recordWarning = progress.recordWarning ?? earlier
-          const warning = [progress.warning, earlier].filter((each) => each).join('. ') || null
+        reported: ({ isRestoring, findings, ...progress }) => {
+          const fields = kept.fieldsFor(findings.map((each) => noticeFor(job, each)))
+          const warning = fields.notices.map(({ text }) => text).join('. ') || null
           reported(
-            { ...progress, generation, warning, recordWarning },
+            { ...progress, ...fields, warning },
             isRestoring && progress.problem === null ? 'starting' : 'running',
           )
         },
-      }),
+      })
+    },
     cleanUp: async (job) => void (await removeState(client, stateNameOf(job))),
   }
-}
-
-/** Returns the previous process's warning about records, unless a user has stopped that one. */
-function earlierWarning(
-  job: Job,
-  { generation, recordWarning: warning }: JsonObject,
-): string | null {
-  const isKept = generation === job.generation && typeof warning === 'string'
-  return isKept ? EARLIER + warning.replace(EARLIER, '') : null
 }
 
 /** The job's id keeps a later query of this name, and `ottla sql -f`, from finding the state. */

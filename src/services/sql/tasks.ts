@@ -1,6 +1,7 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Resources, Rights } from '../jobs/rights.ts'
 import { Worker } from '../jobs/worker.ts'
+import type { Finding } from '../notices/notice.ts'
 import type { ServiceContext } from '../service.ts'
 import type { Progress, ReadingData } from './data.ts'
 
@@ -15,7 +16,11 @@ export interface Tasks {
   check: { given: object; report: never; result: Resources }
   run: {
     given: { readonly stateName: string }
-    report: Progress & { readonly isRestoring: boolean; readonly recordWarning: string | null }
+    report: Omit<Progress, 'warning'> & {
+      readonly isRestoring: boolean
+      readonly findings: readonly Finding[]
+      readonly unreadableTopic: string | null
+    }
     result: undefined
   }
 }

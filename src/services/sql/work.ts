@@ -8,6 +8,7 @@ import { checkScript } from './continuous/runtime/check.ts'
 import { runScript } from './continuous/runtime/run.ts'
 import type { Column } from './data.ts'
 import { SqlError } from './engine/sql-error.ts'
+import { HOW_TO_RESET } from './query-notices.ts'
 import type { Task, Tasks, TypesOf } from './tasks.ts'
 import { type SchemaFinder, schemasInCluster } from './topics/schema-finder.ts'
 
@@ -20,11 +21,8 @@ type TaskHandler<Name extends keyof Tasks> = (
 const THREADS = 1
 const MAX_NOTICES = 100
 const MAX_TEXT_CHARACTERS = 500
-/** The warning of a status joins all that apply. */
-const MAX_WARNING_CHARACTERS = 4_000
 /** A statement that takes longer is stuck, even if its process still answers. */
 const MAX_STATEMENT_MS = 10 * 60_000
-const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
 
 const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
   async ask({ sql, maxRows, maxBytes, ...task }, { client, mayRead, report }) {
@@ -139,8 +137,8 @@ function progressOf(status: QueryStatus): Tasks['run']['report'] {
     counts: { read, written, late, unreadable },
     stateBytes: status.stateBytes,
     problem: status.problem?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
-    warning: status.warning?.slice(0, MAX_WARNING_CHARACTERS) ?? null,
-    recordWarning: status.recordWarning?.slice(0, MAX_WARNING_CHARACTERS) ?? null,
+    findings: status.findings,
+    unreadableTopic: status.unreadableTopic ?? null,
     lastUnreadable: status.lastUnreadable?.slice(0, MAX_TEXT_CHARACTERS) ?? null,
   }
 }

@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Position } from '../../client/topic-partition.ts'
+import { type Finding, ottla } from '../notices/notice.ts'
 import { type Cleanup, isCompactedAfter } from './cleanup.ts'
 
 /** What a reader stores with its position. Lists have an entry for each partition. */
@@ -19,8 +20,9 @@ export interface PartitionProgress {
   readonly end: number
 }
 
-export const NEW_SNAPSHOT =
-  'take a new snapshot at the source: ottla connector stop, offsets --reset and resume'
+export const NEW_SNAPSHOT = 'take a new snapshot at the source: ottla connector snapshot SOURCE'
+export const SNAPSHOT_COMMAND = ottla('connector', 'snapshot', 'SOURCE')
+export const SNAPSHOT_IS_READ = 'a new snapshot is read'
 
 export function howToCompact(topic: string): string {
   return `ottla topic alter ${topic} -c cleanup.policy=compact`
@@ -101,16 +103,26 @@ export class TableReading {
    * `startOver` says how this reader gets rid of its rows, and reads the topic again. Without
    * `isTable`, no record is left that could show whether the topic holds a table.
    */
-  warnings(startOver: string, isTable = true): string[] {
+  findings(startOver: string, isTable = true): Finding[] {
     const { topic } = this
     const remedy = `"${howToCompact(topic)}", and ${NEW_SNAPSHOT}`
     const lostStart = isTable
       ? `retention has removed the first records of ${topic}, so rows that have not changed since are missing. Run ${remedy}`
       : `retention has removed all records of ${topic}. If it holds a table, run ${remedy}`
     const lostDeletes = `${topic} went unread for longer than it keeps deletes (delete.retention.ms, if it is compacted), so deleted rows may remain. ${startOver}`
+    const about = { subject: topic, isRechecked: true }
+    const missing: Finding = {
+      // A topic of events is empty after a quiet week, and then nothing is missing.
+      kind: isTable ? 'missing-rows' : 'advice',
+      text: lostStart,
+      remedy: [howToCompact(topic), SNAPSHOT_COMMAND],
+      until: SNAPSHOT_IS_READ,
+      ...about,
+    }
+    const stale: Finding = { kind: 'stale-rows', text: lostDeletes, ...about }
     return [
-      ...(this.hasLostStart && this.hasCaughtUp ? [lostStart] : []),
-      ...(this.#mayLackDeletes && isTable ? [lostDeletes] : []),
+      ...(this.hasLostStart && this.hasCaughtUp ? [missing] : []),
+      ...(this.#mayLackDeletes && isTable ? [stale] : []),
     ]
   }
 }

@@ -76,8 +76,7 @@ export function reportRemovedLetters(
   const topic = subscription.deadLetterTopic
   env.logger.warn({ subscription: name, topic, count }, LETTERS_WERE_REMOVED)
   const reason = `${LETTERS_WERE_REMOVED}: ${count} from ${topic}`
-  const lastFailure = { time: env.clock.now(), reason, record: null }
-  store.report(subscription, 'failure', (now) => ({ ...now, lastFailure }))
+  store.reportLoss(subscription, reason, env.clock.now())
   store.report(subscription, 'removed letters', (now) => {
     const { topicId, offsets: before } = now.deadLetters
     const offsets = starts.offsets.map((start, at) => Math.max(start, before[at] ?? 0))

@@ -7,12 +7,11 @@ import { NetworkError } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
 import { describeOwnership } from '../owners.ts'
 import { waitingLetters } from './dead-letters.ts'
+import { type Figures, problemOf, webhookNotices } from './notices.ts'
 import { distance, groupOf, lettersToRedrive, type Subscription } from './subscription.ts'
 
 /** A figure is unknown after this time, so that a description does not wait for a dead node. */
 const FIGURE_TIMEOUT_MS = 3_000
-const STALLED =
-  'too many records of a partition wait for a retry or their key; later ones are not sent'
 
 /**
  * Returns what users see of a subscription, which has no secret. Unknown figures are null.
@@ -20,21 +19,17 @@ const STALLED =
  */
 export async function describe(client: KafkaClient, subscription: Subscription, refusal?: string) {
   const group = { groupId: groupOf(subscription), topic: subscription.topic }
-  const asking = ifKnown(client, shareStatus(client, group))
-  const [status, hasTopic, lag, deadLetters] = await Promise.all([
-    asking,
-    ifKnown(client, topicExists(client, subscription.topic)),
+  const asking = statusOf(client, subscription)
+  const [figures, lag] = await Promise.all([
+    figuresOf(client, subscription, asking),
     // The lag is read after the status, which drops the lost records from it.
     ifKnown(
       client,
       asking.then(() => lagOf(client, group)),
     ),
-    ifKnown(client, deadLettersOf(client, subscription)),
   ])
   const { name, topic, url, state, filter, concurrency, orderedByKey, payload } = subscription
   const { retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic, lastFailure } = subscription
-  const stalled = status?.isStalled ? STALLED : null
-  const problem = state === 'active' ? (refusal ?? subscription.problem ?? stalled) : null
   return {
     ...{ name, topic, url, state, filter, concurrency, orderedByKey, payload },
     ...{ retryDelaysMs, maxAttempts, timeoutMs, deadLetterTopic },
@@ -44,16 +39,35 @@ export async function describe(client: KafkaClient, subscription: Subscription, 
     createdAt: subscription.createdAt,
     ...describeOwnership(subscription),
     lag,
-    lostRecords: status?.lostRecords ?? null,
-    deadLetters,
+    lostRecords: figures.lostRecords,
+    deadLetters: figures.deadLetters,
     lastFailure: lastFailure && {
       time: lastFailure.time,
       reason: lastFailure.reason,
       ...(lastFailure.record ?? { partition: null, offset: null, attempt: null }),
     },
-    problem: hasTopic === false ? `there is no topic ${topic}` : problem,
+    problem: problemOf(subscription, figures, refusal),
+    notices: webhookNotices(subscription, figures, refusal, client.world.clock.now()),
     redrive: progressOf(subscription),
   }
+}
+
+export async function figuresOf(
+  client: KafkaClient,
+  subscription: Subscription,
+  asking = statusOf(client, subscription),
+): Promise<Figures> {
+  const [status, hasTopic, deadLetters] = await Promise.all([
+    asking,
+    ifKnown(client, topicExists(client, subscription.topic)),
+    ifKnown(client, deadLettersOf(client, subscription)),
+  ])
+  return { hasTopic, deadLetters, isStalled: null, lostRecords: null, ...status }
+}
+
+function statusOf(client: KafkaClient, subscription: Subscription) {
+  const group = { groupId: groupOf(subscription), topic: subscription.topic }
+  return ifKnown(client, shareStatus(client, group))
 }
 
 function progressOf(subscription: Subscription) {

@@ -4,6 +4,7 @@ import { MIB } from '../../config/keys/row.ts'
 import { isAlone } from '../../config/node-roles.ts'
 import type { Timer } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
+import { noticesMetric } from '../notices/metric.ts'
 import { RefusedWork } from '../owners.ts'
 import { LossWatch, TOPIC_WAS_DELETED, type WatchedGroup } from '../push/loss-watch.ts'
 import type { Metric } from '../service.ts'
@@ -12,7 +13,9 @@ import { HANDOVER_MS, NodeGroup } from '../state/node-group.ts'
 import type { WebhookContext } from './context.ts'
 import { reportRemovedLetters } from './dead-letters.ts'
 import { Delivery } from './delivery.ts'
+import { FigureCache } from './figure-cache.ts'
 import { failingMetric, hasOpenFailure } from './metrics.ts'
+import { webhookNotices } from './notices.ts'
 import { groupOf, type Subscription } from './subscription.ts'
 
 /** How often the changes that other nodes have made are read. */
@@ -33,6 +36,7 @@ export class Dispatcher {
   readonly #background: BackgroundTasks
   readonly #refused: RefusedWork
   readonly #losses: LossWatch
+  readonly #figures: FigureCache
   #leaving: Promise<void> | undefined
   #nodeGroup: NodeGroup | undefined
   #timer: Timer | undefined
@@ -45,6 +49,7 @@ export class Dispatcher {
     this.#background = new BackgroundTasks(context.client.world.clock, context.env.logger)
     this.#refused = new RefusedWork(context.env.logger)
     this.#losses = new LossWatch(context.client, context.env.logger, () => this.#watched())
+    this.#figures = new FigureCache(context.client)
     this.#isAlone = isAlone(context.config)
     this.#tick()
   }
@@ -81,12 +86,18 @@ export class Dispatcher {
       subscription.problem !== null ||
       refusalOf(subscription) !== undefined ||
       this.#losses.isMissing(subscription.topic) ||
+      this.#figures.of(subscription).isStalled ||
       (!this.#deliveries.get(groupOf(subscription))?.hasDelivered &&
         hasOpenFailure(subscription, env.clock.now()))
-    const reported = (store.isLoaded ? store.all : []).filter(
-      (each) => each.state !== 'paused' && (!isAssigning || this.#owns(groupOf(each))),
-    )
-    return [failingMetric(reported, isFailing)]
+    const all = store.isLoaded ? store.all : []
+    const own = all.filter((each) => this.#owns(groupOf(each)))
+    this.#inBackground('read figures', () => this.#figures.refresh(own))
+    const noticed = own.map((each) => ({
+      name: each.name,
+      notices: webhookNotices(each, this.#figures.of(each), refusalOf(each), env.clock.now()),
+    }))
+    const reported = (isAssigning ? own : all).filter(({ state }) => state !== 'paused')
+    return [failingMetric(reported, isFailing), noticesMetric('webhook', noticed)]
   }
 
   restored(): void {
@@ -99,6 +110,7 @@ export class Dispatcher {
     const { store, client } = this.#context
     this.#isClosed = true
     this.#losses.close()
+    this.#figures.close()
     this.#timer?.cancel()
     await Promise.all([...this.#deliveries.values()].map((each) => each.stop(HANDOVER_MS)))
     this.#leave()
@@ -155,10 +167,10 @@ export class Dispatcher {
     if (topicId === subscription.topicId) return
     const { store, env } = this.#context
     const { name, topic } = subscription
-    store.report(subscription, 'topic', (now) => ({ ...now, topicId }))
+    // The share group counts the lost records of a new topic from 0.
+    store.report(subscription, 'topic', (now) => ({ ...now, topicId, acceptedLostRecords: 0 }))
     if (subscription.topicId === '') return
-    const lastFailure = { time: env.clock.now(), reason: TOPIC_WAS_DELETED, record: null }
-    store.report(subscription, 'failure', (now) => ({ ...now, lastFailure }))
+    store.reportLoss(subscription, TOPIC_WAS_DELETED, env.clock.now())
     env.logger.warn({ subscription: name, topic }, 'a topic was deleted and created again')
   }
 

@@ -3,7 +3,7 @@ import type { Logger, Timer } from '../../env/env.ts'
 import type { Message } from './attempt.ts'
 import type { WebhookContext } from './context.ts'
 import type { Update } from './store.ts'
-import type { Failure, Subscription } from './subscription.ts'
+import type { Subscription } from './subscription.ts'
 
 /** A problem is cleared after this time, unless it has been reported again. */
 const PROBLEM_MS = 8_000
@@ -19,6 +19,7 @@ export class Reporter {
   readonly #loggedMs = new Map<string, number>()
   #problem: string | null
   #problemEnd: Timer | undefined
+  #isFailing: boolean
   #isClosed = false
 
   constructor(context: WebhookContext, subscription: Subscription) {
@@ -26,16 +27,25 @@ export class Reporter {
     this.#subscription = subscription
     this.#logger = context.env.logger.child({ subscription: subscription.name })
     this.#problem = subscription.problem
+    this.#isFailing = subscription.isFailing
     this.#setProblem(null)
   }
 
   failed({ record: { partition, offset }, attempt }: Message, reason: string): void {
-    this.#failure(reason, { partition, offset, attempt })
+    const [time, record] = [this.#context.env.clock.now(), { partition, offset, attempt }]
+    this.#report('failure', { lastFailure: { time, reason, record } })
     this.#warn({ partition, offset, attempt, reason }, 'a webhook failed')
   }
 
+  /** Stores whether the last request has failed, so that every node can tell. */
+  answered(isFailing: boolean): void {
+    if (isFailing !== this.#isFailing) this.#report('failing', { isFailing })
+    this.#isFailing = isFailing
+  }
+
   unreadable(reason: string): void {
-    this.#failure(reason, null)
+    const { store, env } = this.#context
+    if (!this.#isClosed) store.reportLoss(this.#subscription, reason, env.clock.now())
     this.#warn({ reason }, 'a subscription skips records that cannot be read')
   }
 
@@ -68,11 +78,6 @@ export class Reporter {
   close(): void {
     this.#isClosed = true
     this.#problemEnd?.cancel()
-  }
-
-  #failure(reason: string, record: Failure['record']): void {
-    const time = this.#context.env.clock.now()
-    this.#report('failure', { lastFailure: { time, reason, record } })
   }
 
   #setProblem(problem: string | null): void {

@@ -117,6 +117,13 @@ export class Store {
     getOrMake(this.#reports, id, () => new Map()).set(subject, update)
   }
 
+  /** Reports that records will never be delivered. */
+  reportLoss(subscription: Subscription, reason: string, time: number): void {
+    const lastFailure = { time, reason, record: null }
+    this.report(subscription, 'failure', (now) => ({ ...now, lastFailure }))
+    this.report(subscription, 'loss', (now) => ({ ...now, loss: reason }))
+  }
+
   get hasReports(): boolean {
     return this.#reports.size > 0
   }

@@ -32,6 +32,12 @@ export interface Subscription extends Settings {
   readonly secret: string
   readonly previousSecret: { readonly secret: string; readonly until: number } | null
   readonly lastFailure: Failure | null
+  /** Whether the last request has failed. */
+  readonly isFailing: boolean
+  /** The last loss that the share group does not count, until a user accepts it. */
+  readonly loss: string | null
+  /** How many of the share group's lost records a user has accepted. */
+  readonly acceptedLostRecords: number
   /** Why records cannot be read, or dead letters not be stored. */
   readonly problem: string | null
   /** Where the dead letters begin that have not been redriven. */
@@ -89,6 +95,9 @@ const stored = objectOf<Subscription>({
   secret,
   previousSecret: orNull(objectOf({ secret, until: count })),
   lastFailure: orNull(objectOf({ time: count, reason: text, record: orNull(failedRecord) })),
+  isFailing: orAbsent(flag, false),
+  loss: orAbsent(orNull(text), null),
+  acceptedLostRecords: orAbsent(count, 0),
   problem: orNull(text),
   deadLetters: objectOf({ topicId: text, offsets }),
   redrive: orNull(objectOf({ id, startedAt: count, until: offsets, total: count, failed: count })),

@@ -46,8 +46,10 @@ export class WebhookSender {
   /** Makes one attempt. The outcome is `cancelled` if the attempt must not be counted. */
   async send(message: Message): Promise<Outcome> {
     const outcome = await this.#requests.send(message)
-    if (outcome.kind !== 'cancelled') this.hasDelivered = outcome.kind === 'delivered'
-    if (outcome.kind === 'delivered' || outcome.kind === 'cancelled') return outcome
+    if (outcome.kind === 'cancelled') return outcome
+    this.hasDelivered = outcome.kind === 'delivered'
+    this.reporter.answered(!this.hasDelivered)
+    if (outcome.kind === 'delivered') return outcome
     this.reporter.failed(message, outcome.reason)
     if (outcome.kind !== 'gone') return outcome
     this.reporter.disabled()

@@ -12,6 +12,7 @@ import type { Metric } from '../service.ts'
 import { whenTopicIsKnown } from './cluster-answers.ts'
 import type { WebhookContext } from './context.ts'
 import { createDeadLetterTopic, reportRemovedLetters, waitingLetters } from './dead-letters.ts'
+import { figuresOf } from './description.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { type Change, type Creation, type Rotation, settingsOfNew } from './settings.ts'
 import { newSecret } from './signature.ts'
@@ -127,8 +128,15 @@ export class Webhooks {
     return this.#update(subscription, (now) => ({ ...now, state: 'paused' }))
   }
 
-  resume(subscription: Subscription): Promise<Subscription> {
-    return this.#update(subscription, (now) => ({ ...now, state: 'active' }))
+  /** Makes a subscription active. If it is that already, this accepts what it has lost. */
+  async resume(subscription: Subscription): Promise<Subscription> {
+    const figures =
+      subscription.state === 'active' && (await figuresOf(this.#context.client, subscription))
+    return this.#update(subscription, (now) => {
+      if (!figures) return { ...now, state: 'active' }
+      const acceptedLostRecords = figures.lostRecords ?? now.acceptedLostRecords
+      return { ...now, state: 'active', loss: null, acceptedLostRecords }
+    })
   }
 
   /** Begins to send the present dead letters again, unless a redrive is under way. */
@@ -187,6 +195,9 @@ export class Webhooks {
       secret: creation.secret ?? newSecret(random),
       previousSecret: null,
       lastFailure: null,
+      isFailing: false,
+      loss: null,
+      acceptedLostRecords: 0,
       problem: null,
       deadLetters: { topicId: '', offsets: [] },
       redrive: null,

@@ -1,4 +1,5 @@
 /** Two small connectors that fail on demand. The runtime around them is the real one. */
+
 import { appendFileSync } from 'node:fs'
 import { setTimeout } from 'node:timers/promises'
 import { partitionKey } from '../../../src/client/topic-partition.ts'
@@ -7,6 +8,7 @@ import { ConnectError, DataError, RetriableError } from '../../../src/services/c
 import type { ConfigKey } from '../../../src/services/connect/plugins/definition.ts'
 import type { StartSink, StartSource } from '../../../src/services/connect/plugins/task.ts'
 import { PLUGINS, type Plugins } from '../../../src/services/connect/validation/table.ts'
+import { noticeOf } from '../../../src/services/notices/notice.ts'
 
 const keysOf = (defaults: Record<string, string>): ConfigKey[] =>
   Object.entries(defaults).map(([name, defaultValue]) => ({
@@ -46,7 +48,9 @@ export const startNumbers: StartSource = async (context, [stored]) => {
   })
   let next = Number(stored?.offset['next'] ?? 0)
   let batches = 0
-  const warned = config['first.warning'] && !stored ? { warnings: [config['first.warning']] } : {}
+  const text = config['first.warning'] ?? ''
+  const notices = [noticeOf('wrong-values', { subject: 'numbers', text, remedy: [], until: '' })]
+  const warned = text && !stored ? { notices } : {}
   return {
     async poll() {
       if (next >= setting('count')) {

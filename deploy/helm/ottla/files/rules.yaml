@@ -243,13 +243,21 @@ groups:
 
       # Work moves between nodes, and for a scrape or two none may report it. A node that is cut off
       # takes all work for unassigned, so one node that runs it is enough.
-      - alert: OttlaConnectorDown
+      - record: ottla:connector_stopped
         expr: |
           max by (job, connector) (last_over_time(ottla_connector_state{
             job="ottla", state=~"RUNNING|PAUSED|STOPPED"
           }[2m])) == 0
             or min by (job, connector) (ottla_connector_held_up{job="ottla"}) == 1
-            or on (connector) ottla:kept_alerts{job="ottla", alertname="OttlaConnectorDown"}
+
+      # The label kind comes from the notices. Work that is still starting has none.
+      - alert: OttlaConnectorDown
+        expr: |
+          max by (job, connector, kind) (last_over_time(ottla_connector_notices{
+            job="ottla", kind=~"failed|held-up|unassigned"
+          }[2m])) and on (job, connector) ottla:connector_stopped{job="ottla"}
+            or on (job, connector) ottla:connector_stopped{job="ottla"}
+            or on (connector, kind) ottla:kept_alerts{job="ottla", alertname="OttlaConnectorDown"}
         for: 5m
         labels:
           severity: warning
@@ -271,17 +279,62 @@ groups:
         annotations:
           summary: The connector {{ $labels.connector }} has restarted again and again.
 
+      # Wrong or missing data. Each kind of notice is an alert of its own, and advice is none.
       - alert: OttlaConnectorWarns
         expr: |
-          max by (job, connector) (last_over_time(ottla_connector_warnings{job="ottla"}[2m])) > 0
-            or on (connector) ottla:kept_alerts{job="ottla", alertname="OttlaConnectorWarns"}
+          max by (job, connector, kind) (last_over_time(ottla_connector_notices{
+            job="ottla", severity!="info", kind!~"failed|held-up|unassigned"
+          }[2m]))
+            or on (connector, kind) ottla:kept_alerts{job="ottla", alertname="OttlaConnectorWarns"}
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: >-
-            The copy of the connector {{ $labels.connector }} may not be whole. ottla connector
-            describe shows its warnings.
+            The connector {{ $labels.connector }} reports {{ $labels.kind }}. ottla connector
+            describe shows the remedy.
+
+      - alert: OttlaQueryWarns
+        expr: |
+          max by (job, query, kind) (last_over_time(ottla_query_notices{
+            job="ottla", severity!="info", kind!~"failed|held-up|unassigned"
+          }[2m]))
+            or on (query, kind) ottla:kept_alerts{job="ottla", alertname="OttlaQueryWarns"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The query {{ $labels.query }} reports {{ $labels.kind }}. ottla query
+            describe shows the remedy.
+
+      - alert: OttlaWebhookWarns
+        expr: |
+          max by (job, webhook, kind) (last_over_time(ottla_webhook_notices{
+            job="ottla", severity!="info", kind!~"failed|held-up|unassigned"
+          }[2m]))
+            or on (webhook, kind) ottla:kept_alerts{job="ottla", alertname="OttlaWebhookWarns"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The webhook {{ $labels.webhook }} reports {{ $labels.kind }}. ottla subscription
+            describe shows the remedy.
+
+      - alert: OttlaMirrorWarns
+        expr: |
+          max by (job, mirror, kind) (last_over_time(ottla_mirror_notices{
+            job="ottla", severity!="info", kind!~"failed|held-up|unassigned"
+          }[2m]))
+            or on (mirror, kind) ottla:kept_alerts{job="ottla", alertname="OttlaMirrorWarns"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The mirror {{ $labels.mirror }} reports {{ $labels.kind }}. ottla mirror
+            describe shows the remedy.
 
       # The slot keeps more than 1 GiB, and more than a quarter of an hour before.
       - alert: OttlaSlotGrowing
@@ -301,11 +354,18 @@ groups:
             The replication slot of {{ $labels.connector }} grows, and can fill the disk of its
             database. Look for a long transaction, or a connector that is too slow.
 
-      - alert: OttlaQueryDown
+      - record: ottla:query_stopped
         expr: |
           max by (job, query) (last_over_time(ottla_query_running{job="ottla"}[2m])) == 0
             or min by (job, query) (ottla_query_held_up{job="ottla"}) == 1
-            or on (query) ottla:kept_alerts{job="ottla", alertname="OttlaQueryDown"}
+
+      - alert: OttlaQueryDown
+        expr: |
+          max by (job, query, kind) (last_over_time(ottla_query_notices{
+            job="ottla", kind=~"failed|held-up|unassigned"
+          }[2m])) and on (job, query) ottla:query_stopped{job="ottla"}
+            or on (job, query) ottla:query_stopped{job="ottla"}
+            or on (query, kind) ottla:kept_alerts{job="ottla", alertname="OttlaQueryDown"}
         for: 5m
         labels:
           severity: warning
@@ -324,11 +384,18 @@ groups:
           summary: The query {{ $labels.query }} has restarted again and again.
 
       # Also if a request succeeds now and then.
-      - alert: OttlaWebhookFailing
+      - record: ottla:webhook_stopped
         expr: |
           min by (job, webhook) (avg_over_time(ottla_webhook_failing{job="ottla"}[5m])) > 0.5
             and on (job, webhook) last_over_time(ottla_webhook_failing{job="ottla"}[2m])
-            or on (webhook) ottla:kept_alerts{job="ottla", alertname="OttlaWebhookFailing"}
+
+      - alert: OttlaWebhookFailing
+        expr: |
+          max by (job, webhook, kind) (last_over_time(ottla_webhook_notices{
+            job="ottla", kind=~"failed|held-up|unassigned"
+          }[2m])) and on (job, webhook) ottla:webhook_stopped{job="ottla"}
+            or on (job, webhook) ottla:webhook_stopped{job="ottla"}
+            or on (webhook, kind) ottla:kept_alerts{job="ottla", alertname="OttlaWebhookFailing"}
         for: 5m
         labels:
           severity: warning
@@ -337,10 +404,17 @@ groups:
             The webhook {{ $labels.webhook }} does not deliver. ottla subscription describe says why.
 
       # Also if the source answers now and then.
-      - alert: OttlaMirrorFailing
+      - record: ottla:mirror_stopped
         expr: |
           max by (job, mirror) (max_over_time(ottla_mirror_problems{job="ottla"}[2m])) > 0
-            or on (mirror) ottla:kept_alerts{job="ottla", alertname="OttlaMirrorFailing"}
+
+      - alert: OttlaMirrorFailing
+        expr: |
+          max by (job, mirror, kind) (last_over_time(ottla_mirror_notices{
+            job="ottla", kind=~"failed|held-up|unassigned"
+          }[2m])) and on (job, mirror) ottla:mirror_stopped{job="ottla"}
+            or on (job, mirror) ottla:mirror_stopped{job="ottla"}
+            or on (mirror, kind) ottla:kept_alerts{job="ottla", alertname="OttlaMirrorFailing"}
         for: 10m
         labels:
           severity: warning

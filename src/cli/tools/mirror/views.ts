@@ -1,7 +1,9 @@
 import type { CopyStatus, MirrorDescription } from '#protocol'
 import { groupBy } from '../../../base/group-by.ts'
 import { countWithNoun } from '../../../base/plural.ts'
+import { noticesIn } from '../../../services/notices/notice.ts'
 import { secondsText } from '../moves/amounts.ts'
+import { noticesText } from '../ottla/notices-output.ts'
 import { facts, type Output, table } from '../ottla/output.ts'
 
 const MAX_NAMES = 5
@@ -55,7 +57,7 @@ export function mirrorView(mirror: MirrorDescription, nowMs: number, byPartition
         head.text(style),
         rows.text(style),
         ...(remarks.length > 0 ? [remarks.map((line) => `${style.shown(line)}\n`).join('')] : []),
-      ].join('\n'),
+      ].join('\n') + noticesText(noticesIn(mirror.notices))(style),
   }
 }
 

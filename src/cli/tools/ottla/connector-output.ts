@@ -2,7 +2,9 @@ import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts
 import type { Config } from '../../../services/connect/plugins/definition.ts'
 import type { KeyData, PluginData, ProgressData } from '../../../services/connect/rest/data.ts'
 import { causeOf, phaseText, stateOf } from '../../../services/connect/rest/progress-text.ts'
+import { isHarm } from '../../../services/notices/notice.ts'
 import type { Shown } from './connector-calls.ts'
+import { noticesText } from './notices-output.ts'
 import { type Cell, facts, type Output, table } from './output.ts'
 import { ownerText } from './owner-text.ts'
 
@@ -29,7 +31,10 @@ export function descriptionOutput(shown: Shown, config: Config, topics: readonly
     ['owner', progress && ownerText(progress)],
     ['tasks', status.tasks.length > 1 ? status.tasks.map((it) => it.state).join(', ') : null],
     [stateOf(status) === 'FAILED' ? 'cause' : 'doing', noteOn(shown)],
-    ...(progress?.warnings ?? []).map((warning): [string, Cell] => ['warning', warning]),
+    ...(progress?.notices ? [] : (progress?.warnings ?? [])).map((warning): [string, Cell] => [
+      'warning',
+      warning,
+    ]),
     ['records', progress?.records],
     ['skipped', progress?.skipped || null],
     ['lag', lagOf(progress)],
@@ -44,7 +49,8 @@ export function descriptionOutput(shown: Shown, config: Config, topics: readonly
   const keys = facts('config', Object.entries(config).sort())
   return {
     json: { ...shown, config, topics },
-    text: (style) => `${own.text(style)}\n${keys.text(style)}`,
+    text: (style) =>
+      `${own.text(style)}${noticesText(progress?.notices)(style)}\n${keys.text(style)}`,
   }
 }
 
@@ -64,8 +70,14 @@ export function noteOn({ status, progress }: Shown): string | undefined {
   return more.findLast((line) => line.startsWith('Caused by: '))?.slice(11) ?? first
 }
 
+/** Returns a line for each notice that `noteOn` does not tell, with harms first. */
 export function warningsOf({ progress }: Shown): string[] {
-  return (progress?.warnings ?? []).map((warning) => `warning: ${warning}`)
+  const { notices, warnings = [] } = progress ?? {}
+  if (notices === undefined) return warnings.map((warning) => `warning: ${warning}`)
+  return notices
+    .filter(({ kind }) => kind !== 'failed' && kind !== 'held-up')
+    .sort((one, other) => Number(isHarm(other)) - Number(isHarm(one)))
+    .map(({ severity, text }) => `${severity}: ${text}`)
 }
 
 function workersOf({ status: { connector, tasks } }: Shown): string {

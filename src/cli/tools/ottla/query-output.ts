@@ -1,5 +1,6 @@
 import { dateAt } from '../../../env/node/date-at.ts'
 import type { QueryData } from '../../../services/sql/data.ts'
+import { noticesText } from './notices-output.ts'
 import { facts, type Output, table } from './output.ts'
 import { ownerText } from './owner-text.ts'
 
@@ -22,7 +23,7 @@ export function descriptionOutput(query: QueryData): Output {
   const { text } = facts(query.name, [
     ['state', state === 'unassigned' ? UNASSIGNED : state],
     ...(problem === null ? [] : [['held up', problem] as const]),
-    ...(query.warning ? [['warning', query.warning] as const] : []),
+    ...(query.warning && !query.notices?.length ? [['warning', query.warning] as const] : []),
     ['node', pid === null ? node : `${node}, process ${pid}`],
     ['watermark', (timeText(query.watermark) ?? 'none') + held],
     ['lag', query.lag],
@@ -41,7 +42,8 @@ export function descriptionOutput(query: QueryData): Output {
   const lines = query.sql.replaceAll('\t', '  ').split('\n')
   return {
     json: query,
-    text: (style) => `${text(style)}\n${lines.map((line) => `${style.shown(line)}\n`).join('')}`,
+    text: (style) =>
+      `${text(style)}${noticesText(query.notices)(style)}\n${lines.map((line) => `${style.shown(line)}\n`).join('')}`,
   }
 }
 

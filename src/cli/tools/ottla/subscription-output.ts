@@ -1,6 +1,7 @@
 import { withoutPasswords } from '../../../base/secrets.ts'
 import type { Subscription } from '../../../embed/subscriptions.ts'
 import { dateAt } from '../../../env/node/date-at.ts'
+import { noticesText } from './notices-output.ts'
 import { facts, type Output, table } from './output.ts'
 import { ownerText } from './owner-text.ts'
 
@@ -46,7 +47,10 @@ export function descriptionOutput(subscription: Subscription): Output {
     ['timeout', durationText(subscription.timeoutMs)],
     ['share group', subscription.group],
   ])
-  return { json: shown(subscription), text }
+  return {
+    json: shown(subscription),
+    text: (style) => text(style) + noticesText(subscription.notices)(style),
+  }
 }
 
 export function redriveText({ done, total, failed }: NonNullable<Subscription['redrive']>): string {

@@ -165,6 +165,16 @@ const shown = {
     ['object', 'null'],
   ),
   problem: { type: ['string', 'null'], description: 'What holds it up, other than its receiver.' },
+  notices: listOf(
+    allOf({
+      kind: text('Such as failed, held-up, dead-letters or lost-records.'),
+      severity: { enum: ['error', 'warning', 'info'] },
+      subject: text('The topic or the subscription that it concerns.'),
+      text: text('What has happened.'),
+      remedy: listOf(text('A command that mends it.')),
+      until: text('The condition that ends it.'),
+    }),
+  ),
   redrive: allOf(
     {
       startedAt: time,

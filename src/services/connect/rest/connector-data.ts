@@ -4,6 +4,7 @@ import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import { version } from '../../../base/version.ts'
 import type { ConnectorDescription } from '../runtime/description.ts'
 import { numberIn } from '../runtime/description.ts'
+import { awaitedWorker } from '../runtime/notices.ts'
 import type { InfoData, ProgressData, StatusData } from './data.ts'
 
 export function statusData({ name, connector, tasks, type }: ConnectorDescription): StatusData {
@@ -41,6 +42,7 @@ export function progressData(connector: ConnectorDescription): ProgressData {
     lagBytes: numberIn(slotLagBytes),
     problem: (state === 'RESTARTING' ? tasks[0]?.trace : waiting) ?? null,
     warnings: Array.isArray(warnings) ? warnings.map(String) : waitsFor(connector),
+    notices: connector.notices,
     restarts,
     owner,
     editors,
@@ -48,9 +50,6 @@ export function progressData(connector: ConnectorDescription): ProgressData {
   }
 }
 
-/** Says which kind of worker an unassigned connector needs: standalone, or in a broker. */
 function waitsFor({ state, connector, owner }: ConnectorDescription): string[] {
-  if (state !== 'UNASSIGNED' || connector.worker_id !== '') return []
-  const kind = owner === null ? 'of ottla connect' : 'in a broker (--with connect)'
-  return [`it waits for a worker ${kind}`]
+  return state === 'UNASSIGNED' && connector.worker_id === '' ? [awaitedWorker(owner)] : []
 }

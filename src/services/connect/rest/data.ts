@@ -1,5 +1,7 @@
 // The types of the REST API's answers, which the commands and the console's page use too.
+
 import type { JsonObject } from '../../../base/json/json.ts'
+import type { Notice } from '../../notices/notice.ts'
 import type { Config, ConfigKey, PluginDefinition } from '../plugins/definition.ts'
 import type { StateData } from '../runtime/states.ts'
 
@@ -37,7 +39,10 @@ export interface ProgressData {
   readonly lagBytes: number | null
   /** The temporary failure after which the connector is retrying, or what it waits for. */
   readonly problem: string | null
+  /** The texts of the notices that the task has reported, whether they tell of harm or not. */
   readonly warnings: readonly string[]
+  /** A worker of a release before 0.4.0 sends no notices. */
+  readonly notices?: readonly Notice[]
   readonly restarts: number
   /** The user whose rights the connector has. It is null for one of `ottla connect`. */
   readonly owner: string | null

@@ -3,18 +3,20 @@ import type { JsonObject } from '../../../base/json/json.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { environmentVariables } from '../../../env/node/variables.ts'
 import type { Job } from '../../jobs/job.ts'
+import { KeptNotices } from '../../jobs/kept-notices.ts'
 import { JobError } from '../../jobs/messages.ts'
 import type { Rights } from '../../jobs/rights.ts'
 import type { JobKind, ProgressListener, RunningWorker } from '../../jobs/runner.ts'
 import { Worker } from '../../jobs/worker.ts'
 import type { ServiceContext } from '../../service.ts'
-import { countsIn, warningsIn } from './description.ts'
+import { countsIn } from './description.ts'
 import { makeRedactor } from './limits/redact.ts'
 import type { Loggers } from './loggers.ts'
 import { CONNECTORS } from './names.ts'
+import { storedNotices } from './notices.ts'
 import { type PrepareContext, type Prepared, prepare, taskSettingsOf } from './prepare.ts'
 import { storedConnector } from './stored-connector.ts'
-import { type ConnectorTypes, LOG_LEVELS, type LogLine, type Notice } from './task.ts'
+import { type ConnectorTypes, type LiveSettings, LOG_LEVELS, type LogLine } from './task.ts'
 
 export interface KindOptions extends PrepareContext {
   readonly client: KafkaClient
@@ -23,6 +25,7 @@ export interface KindOptions extends PrepareContext {
 }
 
 const MEMORY_KEY = 'ottla.connect.memory.bytes'
+const EARLIER = 'Before the task started again: '
 const NO_WORKER =
   'Give a worker the variables, files and keys ottla.connect.allowed.… that this connector needs, and restart the connector.'
 /** A failure that names a key of the worker may not happen on another worker. */
@@ -87,19 +90,15 @@ export class ConnectorKind implements JobKind {
       throw new JobError({ kind: 'invalid', message })
     }
     const plan = { ...taskSettingsOf(settings), name: job.name }
-    const notice = (): Notice => ({
+    const notice = (): LiveSettings => ({
       logLevel: loggers.levelOf(plan.connector.className),
       topicsVersion: storedConnector(current.definition).topicsVersion,
     })
-    const { generation } = job
-    const warnings =
-      last['generation'] === generation
-        ? warningsIn(last['task']).slice(Number(last['rechecked'] ?? 0))
-        : []
+    const kept = new KeptNotices(job, last, storedNotices(job.name, last), EARLIER)
     const worker = new Worker<ConnectorTypes>({
       script,
       title: `connector ${job.name}`,
-      task: { jobId: job.id, plan, limits, secrets, counts: countsIn(last), warnings, ...notice() },
+      task: { jobId: job.id, plan, limits, secrets, counts: countsIn(last), ...notice() },
       client,
       rights,
       logger: env.logger,
@@ -108,10 +107,13 @@ export class ConnectorKind implements JobKind {
       variables: variablesFor(limits.lendsAwsCredentials),
       isLean: true,
       redact: makeRedactor(secrets),
-      reported: (report) =>
-        'line' in report
-          ? this.#log(job, report.line)
-          : reported({ generation, ...report.progress }, report.isStarted ? 'running' : 'starting'),
+      reported: (report) => {
+        if ('line' in report) return this.#log(job, report.line)
+        const fields = kept.fieldsFor(report.notices)
+        const warnings = fields.notices.map(({ text }) => text)
+        const task = { ...report.progress.task, ...(warnings.length > 0 && { warnings }) }
+        reported({ ...report.progress, ...fields, task }, report.isStarted ? 'running' : 'starting')
+      },
     })
     const notify = () => worker.notify(notice())
     this.#notifiers.add(notify)

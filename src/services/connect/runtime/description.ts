@@ -1,6 +1,8 @@
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { JobDescription } from '../../jobs/description.ts'
+import type { Notice } from '../../notices/notice.ts'
 import type { Config } from '../plugins/definition.ts'
+import { connectorNotices } from './notices.ts'
 import type { State, StateData } from './states.ts'
 import { storedConnector } from './stored-connector.ts'
 import type { Counts, Progress } from './task.ts'
@@ -17,6 +19,7 @@ export interface ConnectorDescription {
   /** The state of the task, or STOPPED if there is none. */
   readonly state: State
   readonly progress: Progress
+  readonly notices: readonly Notice[]
   readonly pid: number | null
   readonly restarts: number
   /** The last error is kept when the task runs again. */
@@ -55,6 +58,7 @@ export function describeConnector(job: JobDescription, mayChange: boolean): Conn
     tasks: state === 'STOPPED' ? [] : [task],
     state,
     progress: progressOf(job),
+    notices: connectorNotices(job, lastError?.message),
     pid,
     restarts,
     lastError,

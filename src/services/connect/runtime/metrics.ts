@@ -1,4 +1,5 @@
 import { isObject, type JsonObject } from '../../../base/json/json.ts'
+import { noticesMetric } from '../../notices/metric.ts'
 import type { Metric } from '../../service.ts'
 import { type ConnectorDescription, warningsIn } from './description.ts'
 import { STATES } from './states.ts'
@@ -88,7 +89,7 @@ export function metricsOf(
   own: readonly ConnectorDescription[],
   unassigned: readonly ConnectorDescription[],
 ): Metric[] {
-  return ROWS.map(({ of, ...metric }) => ({
+  const figures = ROWS.map(({ of, ...metric }) => ({
     ...metric,
     samples: (of === STATE.of ? [...own, ...unassigned] : own).flatMap((each) =>
       of(each).flatMap(([value, labels]) =>
@@ -96,6 +97,7 @@ export function metricsOf(
       ),
     ),
   }))
+  return [...figures, noticesMetric('connector', [...own, ...unassigned])]
 }
 
 function figuresIn(json: JsonObject, prefix: string): Sample[] {

@@ -1,5 +1,7 @@
 /** What a node and the process of a connector exchange, all of it plain data. */
+
 import type { JsonObject } from '../../../base/json/json.ts'
+import type { Notice } from '../../notices/notice.ts'
 import type { Config } from '../plugins/definition.ts'
 import type { Settings } from '../validation/settings.ts'
 import type { Limits } from './limits/limits.ts'
@@ -24,13 +26,13 @@ export const LOG_LEVELS = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', '
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
 /** The settings that a node can change while the connector's process runs. */
-export interface Notice {
+export interface LiveSettings {
   readonly logLevel: LogLevel
   /** Changes when a user resets the list of the topics in use. */
   readonly topicsVersion: string
 }
 
-export interface Task extends Notice {
+export interface Task extends LiveSettings {
   /** Tells this connector from an earlier or later one of the same name. */
   readonly jobId: string
   readonly plan: TaskSettings
@@ -38,8 +40,6 @@ export interface Task extends Notice {
   readonly secrets: Secrets
   /** The counts that the previous process reported last. */
   readonly counts: Readonly<Counts>
-  /** The warnings of the previous process, unless a user stopped or restarted it. */
-  readonly warnings: readonly string[]
 }
 
 /**
@@ -64,8 +64,6 @@ export type Progress = {
   readonly lag: number | null
   /** What the connector is waiting for, if anything. */
   readonly waiting: string | null
-  /** The number of first warnings in `task` that each process finds again while their cause lasts. */
-  readonly rechecked?: number
   /** The progress that the plugin has reported. */
   readonly task: JsonObject
 }
@@ -79,8 +77,12 @@ export interface LogLine {
 export interface ConnectorTypes {
   readonly task: Task
   readonly report:
-    | { readonly progress: Progress; readonly isStarted: boolean }
+    | {
+        readonly progress: Progress
+        readonly notices: readonly Notice[]
+        readonly isStarted: boolean
+      }
     | { readonly line: LogLine }
   readonly result: undefined
-  readonly notice: Notice
+  readonly notice: LiveSettings
 }

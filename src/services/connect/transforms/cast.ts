@@ -42,7 +42,7 @@ export function cast(config: Config, part: Part, warn: Warn): Transform {
     const change: Change = (data) => {
       const schema = data.schema ? schemaOf(data.schema) : plain
       const result = { schema, value: castValue(data, type) }
-      if (type !== 'string' && !keepsDigits(data, result)) warn(warning)
+      if (type !== 'string' && !keepsDigits(data, result)) warn(warning, 'wrong-values')
       return result
     }
     return [name, change]

@@ -130,7 +130,8 @@ function extending(config: Config, marksDeletes: boolean, warn: Warn) {
     if (row.schema === null) {
       if (added.length === 0 || !isExactObject(row.value)) return row
       for (const [name] of added) {
-        if (memberOf(row, name) !== undefined) warn(`the added ${name} replaces a field of the row`)
+        if (memberOf(row, name) !== undefined)
+          warn(`the added ${name} replaces a field of the row`, 'wrong-values')
       }
       const members = added.map(([name, data]) => [name, data.schema ? null : data.value] as const)
       return { schema: null, value: { ...row.value, ...Object.fromEntries(members) } }

@@ -35,7 +35,7 @@ export function fieldReader(text: string, config: Config, warn: Warn): (data: Da
     const inner = memberOf(outer, name)
     if (inner !== undefined) return outer.value === null ? inner : orDefault(inner, config)
     if (outer.schema === null && (outer.value === null || isExactObject(outer.value))) {
-      if (outer.value !== null) warn(noField(text))
+      if (outer.value !== null) warn(noField(text), 'missing-column')
       return NO_DATA
     }
     if (outer.schema?.type !== 'struct') throw noStruct(outer)

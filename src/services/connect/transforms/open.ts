@@ -67,9 +67,12 @@ export function openTransform(
   const [name = '', part] = simpleName(className).split('$')
   const warned = new Set<string>()
   let topic = ''
-  const warn: Warn = (text) => {
+  const warn: Warn = (text, kind) => {
     if (warned.size === warned.add(text).size) return
-    logger.warn({}, `${simpleName(className)}, first in the topic ${shortenText(topic)}: ${text}`)
+    logger.warn(
+      { kind, topic },
+      `${simpleName(className)}, first in the topic ${shortenText(topic)}: ${text}`,
+    )
   }
   const apply = TRANSFORMS[name]?.(config, part === 'Key' ? 'key' : 'value', warn, logger)
   if (apply === undefined) throw new ConnectError(`there is no transform ${className}`)

@@ -1,6 +1,8 @@
 /** Splits a struct, or a JSON object without a schema, into its fields, and builds new ones. */
+
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { type ExactJson, isExactObject } from '../../../base/json/exact-json.ts'
+import type { NoticeKind } from '../../notices/kinds.ts'
 import { parseSchemaless } from '../data/json-scanner.ts'
 import { jsonWriter } from '../data/json-text.ts'
 import { memberOf } from '../data/members.ts'
@@ -15,8 +17,8 @@ import { shortenText } from '../plugins/values.ts'
 export type Part = 'key' | 'value'
 export type Member = readonly [name: string, data: Data]
 export type Change = (data: Data, record: ConnectRecord) => Data
-/** Adds a warning to the connector's status, once. The text must not depend on the data. */
-export type Warn = (text: string) => void
+/** Adds a notice to the status, once. It is advice by default, and must not depend on the data. */
+export type Warn = (text: string, kind?: NoticeKind) => void
 type Annotations = Omit<StructSchema, 'type' | 'fields'>
 
 export const TEXT: Schema = { type: 'string', isOptional: false }
@@ -64,7 +66,8 @@ export function membersOf(data: Data, config: Config): Member[] {
 export function checkingFields(names: Iterable<string>, warn: Warn): (data: Data) => void {
   const all = [...names]
   const check = (data: Data) => {
-    for (const name of all) if (memberOf(data, name) === undefined) warn(noField(name))
+    for (const name of all)
+      if (memberOf(data, name) === undefined) warn(noField(name), 'missing-column')
     return true
   }
   const checkSchema = perSchema((schema) => check({ schema, value: null }))

@@ -69,7 +69,8 @@ function reader(config: Config, unit: bigint, warn: Warn) {
     }
     if (typeof value === 'string') {
       checkUnit()
-      if (parsed && /[1-9]/.test(parsed.rest)) warn('format leaves digits of the text unread')
+      if (parsed && /[1-9]/.test(parsed.rest))
+        warn('format leaves digits of the text unread', 'wrong-values')
       const nanos = parsed ? parsed.nanos : isoNanos(value)
       if (nanos !== undefined) return nanos
       throw new DataError(`the text is no time in the format ${JSON.stringify(pattern)}`)

@@ -53,7 +53,8 @@ export class TableNotices {
     if (!reading.hasLostStart) return []
     reading.hasCaughtUp = true
     const isTable = this.#isTable || (await cleanupOf(client, reading.topic))?.isCompacted
-    return isTable || this.#oldest.size === 0 ? reading.warnings('', isTable === true) : []
+    if (!isTable && this.#oldest.size > 0) return []
+    return reading.findings('', isTable === true).map(({ text }) => text)
   }
 
   addedColumns({ names, needsAll }: ColumnNeeds): string[] {

@@ -1,6 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { QUERY_STATE_PREFIX } from '../../../config/own-topics.ts'
+import type { Finding } from '../../notices/notice.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 
 export interface CheckedScript {
@@ -74,8 +75,10 @@ export interface QueryStatus extends Readonly<Counts> {
   readonly lastUnreadable: string | undefined
   /** Says why the result may not be what the user expects. It quotes no record. */
   readonly warning?: string | undefined
-  /** The part of `warning` about records that were read, which another run would not repeat. */
-  readonly recordWarning?: string | undefined
+  /** The parts of `warning`, each with its kind. */
+  readonly findings: readonly Finding[]
+  /** The dead-letter topic of unreadable records. */
+  readonly unreadableTopic: string | undefined
   /** A temporary error, while the query retries. */
   readonly problem: string | undefined
 }

@@ -10,6 +10,7 @@ import { type Data, NO_DATA, type Schema, type Value } from '../../data/schema.t
 import { DataError } from '../../errors.ts'
 import type { Config } from '../../plugins/definition.ts'
 import type { Converter } from '../../plugins/task.ts'
+import type { WarningFields } from '../../plugins/warning-fields.ts'
 import { embeddedText } from './embedded-schema.ts'
 import { EnvelopeReader, payloadReader } from './envelope-reader.ts'
 import type { ReadStyle } from './value-reader.ts'
@@ -78,7 +79,11 @@ function plainReader(setting: string, logger?: Logger): (topic: string, bytes: B
     if (!hasWarned && isEnvelope(value)) {
       hasWarned = true
       logger?.warn(
-        { topic },
+        {
+          kind: 'wrong-values',
+          topic,
+          setting: `${setting}.schemas.enable=true`,
+        } satisfies WarningFields,
         `Records have a schema and a payload, but are read as plain JSON, so their decimals, times and nulls are not decoded. Set ${setting}.schemas.enable=true.`,
       )
     }

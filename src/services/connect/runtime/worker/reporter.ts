@@ -1,6 +1,6 @@
 import { isObject, type JsonObject, parsedJson } from '../../../../base/json/json.ts'
 import type { Clock, Logger, Timer } from '../../../../env/env.ts'
-import { warningsIn } from '../description.ts'
+import { type Notice, noticesIn } from '../../../notices/notice.ts'
 import { type Redact, redactJson } from '../limits/redact.ts'
 import { type ConnectorTypes, type Counts, LOG_LEVELS, type LogLevel, type Task } from '../task.ts'
 
@@ -11,9 +11,6 @@ const INTERVAL_MS = 250
 const LAG_LIFETIME_MS = 30_000
 /** Limits a plugin's progress, which is stored every second, and the fields of a log line. */
 const MAX_CHARACTERS = 16 * 1024
-const MAX_WARNING_CHARACTERS = 14 * 1024
-const EARLIER = 'Before the task started again: '
-const MORE_WARNINGS = 'The log has more warnings.'
 /** Log lines are limited so that a topic full of bad records cannot fill the node's disk. */
 const MAX_LINES_PER_SECOND = 100
 
@@ -26,9 +23,9 @@ export class Reporter {
   readonly #clock: Clock
   readonly #redact: Redact
   readonly #send: Send
-  #earlierWarnings: readonly string[]
-  readonly #ownWarnings = new Set<string>()
-  #ofTopics: readonly string[] = []
+  /** The notices that last as long as the process, by their text. */
+  readonly #lasting = new Map<string, Notice>()
+  #ofTopics: readonly Notice[] = []
   #lag: number | null = null
   #lagEnd: Timer | undefined
   #isStarted = false
@@ -38,12 +35,11 @@ export class Reporter {
 
   constructor(
     clock: Clock,
-    { counts, warnings, logLevel }: Pick<Task, 'counts' | 'warnings' | 'logLevel'>,
+    { counts, logLevel }: Pick<Task, 'counts' | 'logLevel'>,
     redact: Redact,
     send: Send,
   ) {
     this.counts = { ...counts }
-    this.#earlierWarnings = warnings.map((each) => each.replace(EARLIER, ''))
     this.#clock = clock
     this.logLevel = logLevel
     this.#redact = redact
@@ -85,17 +81,14 @@ export class Reporter {
     // An empty report before the start would remove the last attempt's error from the status.
     if (!isStarted && Object.keys(this.task).length === 0) return
     const { counts, lag, waiting } = this
-    const warnings = this.#warnings()
-    const task = this.#plain(warnings.length > 0 ? { ...this.task, warnings } : this.task)
-    const progress = {
-      counts,
-      lag,
-      waiting: waiting && this.#redact(waiting),
-      rechecked: this.#ofTopics.length,
-      task,
+    const { notices: ofPlugin, ...facts } = this.task
+    const notices = [...this.#ofTopics, ...noticesIn(ofPlugin), ...this.#lasting.values()]
+    const task = this.#plain(facts)
+    const progress = { counts, lag, waiting: waiting && this.#redact(waiting), task }
+    const text = JSON.stringify([progress, notices])
+    if (text !== this.#sent) {
+      this.#send({ progress, notices: notices.map((each) => this.#redacted(each)), isStarted })
     }
-    const text = JSON.stringify(progress)
-    if (text !== this.#sent) this.#send({ progress, isStarted })
     this.#sent = text
   }
 
@@ -115,41 +108,24 @@ export class Reporter {
     }
   }
 
-  /** Returns a logger whose warnings and errors are also in the status. They must be few. */
-  statusLogger(): Logger {
-    const logger = this.logger()
-    const at = (level: 'warn' | 'error') => (fields: object, message: string) => {
-      logger[level](fields, message)
-      this.#ownWarnings.add(message)
-      this.changed()
-    }
-    return { ...logger, warn: at('warn'), error: at('error') }
-  }
-
-  /** These warnings replace those of the last call. */
-  warnOfTopics(messages: readonly string[]): void {
-    for (const message of messages) {
-      if (!this.#ofTopics.includes(message)) this.logger().warn({}, message)
-    }
-    this.#ofTopics = messages
+  /** Adds a notice that stays until the process ends. There must be few different ones. */
+  add(notice: Notice): void {
+    this.#lasting.set(notice.text, notice)
     this.changed()
   }
 
-  /** Includes the previous process's warnings, since their cause may not occur again. */
-  #warnings(): string[] {
-    const present = [...this.#ofTopics, ...warningsIn(this.task), ...this.#ownWarnings].map(
-      this.#redact,
-    )
-    const earlier = this.#earlierWarnings.filter((each) => !present.includes(each))
-    // A warning that this process gives too is its own, and ends when its cause does.
-    this.#earlierWarnings = earlier
-    const all = [...present, ...earlier.map((each) => EARLIER + each)]
-    let length = 0
-    const fitting = all.filter((each) => {
-      length += JSON.stringify(each).length
-      return length <= MAX_WARNING_CHARACTERS
-    })
-    return fitting.length < all.length ? [...fitting, MORE_WARNINGS] : all
+  /** These notices replace those of the last call. */
+  warnOfTopics(notices: readonly Notice[]): void {
+    const logged = new Set(this.#ofTopics.map(({ text }) => text))
+    for (const { text } of notices) if (!logged.has(text)) this.logger().warn({}, text)
+    this.#ofTopics = notices
+    this.changed()
+  }
+
+  #redacted(notice: Notice): Notice {
+    const redact = this.#redact
+    const { subject, text, remedy } = notice
+    return { ...notice, subject: redact(subject), text: redact(text), remedy: remedy.map(redact) }
   }
 
   #logs(level: string): boolean {

@@ -4,6 +4,7 @@ import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import type { Position } from '../../../../client/topic-partition.ts'
 import { MINUTE_MS } from '../../../../config/keys/row.ts'
+import { type Finding, noticeOf } from '../../../notices/notice.ts'
 import { cleanupOf } from '../../../tables/cleanup.ts'
 import { snapshotStartsOf } from '../../../tables/snapshot-header.ts'
 import { type PartitionProgress, TableReading } from '../../../tables/table-reading.ts'
@@ -13,6 +14,7 @@ import type { SinkRecord } from '../../data/record.ts'
 import type { SinkTask } from '../../plugins/task.ts'
 import { operationOf } from '../../transforms/envelope.ts'
 import type { OffsetTopicEntry } from '../entries.ts'
+import { startOver } from '../notices.ts'
 import type { RunContext } from './run.ts'
 
 interface Table {
@@ -30,6 +32,7 @@ export interface NewStart extends Position {
 /** The time at which a sink was caught up is stored in steps of this, to spare it commits. */
 const CAUGHT_UP_STEP_MS = 10 * MINUTE_MS
 const START_OVER = 'Empty the copy, and reset the offsets of this sink'
+const STARTED_OVER = 'the offsets are reset. Empty the copy while the sink is stopped'
 
 /** Tracks whether a sink has all of each topic that holds a table, and warns in its status if not. */
 export class SinkTables {
@@ -90,14 +93,17 @@ export class SinkTables {
   /** `hasReadAll` says that the sink has reached all ends, though it may not have stored all. */
   advance(partitions: Iterable<Position & PartitionProgress>, hasReadAll: boolean): void {
     const { context, reporter } = this.#run
-    const warnings: string[] = []
+    const findings: Finding[] = []
     for (const [topic, own] of groupBy([...partitions], ({ topic }) => topic)) {
       const { reading, isTable } = this.#tableOf(topic, false)
       reading.advance(own, context.clock.now())
       reading.hasCaughtUp ||= hasReadAll
-      if (isTable !== false) warnings.push(...reading.warnings(START_OVER, isTable === true))
+      if (isTable !== false) findings.push(...reading.findings(START_OVER, isTable === true))
     }
-    reporter.warnOfTopics(warnings)
+    const notices = findings.map(({ kind, ...finding }) =>
+      noticeOf(kind, { remedy: startOver(context.name, 'sink'), until: STARTED_OVER, ...finding }),
+    )
+    reporter.warnOfTopics(notices)
   }
 
   /** Returns the entries that differ from the stored ones. */

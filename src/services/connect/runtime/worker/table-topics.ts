@@ -1,10 +1,12 @@
 /** Watches the topics that stand for a source's tables, whose start a new reader needs. */
+
 import { errorText } from '../../../../base/error-text.ts'
 import { inChunks } from '../../../../base/in-chunks.ts'
 import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import { listOffsets, OffsetTime, PARTITIONS_PER_REQUEST } from '../../../../client/offsets.ts'
 import { listTopics } from '../../../../client/topics.ts'
 import type { Timer } from '../../../../env/env.ts'
+import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import { cleanupIn, expires } from '../../../tables/cleanup.ts'
 import { timestampText } from '../../data/times.ts'
 import type { SourceTask } from '../../plugins/task.ts'
@@ -87,7 +89,7 @@ export class TableTopics {
       isCut: cut.has(name),
       hasSizeLimit: retentionBytes < Infinity,
     }))
-    reporter.warnOfTopics(warningsOf(expiring))
+    reporter.warnOfTopics(noticesOf(expiring))
   }
 }
 
@@ -96,7 +98,8 @@ function isNear({ dueMs }: Expiring): boolean {
   return dueMs < YEAR_10000_MS
 }
 
-function warningsOf(all: readonly Expiring[]): string[] {
+/** This is advice, since running readers have all rows. A new one that lacks some says so itself. */
+function noticesOf(all: readonly Expiring[]): Notice[] {
   const cut = all.filter(({ isCut }) => isCut)
   const later = all.filter(({ isCut }) => !isCut)
   const [first] = [...cut, ...later]
@@ -112,12 +115,13 @@ function warningsOf(all: readonly Expiring[]): string[] {
       ? [`will remove the snapshot in ${namesOf(later)} ${when.join(' or ')}`]
       : []),
   ]
-  return [
+  const text =
     `Retention ${facts.join(', and ')}. A new reader then gets only a part of the table. For each ` +
-      `topic, run a command like: ottla topic alter ${first.name} -c cleanup.policy=compact (for a ` +
-      `table without a key: -c retention.ms=-1 -c retention.bytes=-1).` +
-      (cut.length > 0 ? ' Then take a new snapshot.' : ''),
-  ]
+    `topic, run a command like: ottla topic alter ${first.name} -c cleanup.policy=compact (for a ` +
+    `table without a key: -c retention.ms=-1 -c retention.bytes=-1).` +
+    (cut.length > 0 ? ' Then take a new snapshot.' : '')
+  const until = 'the topics keep their records'
+  return [noticeOf('advice', { subject: namesOf(all), text, remedy: [], until, isRechecked: true })]
 }
 
 function namesOf(topics: readonly Expiring[]): string {

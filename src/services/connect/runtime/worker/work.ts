@@ -16,6 +16,7 @@ import { addRetries } from './retries.ts'
 import type { RunContext, WorkerDependencies } from './run.ts'
 import { runSink } from './sink-run.ts'
 import { runSource } from './source-run.ts'
+import { statusLogger } from './status-logger.ts'
 import { UsedTopics } from './used-topics.ts'
 
 /** The time for a last commit. The node kills the process a second later. */
@@ -75,7 +76,7 @@ async function runConnector(
   }
   const steps = await stepsOf(
     task.plan,
-    { ...context, logger: reporter.statusLogger() },
+    { ...context, logger: statusLogger(reporter, name, 'source' in plugin ? 'source' : 'sink') },
     dependencies,
   )
   if (stopping.aborted) return

@@ -1,11 +1,12 @@
+import { WorkNotices } from '../work-notices.tsx'
 import type { ConnectorData } from '../../../connect/rest/data.ts'
-import { causeOf, phaseText, stateOf } from '../../../connect/rest/progress-text.ts'
+import { phaseText, stateOf } from '../../../connect/rest/progress-text.ts'
 import type { State } from '../../../connect/runtime/states.ts'
 import { Confirm } from '../confirm.tsx'
 import { Opener } from '../dialog.tsx'
 import { CreateConnector, EditConnector } from '../forms/connector.tsx'
 import { useView } from '../loading.ts'
-import { Facts, Heading, Table, Trouble, WhenLoaded } from '../parts.tsx'
+import { Facts, Heading, Table, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
 import { count, size, time } from '../words.ts'
@@ -82,7 +83,6 @@ function Connectors({ all }: { readonly all: readonly ConnectorData[] }) {
 
 function Details({ connector }: { readonly connector: ConnectorData }) {
   const { status, progress, className, reads, deadLetters, lastError, creator } = connector
-  const problem = problemOf(connector)
   const links = (topics: readonly string[]) =>
     topics.map((topic, at) => [at > 0 && ', ', <a href={placeOf('topics', topic)}>{topic}</a>])
   return (
@@ -109,7 +109,7 @@ function Details({ connector }: { readonly connector: ConnectorData }) {
           }),
         }}
       />
-      {lastError !== null && problem === undefined && (
+      {lastError !== null && stateOf(status) !== 'FAILED' && progress.problem === null && (
         <p class="warning">
           Last error, at {time(lastError.time).slice(0, 19)}: {lastError.message}
         </p>
@@ -183,12 +183,7 @@ function lagOf({ progress: { lag, lagBytes } }: ConnectorData): string {
   return lagBytes === null ? count(lag ?? undefined) : size(lagBytes)
 }
 
-function problemOf({ status, progress }: ConnectorData): string | undefined {
-  if (stateOf(status) !== 'FAILED') return progress.problem ?? undefined
-  return causeOf(status) ?? 'The cause is shown to those who may change this connector.'
-}
-
-/** Shows a connector's problems and warnings outside the table, which they would squeeze. */
+/** Shows a connector's notices outside the table, which they would squeeze. */
 function Notes({
   connector,
   lead = '',
@@ -196,15 +191,10 @@ function Notes({
   readonly connector: ConnectorData
   readonly lead?: string
 }) {
-  const { warnings } = connector.progress
   const phase = phaseText(connector.progress)
-  const problem = problemOf(connector)
   return (
     <>
-      <Trouble problem={problem && lead + problem} />
-      {warnings.map((warning) => (
-        <p class="warning">{lead + warning}</p>
-      ))}
+      <WorkNotices of={connector.progress.notices} lead={lead} />
       {phase !== undefined && <p>{lead + phase}</p>}
     </>
   )

@@ -1,3 +1,4 @@
+import { Remedy } from '../work-notices.tsx'
 import type { AlertData, OverviewData, TrafficData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { useView } from '../loading.ts'
@@ -82,13 +83,14 @@ export function Page() {
   )
 }
 
-function line({ subject, text, place }: AlertData, label: string, mood = '') {
+function line({ subject, text, place, notice }: AlertData, label: string, mood = '') {
   return (
     <li>
       <span class={`tag ${mood}`}>{label}</span>
       <span>
         <a href={placeOf(...place)}>{subject}</a> {text}
         {text.endsWith('.') ? '' : '.'}
+        {notice && <Remedy of={notice} />}
       </span>
     </li>
   )

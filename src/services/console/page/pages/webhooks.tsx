@@ -1,10 +1,11 @@
+import { WorkNotices } from '../work-notices.tsx'
 import { useContext } from 'preact/hooks'
 import type { WebhookRow } from '../../../listings.ts'
 import { Confirm } from '../confirm.tsx'
 import { Opener } from '../dialog.tsx'
 import { WebhookForm } from '../forms/webhook.tsx'
 import { useView } from '../loading.ts'
-import { Facts, Heading, Trouble, WhenLoaded } from '../parts.tsx'
+import { Facts, Heading, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceList, Session, WithService } from '../service.tsx'
 import { count, formatCount, time } from '../words.ts'
@@ -61,7 +62,7 @@ function Details({ webhook }: { readonly webhook: WebhookRow }) {
   const { topic, deadLetterTopic, filter, lastFailure, redrive } = webhook
   return (
     <>
-      <Trouble problem={webhook.problem ?? undefined} />
+      <WorkNotices of={webhook.notices} />
       <Facts
         of={{
           State: tagOf(webhook),

@@ -1,6 +1,7 @@
+import { WorkNotices } from '../work-notices.tsx'
 import type { QueryData } from '../../../sql/data.ts'
 import { useView } from '../loading.ts'
-import { Facts, Table, Trouble, WhenLoaded } from '../parts.tsx'
+import { Facts, Table, WhenLoaded } from '../parts.tsx'
 import { placeOf } from '../place.ts'
 import { count, size, time } from '../words.ts'
 
@@ -70,7 +71,7 @@ function Details({ query }: { readonly query: QueryData }) {
   return (
     <>
       <h2>{query.name}</h2>
-      <Trouble problem={state === 'retrying' ? lastError?.message : (query.problem ?? undefined)} />
+      <WorkNotices of={query.notices} />
       <Facts
         of={{
           State: stateOf(query),
@@ -91,7 +92,7 @@ function Details({ query }: { readonly query: QueryData }) {
           Unreadable: count(counts.unreadable),
         }}
       />
-      {query.warning !== null && <p class="warning">{query.warning}</p>}
+      {state === 'stopped' && query.warning !== null && <p class="warning">{query.warning}</p>}
       {lastUnreadable !== null && <p class="warning">Last unreadable: {lastUnreadable}</p>}
       {lastError !== null && state !== 'retrying' && (
         <p class="warning">

@@ -92,7 +92,7 @@ export class ChangeEvents {
     if (2 * values.filter(isBlank).length < values.length) return
     if (!this.#usedFields.some(({ name }) => isBlank(inside(before, name)))) return
     const doubt = 'a deleted row is mostly nulls and zeros, so Debezium may have sent only its key'
-    this.#rows.warning = `${doubt}. ${DECLARE_KEY}, or ${FULL_IDENTITY}`
+    this.#rows.warnings.set(`${doubt}. ${DECLARE_KEY}, or ${FULL_IDENTITY}`, 'wrong-values')
   }
 }
 

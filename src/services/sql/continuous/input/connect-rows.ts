@@ -29,8 +29,8 @@ export function fieldType(type: ConnectType | undefined, name: string): ConnectT
 
 /** Converts the rows that Kafka Connect has written for one table to JSON for DuckDB. */
 export class ConnectRows {
-  /** The last warning about a row that was read, but may have a wrong value. */
-  warning: string | undefined
+  /** The warnings about rows that were read, but may have a wrong value. None quotes a row. */
+  readonly warnings = new Map<string, 'wrong-values' | 'missing-column'>()
   /** The names of the columns that the queries depend on. */
   readonly used: ReadonlySet<string>
   /** The columns that an update may leave out, since an operator has their former values. */
@@ -65,9 +65,15 @@ export class ConnectRows {
           return { reason: `the update lacks the unchanged value of ${name}; ${FULL_IDENTITY}` }
         }
         if (marked.unconverted?.has(name))
-          this.warning = `${name} is NULL where the source could not convert its value`
+          this.warnings.set(
+            `${name} is NULL where the source could not convert its value`,
+            'wrong-values',
+          )
         if (marked.snapshotOnly?.has(name))
-          this.warning = `${name} is a generated column, which is NULL in all but the snapshot`
+          this.warnings.set(
+            `${name} is a generated column, which is NULL in all but the snapshot`,
+            'missing-column',
+          )
       }
       if (json === undefined) {
         if (this.defaults.has(name))
@@ -92,7 +98,10 @@ export class ConnectRows {
     const folded = new Set(Object.keys(row).map(foldName))
     for (const { name } of fields) {
       if (!this.used.has(name) || Object.hasOwn(row, name) || !folded.has(foldName(name))) continue
-      this.warning = `${name} is NULL, since the name of its field differs in case`
+      this.warnings.set(
+        `${name} is NULL, since the name of its field differs in case`,
+        'missing-column',
+      )
     }
   }
 }

@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
+import type { Finding } from '../../../notices/notice.ts'
 import { cleanupOf, expires } from '../../../tables/cleanup.ts'
 import { howToCompact, NEW_SNAPSHOT, TableReading } from '../../../tables/table-reading.ts'
 import { quoteName } from '../../engine/quoting.ts'
@@ -70,19 +71,23 @@ export class KeyedTable {
     this.#columns = source.table.columns.map(({ name }) => quoteName(name)).join(', ')
   }
 
-  get recordWarning(): string | undefined {
-    return this.#parser.warning
-  }
-
-  /** The warnings that each run finds again, for as long as their cause lasts. */
-  get warnings(): string[] {
+  get findings(): Finding[] {
     const { topic } = this.table
-    const lost = this.#reading.warnings('Reset the query')
-    const willExpire = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. Run "${howToCompact(topic)}"`
+    const lost = this.#reading.findings('Reset the query')
+    const text = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. Run "${howToCompact(topic)}"`
+    const [remedy, until] = [[howToCompact(topic)], 'the query starts on a compacted topic']
+    const willExpire: Finding = {
+      kind: 'advice',
+      subject: topic,
+      text,
+      remedy,
+      until,
+      isRechecked: true,
+    }
     return [
       ...lost,
       ...(this.#expires && lost.length === 0 ? [willExpire] : []),
-      ...this.#parser.schema.warnings,
+      ...this.#parser.findings,
     ]
   }
 

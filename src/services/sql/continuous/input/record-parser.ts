@@ -1,5 +1,6 @@
 import { isObject, parsedJson } from '../../../../base/json/json.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
+import type { Finding } from '../../../notices/notice.ts'
 import { foldName, quoteName, quoteText } from '../../engine/quoting.ts'
 import { tokensOf } from '../../engine/tokens.ts'
 import type { Column, MetadataColumn, PhysicalColumn, TypedColumn } from '../../script/script.ts'
@@ -120,10 +121,16 @@ export class RecordParser {
     this.#insert = this.#insertSql()
   }
 
-  /** A warning about records that were read, but may have wrong values. */
-  get warning(): string | undefined {
-    const warning = this.#rows.warning ?? (this.#hasFields === false ? NO_FIELDS : undefined)
-    return warning && `${this.#source.table.topic}: ${warning}`
+  /** What is amiss with the records that were read, and with their schema. */
+  get findings(): Finding[] {
+    const { topic: subject } = this.#source.table
+    const warnings = [...this.#rows.warnings]
+    if (warnings.length === 0 && this.#hasFields === false)
+      warnings.push([NO_FIELDS, 'missing-column'])
+    return [
+      ...warnings.map(([text, kind]) => ({ kind, subject, text: `${subject}: ${text}` })),
+      ...this.schema.findings,
+    ]
   }
 
   /** Learns the schema from the topic's newest record, before any older one is parsed. */
@@ -183,7 +190,7 @@ export class RecordParser {
       if (problem < 0 || batch.problems.has(index)) continue
       const doubt = this.#doubts[problem - this.#checks.length]?.reason
       if (doubt === NO_FIELDS) this.#hasFields ??= false
-      else if (doubt !== undefined) this.#rows.warning = doubt
+      else if (doubt !== undefined) this.#rows.warnings.set(doubt, 'wrong-values')
       // Debezium's tombstone only repeats the event before it.
       else if (hasChangeEvents(table) && batch.starts[index]! < 0) batch.weights[index] = 0
       else batch.problems.set(index, this.#checks[problem]?.reason ?? '')

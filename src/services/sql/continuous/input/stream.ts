@@ -1,6 +1,7 @@
 import { pushAll } from '../../../../base/push-all.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
+import type { Finding } from '../../../notices/notice.ts'
 import { cleanupOf } from '../../../tables/cleanup.ts'
 import { TableReading } from '../../../tables/table-reading.ts'
 import { QueryError } from '../contract.ts'
@@ -41,6 +42,7 @@ export class Stream {
   /** Whether the query has all rows. It is undefined unless the records are those of a table. */
   #reading: TableReading | undefined
   #lacksKey = false
+  #hasSkipped = false
 
   constructor(
     workspace: Workspace,
@@ -58,13 +60,18 @@ export class Stream {
     this.#settings = { topic, delayMs: watermark?.delayMs ?? 0, idleMs, paneMs, firstSlot }
   }
 
-  /** The warnings that each run finds again, for as long as their cause lasts. */
-  get warnings(): string[] {
-    return [
-      ...(this.#reading?.warnings('Empty the output, and reset the query') ?? []),
-      ...(this.#lacksKey ? [`${this.table.topic} ${NEEDS_KEY}`] : []),
-      ...this.parser.schema.warnings,
-    ]
+  get findings(): Finding[] {
+    const { topic: subject } = this.table
+    const findings = this.#reading?.findings('Empty the output, and reset the query') ?? []
+    if (this.#lacksKey) {
+      const text = `${subject} ${NEEDS_KEY}`
+      findings.push({ kind: 'unusable-key', subject, text, isRechecked: true })
+    }
+    if (this.#hasSkipped && this.#reading === undefined) {
+      const text = `records of ${subject} were removed before the query read them. Keep them for longer`
+      findings.push({ kind: 'lost-records', subject, text })
+    }
+    return [...findings, ...this.parser.findings]
   }
 
   async create(): Promise<void> {
@@ -116,6 +123,7 @@ export class Stream {
 
   /** Notes that the query goes on without the records of a partition before `startOffset`. */
   skipTo(partition: number, startOffset: number): void {
+    this.#hasSkipped = true
     this.#reading?.skipTo(partition, startOffset, true)
   }
 

@@ -1,4 +1,6 @@
 import { type ExactObject, isExactObject, member } from '../../../../base/json/exact-json.ts'
+import type { Finding } from '../../../notices/notice.ts'
+import { SNAPSHOT_COMMAND, SNAPSHOT_IS_READ } from '../../../tables/table-reading.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { ConnectType } from '../../topics/connect-types.ts'
 import type { Encoding, TopicTable } from '../plan/topic-table.ts'
@@ -22,6 +24,8 @@ export interface ColumnFacts {
   readonly lacked?: readonly string[]
   /** Those of them that have turned out to have a default. */
   readonly withoutDefault?: readonly string[]
+  /** The columns that the table has lost since its last snapshot, even if they have come back. */
+  readonly lostColumns?: readonly string[]
 }
 
 /** Compares the columns that a query uses with the records of their topic. */
@@ -36,6 +40,8 @@ export class TopicSchema {
   /** The fields that the schema of the newest record lacks, and those that any such schema had. */
   #missing: string[] = []
   readonly #found = new Set<string>()
+  /** The fields that a table had, and then lost, as by a rename. */
+  #lost = new Set<string>()
 
   constructor({ topic, value, key }: TopicTable, used: ReadonlySet<string>) {
     this.#topic = topic
@@ -44,12 +50,17 @@ export class TopicSchema {
   }
 
   get facts(): ColumnFacts {
-    return this.#lacked.size > 0
-      ? { lacked: [...this.#lacked], withoutDefault: this.#withoutDefault }
-      : {}
+    return {
+      ...(this.#lacked.size > 0 && {
+        lacked: [...this.#lacked],
+        withoutDefault: this.#withoutDefault,
+      }),
+      ...(this.#lost.size > 0 && { lostColumns: [...this.#lost] }),
+    }
   }
 
-  set facts({ lacked, withoutDefault }: ColumnFacts) {
+  set facts({ lacked, withoutDefault, lostColumns }: ColumnFacts) {
+    this.#lost = new Set(lostColumns)
     this.#lacked = new Set(lacked)
     this.#defaulted = new Set(withoutDefault)
   }
@@ -58,13 +69,25 @@ export class TopicSchema {
     return [...this.#lacked].filter((name) => this.#defaulted.has(name))
   }
 
-  get warnings(): string[] {
-    const missing = `${this.#topic}: the schema of its newest record lacks ${this.#missing.join(', ')}, so the query reads NULL. Check the declared names`
-    const older = `${this.#topic}: rows from before the column ${this.#withoutDefault.join(', ')} was added are NULL there, although it has a default. Reset the query, or take a new snapshot at the source`
-    return [
-      ...(this.#missing.length > 0 ? [missing] : []),
-      ...(this.#withoutDefault.length > 0 ? [older] : []),
-    ]
+  get findings(): Finding[] {
+    const subject = this.#topic
+    const [missing, older] = [this.#missing.join(', '), this.#withoutDefault.join(', ')]
+    const bySnapshot = { subject, remedy: [SNAPSHOT_COMMAND], until: SNAPSHOT_IS_READ }
+    const findings: Finding[] = []
+    if (missing !== '') {
+      const text = `${subject}: the schema of its newest record lacks ${missing}, so the query reads NULL. Check the declared names`
+      findings.push({ kind: 'missing-column', subject, text, isRechecked: true })
+    }
+    if (older !== '') {
+      const text = `${subject}: rows from before the column ${older} was added are NULL there, although it has a default. Reset the query, or take a new snapshot at the source`
+      findings.push({ kind: 'wrong-values', text, isRechecked: true, ...bySnapshot })
+    }
+    const returned = [...this.#lost].filter((name) => !this.#missing.includes(name)).join(', ')
+    if (returned !== '') {
+      const text = `${subject}: its records lacked ${returned} for a time, and the query has read NULL there. Take a new snapshot at the source`
+      findings.push({ kind: 'wrong-values', text, isRechecked: true, ...bySnapshot })
+    }
+    return findings
   }
 
   /** Notes the fields that a row lacks which the query has read. */
@@ -90,6 +113,7 @@ export class TopicSchema {
   /** Notes that a snapshot sends all rows again. Those before it are replaced, if they have a key. */
   noteSnapshot(): void {
     this.#lacked.clear()
+    this.#lost = new Set(this.#missing.filter((name) => this.#lost.has(name)))
   }
 
   /** Compares the columns with the schema of the newest record of the topic. */
@@ -101,7 +125,10 @@ export class TopicSchema {
     this.#missing = names.filter(
       (name) => !has(sample, name) && (isTable || !this.#found.has(name)),
     )
-    for (const name of this.#missing) this.defaults.delete(name)
+    for (const name of this.#missing) {
+      this.defaults.delete(name)
+      if (this.#found.has(name)) this.#lost.add(name)
+    }
   }
 }
 

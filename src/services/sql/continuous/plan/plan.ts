@@ -1,3 +1,4 @@
+import type { Finding } from '../../../notices/notice.ts'
 import type { Database } from '../../engine/database.ts'
 import { foldName, quoteName } from '../../engine/quoting.ts'
 import type { SqlText } from '../../engine/sql-text.ts'
@@ -9,6 +10,7 @@ import { changelogSql, planUpserts, replacedNodes } from './changelog.ts'
 import { clockWarningOf } from './clock-filter.ts'
 import { declareTable, type Source } from './declare-table.ts'
 import { digestOf } from './digest.ts'
+import { ofScript } from './findings.ts'
 import { CREATE_MACROS } from './flink-functions.ts'
 import { Options } from './options.ts'
 import {
@@ -39,8 +41,8 @@ export interface Plan {
   readonly warning: string | undefined
   /** Whether the script divides decimals, so that `PlanOptions.dividesAsDouble` changes its plan. */
   readonly hasQuotients: boolean
-  /** Warnings about expressions whose results may not be what their author expects. */
-  readonly advice: readonly string[]
+  /** All warnings about the script, also of results that may not be what their author expects. */
+  readonly findings: readonly Finding[]
 }
 
 export interface PlanOptions extends BindOptions {
@@ -165,7 +167,7 @@ export async function planScript(
     stateTtlMs,
     warning: warnings[0],
     hasQuotients: binder.firstQuotient !== undefined,
-    advice: adviceOf(binder, statements),
+    findings: findingsOf(binder, statements, warnings),
     sql,
     settings,
     statements,
@@ -230,13 +232,16 @@ async function declareAll(
   return { sources, catalog }
 }
 
-function adviceOf({ firstQuotient, options, differences }: Binder, statements: StatementPlan[]) {
+function findingsOf(binder: Binder, statements: StatementPlan[], warnings: string[]): Finding[] {
+  const { firstQuotient, options, differences } = binder
   const inexact = options.dividesAsDouble ? firstQuotient : undefined
+  const harm = warnings.find((text) => text.includes(RESET))
   return [
-    inexact?.sql.errorAt(inexact.at, IN_DOUBLES).message,
-    statements.find(({ clockWarning }) => clockWarning)?.clockWarning,
-    ...differences.warnings,
-  ].filter((warning) => warning !== undefined)
+    ...ofScript(harm === undefined ? 'advice' : 'wrong-values', harm ?? warnings[0]),
+    ...ofScript('wrong-values', inexact?.sql.errorAt(inexact.at, IN_DOUBLES).message),
+    ...ofScript('advice', statements.find(({ clockWarning }) => clockWarning)?.clockWarning),
+    ...differences.warnings.flatMap((text) => ofScript('advice', text)),
+  ]
 }
 
 function warningOf(statement: StatementPlan, hasTtl: boolean, isExact: boolean) {

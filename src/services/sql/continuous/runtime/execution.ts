@@ -1,9 +1,11 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
+import type { Finding } from '../../../notices/notice.ts'
 import { QueryError, type QueryStatus, type RunOptions } from '../contract.ts'
 import type { Feed } from '../input/feed.ts'
 import { Fetcher, type OnGap, untilEnd } from '../input/fetcher.ts'
 import type { Writer } from '../output/writer.ts'
+import { ofScript } from '../plan/findings.ts'
 import { hasChangeEvents } from '../plan/topic-table.ts'
 import { LAST_WATERMARK, NO_WATERMARK } from '../plan/window-spec.ts'
 import {
@@ -52,8 +54,8 @@ export class Execution {
   readonly #writer: Writer | undefined
   readonly #options: RunOptions
   readonly #start: Start
-  /** The warnings about the script and its state, which last for the whole run. */
-  readonly #warnings: (string | undefined)[]
+  /** The findings about the script, which last for the whole run. */
+  readonly #ofScript: Finding[]
   readonly #results: Results
   readonly #processor: Processor
   readonly #fetcher: Fetcher
@@ -76,7 +78,7 @@ export class Execution {
     this.#writer = writer
     this.#options = options
     this.#start = start
-    this.#warnings = [flow.plan.warning, start.state?.loss, ...flow.plan.advice]
+    this.#ofScript = [...flow.plan.findings]
     this.#results = new Results(client, flow, writer, options.onRows)
     const idleTimes = flow.streams.map(({ table }) => Math.ceil(table.idleMs / 4) || MAX_WAIT_MS)
     this.#fetcher = new Fetcher(client, {
@@ -92,9 +94,8 @@ export class Execution {
   }
 
   get status(): QueryStatus {
-    const { streams, windowed, tables, stages } = this.#flow
-    const recordWarning = this.#recordWarning
-    const ofTopics = [...streams, ...tables].flatMap(({ warnings }) => warnings)
+    const { plan, windowed, tables, stages } = this.#flow
+    const findings = this.#findings
     const watermark = Math.min(...windowed.map(({ progress }) => progress.watermark))
     const windows = windowed.flatMap((statement) => statement.windows)
     const { memoryBytes, spilledBytes } = this.#size
@@ -112,8 +113,9 @@ export class Execution {
         memoryBytes + spilledBytes,
       ),
       lastUnreadable: this.#results.lastUnreadable,
-      warning: joined([recordWarning, ...ofTopics, ...this.#warnings]),
-      recordWarning,
+      unreadableTopic: plan.settings.unreadableTopic,
+      warning: findings.map(({ text }) => text).join('. ') || undefined,
+      findings,
       problem: this.#fetcher.problem?.message,
       ...this.#committed,
     }
@@ -130,12 +132,9 @@ export class Execution {
     }
   }
 
-  get #recordWarning(): string | undefined {
+  get #findings(): Finding[] {
     const { streams, tables, stages } = this.#flow
-    const ofRecords = [
-      ...streams.map(({ parser }) => parser.warning),
-      ...tables.map((it) => it.recordWarning),
-    ]
+    const all = [...streams, ...tables].flatMap(({ findings }) => findings)
     const mayMissRows =
       !this.#start.isExact &&
       stages.some(
@@ -143,7 +142,10 @@ export class Execution {
           operator.output.hasIdleTombstone &&
           ![...plan.inputs[0]!.reads.streams].some(hasChangeEvents),
       )
-    return joined([...ofRecords, mayMissRows ? IDLE_TOMBSTONE : undefined])
+    const [subject, loss] = ['the state', this.#start.state?.loss]
+    if (mayMissRows) all.push({ kind: 'stale-rows', subject, text: IDLE_TOMBSTONE })
+    if (loss !== undefined) all.push({ kind: 'missing-rows', subject, text: loss })
+    return [...new Map([...all, ...this.#ofScript].map((each) => [each.text, each])).values()]
   }
 
   get #feeds(): Feed[] {
@@ -204,7 +206,7 @@ export class Execution {
     await this.#processor.findPartitions()
     await this.#processor.readTables()
     const { constants, warning } = await additionsTo(this.#client, this.#flow.plan, stored)
-    this.#warnings.push(warning)
+    this.#ofScript.push(...ofScript('advice', warning))
     await this.#processor.runConstants(constants)
     // This commit stores the starting offsets, so that a restart does not look up `latest-offset`.
     await this.#commit('running')
@@ -350,8 +352,4 @@ export class Execution {
     const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on without those records"
     throw new QueryError(`${reason}. ${advice}, or reset the query`)
   }
-}
-
-function joined(warnings: readonly (string | undefined)[]): string | undefined {
-  return [...new Set(warnings)].filter((each) => each !== undefined).join('. ') || undefined
 }

@@ -6,7 +6,7 @@ import { ManualClock } from '../../../manual-clock.ts'
 it('the lag of a sink is unknown while it hangs in a batch', () => {
   const clock = new ManualClock()
   const lags: (number | null)[] = []
-  const task = { counts: countsIn({}), warnings: [], logLevel: 'INFO' } as const
+  const task = { counts: countsIn({}), logLevel: 'INFO' } as const
   const reporter = new Reporter(clock, task, String, (report) => {
     if ('progress' in report) lags.push(report.progress.lag)
   })

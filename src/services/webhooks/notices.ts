@@ -1,0 +1,69 @@
+import { countWithNoun } from '../../base/plural.ts'
+import { keepLonger, type Notice, noticeOf, ottla } from '../notices/notice.ts'
+import { failed, heldUp } from '../notices/stopped-work.ts'
+import { hasOpenFailure } from './metrics.ts'
+import type { Subscription } from './subscription.ts'
+
+/** What the cluster knows of a subscription. Unknown figures are null. */
+export interface Figures {
+  readonly hasTopic: boolean | null
+  readonly isStalled: boolean | null
+  readonly lostRecords: number | null
+  readonly deadLetters: number | null
+}
+
+const STALLED =
+  'too many records of a partition wait for a retry or their key; later ones are not sent'
+const ACCEPTED = 'a user resumes the active webhook, which accepts the loss'
+
+/** Says what holds a subscription up. `refusal` is that of `WebhookContext.refusalOf`. */
+export function problemOf(subscription: Subscription, figures: Figures, refusal?: string) {
+  const { state, topic, problem } = subscription
+  if (figures.hasTopic === false) return `there is no topic ${topic}`
+  return state === 'active' ? (refusal ?? problem ?? (figures.isStalled ? STALLED : null)) : null
+}
+
+/** Returns all notices of a subscription. One that is paused tells only of what it has lost. */
+export function webhookNotices(
+  subscription: Subscription,
+  figures: Figures,
+  refusal: string | undefined,
+  nowMs: number,
+): Notice[] {
+  const { name, state, lastFailure, isFailing, deadLetterTopic: subject } = subscription
+  const command = (verb: string) => [ottla('subscription', verb, name)]
+  const losses = lossesOf(subscription, figures)
+  if (state === 'paused') return losses
+  const notices: Notice[] = []
+  const problem = problemOf(subscription, figures, refusal)
+  if (problem !== null) {
+    notices.push(heldUp(name, problem, refusal ? command('adopt') : [ottla('cluster', 'info')]))
+  }
+  if (state === 'disabled') {
+    notices.push(
+      failed(name, 'its receiver has disabled it with the status 410', command('resume')),
+    )
+  } else if (isFailing && hasOpenFailure(subscription, nowMs)) {
+    notices.push(failed(name, `it cannot deliver: ${lastFailure?.reason}`, command('redrive')))
+  }
+  if (figures.deadLetters) {
+    const text = `it has given up ${countWithNoun(figures.deadLetters, 'record')}, now in ${subject}`
+    const [remedy, until] = [command('redrive'), 'the receiver has taken them']
+    notices.push(noticeOf('dead-letters', { subject, text, remedy, until }))
+  }
+  return [...notices, ...losses]
+}
+
+function lossesOf(subscription: Subscription, { lostRecords }: Figures): Notice[] {
+  const { name, topic: subject, loss, acceptedLostRecords } = subscription
+  const lost = (text: string, ...first: string[]) => {
+    const remedy = [...first, ottla('subscription', 'resume', name)]
+    return noticeOf('lost-records', { subject, text, remedy, until: ACCEPTED })
+  }
+  const count = (lostRecords ?? 0) - acceptedLostRecords
+  const removed = `it has lost ${countWithNoun(count, 'record')} that ${subject} no longer has`
+  return [
+    ...(count > 0 ? [lost(removed, keepLonger(subject))] : []),
+    ...(loss === null ? [] : [lost(loss)]),
+  ]
+}
