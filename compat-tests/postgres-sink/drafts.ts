@@ -53,7 +53,7 @@ export const draftChecks: Checks = {
         }
         equal(sink.drafts > 8, usesDrafts, `${sink.drafts} drafts`)
         ok(sink.dead.length > 0)
-        outcomes.push([states, sink.dead, sink.progress, sink.stored])
+        outcomes.push([states, sink.dead, { ...sink.progress, notices: sink.harms }, sink.stored])
       }
       deepEqual(outcomes[0], outcomes[1])
     }

@@ -1,6 +1,7 @@
 /** The sink's task in this process, on a real server, so that a check decides what each batch has. */
 import { ok } from 'node:assert/strict'
 import type pg from 'pg'
+import type { JsonObject } from '../../src/base/json/json.ts'
 import { type Position, partitionKey } from '../../src/client/topic-partition.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
@@ -11,6 +12,7 @@ import type { Config } from '../../src/services/connect/plugins/definition.ts'
 import type { SinkContext, SinkTask } from '../../src/services/connect/plugins/task.ts'
 import { startPostgresSink } from '../../src/services/connect/postgres/sink/task.ts'
 import { validate } from '../../src/services/connect/validation/validate.ts'
+import { isHarm, noticesIn } from '../../src/services/notices/notice.ts'
 import { check } from '../runner/check.ts'
 import type { Postgres } from '../servers/postgres.ts'
 
@@ -75,7 +77,7 @@ async function dataOf(json: unknown): Promise<Data> {
 export class Sink {
   readonly dead: { readonly offset: number; readonly message: string }[] = []
   readonly stored = new Map<string, number>()
-  progress: object = {}
+  progress: JsonObject = {}
   /** The number of batches with records that the sink has taken as drafts. */
   drafts = 0
   #usesDrafts = true
@@ -116,6 +118,13 @@ export class Sink {
     }
     this.#task = await startPostgresSink(context)
     await this.#open('t', offsets)
+  }
+
+  /** The kind and the subject of each notice that alerts, without the schema and the quotes. */
+  get harms(): string[] {
+    return noticesIn(this.progress['notices'])
+      .filter(isHarm)
+      .map(({ kind, subject }) => `${kind} ${subject.replace(/"scene\d+"\.|"/g, '')}`)
   }
 
   /** Where the task reads next. */

@@ -1,6 +1,7 @@
 /** Events of Debezium itself, and rows that transforms have changed. */
 import { deepEqual, match } from 'node:assert/strict'
 import { DATE } from '../../src/services/connect/data/logical-types.ts'
+import { noticesIn } from '../../src/services/notices/notice.ts'
 import { type Checks, EVOLVE, field, type Given, type Sink, struct, UPSERT } from './harness.ts'
 
 const ID = field('id', 'int32')
@@ -22,7 +23,10 @@ function flat(fields: readonly object[], row: Row, header: unknown): Given {
   return { key: { id: row.id }, value: struct(fields, row, 't.Value'), headers }
 }
 
-const told = ({ progress }: Sink) => Object.values(progress).flat().join('\n')
+const told = ({ progress }: Sink) =>
+  noticesIn(progress['notices'])
+    .map(({ text }) => text)
+    .join('\n')
 
 export const standInChecks: Checks = {
   async "Debezium's 1970 is not stored, and what may be a stand-in is named"(scene) {
@@ -40,6 +44,20 @@ export const standInChecks: Checks = {
     const deleted = { id: 1, stock: 0, __deleted: 'true' }
     await sink.put({ ...flat([ID, STOCK, DELETED], deleted, {}), headers: {} })
     match(told(sink), /"stock": a rewritten delete/)
+    deepEqual(
+      sink.harms.slice(0, 3),
+      ['made', 'stock', 'flags'].map((name) => `wrong-values t.${name}`),
+    )
+  },
+
+  async 'the remedy for a stored default has the key of the converter'(scene) {
+    const avro = {
+      'value.converter': 'AvroConverter',
+      'value.converter.schema.registry.url': 'http://127.0.0.1:1',
+    }
+    const sink = await scene.sink({ ...CONFIG, ...avro })
+    await sink.put(event('c', [ID, STOCK], { id: 1, stock: 7 }))
+    match(JSON.stringify(sink.progress), /SOURCE value.converter.ignore.default.for.nullables=true/)
   },
 
   async 'no value is a stand-in if the user says that null is kept'(scene) {
@@ -66,6 +84,25 @@ export const standInChecks: Checks = {
     await sink.put(event('c', [ID, FLAGS], { id: 1 }))
     await sink.put({ ...event('c', [ID, STOCK], { id: 2, stock: 2 }), headers })
     deepEqual(await scene.rows('select stock from t order by id'), ['3', '2'])
+    deepEqual(sink.harms, [])
+  },
+
+  async 'an added column is a harm only if the source does not watch it'(scene) {
+    const sink = await scene.sink(CONFIG)
+    const fields = [ID, field('empty', 'string'), field('long', 'string')]
+    const header = { initial: { empty: null, long: null }, initialOmitted: ['long'] }
+    await sink.put(flat([ID], { id: 1 }, {}), flat(fields, { id: 2 }, header))
+    await sink.put(event('c', [...fields, field('plain', 'string')], { id: 3 }))
+    deepEqual(sink.harms, ['wrong-values t.long, t.plain'])
+  },
+
+  async 'a null array is no harm once updates have the old row'(scene) {
+    const sink = await scene.sink(CONFIG)
+    const rows = ['before', 'after'].map((name) => field(name, 'struct', { fields: [ID, FLAGS] }))
+    const update = { op: 'u', before: { id: 1 }, after: { id: 1 } }
+    await sink.put({ key: { id: 1 }, value: struct([field('op', 'string'), ...rows], update) })
+    match(told(sink), /has set an array to NULL/)
+    deepEqual(sink.harms, [])
   },
 
   async 'older rows get the initial day of a flat row, unless it may have another unit'(scene) {
@@ -76,6 +113,7 @@ export const standInChecks: Checks = {
       flat([ID, day('a'), day('b')], { id: 2 }, { initial: { a: 1, b: 86_400_000 } }),
     )
     deepEqual(await scene.rows('select a, b from t where id = 1'), ['1970-01-02|NULL'])
+    deepEqual(sink.harms, ['wrong-values t.b'])
   },
 
   async 'the header names the stand-ins of flat rows and of rewritten deletes'(scene) {

@@ -1,6 +1,6 @@
-/** Deletes of which compaction has left only the tombstone. */
+/** Deletes that are skipped, or of which compaction has left only the tombstone. */
 import { deepStrictEqual, doesNotMatch, match } from 'node:assert/strict'
-import { type Checks, envelope, field, struct, UPSERT } from './harness.ts'
+import { type Checks, envelope, field, type Given, struct, UPSERT } from './harness.ts'
 
 const BY_SOURCE = { ...UPSERT, 'collection.name.format': `\${source.table}` }
 const ORDERS = 'create table orders (id int primary key); insert into orders values (1), (2), (3)'
@@ -14,6 +14,27 @@ const event = (topic: string, op: string, id: number) => {
 }
 
 export const tombstoneChecks: Checks = {
+  'a skipped delete or truncate is a harm to a copy, unless the config asks for it': async (
+    scene,
+  ) => {
+    await scene.run(ORDERS)
+    const harmsOf = async (config: Record<string, string>, ...records: Given[]) => {
+      const upsert = { 'insert.mode': 'upsert', 'primary.key.mode': 'record_key' }
+      const sink = await scene.sink({ ...upsert, ...config })
+      await sink.put(...records)
+      return sink.harms
+    }
+    const [deleted, truncated] = [event('orders', 'd', 1), event('orders', 't', 1)]
+    const alone = tombstone('orders', { id: 1 })
+    for (const records of [[deleted, alone], [alone], [truncated]]) {
+      deepStrictEqual(await harmsOf({}, ...records), ['stale-rows orders'])
+      deepStrictEqual(await harmsOf({ 'delete.enabled': 'false' }, ...records), [])
+      deepStrictEqual(await harmsOf({ 'insert.mode': 'insert' }, ...records), [])
+    }
+    deepStrictEqual(await harmsOf({ 'truncate.enabled': 'false' }, truncated), [])
+    deepStrictEqual(await harmsOf({}, event('never_written', 't', 1)), [])
+  },
+
   'a tombstone without its event deletes from the table that its topic or key names': async (
     scene,
   ) => {

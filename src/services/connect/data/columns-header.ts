@@ -15,6 +15,8 @@ export interface ColumnsHeader {
   readonly snapshotOnly?: readonly string[]
   /** An added column's value in older rows, in JsonConverter's form, or null if unknown. */
   readonly initial?: Readonly<Record<string, ExactJson>>
+  /** The fields whose initial value is too long for `initial`, or does not fit the schema. */
+  readonly initialOmitted?: readonly string[]
   /** The fields of `before` that are NULL, or whose values the schema cannot hold. */
   readonly beforeNull?: readonly string[]
   /** The only fields of `before` that have real values. */

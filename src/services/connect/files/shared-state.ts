@@ -1,11 +1,12 @@
 import type { JsonObject } from '../../../base/json/json.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
+import { type Notice, noticeOf } from '../../notices/notice.ts'
 import type { SinkContext } from '../plugins/task.ts'
 import { shortenText } from '../plugins/values.ts'
 import { joinPaths } from './paths.ts'
 import { unknownVersion } from './plan.ts'
 
-/** Adds a warning, in which `text` completes "the field … of TOPIC". */
+/** Adds advice on how to read the files, in which `text` completes "the field … of TOPIC". */
 export type Warn = (topic: string, field: string, text: string) => void
 
 const VERSION = 1
@@ -35,8 +36,16 @@ export class SharedState {
     this.#entries = Number(entries)
   }
 
-  get warnings(): string[] {
-    return [...this.#warnings]
+  get notices(): Notice[] {
+    return Array.from(this.#warnings, (text) =>
+      noticeOf('advice', {
+        subject: /" of ([\w./-]+) /.exec(text)?.[1] ?? this.#context.name,
+        text,
+        remedy: [],
+        until: 'you choose another topics.dir, or reset the offsets',
+        isRechecked: true,
+      }),
+    )
   }
 
   readonly warn: Warn = (topic, field, text) =>
@@ -80,7 +89,7 @@ export class SharedState {
   }
 
   #summarize(): void {
-    this.#changed.set(SUMMARY, { warnings: this.warnings, entries: this.#entries })
+    this.#changed.set(SUMMARY, { warnings: [...this.#warnings], entries: this.#entries })
   }
 
   #placeOf(name: string): TopicPartition {

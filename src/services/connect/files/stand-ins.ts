@@ -17,7 +17,11 @@ type Rows = ReadonlyMap<string, ReadonlySet<string>>
 const FLAT = ''
 
 /** Replaces the stand-ins with null, and warns of each whose schema does not allow null. */
-export function withoutStandIns(record: SinkRecord, warn: Warn): SinkRecord {
+export function withoutStandIns(
+  record: SinkRecord,
+  warn: Warn,
+  onUnchanged: (record: SinkRecord) => void,
+): SinkRecord {
   const { topic, headers, value: data } = record
   const bytes = headers.findLast(({ key }) => key === COLUMNS_HEADER)?.data.value
   const header = Buffer.isBuffer(bytes) ? parsedJson(bytes.toString()) : undefined
@@ -25,6 +29,7 @@ export function withoutStandIns(record: SinkRecord, warn: Warn): SinkRecord {
   const named = (...lists: string[]) => new Set(lists.flatMap((list) => namesIn(header[list])))
   for (const name of named('unchanged')) {
     warn(topic, name, 'lacks its value after updates that leave it: set REPLICA IDENTITY FULL')
+    onUnchanged(record)
   }
   const [after, before] = [named('null', 'unconverted'), named('beforeNull', 'beforeAbsent')]
   if (after.size + before.size === 0) return record

@@ -14,6 +14,7 @@ import {
   type TopicPartition,
 } from '../../../client/topic-partition.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../env/object-store.ts'
+import { type Notice, noticeOf } from '../../notices/notice.ts'
 import { DAY_MS, localTime } from '../data/local-time.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError, DataError, RetriableError } from '../errors.ts'
@@ -35,6 +36,7 @@ import { Recovery } from './recovery.ts'
 import { MAX_OPEN_FILES, storeSettingsOf, TAGS_KEY } from './settings.ts'
 import { SharedState } from './shared-state.ts'
 import { withoutStandIns } from './stand-ins.ts'
+import { UnchangedValues } from './unchanged-values.ts'
 
 /** Limits the buffered bytes of all partitions. Beyond it, the largest files are closed. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024
@@ -76,14 +78,15 @@ class FileSink implements SinkTask {
   readonly #maxWaitingBytes: number
   readonly #shared: SharedState
   readonly #added: AddedColumns
+  readonly #unchanged: UnchangedValues
   readonly #rules: FileRules
   readonly #topics = new Map<string, Map<number, PartitionFiles>>()
   #ended: EndedFiles[] = []
   #openBytes = 0
   #endedBytes = 0
   #endedPlanBytes = 0
-  /** The warning that the store has refused tags in this run, if it has. */
-  #untagged: string[] = []
+  /** The notice that the store has refused tags in this run, if it has. */
+  #untagged: Notice[] = []
   readonly #written = { files: 0, records: 0, bytes: 0 }
 
   constructor(context: SinkContext, store: ObjectStore, maxWaitingBytes: number) {
@@ -93,6 +96,7 @@ class FileSink implements SinkTask {
     this.#maxWaitingBytes = maxWaitingBytes
     this.#shared = new SharedState(context)
     this.#added = new AddedColumns(this.#shared)
+    this.#unchanged = new UnchangedValues(this.#shared)
     this.#rules = rulesOf(context, this.#shared, (ended) => {
       this.#ended.push(ended)
       for (const { sizeBytes, planBytes } of ended.files) {
@@ -129,8 +133,8 @@ class FileSink implements SinkTask {
       for (const files of all) files.endIfDue(nowMs)
       await this.#storeEnded()
       const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
-      const warnings = [...this.#shared.warnings, ...this.#untagged]
-      this.#context.report({ ...this.#written, waitingRecords, warnings })
+      const notices = [...this.#unchanged.notices, ...this.#shared.notices, ...this.#untagged]
+      this.#context.report({ ...this.#written, waitingRecords, notices })
       return all.flatMap(({ position }) => position ?? [])
     })
   }
@@ -161,7 +165,8 @@ class FileSink implements SinkTask {
     const before = files.sizeBytes
     try {
       this.#added.follow(record)
-      files.add(withoutStandIns(record, this.#shared.warn))
+      this.#unchanged.follow(record)
+      files.add(withoutStandIns(record, this.#shared.warn, this.#unchanged.add))
     } catch (error) {
       if (error instanceof DataError) return error
       throw error
@@ -235,7 +240,14 @@ class FileSink implements SinkTask {
       if (!isRefused || !tags || config['s3.object.behavior.on.tagging.error'] === 'fail')
         throw error
       await this.#store.upload(key, source)
-      this.#untagged = [`the store takes files only without s3.object.tagging: ${error.message}`]
+      this.#untagged = [
+        noticeOf('advice', {
+          subject: this.#context.name,
+          text: `the store takes files only without s3.object.tagging: ${error.message}`,
+          remedy: [],
+          until: 'you restart, stop or change the connector',
+        }),
+      ]
     }
   }
 

@@ -12,6 +12,7 @@ const KEY_FIELDS = 'The fields of the primary key. Default: all of that place.'
 const INCLUDED = 'The only fields that are written besides the key, each as FIELD or TOPIC:FIELD.'
 const ZONE = 'The zone of the times that have none. Default: UTC.'
 const OF_CONFLUENT = "A key of Confluent's class. It must agree with the key that this class has."
+const SKIPS = 'Default: false, with a notice if an upsert skips one.'
 const RENAME = 'rename topics with RegexRouter, or set collection.name.format'
 
 const OF_BOTH: readonly ConfigKey[] = [
@@ -22,7 +23,11 @@ const OF_BOTH: readonly ConfigKey[] = [
   },
   optional('connection.password', 'PASSWORD', 'The password of the role.'),
   choice('insert.mode', INSERT_MODES, 'How a record is written.'),
-  flag('delete.enabled', false, 'Whether delete events and tombstones delete rows.'),
+  optional(
+    'delete.enabled',
+    'BOOLEAN',
+    `Whether delete events and tombstones delete rows. ${SKIPS}`,
+  ),
   key('batch.size', 'INT', '5000', 'The most rows in one statement.', { min: 1 }),
   {
     name: 'unavailable.value.placeholder',
@@ -52,7 +57,7 @@ export const postgresSink: ConnectorDefinition = {
     optional('connection.username', 'STRING', USER),
     choice('primary.key.mode', KEY_MODES, KEY_MODE),
     optional('primary.key.fields', 'LIST', KEY_FIELDS),
-    flag('truncate.enabled', false, 'Whether truncate events empty tables.'),
+    optional('truncate.enabled', 'BOOLEAN', `Whether truncate events empty tables. ${SKIPS}`),
     choice('schema.evolution', ['none', 'basic'], 'basic creates tables and adds columns.'),
     optional('collection.name.format', 'STRING', NAME_FORMAT),
     optional('table.name.format', 'STRING', 'The older name of collection.name.format.'),

@@ -24,6 +24,8 @@ export interface Event {
   /** True if the record is known to be a row of a source's table, with or without the envelope. */
   readonly isChange: boolean
   readonly notes?: RowNotes | undefined
+  /** True for an update whose envelope shows that its table has no REPLICA IDENTITY FULL. */
+  readonly lacksOldRow?: boolean
 }
 
 /** Why a record changes nothing. A tombstone that merely follows a delete event is not counted. */
@@ -108,7 +110,9 @@ function writeOf(
     const isChange =
       source !== undefined || notes !== undefined || isOfDebezium(record.value.schema)
     const key = keyOf(record, options, fields, notes)
-    return { action: 'write', key, fields: realFields(fields, notes), source, op, isChange, notes }
+    const lacksOldRow = op === 'u' && !memberOf(record.value, 'before')?.value
+    const real = realFields(fields, notes)
+    return { action: 'write', key, fields: real, source, op, isChange, notes, lacksOldRow }
   }
   if (source !== undefined) throw new DataError('its envelope has no row in "after"')
   throw new DataError(

@@ -11,6 +11,7 @@ export interface RowNotes {
   /** An absent field has no value that may be stored. */
   readonly fields: ReadonlyMap<string, 'null' | 'unchanged' | 'absent'>
   readonly initial: ExactObject
+  readonly initialOmitted: readonly unknown[]
 }
 
 export interface Notes {
@@ -56,9 +57,10 @@ function parse(bytes: Buffer): Notes {
     ...noted('snapshotOnly', 'absent'),
   ]
   const initial = isExactObject(json['initial']) ? json['initial'] : {}
+  const initialOmitted = isList(json['initialOmitted']) ? json['initialOmitted'] : []
   return {
-    before: { fields: new Map(before), initial },
-    after: { fields: new Map(after), initial },
+    before: { fields: new Map(before), initial, initialOmitted },
+    after: { fields: new Map(after), initial, initialOmitted },
   }
 }
 

@@ -10,12 +10,13 @@ import type { Event } from './events.ts'
 import type { Field } from './fields.ts'
 import { hasInventedDefault } from './stand-ins.ts'
 import type { TargetTable } from './target.ts'
+import type { Warning } from './warnings.ts'
 
 export interface NewColumn {
   readonly field: Field
   readonly initial: Data
-  /** Whether the older rows of the source's table may have other values. */
-  readonly isInDoubt: boolean
+  /** The warning, if the older rows of the source's table may have other values. */
+  readonly doubt: Warning | undefined
 }
 
 /** Returns the columns for those of the event's `fields` that have none. */
@@ -42,9 +43,17 @@ export function newColumnsOf(
     const hasInitial = event.notes !== undefined && Object.hasOwn(event.notes.initial, field.name)
     const initial = isGone[next] && !hasInitial ? undefined : initialOf(field, event)
     const isInDoubt = event.isChange && (initial === undefined || !isDescribed)
-    added.set(field.name, { field, initial: initial ?? NO_DATA, isInDoubt })
+    const doubt = isInDoubt ? doubtOf(field, event, initial) : undefined
+    added.set(field.name, { field, initial: initial ?? NO_DATA, doubt })
   }
   return [...added.values()]
+}
+
+/** Ottla's source alerts of all but an initial value that it knows and the sink could not use. */
+function doubtOf({ name }: Field, { notes }: Event, initial: Data | undefined): Warning {
+  if (notes === undefined || notes.initialOmitted.includes(name)) return 'added'
+  const isUnused = initial === undefined && (member(notes.initial, name) ?? null) !== null
+  return isUnused ? 'added' : 'addedAndWatched'
 }
 
 /** Returns the value that older rows have in a new column, or undefined if it is unknown. */

@@ -3,6 +3,7 @@ import type { Config } from '../../plugins/definition.ts'
 import { listIn } from '../../plugins/values.ts'
 import { type NamePart, partsOf } from './names.ts'
 import { offsetsOf, type TimeZone } from './values/time-zone.ts'
+import type { Warning } from './warnings.ts'
 
 export const INSERT_MODES = ['insert', 'upsert', 'update'] as const
 export const KEY_MODES = ['none', 'kafka', 'record_key', 'record_value', 'record_header'] as const
@@ -26,6 +27,8 @@ export interface Options {
   readonly keyFields: readonly string[]
   readonly deletes: boolean
   readonly truncates: boolean
+  /** The warnings for a skipped `delete` and `truncate`, unless the config asks to skip them. */
+  readonly warningsOfSkipped: Readonly<Record<string, Warning>>
   readonly createsTables: boolean
   readonly addsColumns: boolean
   readonly nameFormat: readonly NamePart[]
@@ -70,6 +73,15 @@ export function keyNamesOf(config: Config): KeyNames {
   return hasOlderName ? { ...DEBEZIUM, nameFormat: 'table.name.format' } : DEBEZIUM
 }
 
+/** Only an upsert by a row's key keeps a copy. Any other sink is meant to differ from its source. */
+function warningsOfSkipped(config: Config, keyNames: KeyNames): Record<string, Warning> {
+  if (config['insert.mode'] !== 'upsert' || config[keyNames.keyMode] === 'kafka') return {}
+  if (config['delete.enabled'] === 'false') return {}
+  if (config['truncate.enabled'] === 'false') return { delete: 'skippedDelete' }
+  const truncate = keyNames === CONFLUENT ? 'unsupportedTruncate' : 'skippedTruncate'
+  return { delete: 'skippedDelete', truncate }
+}
+
 /** Throws `ConnectError` if the format for table names is invalid. */
 export function optionsOf(config: Config): Options {
   const keyNames = keyNamesOf(config)
@@ -86,6 +98,7 @@ export function optionsOf(config: Config): Options {
     keyFields: listIn(config[keyNames.keyFields]),
     deletes: config['delete.enabled'] === 'true',
     truncates: config['truncate.enabled'] === 'true',
+    warningsOfSkipped: warningsOfSkipped(config, keyNames),
     createsTables: evolves || config['auto.create'] === 'true',
     addsColumns: evolves || config['auto.evolve'] === 'true',
     nameFormat: partsOf(config[keyNames.nameFormat] ?? `\${topic}`, keyNames.nameFormat),

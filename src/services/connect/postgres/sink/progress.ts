@@ -1,11 +1,12 @@
-/** The task's status: counts of the records that the config has it skip, and its warnings. */
+/** The task's status: counts of the records that the config has it skip, and its notices. */
 import { getOrMake } from '../../../../base/get-or-make.ts'
+import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Ready } from './draft.ts'
 import { shown } from './names.ts'
-import { WARNINGS, type Warn, type Warning } from './warnings.ts'
+import { type Place, WARNINGS, type Warn, type Warning } from './warnings.ts'
 
-/** The limit for the column names in one warning. A status that is too long is left out whole. */
+/** The limit for the column names in one warning. */
 const MAX_CHARACTERS = 1_500
 const MORE = 'and more'
 
@@ -17,15 +18,18 @@ const WHY_SKIPPED = {
 
 export class Progress {
   readonly #context: TaskContext
+  readonly #database: string
   readonly #counts = {
     skippedDeletes: 0,
     skippedTruncates: 0,
     updatesWithoutRow: 0,
   }
-  readonly #warned = new Map<Warning, Set<string>>()
+  readonly #warned = new Map<Warning, Map<string, Place>>()
+  #notices: Notice[] = []
 
-  constructor(context: TaskContext) {
+  constructor(context: TaskContext, database: string) {
     this.#context = context
+    this.#database = database
   }
 
   add(done: Ready['entries'], unmatched: number): void {
@@ -37,28 +41,45 @@ export class Progress {
     this.#report()
   }
 
-  /** Adds a warning about a column to the status, where it stays until the task ends. */
-  readonly warn: Warn = (table, name, warning) => this.#warn(`${table.sql}.${shown(name)}`, warning)
-
-  warnOfTopic(topic: string, warning: Warning): void {
-    this.#warn(`the topic ${topic}`, warning)
+  readonly warn: Warn = ({ sql }, column, warning, source) => {
+    if (warning === 'skippedTombstone' && this.#warned.get('skippedDelete')?.has(sql)) return
+    this.#warn(column === null ? sql : `${sql}.${shown(column)}`, warning, { table: sql, source })
   }
 
-  #warn(column: string, warning: Warning): void {
-    const columns = getOrMake(this.#warned, warning, () => new Set())
-    if (columns.has(column) || columns.has(MORE)) return
-    columns.add(JSON.stringify([...columns, column]).length > MAX_CHARACTERS ? MORE : column)
-    this.#context.logger.warn({ column }, WARNINGS[warning])
+  warnOfTopic(topic: string, warning: Warning): void {
+    this.#warn(`the topic ${topic}`, warning, {})
+  }
+
+  #warn(column: string, warning: Warning, place: Place): void {
+    const places = getOrMake(this.#warned, warning, () => new Map())
+    if (places.has(column) || places.has(MORE)) return
+    if (JSON.stringify([...places.keys(), column]).length > MAX_CHARACTERS) places.set(MORE, {})
+    else places.set(column, place)
+    this.#context.logger.warn({ column }, WARNINGS[warning][1])
+    this.#notices = Array.from(this.#warned, (entry) => this.#noticeOf(...entry))
     this.#report()
+  }
+
+  #noticeOf(warning: Warning, places: ReadonlyMap<string, Place>): Notice {
+    const [kind, text, remedy] = WARNINGS[warning]
+    const subject = [...places.keys()].join(', ')
+    const copy = {
+      sink: this.#context.name,
+      database: this.#database,
+      hasAvro: /avro/i.test(this.#context.config['value.converter'] ?? ''),
+      places: [...places.values()],
+    }
+    return noticeOf(kind, {
+      subject,
+      text: `In ${subject}: ${text}`,
+      remedy: remedy?.(copy) ?? [],
+      until: 'you restart, stop or change the connector',
+    })
   }
 
   #report(): void {
     const counts = Object.fromEntries(Object.entries(this.#counts).filter(([, count]) => count > 0))
-    const warnings = Array.from(
-      this.#warned,
-      ([warning, columns]) => `In ${[...columns].join(', ')}: ${WARNINGS[warning]}`,
-    )
-    if (warnings.length > 0) this.#context.report({ warnings, ...counts })
+    if (this.#notices.length > 0) this.#context.report({ notices: this.#notices, ...counts })
     else if (Object.keys(counts).length > 0) this.#context.report(counts)
   }
 

@@ -136,9 +136,13 @@ export class TargetTable {
   }
 
   /** Warns of a value that may be a stand-in, in Debezium's own events, which have no header. */
-  #withoutStandIn(field: Field, { isChange, notes, op = 'u' }: Event): Field {
+  #withoutStandIn(field: Field, event: Event): Field {
+    const { isChange, notes, op = 'u' } = event
     if (!isChange || notes !== undefined) return field
-    if (op === 'u' && mayBeUnchanged(field)) this.#warn(this.table, field.name, 'nullArray')
+    if (op === 'u' && mayBeUnchanged(field)) {
+      const warning = event.lacksOldRow ? 'nullArray' : 'nullArrayOfWholeRow'
+      this.#warn(this.table, field.name, warning, event.source)
+    }
     if (op === 'd' && !field.value) this.#warn(this.table, field.name, 'emptyDelete')
     if (this.#options.hasRealNulls || !mayBeNull(field)) return field
     const isInvented = hasInventedDefault(field.schema)
@@ -161,7 +165,9 @@ export class TargetTable {
     }
     if (source !== undefined || notes === undefined) return
     for (const [name, note] of notes.fields) {
-      if (note !== 'absent' && lacks(name)) this.#warn(table, name, 'transformed')
+      if (note === 'absent' || !lacks(name)) continue
+      if (note === 'unchanged') this.#warn(table, name, 'transformedUnchanged')
+      else if (!this.#options.hasRealNulls) this.#warn(table, name, 'transformedNull')
     }
   }
 

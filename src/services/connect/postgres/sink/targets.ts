@@ -2,11 +2,12 @@
 
 import { JsonNumber } from '../../../../base/json/exact-json.ts'
 import { memberOf } from '../../data/members.ts'
+import type { SinkRecord } from '../../data/record.ts'
 import { ConnectError, DataError } from '../../errors.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { readTable } from './catalog.ts'
-import { type Event, hasType } from './events.ts'
+import { type Event, hasType, type Skipped } from './events.ts'
 import { addColumns, createTable } from './evolution.ts'
 import type { Field } from './fields.ts'
 import { newColumnsOf } from './initial-values.ts'
@@ -25,6 +26,9 @@ import type { Warn } from './warnings.ts'
 
 /** Tables are read again after this time, as users may alter them, and at once after an error. */
 const MAX_AGE_MS = 5_000
+
+/** The part of an event that may name its table. */
+type Naming = Pick<Event, 'source'>
 
 export class TargetTables {
   readonly #context: TaskContext
@@ -65,7 +69,7 @@ export class TargetTables {
   }
 
   /** Returns the cached table of an event, or undefined if the server must be asked. */
-  known(topic: string, event: Event): TargetTable | null | undefined {
+  known(topic: string, event: Naming): TargetTable | null | undefined {
     return this.#known.get(this.#idOf(topic, event))
   }
 
@@ -89,6 +93,21 @@ export class TargetTables {
     )
   }
 
+  /** Warns if a skipped record leaves rows in a copy. Returns false if its table must be read. */
+  noteSkipped({ topic, value }: SinkRecord, skipped: Skipped): boolean {
+    const warning = this.#options.warningsOfSkipped[skipped]
+    if (warning === undefined) return true
+    const target = this.known(topic, { source: memberOf(value, 'source') })
+    if (target) this.#warn(target.table, null, value.value === null ? 'skippedTombstone' : warning)
+    return target !== undefined
+  }
+
+  async readAndNoteSkipped(record: SinkRecord, skipped: Skipped): Promise<void> {
+    if (this.noteSkipped(record, skipped)) return
+    await this.#read(record.topic, { source: memberOf(record.value, 'source') })
+    this.noteSkipped(record, skipped)
+  }
+
   async extend(topic: string, event: Event, target: TargetTable): Promise<TargetTable> {
     const { table } = target
     const columns = newColumnsOf([...event.key, ...this.#typedFields(topic, event)], event, target)
@@ -96,8 +115,7 @@ export class TargetTables {
     const fields = columns.map(({ field }) => field)
     const names = fields.map(({ name }) => name)
     this.#context.logger.info({ table: table.sql, fields: names }, 'added columns')
-    for (const { field, isInDoubt } of columns)
-      if (isInDoubt) this.#warn(table, field.name, 'added')
+    for (const { field, doubt } of columns) if (doubt) this.#warn(table, field.name, doubt)
     this.#warnIfUntyped(target, fields, event)
     return (await this.#readAgain(topic, event)) ?? target
   }
@@ -133,7 +151,7 @@ export class TargetTables {
     return this.#read(topic, event)
   }
 
-  async #read(topic: string, event: Event): Promise<TargetTable | null> {
+  async #read(topic: string, event: Naming): Promise<TargetTable | null> {
     const [usual, asWritten] = this.#namesOf(topic, event)
     let table = await readTable(this.#connection, usual)
     if (qualifyTable(asWritten) !== qualifyTable(usual)) {
@@ -145,13 +163,13 @@ export class TargetTables {
     return target
   }
 
-  #idOf(topic: string, event: Event): string {
+  #idOf(topic: string, event: Naming): string {
     if (this.#sourceFields.length === 0) return topic
     return JSON.stringify([topic, ...this.#sourceFields.map((name) => this.#source(event, name))])
   }
 
   /** Returns the table's name, folded and as written. A dot from `source` chooses no schema. */
-  #namesOf(topic: string, event: Event): [usual: TableName, asWritten: TableName] {
+  #namesOf(topic: string, event: Naming): [usual: TableName, asWritten: TableName] {
     const { nameFormat, splitsTopic, keepsCase, keyNames } = this.#options
     const nameOf = (isFolded: boolean) => {
       const names = nameFormat.flatMap(({ text, isQuoted }) => {
@@ -168,7 +186,7 @@ export class TargetTables {
     return [nameOf(!keepsCase), nameOf(false)]
   }
 
-  #source({ source }: Event, name: string): string {
+  #source({ source }: Naming, name: string): string {
     const value = source && memberOf(source, name)?.value
     if (value instanceof JsonNumber) return value.text
     if (value !== undefined && typeof value !== 'object') return String(value)

@@ -59,7 +59,8 @@ export class Translator {
   withKnownTable(record: SinkRecord, newKey?: Data): Change | Skipped | undefined {
     try {
       const event = this.#tombstones.resolve(record, eventOf(record, this.#options))
-      if (typeof event === 'string') return event
+      if (typeof event === 'string')
+        return this.#targets.noteSkipped(record, event) ? event : undefined
       return this.#targets.known(record.topic, event)?.changeOf(event, record.topic, newKey)
     } catch (error) {
       if (error instanceof DataError) return undefined
@@ -82,7 +83,10 @@ export class Translator {
     let target: TargetTable | null = null
     try {
       const event = this.#tombstones.resolve(record, eventOf(record, this.#options))
-      if (typeof event === 'string') return event
+      if (typeof event === 'string') {
+        await this.#targets.readAndNoteSkipped(record, event)
+        return event
+      }
       target = this.#targets.known(topic, event) ?? (await this.#targets.find(topic, event))
       if (target === null) return 'tombstone'
       try {

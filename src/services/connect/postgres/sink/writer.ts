@@ -53,7 +53,7 @@ export class Writer {
     this.#context = context
     this.#connection = connection
     this.#offsets = offsets
-    this.#progress = new Progress(context)
+    this.#progress = new Progress(context, connection.server.database)
     this.#targets = new TargetTables(context, connection, options, this.#progress.warn)
     const tombstones = new Tombstones(options, (topic) =>
       this.#progress.warnOfTopic(topic, 'lostDelete'),

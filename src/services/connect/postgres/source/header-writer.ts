@@ -19,7 +19,10 @@ export class HeaderWriter {
   readonly #fields: readonly (Field & { readonly item: string })[]
   /** The JSON members that the header of every new row has. Each begins with a comma. */
   readonly #ofTable: string
-  /** The headers of an event without members. `{}` says that a default or a null array is real. */
+  /**
+   * The headers of an event without members. `{}` says that a default or a null array is real, and
+   * that older rows have NULL in an added column.
+   */
   readonly #whenEmpty: readonly Header[]
   #lastMembers = ''
   #lastHeaders = NO_HEADERS
@@ -32,11 +35,17 @@ export class HeaderWriter {
       const json = initialOf(field)
       return json === undefined ? [] : `${JSON.stringify(field.name)}:${json}`
     })
-    const isInDoubt = ({ schema }: Field) =>
-      schema.defaultValue !== undefined || (schema.isOptional && schema.type === 'array')
+    const omitted = others.filter(
+      (field) => field.column.initialText !== undefined && initialOf(field) === 'null',
+    )
+    const isInDoubt = ({ schema, column }: Field) =>
+      column.isAltered !== false ||
+      schema.defaultValue !== undefined ||
+      (schema.isOptional && schema.type === 'array')
     this.#whenEmpty = others.some(isInDoubt) ? headersWith('') : NO_HEADERS
     this.#ofTable =
       member('snapshotOnly', generated.map(({ item }) => item).join('')) +
+      member('initialOmitted', omitted.map(({ item }) => item).join('')) +
       (initial.length === 0 ? '' : `,"initial":{${initial.join()}}`)
   }
 

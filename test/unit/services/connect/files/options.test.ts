@@ -169,6 +169,36 @@ it('what the Postgres source marks as invented is null, or the status names it',
   expect(connector.status.warnings.join()).toMatch(/"c" .* REPLICA IDENTITY.*"b" .* a zero/)
 })
 
+it('a missing large value is a harm until a new snapshot, and a delete is none', async () => {
+  const source = { db: 'shop', schema: 'public', table: 'Orders' }
+  const event = JSON.stringify({ op: 'u', source, after: {} })
+  const marked = (record: SinkRecord, key: string, json: string) => ({
+    ...record,
+    headers: [{ key: `__ottla.${key}`, data: bytes(json) }],
+  })
+  const update = (offset: number, partition = 0) =>
+    marked(recordAt(offset, event, partition), 'columns', '{"unchanged":["c"]}')
+  const snapshot = (starts: number[], partition: number) =>
+    marked(recordAt(starts[partition]!, event, partition), 'snapshot', `[${starts}]`)
+  const remediesAfter = async (...records: SinkRecord[]) => {
+    await write(records, { 'flush.size': '1' })
+    return connector.status.harms.map(({ remedy }) => remedy[0])
+  }
+  const schema = struct({
+    b: optional('int8', { isOptional: false }),
+    __deleted: optional('string'),
+  })
+  const deleted = recordAt(0, { schema, value: [0, 'true'] })
+  expect(await remediesAfter(marked(deleted, 'columns', '{"beforeAbsent":["b"]}'))).toEqual([])
+  expect(connector.status.warnings).toEqual([expect.stringContaining('as in a delete')])
+  const remedies = [`psql -d shop -c 'ALTER TABLE "public"."Orders" REPLICA IDENTITY FULL'`]
+  expect(await remediesAfter(update(1))).toEqual(remedies)
+  expect(await remediesAfter(recordAt(2, event))).toEqual(remedies)
+  expect(await remediesAfter(snapshot([3, 1], 0), update(0, 1))).toEqual([])
+  expect(await remediesAfter(recordAt(4, event))).toEqual([])
+  expect(await remediesAfter(snapshot([5, 1], 0), update(6), snapshot([5, 1], 1))).toEqual(remedies)
+})
+
 describe('a column that PostgreSQL has added with a default', () => {
   const PARQUET = { 'format.class': 'io.confluent.connect.s3.format.parquet.ParquetFormat' }
   const price = optional('bytes', {

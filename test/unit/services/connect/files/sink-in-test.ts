@@ -9,6 +9,7 @@ import { type Data, NO_DATA } from '../../../../../src/services/connect/data/sch
 import { startFileSink } from '../../../../../src/services/connect/files/task.ts'
 import type { Config } from '../../../../../src/services/connect/plugins/definition.ts'
 import type { SinkContext } from '../../../../../src/services/connect/plugins/task.ts'
+import { isHarm, type Notice, noticesIn } from '../../../../../src/services/notices/notice.ts'
 import { settingsOf } from '../open-plugins.ts'
 
 export const JSON_LINES = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
@@ -40,14 +41,19 @@ export function recordAt(offset: number, value: Data | string, partition = 0): S
 /** What the cluster keeps of a connector from one run to the next. */
 export function connectorInMemory() {
   const texts = new Map<string, string>()
-  const status = { warnings: [] as string[] }
+  const status = { warnings: [] as string[], harms: [] as Notice[] }
   const state: SinkContext['state'] = {
     read: (place) => JSON.parse(texts.get(partitionKey(place)) ?? 'null') ?? undefined,
     async write(entries) {
       for (const [place, value] of entries) texts.set(partitionKey(place), JSON.stringify(value))
     },
   }
-  return { state, status, report: (progress: JsonObject) => void Object.assign(status, progress) }
+  const report = (progress: JsonObject) => {
+    const notices = noticesIn(progress['notices'])
+    status.warnings = notices.map(({ text }) => text)
+    status.harms = notices.filter(isHarm)
+  }
+  return { state, status, report }
 }
 
 /** The sink without a worker around it. */
