@@ -48,15 +48,16 @@ export class Site {
   #leadMs = 0
   readonly #connections = new Map<string, ReturnType<Postgres['connect']>>()
 
-  async start(): Promise<void> {
+  async start(config: Config = {}): Promise<void> {
     writeFileSync(join(this.folder, 'lead'), new Float64Array(1))
     process.env['OTTLA_TEST_LEAD'] = join(this.folder, 'lead')
     process.env['NODE_OPTIONS'] =
       `--require ${fileURLToPath(new URL('moved-clock.cjs', import.meta.url))}`
     this.#ports = { connect: await freePort(), sql: await freePort() }
-    this.server = await startPostgres({ fsync: 'off' })
+    this.server = await startPostgres({ fsync: 'off', max_replication_slots: '50' })
     this.broker = await startOttla({
       ...Object.fromEntries(EAGER),
+      ...config,
       'ottla.connect.port': `${this.#ports.connect}`,
       'ottla.sql.port': `${this.#ports.sql}`,
     })

@@ -2,8 +2,8 @@
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { until, within } from '../servers/until.ts'
 import { GAP_CASES, type GapCase } from './gap-cases.ts'
-import type { Checks, Pipeline } from './harness.ts'
-import { resume, stoppedAfter, told } from './history.ts'
+import type { Checks, Event, Pipeline } from './harness.ts'
+import { DELETING, resume, stoppedAfter, told } from './history.ts'
 import { warning } from './mistakes.ts'
 
 const SIGNALS = { 'signal.data.collection': 'public.signals' }
@@ -24,9 +24,15 @@ async function untilChecked(pipeline: Pipeline): Promise<void> {
   await pipeline.catchUp()
 }
 
+/** Takes a snapshot, after deleting the topics that a remedy names. */
 async function snapshotAnew(pipeline: Pipeline): Promise<void> {
+  await pipeline.stop()
+  const remedy = pipeline.notices.flatMap(({ remedy }) => remedy)
+  const deleted = remedy.flatMap((step) => (step.includes('topic delete') ? step.split(' ') : []))
+  const all = pipeline.events.splice(0)
+  pipeline.events.push(...all.filter(({ record }) => !deleted.includes(record.topic)))
   pipeline.offset = undefined
-  await resume(pipeline)
+  await resume(pipeline, DELETING)
 }
 
 /** Leaves out the warnings that the catalog gives for as long as their cause is there. */
@@ -139,7 +145,37 @@ export const gapChecks: Checks = {
       `alter publication ${pipeline.name} set table marks, signals, t where (id > 0)`,
     )
     await untilChecked(pipeline)
-    deepEqual([ofGaps(pipeline), storedGaps(pipeline)], [[], []])
+    deepEqual([ofGaps(pipeline), storedGaps(pipeline)], [[], ['kept off']])
+  },
+
+  async 'a snapshot after a lost slot deletes the stale rows, wherever it is interrupted'(
+    pipeline,
+  ) {
+    const tables = `create table t (id int primary key, pad text);
+      insert into t select n, repeat('x', 500) from generate_series(1, 900) n`
+    await stoppedAfter(pipeline, tables, { 'max.batch.size': '100', ...DELETING })
+    await until('the slot is dropped', () =>
+      pipeline.sql(`select pg_drop_replication_slot('${pipeline.name}')`).catch(() => false),
+    )
+    await pipeline.sql('delete from t where id % 3 = 0')
+    pipeline.offset = undefined
+    await pipeline.start()
+    match(told(pipeline), /public.t may be missing, as the slot/)
+    const isOfSnapshot = ({ op, key }: Event) => op === 'r' || Number(key?.['id']) % 3 === 0
+    const sent = () => pipeline.events.filter(isOfSnapshot).length
+    const isDone = () => pipeline.offset !== undefined && !pipeline.offset.offset['snapshot']
+    while (!isDone()) {
+      for (const before = sent(); sent() === before && !isDone(); ) await pipeline.step()
+      await pipeline.sql('delete from t where id = (select max(id) from t)')
+      await pipeline.restart()
+    }
+    await pipeline.catchUp()
+    const deleted = pipeline.events.flatMap(({ op, before }) =>
+      op === 'd' ? Number(before?.['id']) : [],
+    )
+    const gone = await pipeline.sql('select generate_series(1, 900) as id except select id from t')
+    deepEqual(deleted.sort(), gone.map(({ id }) => Number(id)).sort())
+    deepEqual(storedGaps(pipeline), [])
   },
 
   async 'a snapshot does not end a gap that has come after its moment'(pipeline) {

@@ -1,5 +1,6 @@
 /** The source's task in this process, so that a check decides where it crashes. */
 import { ok } from 'node:assert/strict'
+import type { JsonObject } from '../../src/base/json/json.ts'
 import { NodeClock } from '../../src/env/node/clock.ts'
 import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { quietLogger } from '../../src/env/quiet-logger.ts'
@@ -10,9 +11,12 @@ import type {
   HistoryEntry,
   SourceOffset,
   SourceTask,
+  SourceTopics,
 } from '../../src/services/connect/plugins/task.ts'
 import { startPostgresSource } from '../../src/services/connect/postgres/source/task.ts'
 import { validate } from '../../src/services/connect/validation/validate.ts'
+import { type Notice, noticesIn } from '../../src/services/notices/notice.ts'
+import { WITHOUT_TRANSFORMS } from '../../test/unit/services/connect/postgres/stale-rows.ts'
 import { check } from '../runner/check.ts'
 import type { Postgres } from '../servers/postgres.ts'
 import { within } from '../servers/until.ts'
@@ -46,6 +50,22 @@ function eventOf(record: ConnectRecord): Event[] {
   ]
 }
 
+/** Answers from the events. compat-tests/pipeline/snapshots.ts has real topics. */
+function topicsOf(events: readonly Event[]): SourceTopics {
+  const eventsOf = (topic: string) => events.filter(({ record }) => record.topic === topic)
+  return {
+    ...WITHOUT_TRANSFORMS,
+    hasKeySchemas: true,
+    unwritten: async (topics) => new Set(topics.filter((topic) => eventsOf(topic).length === 0)),
+    async *staleKeys({ topic, keys }) {
+      const last = new Map(eventsOf(topic).map((event) => [`${event.record.key.value}`, event]))
+      for await (const some of keys()) for (const key of some) last.delete(`${key}`)
+      yield []
+      yield [...last.values()].filter(({ after }) => after).map(({ record }) => record.key.value)
+    },
+  }
+}
+
 /** One connector with a database of its own. `events`, `offset` and `history` stand for Kafka. */
 export class Pipeline {
   readonly server: Postgres
@@ -54,6 +74,7 @@ export class Pipeline {
   offset: SourceOffset | undefined
   readonly history = new Map<string, HistoryEntry>()
   progress: { phase?: string; warnings?: string[]; slotLagBytes?: number; snapshot?: Fields } = {}
+  notices: Notice[] = []
   /** The warnings in the log of all tasks. */
   readonly logged: string[] = []
   config: Config = {}
@@ -87,14 +108,15 @@ export class Pipeline {
       signal,
       refuseAddress: () => undefined,
       openStore: openObjectStore,
-      report: (progress: object) => {
-        this.progress = progress
+      report: (progress: JsonObject) => {
+        this.notices = noticesIn(progress['notices'])
+        this.progress = { ...progress, warnings: this.notices.map(({ text }) => text) }
       },
     }
     this.#uncommitted = []
     const stored: SourceOffset[] = JSON.parse(JSON.stringify(this.offset ? [this.offset] : []))
     const history = JSON.parse(JSON.stringify([...this.history.values()]))
-    this.task = await startPostgresSource(context, stored, history)
+    this.task = await startPostgresSource(context, stored, history, topicsOf(this.events))
     this.#started.push(this.task)
   }
 

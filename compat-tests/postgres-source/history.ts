@@ -1,10 +1,11 @@
 /** What the source remembers of its tables from one task to the next. */
-import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, notDeepEqual } from 'node:assert/strict'
 import { inspect } from 'node:util'
 import { until } from '../servers/until.ts'
 import type { Checks, Pipeline } from './harness.ts'
 import { fails } from './mistakes.ts'
 
+export const DELETING = { 'ottla.snapshot.delete.stale.rows': 'true' }
 const MASK = 'column.mask.with.1.chars'
 const PEOPLE = `create table t (id int primary key, email text not null, note text);
   insert into t values (1, 'secret', 'x')`
@@ -32,6 +33,50 @@ function assertHidden({ events, history }: Pipeline): void {
 }
 
 export const historyChecks: Checks = {
+  async 'migrations that change no row give no notice'(pipeline) {
+    await stoppedAfter(
+      pipeline,
+      `create table t (id serial primary key, name varchar(9) default 'a', old int);
+      insert into t default values; create table empty (id serial primary key, n int)`,
+    )
+    for (const migration of [
+      'alter table t add note text, alter name type varchar(99); create index on t (name)',
+      'alter table t alter name drop default, alter name set not null, drop old',
+      'create table u (id serial primary key, t int references t); insert into u (t) values (1)',
+      'alter table empty add flag bool not null default false; alter table empty rename n to m',
+      'alter table empty alter id type bigint, alter flag drop default',
+    ]) {
+      await pipeline.sql(migration)
+      await resume(pipeline)
+      deepEqual(pipeline.notices, [], migration)
+    }
+    doesNotMatch(JSON.stringify([...pipeline.history.values()]), /"isUnsent":true/)
+  },
+
+  async 'the status names a key whose schema has lost its default'(pipeline) {
+    await stoppedAfter(
+      pipeline,
+      'create table t (id serial primary key, n int); insert into t default values',
+    )
+    await pipeline.sql('alter table t alter id drop default; insert into t values (2)')
+    await resume(pipeline)
+    notDeepEqual(pipeline.events[0]?.record.key.schema, pipeline.events[1]?.record.key.schema)
+    match(told(pipeline), /public.t.id .* rows under former keys/)
+  },
+
+  async 'the status names a new table whose topic has the rows of a forgotten one'(pipeline) {
+    await stoppedAfter(pipeline, PEOPLE)
+    await pipeline.sql('drop table t')
+    await resume(pipeline)
+    await until('the table is forgotten', async () => {
+      await pipeline.catchUp()
+      return ![...pipeline.history.values()].some(({ value }) => value?.['name'] === 't')
+    })
+    await pipeline.sql('create table t (id int primary key)')
+    await resume(pipeline)
+    match(told(pipeline), /public.t.id .* rows under former keys/)
+  },
+
   async 'a lost mask fails each task and snapshot, until the mask has the new name'(pipeline) {
     await stoppedAfter(pipeline, PEOPLE, { [MASK]: 'public.t.email' })
     await pipeline.sql(`insert into t values (2, 'secret'); alter table t rename email to mail`)
@@ -109,6 +154,10 @@ export const historyChecks: Checks = {
     match(told(pipeline), /still has the rows of a table that was truncated/)
     pipeline.offset = undefined
     await resume(pipeline)
+    await resume(pipeline)
+    match(told(pipeline), /^After a snapshot, .* public.t may still have deleted rows, as only/)
+    pipeline.offset = undefined
+    await resume(pipeline, DELETING)
     await resume(pipeline)
     equal(told(pipeline), '')
   },

@@ -10,6 +10,7 @@ import { warningsOfHistory } from '../../src/services/connect/postgres/source/hi
 import { storedOffsetOf } from '../../src/services/connect/postgres/source/offset.ts'
 import { settingsOf } from '../../src/services/connect/postgres/source/settings.ts'
 import { built } from '../unit/cli/process.ts'
+import { staleRowsOf } from '../unit/services/connect/postgres/stale-rows.ts'
 import { extract, recorded } from './archives.ts'
 import { libraryOf, SETTINGS } from './deployments.ts'
 
@@ -39,7 +40,10 @@ it('format 9 opens with the history of a Postgres source', () => {
   const values = recorded<HistoryEntry[]>('format-9', 'postgres-history').map(({ value }) => value)
   const tables = values.filter(isKnownTable)
   expect(tables).toEqual(values)
-  expect(tables.flatMap((table) => warningsOfHistory(settingsOf({}), table, Infinity))).toEqual([
+  const stale = staleRowsOf(settingsOf({}))
+  const notices = tables.flatMap((table) => warningsOfHistory(stale, table, Infinity))
+  expect(notices.at(-1)?.kind).toBe('stale-rows')
+  expect(notices.map(({ text }) => text)).toEqual([
     expect.stringContaining('masked column public.t.email is now public.t.mail'),
     expect.stringContaining('may have values in public.t.mail that'),
     expect.stringContaining('No event has had public.t.n yet'),
@@ -52,7 +56,8 @@ it('format 10 opens with the gaps of a Postgres source', () => {
   const values = entries.filter(({ id }) => 'feed' in id).map(({ value }) => value)
   const feeds = values.filter(isFeed)
   expect(feeds).toEqual(values)
-  expect(warningsOfGaps(settingsOf({}), feeds, Infinity, () => false)).toEqual([
+  const notices = warningsOfGaps(staleRowsOf(settingsOf({})), feeds, Infinity, () => false)
+  expect(notices.map(({ text }) => text)).toEqual([
     expect.stringContaining('its former name in public.steps.step'),
   ])
 })

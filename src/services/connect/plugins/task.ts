@@ -5,7 +5,7 @@ import type { Position, TopicPartition } from '../../../client/topic-partition.t
 import type { Clock, Http, Logger } from '../../../env/env.ts'
 import type { OpenObjectStore } from '../../../env/object-store.ts'
 import type { ConnectRecord, SinkRecord } from '../data/record.ts'
-import type { Data } from '../data/schema.ts'
+import type { Data, Schema, Value } from '../data/schema.ts'
 import type { DataError } from '../errors.ts'
 import type { Config } from './definition.ts'
 
@@ -66,9 +66,55 @@ export interface SourceTask {
   committed(offset: SourceOffset): Promise<void>
   /** True if a topic stands for a table, so that a new reader needs it from its start. */
   isTableTopic?(topic: string): boolean
-  /** Tells the source of each such topic whether it is compacted, and again when that may change. */
+  /** The topics of the tables whose changes are sent, as named before any transform. */
+  tables?(): readonly { readonly topic: string; readonly hasKey: boolean }[]
+  /** Tells the source of each table's topic whether it is compacted, also when that may change. */
   noteTopics?(compacted: ReadonlyMap<string, boolean>): void
   close(): Promise<void>
+}
+
+/**
+ * Why a topic cannot be made equal to its table.
+ *
+ *     transformed  a transform may drop or change records
+ *     denied       the connector's owner may not read the topic
+ *     foreign      another producer has written to it
+ *     mixed        it has rows of another table
+ *     rekeyed      a key is missing or unreadable, or would now get other bytes or another partition
+ *     cut          it has lost its start, so its readers may have rows that it lacks
+ */
+export type TopicObstacle = 'transformed' | 'denied' | 'foreign' | 'mixed' | 'rekeyed' | 'cut'
+
+/** A table whose topic is searched for stale keys: those of rows that the table no longer has. */
+export interface KeySearch {
+  readonly topic: string
+  readonly keySchema: Schema
+  /** Yields all keys that the table has. */
+  keys(): AsyncIterable<readonly Value[]>
+  /** Tells what a value in the topic is. */
+  classify(value: Data): 'row' | 'delete' | 'truncate' | 'foreign' | 'mixed'
+  /** Gets the share of the topic that has been read, from 0 to 1. */
+  onProgress(share: number): void
+}
+
+/** What a source may ask about its topics, which it names as they are before any transform. */
+export interface SourceTopics {
+  /** Whether the bytes of a key depend on its schema. */
+  readonly hasKeySchemas: boolean
+  /** False if transforms drop all records, or make some that are no table, as for an outbox. */
+  holdsTable(topic: string): boolean
+  /** Whether a transform may drop or change records of the topic. */
+  isTransformed(topic: string): boolean
+  /** Returns the topics to which its records may have gone. */
+  destinationsOf(topic: string): readonly string[]
+  /** Resolves to those whose destinations have never had a record. */
+  unwritten(topics: readonly string[]): Promise<ReadonlySet<string>>
+  /**
+   * Yields the stale keys, or one obstacle in their place. Only `cut` may follow keys. The first
+   * list is empty, and says that the topic has committed records. It waits for the commit of all
+   * earlier batches, so the last of them must have an offset.
+   */
+  staleKeys(search: KeySearch): AsyncIterable<readonly Value[] | TopicObstacle>
 }
 
 /** Starts a source at its stored offsets. It is called once earlier workers are fenced. */
@@ -76,6 +122,7 @@ export type StartSource = (
   context: TaskContext,
   offsets: readonly SourceOffset[],
   history: readonly HistoryEntry[],
+  topics: SourceTopics,
 ) => Promise<SourceTask>
 
 export interface SinkContext extends TaskContext {

@@ -1,4 +1,6 @@
+import { noticeOf } from '../../../notices/notice.ts'
 import { type Catalog, namesOfColumn } from './catalog.ts'
+import { updateStep } from './remedies.ts'
 import { captures } from './settings.ts'
 import { Table, type TableContext } from './table.ts'
 import type { ListedTable } from './tables.ts'
@@ -17,6 +19,14 @@ export async function checkMasks(
     const names = description.columns.flatMap((column) => namesOfColumn(description, column))
     unmatched = unmatched.filter((pattern) => !names.some((name) => pattern.matches(name)))
   }
-  for (const { text } of unmatched)
-    warn(`No column matches the mask for ${text}, as SCHEMA.TABLE.COLUMN.`)
+  for (const { text: subject } of unmatched) {
+    const notice = noticeOf('missing-column', {
+      subject,
+      text: `No column matches the mask for ${subject}, as SCHEMA.TABLE.COLUMN.`,
+      remedy: [updateStep(settings, 'MASK_KEY=SCHEMA.TABLE.COLUMN')],
+      until: 'the connector starts with a mask that matches a column',
+      isRechecked: true,
+    })
+    warn(notice)
+  }
 }

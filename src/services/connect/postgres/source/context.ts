@@ -1,5 +1,6 @@
 import type { Clock } from '../../../../env/env.ts'
 import type { ConnectRecord } from '../../data/record.ts'
+import type { SourceTopics } from '../../plugins/task.ts'
 import type { TableHistory } from './history/table-history.ts'
 import type { Offset } from './offset.ts'
 import type { Progress } from './progress.ts'
@@ -10,6 +11,7 @@ export interface SourceContext extends TableContext {
   readonly clock: Clock
   readonly sessions: Sessions
   readonly progress: Progress
+  readonly topics: SourceTopics
   readonly history: TableHistory
 }
 

@@ -5,6 +5,7 @@ import { locationsOfServer, problemsOfServer, SSL_MODES } from '../server.ts'
 import { MASK_KEY, maskOf } from './masks.ts'
 import { identityRulesOf, keyRulesOf, patternsOf } from './patterns.ts'
 import {
+  DELETES_STALE,
   givenNameOf,
   HEARTBEAT_PREFIX,
   OLDER_NAMES,
@@ -69,6 +70,7 @@ const KEYS: readonly ConfigKey[] = [
     ['initial', 'initial_only', 'no_data', 'never', 'when_needed', 'always', 'exported'],
     'When the rows that exist are read.',
   ),
+  flag(DELETES_STALE, false, 'Whether a snapshot deletes the keys that a table no longer has.'),
   textKey(OVERRIDES, null, 'Each schema.table that has its own SELECT for snapshots.'),
   textKey(`${OVERRIDES}.*`, null, 'The SELECT for that table.'),
   textKey('signal.data.collection', null, 'The schema.table whose new rows ask for snapshots.'),

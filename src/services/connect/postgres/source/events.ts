@@ -1,6 +1,7 @@
 /** The records for a row of a snapshot, and for a change. */
 import type { ConnectRecord, Header } from '../../data/record.ts'
-import { type Data, NO_DATA, type Value } from '../../data/schema.ts'
+import { type Data, NO_DATA, type Schema, type Value } from '../../data/schema.ts'
+import { itemsOf } from '../../data/values.ts'
 import { HEARTBEAT_KEY, HEARTBEAT_VALUE, VERSION } from './envelope.ts'
 import { NO_HEADERS } from './header-writer.ts'
 import type { Settings } from './settings.ts'
@@ -96,6 +97,18 @@ export class EventBatch {
       const standInKey = table.standInKey()
       if (standInKey) this.records.push({ ...this.records.pop()!, standInKey })
     }
+  }
+
+  /** Adds the delete of a row of which only the key is known. */
+  addStale(table: Table, key: { schema: Schema; value: Value }, source: Value): void {
+    const { topic, envelope, header, keyIndexes } = table
+    const [row, before] = table.rowOfKey(itemsOf(key.value))
+    const headers = header.headersOf(header.ofBefore(row, before, new Set(keyIndexes)))
+    const { ms, us, ns } = this.#now
+    const value = [before, null, source, null, 'd', ms, us, ns]
+    this.records.push({ topic, key, value: { schema: envelope, value }, headers })
+    if (!this.#settings.hasTombstones) return
+    this.records.push({ topic, key, value: NO_DATA, headers: NO_HEADERS })
   }
 
   addHeartbeat(): void {

@@ -2,6 +2,9 @@ import { errorText } from '../../../../base/error-text.ts'
 import { pause } from '../../../../env/pause.ts'
 import { sqlStateOf } from '../failures.ts'
 import type { SourceContext } from './context.ts'
+import { adviceOf, updateStep } from './remedies.ts'
+
+const KEY = 'heartbeat.action.query'
 
 /** Runs `heartbeat.action.query` on a connection of its own, so that no change waits for it. */
 export async function runHeartbeatAction({
@@ -20,7 +23,8 @@ export async function runHeartbeatAction({
       await connection.query(heartbeatQuery)
     } catch (error) {
       if (sqlStateOf(error) === undefined) throw error
-      if (!hasFailed) warn(`heartbeat.action.query has failed. ${errorText(error)}`)
+      const remedy = [updateStep(settings, `${KEY}=STATEMENT`)]
+      if (!hasFailed) warn(adviceOf(KEY, `${KEY} has failed. ${errorText(error)}`, remedy))
       hasFailed = true
       await connection.query('rollback')
     }

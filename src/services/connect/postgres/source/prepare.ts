@@ -7,6 +7,7 @@ import { sqlStateOf } from '../failures.ts'
 import { NOTHING_SENT, type Offset, storedOffsetOf } from './offset.ts'
 import type { Progress } from './progress.ts'
 import { isNewerThanSlot, preparePublication } from './publication.ts'
+import { adviceOf } from './remedies.ts'
 import { setReplicaIdentities } from './replica-identity.ts'
 import { checkServer, gapError, gapOf, type ServerState, stateOf } from './server-state.ts'
 import type { Sessions } from './sessions.ts'
@@ -25,6 +26,8 @@ export interface StartPlan {
   readonly willRead: boolean
   /** The confirmed position of the slot, or undefined if the slot must be created. */
   readonly slotLsn: number | undefined
+  /** Whether changes may be lost between what earlier tasks have sent and this start. */
+  readonly skipsChanges?: boolean
 }
 
 /** A start waits this long for the slot, which a connector that was just deleted still holds. */
@@ -60,7 +63,8 @@ export async function prepare(
   if (gap !== undefined) {
     const isExpected = settings.dropsSlot && state.slot === null
     if (stored !== undefined && mode !== 'when_needed' && !isExpected) throw gapError(gap)
-    progress.warn(`${gap}. The connector has begun anew, and deletes may be missing.`)
+    const text = `${gap}. The connector has begun anew, and deletes may be missing.`
+    progress.warn(adviceOf(settings.slot, text))
     if (state.slot?.isLost) {
       await dropSlot(connection, settings)
       slotLsn = undefined
@@ -73,20 +77,22 @@ export async function prepare(
   await setReplicaIdentities(connection, settings)
   const tables = await preparePublication(connection, settings, { isNew, willRead })
   if (willRead) checkReadable(snapshotTablesOf(tables, settings), settings)
+  let skipsChanges = !settings.dropsSlot && (gap !== undefined || slotLsn === undefined)
   if (willRead && stored === undefined && slotLsn !== undefined) {
     const isUnsure = await isNewerThanSlot(connection, settings)
     if (isUnsure) {
-      progress.warn(
+      const text =
         `The publication ${settings.publication} may be newer than the changes in the slot, so ` +
-          'deletes from before this snapshot may be missing.',
-      )
+        'deletes from before this snapshot may be missing.'
+      progress.warn(adviceOf(settings.publication, text))
+      skipsChanges = true
     }
     // Servers before version 18 fail at a change from before the publication.
     if (!isUnsure || state.version >= 180_000) {
       stored = { lsn: slotLsn, ...reached, snapshot: { all_deletes: true, ...NOTHING_SENT } }
     }
   }
-  return { connection, replication, state, stored, willRead, slotLsn }
+  return { connection, replication, state, stored, willRead, slotLsn, skipsChanges }
 }
 
 async function openReplication(sessions: Sessions, { server }: Settings): Promise<Connection> {

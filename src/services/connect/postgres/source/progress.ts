@@ -1,18 +1,21 @@
 import { isDeepStrictEqual } from 'node:util'
+import { groupBy } from '../../../../base/group-by.ts'
 import type { JsonObject } from '../../../../base/json/json.ts'
+import { isHarm, type Notice } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
+import { adviceOf } from './remedies.ts'
 
-const [MAX_SHOWN, MAX_WARNINGS] = [50, 10_000]
-const NONE: readonly string[] = []
+/** The status has at most `MAX_SHOWN` notices of one kind. The log has the others. */
+const [MAX_SHOWN, MAX_LASTING] = [50, 10_000]
 
 /** What the status of the task shows. */
 export class Progress {
   readonly #context: Pick<TaskContext, 'report' | 'logger'>
-  readonly #ofRows = new Set<string>()
-  #latest: readonly string[] = []
-  readonly #ofTables = { catalog: NONE, gaps: NONE }
-  /** The warnings of the history, for each table that has some. */
-  readonly #ofHistory = new Map<number, readonly string[]>()
+  /** The notices that stay until the task ends, by their texts. */
+  readonly #lasting = new Map<string, Notice>()
+  /** The notices that each task finds again, by their cause or the OID of their table. */
+  readonly #rechecked = new Map<string | number, readonly Notice[]>()
+  #shown: readonly Notice[] = []
   #facts: JsonObject = {}
 
   constructor(context: Pick<TaskContext, 'report' | 'logger'>) {
@@ -27,46 +30,41 @@ export class Progress {
 
   show(facts: JsonObject): void {
     this.#facts = { ...this.#facts, ...facts }
-    const ofHistory = [...this.#ofHistory.values()].flat()
-    const more = ofHistory.splice(MAX_SHOWN).length
-    const { catalog, gaps } = this.#ofTables
-    const warnings = [...new Set([...catalog, ...gaps, ...ofHistory, ...this.#latest])]
-    if (more > 0) warnings.push(`The log has ${more} more warnings of tables.`)
-    const earlier = this.#ofRows.size - this.#latest.length
-    if (earlier > 0) warnings.push(`The log has ${earlier} earlier warnings.`)
-    this.#context.report(warnings.length === 0 ? this.#facts : { ...this.#facts, warnings })
+    this.#context.report({ ...this.#facts, notices: this.#shown })
   }
 
-  /** Logs a warning and adds it to the status, where it stays until the task ends. */
-  readonly warn = (message: string): void => {
-    if (this.#ofRows.has(message) || this.#ofRows.size >= MAX_WARNINGS) return
-    this.#ofRows.add(message)
-    this.#latest = [...this.#latest, message].slice(-MAX_SHOWN)
-    this.#context.logger.warn({}, message)
+  /** Logs a notice and adds it to the status, where it stays until the task ends. */
+  warn(notice: Notice): void {
+    if (this.#lasting.has(notice.text)) return
+    // Advice has half of the room, so that it cannot keep a harm out.
+    if (this.#lasting.size >= (isHarm(notice) ? MAX_LASTING : MAX_LASTING / 2)) return
+    this.#lasting.set(notice.text, notice)
+    this.log(notice.text)
+    this.#showNotices()
+  }
+
+  /** These notices replace those of the last call for the same cause or table. */
+  warnOf(cause: 'catalog' | 'gaps' | number, found: readonly Notice[]): void {
+    const notices = found.map((notice) => ({ isRechecked: true, ...notice }))
+    const old = this.#rechecked.get(cause) ?? []
+    if (isDeepStrictEqual(notices, old)) return
+    for (const { text } of notices) if (!old.some((one) => one.text === text)) this.log(text)
+    if (notices.length === 0) this.#rechecked.delete(cause)
+    else this.#rechecked.set(cause, notices)
+    this.#showNotices()
+  }
+
+  log(text: string): void {
+    this.#context.logger.warn({}, text)
+  }
+
+  #showNotices(): void {
+    const all = [...this.#lasting.values(), ...[...this.#rechecked.values()].flat()]
+    const kinds = [...groupBy(all, ({ kind }) => kind).values()]
+    const shown = new Set(kinds.flatMap((ofKind) => ofKind.slice(-MAX_SHOWN)))
+    const more = all.length - shown.size
+    const rest = more > 0 ? [adviceOf('the log', `The log has ${more} more warnings.`)] : []
+    this.#shown = [...all.filter((notice) => shown.has(notice)), ...rest]
     this.show({})
-  }
-
-  /** These warnings replace those of the last call for the same cause. */
-  warnOf(cause: 'catalog' | 'gaps', messages: readonly string[]): void {
-    this.#logNew(messages, this.#ofTables[cause])
-    this.#ofTables[cause] = messages
-    this.show({})
-  }
-
-  /** These warnings replace those of the last call for the same table. */
-  warnOfHistory(oid: number, messages: readonly string[]): void {
-    const shown = this.#ofHistory.get(oid) ?? []
-    if (isDeepStrictEqual(messages, shown)) return
-    this.#logNew(messages, shown)
-    if (messages.length === 0) this.#ofHistory.delete(oid)
-    else this.#ofHistory.set(oid, messages)
-    this.show({})
-  }
-
-  #logNew(messages: readonly string[], shown: readonly string[]): void {
-    for (const message of messages) {
-      if (!shown.includes(message) && !this.#ofRows.has(message))
-        this.#context.logger.warn({}, message)
-    }
   }
 }

@@ -2,6 +2,7 @@ import pg from 'pg'
 import { ConnectError, RetriableError } from '../../errors.ts'
 import { serverErrorOf } from '../failures.ts'
 import { type Catalog, nameOf, type TableName } from './catalog.ts'
+import { adviceOf } from './remedies.ts'
 import { OVERRIDES } from './settings.ts'
 import { Table, type TableContext } from './table.ts'
 import { firstOf } from './tables.ts'
@@ -58,7 +59,9 @@ export async function overrideOf(
     if (usedIndexes.has(index)) lacking.push(name)
     return `null as ${column}`
   })
-  if (lacking.length > 0)
-    context.warn(`${key} lacks ${firstOf(lacking)}, so the snapshot has no values there.`)
+  if (lacking.length > 0) {
+    const text = `${key} lacks ${firstOf(lacking)}, so the snapshot has no values there.`
+    context.warn(adviceOf(nameOf(table), text))
+  }
   return `(select ${selected.join(', ')} ${from}) as selected`
 }

@@ -6,6 +6,7 @@ import { MASK_KEY, maskOf } from './masks.ts'
 import { identityRulesOf, keyRulesOf, NameFilter } from './patterns.ts'
 
 export const OVERRIDES = 'snapshot.select.statement.overrides'
+export const DELETES_STALE = 'ottla.snapshot.delete.stale.rows'
 
 /** The names that keys had in Debezium 1. */
 export const OLDER_NAMES: ReadonlyMap<string, string> = new Map([
@@ -73,6 +74,7 @@ export function settingsOf(config: Config) {
     new NameFilter(text(`${kind}.include.list`), text(`${kind}.exclude.list`))
   const placeholder = text('unavailable.value.placeholder')
   return {
+    name: text('name'),
     server: serverOf(config),
     prefix: text('topic.prefix'),
     slot: text('slot.name'),
@@ -85,8 +87,11 @@ export function settingsOf(config: Config) {
     /** The keys that choose the tables, as a config of their own. */
     filters: Object.fromEntries(TABLE_FILTERS.map((key) => [key, text(key)])),
     columns: filter('column'),
+    excludedColumns: text('column.exclude.list'),
+    keyColumns: text('message.key.columns'),
     keyRules: keyRulesOf(config['message.key.columns']),
     snapshotMode: text('snapshot.mode').replace('never', 'no_data').replace('exported', 'initial'),
+    deletesStale: isOn(DELETES_STALE),
     overrides: new Map(
       listIn(config[OVERRIDES]).map((table) => [
         table.replaceAll('"', ''),

@@ -6,9 +6,11 @@ import type { Batch, SourceContext } from './context.ts'
 import { EventBatch, instantOf, sourceOf, type Transaction } from './events.ts'
 import { NOTHING_SENT, type Offset, type PartOfTable, type Snapshot } from './offset.ts'
 import { overrideOf } from './select-override.ts'
+import { topicOf } from './settings.ts'
+import { staleDeletes } from './stale/deletes.ts'
 import type { ChangeStream } from './stream.ts'
 import type { Row } from './table.ts'
-import { fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
+import { copyLines, fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
 import { checkReadable, type ListedTable, listTables, snapshotTablesOf } from './tables.ts'
 
 export interface SnapshotStart {
@@ -29,6 +31,9 @@ export class SnapshotReader {
   readonly #transaction: Transaction
   #done: readonly number[]
   #rows: number
+  /** The topics that had no record before this task's snapshot, and so have no stale rows. */
+  #unwritten: ReadonlySet<string> = new Set()
+  #hasCompared = false
 
   private constructor(source: SourceContext, catalog: Catalog, start: SnapshotStart, id: number) {
     this.#source = source
@@ -55,7 +60,7 @@ export class SnapshotReader {
 
   /** Yields the rows. With `stream`, the rows that were sent earlier first get their changes. */
   async *batches(stream?: ChangeStream): AsyncGenerator<Batch, void> {
-    const { settings, progress } = this.#source
+    const { settings, progress, topics } = this.#source
     const { connection } = this.#catalog
     const { lsn, sent } = this.#start
     const finished = new Set(this.#done)
@@ -63,11 +68,12 @@ export class SnapshotReader {
     const tables = all.filter(({ oid }) => !finished.has(oid))
     checkReadable(tables, settings)
     progress.enter('snapshot')
+    this.#unwritten = await topics.unwritten(tables.map((table) => topicOf(settings, table)))
     const estimatedRows = all.reduce((sum, table) => sum + table.estimatedRows, 0) || null
     const show = (table: ListedTable) => {
       const tablesDone = all.length - tables.length + this.#done.length - finished.size
       const counts = { rows: this.#rows, estimatedRows, tablesDone, tables: all.length }
-      progress.show({ snapshot: { table: nameOf(table), ...counts } })
+      progress.show({ phase: 'snapshot', snapshot: { table: nameOf(table), ...counts } })
     }
     // The table that was begun is read first, as an offset has room for one unfinished table.
     const isBegun = ({ oid }: ListedTable) => Number(oid === sent?.part?.table)
@@ -91,7 +97,7 @@ export class SnapshotReader {
         // This frees the locks, so that others can alter the tables that are not being read.
         await connection.query('rollback to unlocked')
         for await (const batch of this.#read(current, current === last)) {
-          show(current)
+          if (batch.isSnapshot !== undefined) show(current)
           yield batch
         }
       }
@@ -106,7 +112,9 @@ export class SnapshotReader {
   #offsetAt(part?: PartOfTable): Offset {
     const { part: _, ...sent } = this.#start.sent ?? NOTHING_SENT
     const snapshot = { ...sent, rows: this.#rows, tables: this.#done, ...(part && { part }) }
-    return { lsn: this.#start.lsn, snapshot }
+    // A task that resumes does not compare a table again, so it needs each delete from the log.
+    const lsn = this.#start.lsn
+    return { lsn, snapshot: this.#hasCompared ? { ...snapshot, all_deletes: true } : snapshot }
   }
 
   async *#read(listed: ListedTable, isLastTable: boolean): AsyncGenerator<Batch> {
@@ -114,12 +122,21 @@ export class SnapshotReader {
     const { oid } = listed
     const { sent: { part: begun } = {}, isRepeated } = this.#start
     const sent = begun?.table === oid ? begun : undefined
-    const { table, order, lines, placeOf } = await readTable(this.#catalog, this.#source, listed, {
+    const { table, order, query, placeOf } = await readTable(this.#catalog, this.#source, listed, {
       sent,
       isRepeated,
     })
     const marked = (marker: string): Value =>
       sourceOf(settings, table, this.#transaction, this.#transaction.commitLsn, marker)
+    const { connection } = this.#catalog
+    if (sent === undefined && !this.#unwritten.has(table.topic)) {
+      const deletes = staleDeletes(this.#source, connection, listed, table, marked('false'))
+      for await (const records of deletes) {
+        this.#hasCompared = true
+        yield { records, offset: this.#offsetAt() }
+      }
+    }
+    const lines = copyLines(connection, query)
     const isSnapshot = sent === undefined && !settings.overrides.has(nameOf(listed))
     const isFirstTable = this.#rows === 0
     const usual = marked('true')

@@ -1,6 +1,7 @@
 /** Reads one table in the transaction of a snapshot. */
 import pg from 'pg'
 import { RetriableError } from '../../errors.ts'
+import type { Connection } from '../connection.ts'
 import { sqlStateOf } from '../failures.ts'
 import { type Catalog, jsonRows, nameOf, sqlNameOf } from './catalog.ts'
 import type { SourceContext } from './context.ts'
@@ -15,8 +16,8 @@ export interface TableRows {
   readonly table: Table
   /** The order of the rows. It is undefined for a small table, which is sent in one transaction. */
   readonly order: Order | undefined
-  /** The rows as lines of COPY's text format, which `rowOf` parses. */
-  readonly lines: CopyReader<string>
+  /** The query for the rows. */
+  readonly query: string
   /** Returns the sort keys of a row. */
   placeOf(row: Row): string[]
 }
@@ -55,7 +56,7 @@ export function fromOf(table: ListedTable, condition = 'true', override?: string
   return `from ${name} where (${table.published?.rowfilter ?? 'true'}) and ${condition}`
 }
 
-/** Starts to copy a table's rows, without the part `sent` that earlier snapshots have read. */
+/** Locks a table and plans its copy, without the part `sent` that earlier snapshots have read. */
 export async function readTable(
   catalog: Catalog,
   context: SourceContext,
@@ -91,13 +92,18 @@ export async function readTable(
   const override = await overrideOf(catalog, context, listed)
   const from = fromOf(listed, sent && isAfter(sortKeys, sent.through), override)
   const orderBy = order ? `order by ${indexes.map((index) => index + 1).join(', ')}` : ''
-  const command = `copy (select ${selected.join(', ')} ${from} ${orderBy}) to stdout`
   return {
     table,
     order,
-    lines: new CopyReader(connection, command, (line) => line.toString('utf8', 0, line.length - 1)),
+    query: `select ${selected.join(', ')} ${from} ${orderBy}`,
     placeOf: (row) => indexes.map((index) => `${row[index]}`),
   }
+}
+
+/** Starts to read the rows of a query as lines of COPY's text format, which `rowOf` parses. */
+export function copyLines(connection: Connection, query: string): CopyReader<string> {
+  const textOf = (line: Buffer) => line.toString('utf8', 0, line.length - 1)
+  return new CopyReader(connection, `copy (${query}) to stdout`, textOf)
 }
 
 const ESCAPES: Readonly<Record<string, string>> = {

@@ -1,13 +1,17 @@
+import { getOrMake } from '../../../../base/get-or-make.ts'
+import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { Data, StructSchema, Value } from '../../data/schema.ts'
 import { NO_DATA } from '../../data/schema.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, namesOfColumn, type TableDescription } from './catalog.ts'
 import { envelopeOf } from './envelope.ts'
 import { HeaderWriter } from './header-writer.ts'
+import { noticeOfLoss, skippedTruncateText } from './losses.ts'
 import { maskFor, maskType } from './masks.ts'
 import { recordKeyOf } from './patterns.ts'
+import { adviceOf, excluding, snapshotSteps, UNTIL_SNAPSHOT } from './remedies.ts'
 import type { Field, Row } from './row.ts'
-import { topicOf } from './settings.ts'
+import { DELETES_STALE, topicOf } from './settings.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
 import { columnTypeOf, placeholderOf, rootOf, type TypeSettings } from './types/table.ts'
@@ -16,8 +20,8 @@ export type { Row }
 
 export interface TableContext {
   readonly settings: TypeSettings
-  /** With the OID of a table, the warning outlasts the task, until that table is sent again. */
-  warn(message: string, oid?: number): void
+  /** With the OID of a table, the notice outlasts the task, until that table is sent again. */
+  warn(notice: Notice, oid?: number): void
 }
 
 const UNLIKELY: Readonly<Record<string, Value>> = {
@@ -38,10 +42,12 @@ export class Table {
   readonly usedIndexes: ReadonlySet<number>
   readonly maskedIndexes = new Set<number>()
   readonly header: HeaderWriter
+  readonly keySchema: StructSchema | undefined
   readonly #context: TableContext
-  readonly #keySchema: StructSchema | undefined
   readonly #keyFields: readonly Field[]
   readonly #fields: readonly Field[]
+  /** The notices by their texts, since every row may have the same loss. */
+  readonly #losses = new Map<string, Notice>()
 
   constructor(description: TableDescription, context: TableContext) {
     this.description = description
@@ -72,18 +78,22 @@ export class Table {
       return { type: 'struct', isOptional, name: `${prefix}.${suffix}`, fields }
     }
     const hasKey = this.#keyFields.length > 0
-    this.#keySchema = hasKey ? structOf('Key', this.#keyFields, false) : undefined
+    this.keySchema = hasKey ? structOf('Key', this.#keyFields, false) : undefined
     this.envelope = envelopeOf(`${prefix}.Envelope`, structOf('Value', this.#fields, true))
   }
 
   keyOf(row: Row): Data {
-    const schema = this.#keySchema
-    return schema === undefined ? NO_DATA : { schema, value: this.#convert(this.#keyFields, row) }
+    const schema = this.keySchema
+    return schema === undefined ? NO_DATA : { schema, value: this.keyValuesOf(row) }
+  }
+
+  keyValuesOf(row: Row): Value[] {
+    return this.#convert(this.#keyFields, row)
   }
 
   /** Returns a key that no row is likely to have, or compaction would put that row in its place. */
   standInKey(): Data | undefined {
-    const schema = this.#keySchema
+    const schema = this.keySchema
     const value = this.#keyFields.map(
       ({ schema, type }) => (schema.name === undefined && UNLIKELY[schema.type]) || type.zero,
     )
@@ -94,11 +104,20 @@ export class Table {
     return this.#convert(this.#fields, row)
   }
 
+  /** Returns a row that is NULL outside this key, and its values. The row's texts are empty. */
+  rowOfKey(key: readonly Value[]): [Row, Value[]] {
+    const valueAt = (index: number) => key[this.keyIndexes.indexOf(index)] ?? null
+    return [
+      this.description.columns.map((_, index) => (valueAt(index) === null ? null : '')),
+      this.#fields.map(({ index, whenNull }) => valueAt(index) ?? whenNull),
+    ]
+  }
+
   warnOfSkippedTruncate(): void {
-    this.#warnOfLoss(
-      `The topic ${this.topic} still has the rows of a table that was truncated. Set ` +
-        'skipped.operations=none to tell its readers of truncates.',
-    )
+    const { settings, warn } = this.#context
+    const remedy = snapshotSteps(settings, `${DELETES_STALE}=true`)
+    const parts = { text: skippedTruncateText(this.topic), remedy, until: UNTIL_SNAPSHOT }
+    warn(noticeOf('stale-rows', { subject: this.topic, ...parts }), this.description.oid)
   }
 
   #convert(fields: readonly Field[], row: Row): Value[] {
@@ -120,12 +139,12 @@ export class Table {
   #null(field: Field): Value {
     if (field.warnsOfNull) {
       field.warnsOfNull = false
-      this.#context.warn(
+      const text =
         `Where ${this.#nameOf(field.index)} is NULL or absent, converters write a default, unless ` +
-          'replace.null.with.default=false (JSON) or ignore.default.for.nullables=true (Avro) is ' +
-          'set with the prefix value.converter. Transforms need the first key too. ' +
-          'The Postgres sink stores NULL either way.',
-      )
+        'replace.null.with.default=false (JSON) or ignore.default.for.nullables=true (Avro) is ' +
+        'set with the prefix value.converter. Transforms need the first key too. ' +
+        'The Postgres sink stores NULL either way.'
+      this.#context.warn(adviceOf(this.#nameOf(field.index), text))
     }
     return field.whenNull
   }
@@ -135,7 +154,10 @@ export class Table {
     const loss = field.lossOf?.(text)
     if (loss !== undefined) {
       field.lossOf = undefined
-      this.#warnOfLoss(`In events, the column ${this.#nameOf(field.index)} loses ${loss}.`)
+      this.#warnOfLoss(
+        field.index,
+        `In events, the column ${this.#nameOf(field.index)} loses ${loss}.`,
+      )
     }
     return value
   }
@@ -160,7 +182,7 @@ export class Table {
     }
     if (conversionFailureMode === 'warn' || !schema.isOptional) {
       const standIn = schema.isOptional ? 'null' : 'zero or an empty value'
-      this.#warnOfLoss(`${fact} Events have ${standIn} in its place.`)
+      this.#warnOfLoss(index, `${fact} Events have ${standIn} in its place.`)
     }
     return schema.isOptional ? null : type.zero
   }
@@ -172,10 +194,7 @@ export class Table {
       columnTypeOf(column.type, column.modifier, settings) ??
       (this.keyIndexes.includes(index) ? textual() : undefined)
     if (clear === undefined) {
-      const advice = settings.hasUnknownTypes ? '' : ' Try include.unknown.datatypes=true.'
-      this.#context.warn(
-        `The column ${this.#nameOf(index)} is left out, as events have no type for it.${advice}`,
-      )
+      this.#warnOfUnknownType(this.#nameOf(index))
       return []
     }
     const type = this.#masked(clear, column, index)
@@ -212,7 +231,8 @@ export class Table {
       if (mask.kind !== 'truncate' || column.hadText) {
         throw new ConnectError(`${subject} has no text to mask. Put it into column.exclude.list.`)
       }
-      this.#context.warn(`${subject} is not truncated, as it has neither text nor bytes.`)
+      const text = `${subject} is not truncated, as it has neither text nor bytes.`
+      this.#context.warn(adviceOf(this.#nameOf(index), text))
       return clear
     }
     // A key is not masked: it would not tell rows apart, and snapshot offsets would show it.
@@ -226,8 +246,24 @@ export class Table {
     return type
   }
 
-  #warnOfLoss(message: string): void {
-    this.#context.warn(message, this.description.oid)
+  #warnOfUnknownType(subject: string): void {
+    const { settings, warn } = this.#context
+    const { hasUnknownTypes } = settings
+    const pair = hasUnknownTypes ? excluding(settings, [subject]) : 'include.unknown.datatypes=true'
+    const advice = hasUnknownTypes ? '' : ` Try ${pair}.`
+    const text = `The column ${subject} is left out, as events have no type for it.${advice}`
+    const until = 'the config sends the column, or excludes it'
+    warn(
+      noticeOf('missing-column', { subject, text, remedy: snapshotSteps(settings, pair), until }),
+    )
+  }
+
+  #warnOfLoss(index: number, text: string): void {
+    const { settings, warn } = this.#context
+    const notice = getOrMake(this.#losses, text, () =>
+      noticeOfLoss(settings, this.#nameOf(index), text),
+    )
+    warn(notice, this.description.oid)
   }
 
   #nameOf(index: number): string {

@@ -29,6 +29,7 @@ export interface Publication {
   readonly pubinsert: boolean
   readonly pubupdate: boolean
   readonly pubdelete: boolean
+  readonly pubviaroot: boolean
 }
 
 /** Lists all tables. Catalog columns that only some server versions have are read through JSON. */

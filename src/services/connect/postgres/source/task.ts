@@ -1,4 +1,5 @@
 import { errorText } from '../../../../base/error-text.ts'
+import type { Notice } from '../../../notices/notice.ts'
 import type {
   SourceBatch,
   SourceOffset,
@@ -26,8 +27,8 @@ import { SnapshotReader } from './snapshot.ts'
 import { ChangeStream } from './stream.ts'
 import { listTables } from './tables.ts'
 
-export const startPostgresSource: StartSource = async (context, offsets, stored) => {
-  const settings = settingsOf(context.config)
+export const startPostgresSource: StartSource = async (context, offsets, stored, topics) => {
+  const settings = settingsOf({ ...context.config, name: context.name })
   const sessions = new Sessions(context, settings)
   const progress = new Progress(context)
   progress.enter('connecting')
@@ -36,9 +37,9 @@ export const startPostgresSource: StartSource = async (context, offsets, stored)
     const plan = await prepare(sessions, settings, progress, context.clock, offsets)
     const ofTables = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
-      warn(message: string, oid?: number) {
-        progress.warn(message)
-        if (oid !== undefined) history.keepWarning(oid, message)
+      topics,
+      warn(notice: Notice, oid?: number) {
+        if (oid === undefined || !history.keepWarning(oid, notice.text)) progress.warn(notice)
       },
     }
     const shared = await sessions.open({ isPipelined: true, settings: { lock_timeout: '1s' } })
@@ -49,8 +50,9 @@ export const startPostgresSource: StartSource = async (context, offsets, stored)
     await checkMasks(catalog, ofTables, tables)
     if (plan.willRead) await checkOverrides(catalog, ofTables, tables)
     await history.checkAll(tables, 0)
+    if (plan.skipsChanges) history.gaps.note('skipped')
     if (plan.replication !== undefined) await history.gaps.check()
-    if (plan.willRead) history.gaps.beginSnapshots(plan.stored?.snapshot)
+    if (plan.willRead) await history.gaps.beginSnapshots(plan.stored?.snapshot)
     const source = { clock: context.clock, sessions, progress, history, ...ofTables }
     return new PostgresSource(context, source, plan)
   } catch (error) {
@@ -99,6 +101,10 @@ class PostgresSource implements SourceTask {
       this.#source.settings
     if (snapshotMode === 'no_data' && signalTable === undefined) return false
     return ![heartbeatTopic, transactionTopic, `${prefix}.${signalTable}`].includes(topic)
+  }
+
+  tables() {
+    return this.#source.history.gaps.tables
   }
 
   noteTopics(compacted: ReadonlyMap<string, boolean>): void {

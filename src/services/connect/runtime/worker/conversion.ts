@@ -63,6 +63,10 @@ export class Conversion {
     return this.#decodeValue(raw, key)
   }
 
+  converterOf(part: 'key' | 'value'): Converter {
+    return this.#steps[part].converter
+  }
+
   /** Decodes records a second time. It leaves `stage` alone, so it may run beside `decode`. */
   async decodeAgain(raws: readonly ReceivedRecord[]): Promise<SinkRecord[]> {
     const conversion = new Conversion(this.#steps, this.#clock)

@@ -72,6 +72,12 @@ export class OutputTopics {
   }
 
   async #open(topic: string, hasKeys: boolean): Promise<void> {
+    await this.create(topic, hasKeys)
+    await this.#learnLimit(topic)
+  }
+
+  /** Creates a topic unless it exists. Rejects if the connector may not write to it. */
+  async create(topic: string, hasKeys: boolean): Promise<void> {
     const { client, refusal, context } = this.#run
     if (!TOPIC_NAME.pattern.test(topic)) {
       throw new DataError(
@@ -90,7 +96,6 @@ export class OutputTopics {
       await createAndAwait(client, { name: topic, ...(hasKeys ? shape : withoutCompaction(shape)) })
       context.logger.info({ topic }, 'a connector has created a topic')
     }
-    await this.#learnLimit(topic)
   }
 
   /** Reads a topic's max.message.bytes and policy. If that is refused, only the broker checks. */

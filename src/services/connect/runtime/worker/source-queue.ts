@@ -20,6 +20,8 @@ export class SourceQueue {
   readonly #batches: EncodedBatch[] = []
   #bytes = 0
   #isEnded = false
+  #isCommitted = true
+  #committed = () => {}
   #added = () => {}
   #taken = () => {}
 
@@ -35,6 +37,7 @@ export class SourceQueue {
   async add(batch: EncodedBatch): Promise<void> {
     if (this.#isEnded) return
     this.#batches.push(batch)
+    this.#isCommitted = false
     this.#bytes += memoryOf(batch)
     this.#added()
     while (this.#bytes > MAX_BYTES && !this.#isEnded) {
@@ -62,6 +65,20 @@ export class SourceQueue {
         : within(this.#clock, timeoutMs, added, () => undefined))
     }
     return this.#batches[0]
+  }
+
+  /** Resolves when all added batches are committed, which is never if the task ends before. */
+  async allCommitted(): Promise<void> {
+    if (this.#isCommitted) return
+    await new Promise<void>((resolve) => {
+      this.#committed = resolve
+    })
+  }
+
+  /** Notes that all taken batches are committed. */
+  noteCommit(): void {
+    this.#isCommitted = this.#batches.length === 0
+    if (this.#isCommitted) this.#committed()
   }
 
   take(): void {

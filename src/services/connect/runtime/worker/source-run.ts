@@ -7,10 +7,12 @@ import type { OffsetTopicEntry } from '../entries.ts'
 import type { Commit, Send } from '../writer.ts'
 import { runAndClose } from './closing.ts'
 import type { Stage } from './conversion.ts'
+import { createEmptyTopics } from './empty-topics.ts'
 import { OutputTopics } from './output-topics.ts'
 import type { RunContext } from './run.ts'
 import { SnapshotMarks } from './snapshot-marks.ts'
 import { type EncodedBatch, SourceQueue } from './source-queue.ts'
+import { sourceTopicsOf } from './source-topics.ts'
 import { TableTopics } from './table-topics.ts'
 import { tolerate } from './tolerance.ts'
 
@@ -22,9 +24,11 @@ const PRODUCE: Stage = { name: 'KAFKA_PRODUCE', className: 'Producer' }
 export async function runSource(run: RunContext, start: StartSource): Promise<void> {
   const stored = run.writer.entries.all('offset')
   const offsets = stored.map(({ id, value }) => ({ partition: id, offset: value }))
-  const source = await start(run.context, offsets, run.writer.entries.all('history'))
+  const queue = new SourceQueue(run.context.clock)
+  const history = run.writer.entries.all('history')
+  const source = await start(run.context, offsets, history, sourceTopicsOf(run, queue))
   run.reporter.start()
-  await runAndClose(run, source, () => new SourceRun(run, source).untilEnd())
+  await runAndClose(run, source, () => new SourceRun(run, source, queue).untilEnd())
 }
 
 /** Thrown to abort a transaction whose last records have no source offset yet. */
@@ -40,12 +44,12 @@ class SourceRun {
   #failure: unknown
   #dueMs = 0
 
-  constructor(run: RunContext, source: SourceTask) {
+  constructor(run: RunContext, source: SourceTask, queue: SourceQueue) {
     const groupOf = groupFinder(run.task.plan.topicGroups)
     this.#run = run
     this.#source = source
     this.#marks = new SnapshotMarks(run.client)
-    this.#queue = new SourceQueue(run.context.clock)
+    this.#queue = queue
     this.#topics = new OutputTopics(run, async (topic) => {
       const { partitions = -1, replicationFactor = -1, configs = {} } = groupOf(topic) ?? {}
       return {
@@ -63,6 +67,7 @@ class SourceRun {
     const tableTopics = new TableTopics(this.#run, this.#source)
     await tableTopics.watch()
     void this.#poll()
+    void createEmptyTopics(this.#run, this.#source, this.#topics, () => this.#queue.isEnded)
     try {
       while (await this.#queue.peek()) await this.#commitNext()
     } catch (error) {
@@ -127,6 +132,7 @@ class SourceRun {
     const { writer, reporter, context } = this.#run
     const sent: Sent = { records: 0, bytes: 0, offsets: new Map() }
     await writer.transact((send) => this.#fill(send, sent))
+    this.#queue.noteCommit()
     this.#dueMs = context.clock.monotonicMs() + INTERVAL_MS
     reporter.counts.written += sent.records
     reporter.counts.bytes += sent.bytes

@@ -1,21 +1,23 @@
 /** Watches the topics that stand for a source's tables, whose start a new reader needs. */
 
 import { errorText } from '../../../../base/error-text.ts'
+import { groupBy } from '../../../../base/group-by.ts'
 import { inChunks } from '../../../../base/in-chunks.ts'
 import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import { listOffsets, OffsetTime, PARTITIONS_PER_REQUEST } from '../../../../client/offsets.ts'
 import { listTopics } from '../../../../client/topics.ts'
 import type { Timer } from '../../../../env/env.ts'
-import { type Notice, noticeOf } from '../../../notices/notice.ts'
+import { type Notice, noticeOf, ottla } from '../../../notices/notice.ts'
 import { cleanupIn, expires } from '../../../tables/cleanup.ts'
 import { timestampText } from '../../data/times.ts'
 import type { SourceTask } from '../../plugins/task.ts'
 import { EVENT_ROUTER } from '../../transforms/definitions.ts'
 import type { RunContext } from './run.ts'
+import { type RouteOf, routeFinder } from './topic-routes.ts'
 
 /** The topics are looked at again after this many times as long as that took, within bounds. */
 const [PAUSE_FACTOR, MIN_PAUSE_MS, MAX_PAUSE_MS] = [200, 2_000, 60_000]
-const MAX_NAMES = 3
+const [MAX_NAMES, MAX_STEPS] = [3, 20]
 const YEAR_10000_MS = 253_402_300_800_000
 
 interface Expiring {
@@ -29,12 +31,14 @@ interface Expiring {
 export class TableTopics {
   readonly #run: RunContext
   readonly #source: SourceTask
+  readonly #routeOf: RouteOf
   #timer: Timer | undefined
   #isEnded = false
 
   constructor(run: RunContext, source: SourceTask) {
     this.#run = run
     this.#source = source
+    this.#routeOf = routeFinder(run.task.plan)
   }
 
   /** Resolves after the first look, and goes on until `end`. It never rejects. */
@@ -89,7 +93,24 @@ export class TableTopics {
       isCut: cut.has(name),
       hasSizeLimit: retentionBytes < Infinity,
     }))
-    reporter.warnOfTopics(noticesOf(expiring))
+    reporter.warnOfTopics(noticesOf(expiring, this.#remedyOf(expiring)))
+  }
+
+  /** Compaction would fail the task for a topic whose records may lack keys. */
+  #remedyOf(expiring: readonly Expiring[]): string[] {
+    const byTopic = groupBy(
+      this.#source.tables?.() ?? [],
+      ({ topic }) => this.#routeOf(topic).topic,
+    )
+    const steps = expiring
+      .slice(0, MAX_STEPS)
+      .map(({ name }) =>
+        byTopic.get(name)?.every(({ hasKey }) => hasKey)
+          ? ottla('topic', 'alter', name, '-c', 'cleanup.policy=compact')
+          : ottla('topic', 'alter', name, '-c', 'retention.ms=-1', '-c', 'retention.bytes=-1'),
+      )
+    const snapshot = ottla('connector', 'snapshot', this.#run.context.name)
+    return expiring.some(({ isCut }) => isCut) ? [...steps, snapshot] : steps
   }
 }
 
@@ -99,7 +120,7 @@ function isNear({ dueMs }: Expiring): boolean {
 }
 
 /** This is advice, since running readers have all rows. A new one that lacks some says so itself. */
-function noticesOf(all: readonly Expiring[]): Notice[] {
+function noticesOf(all: readonly Expiring[], remedy: string[]): Notice[] {
   const cut = all.filter(({ isCut }) => isCut)
   const later = all.filter(({ isCut }) => !isCut)
   const [first] = [...cut, ...later]
@@ -121,7 +142,7 @@ function noticesOf(all: readonly Expiring[]): Notice[] {
     `table without a key: -c retention.ms=-1 -c retention.bytes=-1).` +
     (cut.length > 0 ? ' Then take a new snapshot.' : '')
   const until = 'the topics keep their records'
-  return [noticeOf('advice', { subject: namesOf(all), text, remedy: [], until, isRechecked: true })]
+  return [noticeOf('advice', { subject: namesOf(all), text, remedy, until, isRechecked: true })]
 }
 
 function namesOf(topics: readonly Expiring[]): string {

@@ -9,6 +9,7 @@ import { candidatesOf } from '../../../../../src/services/connect/postgres/sourc
 import type { Observation } from '../../../../../src/services/connect/postgres/source/history/table-states.ts'
 import { warningsOfHistory } from '../../../../../src/services/connect/postgres/source/history/warnings.ts'
 import { settingsOf } from '../../../../../src/services/connect/postgres/source/settings.ts'
+import { staleRowsOf } from './stale-rows.ts'
 
 const settings = settingsOf({
   'column.mask.with.1.chars': 'public.t.masked,public.t.also,public.parent.b',
@@ -71,14 +72,14 @@ describe('the history of a table', () => {
 
   it('notes that a detached partition has lost the mask of its table', () => {
     const table = knownAfter(seen('id b', { ancestors: ['public.parent'] }), seen('id b'))
-    expect(warningsOfHistory(settings, table, 0)).toEqual([
+    expect(warningsOfHistory(staleRowsOf(settings), table, 0).map(({ text }) => text)).toEqual([
       'The masked column public.parent.b is now public.t.b. Add that name to its mask.',
     ])
   })
 
   it('names no column that is dropped or excluded', () => {
     const table = knownAfter(seen('id a b c'), seen('id excluded d e'), seen('id excluded - e'))
-    expect(warningsOfHistory(settings, table, 0)).toEqual([
+    expect(warningsOfHistory(staleRowsOf(settings), table, 0).map(({ text }) => text)).toEqual([
       expect.stringMatching(/values in public.t.e that .* table\.$/),
     ])
   })

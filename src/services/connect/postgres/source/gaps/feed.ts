@@ -19,8 +19,10 @@ export type GapKind =
   | 'shared'
   | 'unchanged'
   | 'truncated'
+  | 'skipped'
+  | 'kept'
 
-/** A reason why a copy may differ from its table. It may name a partition or a column. */
+/** A reason why a copy may differ from its table. It may name a partition, column or obstacle. */
 export type Gap = GapKind | `${GapKind} ${string}`
 
 export type Feed = {
@@ -60,6 +62,17 @@ export function feedOf(route: Route, old: Feed | undefined): Feed {
 
 export function kindOf(gap: string): string {
   return gap.split(' ', 1)[0]!
+}
+
+/** Returns the partition, column or obstacle that a gap names, or else the empty text. */
+export function partOf(gap: string): string {
+  return gap.slice(kindOf(gap).length + 1)
+}
+
+/** Whether a gap may leave rows in the topic under keys that the table does not have. */
+export function leavesRows(gap: string, key: readonly string[]): boolean {
+  if (kindOf(gap) === 'renamed') return key.includes(partOf(gap))
+  return !['added', 'attached', 'ambiguous', 'unchanged'].includes(kindOf(gap))
 }
 
 export function withGap(feed: Feed, gap: Gap): Feed {

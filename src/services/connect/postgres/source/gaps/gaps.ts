@@ -1,23 +1,27 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isObject, type Json, type JsonObject } from '../../../../../base/json/json.ts'
 import { ConnectError } from '../../../errors.ts'
-import type { HistoryEntry } from '../../../plugins/task.ts'
+import type { HistoryEntry, SourceTopics } from '../../../plugins/task.ts'
 import type { Connection } from '../../connection.ts'
 import { LOCKED, sqlStateOf } from '../../failures.ts'
 import { nameOf } from '../catalog.ts'
 import type { Change } from '../events.ts'
 import { isText, type Snapshot } from '../offset.ts'
+import { recordKeyOf } from '../patterns.ts'
 import type { Progress } from '../progress.ts'
 import { findPublication } from '../publication.ts'
 import { type Settings, settingsOf, topicOf } from '../settings.ts'
+import type { Obstacle } from '../stale/obstacles.ts'
+import { StaleRows } from '../stale/stale-rows.ts'
 import { findGaps, keyGapsOf, treesOf } from './compare.ts'
 import { type Labels, readEnums, renamedColumnsOf } from './enums.ts'
-import { type Feed, feedOf, type Gap, isFeed, withGap } from './feed.ts'
+import { type Feed, feedOf, type Gap, isFeed, kindOf, leavesRows, partOf, withGap } from './feed.ts'
 import { type Route, readRoutes } from './routes.ts'
-import { warningsOfGaps } from './warnings.ts'
+import { OF_COMPACTION, warningsOfGaps } from './warnings.ts'
 
 export interface GapsContext {
   readonly settings: Settings
+  readonly topics: SourceTopics
   readonly progress: Progress
   readonly connection: Connection
   readonly version: number
@@ -30,6 +34,7 @@ export interface GapsContext {
  * table again.
  */
 export class Gaps {
+  readonly stale: StaleRows
   readonly #context: GapsContext
   readonly #feeds = new Map<number, Feed>()
   #enums = new Map<number, Labels>()
@@ -45,12 +50,24 @@ export class Gaps {
 
   constructor(context: GapsContext, stored: readonly HistoryEntry[]) {
     this.#context = context
+    this.stale = new StaleRows(context.settings, context.topics, (oid) => {
+      const gap = this.#feeds.get(oid)?.gaps.findLast((each) => kindOf(each) === 'kept')
+      return gap && partOf(gap)
+    })
     for (const { id, value } of stored) {
       if ('feed' in id && isFeed(value)) this.#feeds.set(value.oid, value)
       else if ('enum' in id && areTexts(value)) this.#enums.set(Number(id['enum']), value)
       else if ('filters' in id && areTexts(value)) this.#filters = value
       else throw new ConnectError('A later release has stored the tables. Run that release again.')
     }
+  }
+
+  /** The topics of the tables whose changes are sent. */
+  get tables() {
+    return [...this.stale.keys].map(([oid, key]) => ({
+      topic: topicOf(this.#context.settings, this.#feeds.get(oid)!),
+      hasKey: key.length > 0,
+    }))
   }
 
   /** Compares the catalog with what is remembered. A locked table leaves that to the next call. */
@@ -68,7 +85,10 @@ export class Gaps {
     const { settings, progress } = this.#context
     this.#sentLsn = sentLsn
     const isCompacted = (feed: Feed) => this.#isCompacted(topicOf(settings, feed)) === true
-    progress.warnOf('gaps', warningsOfGaps(settings, this.#feeds.values(), sentLsn, isCompacted))
+    progress.warnOf(
+      'gaps',
+      warningsOfGaps(this.stale, [...this.#feeds.values()], sentLsn, isCompacted),
+    )
   }
 
   noteTopics(compacted: ReadonlyMap<string, boolean>): void {
@@ -104,10 +124,17 @@ export class Gaps {
   }
 
   /** Notes that this task is about to take a snapshot of all that is not `sent`. */
-  beginSnapshots(sent: Snapshot | undefined): void {
+  async beginSnapshots(sent: Snapshot | undefined): Promise<void> {
+    const { settings, topics } = this.#context
+    const retired = [...this.#feeds.values()].filter(({ sentAs }) => sentAs === null && !sent?.rows)
+    const unwritten = await topics.unwritten(retired.map((feed) => topicOf(settings, feed)))
+    for (const feed of retired) {
+      // No snapshot reads such a table, so its topic keeps the rows.
+      if (this.stale.areMeant(feed) || unwritten.has(topicOf(settings, feed)))
+        this.#forget(feed.oid)
+    }
     const begun = new Set([...(sent?.tables ?? []), sent?.part?.table])
     for (const { oid, sentAs } of this.#feeds.values()) {
-      if (sentAs === null && !sent?.rows) this.#forget(oid)
       if (sentAs !== oid || begun.has(oid)) continue
       this.#awaited.add(oid)
       this.beginSnapshot(oid)
@@ -121,6 +148,16 @@ export class Gaps {
       ...feed,
       resending: feed.gaps.filter((gap) => !lasting.includes(gap)),
     }))
+  }
+
+  /** Notes that this snapshot deletes nothing, so that the stale rows of what it ends stay known. */
+  keepStale(oid: number, obstacle: Obstacle, hasStaleRows: boolean): void {
+    this.#update(oid, (feed) => {
+      const isCompacted = this.#isCompacted(topicOf(this.#context.settings, feed))
+      const counts = (gap: string) =>
+        leavesRows(gap, this.stale.keyOf(feed)) && (isCompacted || !OF_COMPACTION.includes(gap))
+      return hasStaleRows || feed.resending.some(counts) ? withGap(feed, `kept ${obstacle}`) : feed
+    })
   }
 
   /** Notes that the next batch has the last row of that snapshot. */
@@ -160,8 +197,11 @@ export class Gaps {
       const isSent = table.key.includes(name) || settings.columns.has(`${nameOf(table)}.${name}`)
       if (isSent) add(oid, `renamed ${name}`)
     }
+    const trees = treesOf(routes)
+    const keyOf = (of: Route) => recordKeyOf(settings.keyRules, nameOf(of), of.columns, of.key)
+    this.stale.keys = new Map(trees.map(([table]) => [table.oid, keyOf(table)]))
     this.#ofKeys = new Map(
-      treesOf(routes).map(([table, leaves]) => [table.oid, keyGapsOf(settings, table, leaves)]),
+      trees.map(([table, leaves]) => [table.oid, keyGapsOf(settings, table, leaves)]),
     )
     for (const [oid, gaps] of this.#ofKeys) for (const gap of gaps) add(oid, gap)
     this.#retire(routes)

@@ -1,8 +1,13 @@
 import { groupBy } from '../../../../../base/group-by.ts'
+import type { NoticeKind } from '../../../../notices/kinds.ts'
+import { type Notice, noticeOf } from '../../../../notices/notice.ts'
 import { nameOf } from '../catalog.ts'
+import { fullIdentity, snapshotSteps, sqlStep, UNTIL_SNAPSHOT, updateStep } from '../remedies.ts'
 import type { Settings } from '../settings.ts'
+import { OBSTACLES } from '../stale/obstacles.ts'
+import type { StaleRows } from '../stale/stale-rows.ts'
 import { firstOf } from '../tables.ts'
-import { type Feed, type GapKind, kindOf } from './feed.ts'
+import { type Feed, type GapKind, kindOf, leavesRows, partOf } from './feed.ts'
 import { isCopied } from './routes.ts'
 
 const MAX_NAMES = 10
@@ -13,15 +18,15 @@ const TEXTS: Readonly<Record<GapKind, (names: string, settings: Settings) => str
     `No snapshot has sent the rows that ${names} had before the capture began. Take a snapshot.`,
   interrupted: (names, { publication }) =>
     `Changes of ${names} may be missing, as the publication ${publication} or the filters have ` +
-    'changed, or have left them out for a time. Empty the copies, and take a new snapshot.',
+    'changed, or have left them out for a time. Take a new snapshot.',
   attached: (names) =>
     `No event has sent the rows that came with the attached partition ${names}. Take a new snapshot.`,
   removed: (names) =>
     `Copies still have the rows of the partition ${names}, which was detached, dropped or ` +
-    'truncated. Delete those rows there, and take a new snapshot.',
+    'truncated. Take a new snapshot.',
   emptied: (names) =>
     `No event tells that ${names} was unlogged for a time, or was truncated as a whole or ` +
-    'partition by partition. Empty the copies, and take a new snapshot.',
+    'partition by partition. Take a new snapshot.',
   renamed: (names) =>
     `A value of an enum was renamed, and older events have its former name in ${names}. Take a ` +
     'new snapshot. If the column is part of the key, empty the copies first.',
@@ -33,7 +38,7 @@ const TEXTS: Readonly<Record<GapKind, (names: string, settings: Settings) => str
     `rows share it. Add a plain primary key or set message.key.columns, ${ANEW}`,
   identity: (names) =>
     `Deletes and changes of the key in ${names} miss their rows, as the replica identity lacks ` +
-    `columns of the key. Set REPLICA IDENTITY FULL, also on partitions, ${ANEW}`,
+    `columns of the key. Set REPLICA IDENTITY FULL, also on partitions, and take a new snapshot.`,
   shared: (names) =>
     `Compaction keeps only one row of ${names} for each key, and message.key.columns is not ` +
     'unique there. Add the primary key to it, delete the topic, and take a new snapshot.',
@@ -42,37 +47,94 @@ const TEXTS: Readonly<Record<GapKind, (names: string, settings: Settings) => str
     'have them. Set REPLICA IDENTITY FULL, and take a new snapshot.',
   truncated: (names) =>
     `Compaction removes a truncate of ${names} that was sent without a key, but not the rows ` +
-    'before it. Delete the topic, and take a new snapshot.',
+    'before it. Take a new snapshot.',
+  skipped: (names, { slot }) =>
+    `Changes of ${names} may be missing, as the slot ${slot} no longer had them. Take a new snapshot.`,
+  kept: (names) =>
+    `After a snapshot, the topic and the copies of ${names} may still have deleted rows`,
 }
 
-const OF_COMPACTION = ['shared', 'unchanged', 'truncated']
+const KINDS: Readonly<Record<GapKind, NoticeKind>> = {
+  added: 'missing-rows',
+  interrupted: 'missing-rows',
+  attached: 'missing-rows',
+  removed: 'stale-rows',
+  emptied: 'stale-rows',
+  renamed: 'wrong-values',
+  keyless: 'unusable-key',
+  ambiguous: 'unusable-key',
+  identity: 'unusable-key',
+  shared: 'unusable-key',
+  unchanged: 'wrong-values',
+  truncated: 'stale-rows',
+  skipped: 'missing-rows',
+  kept: 'stale-rows',
+}
 
-/** Returns one warning for each kind of gap, when all changes before `sentLsn` are sent. */
+export const OF_COMPACTION = ['shared', 'unchanged', 'truncated']
+/** Mending these gaps gives the records other keys. */
+const OF_KEY = ['keyless', 'ambiguous', 'shared']
+
+const isKnown = (kind: string): kind is GapKind => Object.hasOwn(KINDS, kind)
+
+/** Returns one notice for each kind of gap, when all changes before `sentLsn` are sent. */
 export function warningsOfGaps(
-  settings: Settings,
-  feeds: Iterable<Feed>,
+  stale: StaleRows,
+  feeds: readonly Feed[],
   sentLsn: number,
   isCompacted: (feed: Feed) => boolean,
-): string[] {
+): Notice[] {
+  const { settings } = stale
   const isShown = (feed: Feed, kind: string) => {
     if (feed.sentAs !== feed.oid) return kind === 'removed' && isCopied(settings, feed)
     // The log may still bring the truncate.
     if (kind === 'emptied') return feed.filesLsn <= sentLsn
     return !OF_COMPACTION.includes(kind) || isCompacted(feed)
   }
-  const all = [...feeds].flatMap((feed) =>
+  const all = feeds.flatMap((feed) =>
     feed.gaps.flatMap((gap) => {
-      const kind = kindOf(gap)
-      const part = gap.slice(kind.length + 1)
+      const [kind, part] = [kindOf(gap), partOf(gap)]
       const isColumn = kind === 'renamed' || kind === 'unchanged'
       const whole = isColumn ? `${nameOf(feed)}.${part}` : `${part} of ${nameOf(feed)}`
-      const name = part === '' ? nameOf(feed) : whole
-      return isShown(feed, kind) ? { kind, name } : []
+      const name = part === '' || kind === 'kept' ? nameOf(feed) : whole
+      return isKnown(kind) && isShown(feed, kind) ? { kind, name, feed, gap } : []
     }),
   )
-  const byKind = groupBy(all, ({ kind }) => kind)
-  return Object.entries(TEXTS).flatMap(([kind, text]) => {
-    const names = byKind.get(kind)?.map(({ name }) => name)
-    return names ? text(firstOf(names.sort(), MAX_NAMES), settings) : []
+  const order = Object.keys(KINDS)
+  all.sort((one, other) => order.indexOf(one.kind) - order.indexOf(other.kind))
+  const groups = groupBy(all, ({ kind, gap }) => (kind === 'kept' ? gap : kind))
+  return [...groups.values()].map((group) => {
+    const { kind, gap } = group[0]!
+    const subject = firstOf(group.map(({ name }) => name).sort(), MAX_NAMES)
+    const reason = Object.entries(OBSTACLES).find(([name]) => gap === `kept ${name}`)?.[1]
+    const text = TEXTS[kind](subject, settings) + (reason ? `, as ${reason}.` : '')
+    const hasNewKey = OF_KEY.includes(kind)
+    const withRows = group.filter((one) => hasNewKey || leavesRows(one.gap, stale.keyOf(one.feed)))
+    const { remedy, until } =
+      withRows.length === 0
+        ? { remedy: snapshotSteps(settings), until: UNTIL_SNAPSHOT }
+        : stale.remedyOf(
+            withRows.map(({ feed }) => feed),
+            hasNewKey || kind === 'renamed',
+          )
+    const first = stepsBefore(settings, kind, new Set(group.map(({ feed }) => feed.oid)), feeds)
+    const isMeant = KINDS[kind] === 'stale-rows' && group.every(({ feed }) => stale.areMeant(feed))
+    return noticeOf(isMeant ? 'advice' : KINDS[kind], {
+      subject,
+      text,
+      remedy: [...first, ...remedy],
+      until,
+    })
   })
+}
+
+/** Returns the commands that remove the cause of a gap in the tables with these OIDs. */
+function stepsBefore(settings: Settings, kind: GapKind, oids: Set<number>, all: readonly Feed[]) {
+  const withPartitions = all.filter(({ sentAs }) => sentAs !== null && oids.has(sentAs))
+  if (kind === 'identity' || kind === 'unchanged')
+    return [sqlStep(settings, withPartitions, fullIdentity)]
+  if (!OF_KEY.includes(kind)) return []
+  const tables = withPartitions.filter(({ oid }) => oids.has(oid)).slice(0, MAX_NAMES)
+  const rules = [...tables.map((table) => `${nameOf(table)}:UNIQUE_COLUMNS`), settings.keyColumns]
+  return [updateStep(settings, `message.key.columns=${rules.filter(Boolean).join(';')}`)]
 }

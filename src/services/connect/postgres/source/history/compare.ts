@@ -66,6 +66,18 @@ export function compare(settings: Settings, known: KnownTable, now: Observation)
   return withDoubts(table, hasNewKey ? [...numbers, ...oldKey, ...key] : numbers)
 }
 
+/** Returns the numbers of the key's columns that have got or lost a default, which schemas show. */
+export function redefaultedKeyOf(
+  settings: Settings,
+  known: KnownTable,
+  now: Observation,
+): number[] {
+  const hasDefault = (column?: { version: string }) => column?.version.startsWith('default')
+  return keyNumbersOf(settings, now, now.columns).filter(
+    (number) => hasDefault(known.columns[number - 1]) !== hasDefault(now.columns[number - 1]),
+  )
+}
+
 /** Returns the numbers of the columns that the keys of the table's records have. */
 export function keyNumbersOf(
   { keyRules }: Settings,

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { JsonObject } from '../../../../../base/json/json.ts'
 import { ConnectError } from '../../../errors.ts'
-import type { HistoryEntry } from '../../../plugins/task.ts'
+import type { HistoryEntry, SourceTopics } from '../../../plugins/task.ts'
 import type { Connection } from '../../connection.ts'
 import {
   type Column,
@@ -11,12 +11,16 @@ import {
   type TableName,
 } from '../catalog.ts'
 import { Gaps } from '../gaps/gaps.ts'
+import { isSkippedTruncate } from '../losses.ts'
 import type { Progress } from '../progress.ts'
-import { captures } from '../settings.ts'
+import { captures, topicOf } from '../settings.ts'
+import { OBSTACLES, type Obstacle } from '../stale/obstacles.ts'
 import { Table, type TableContext } from '../table.ts'
-import { compare, emptyTableOf, firstKnownOf } from './compare.ts'
+import type { ListedTable } from '../tables.ts'
+import { compare, emptyTableOf, firstKnownOf, keyNumbersOf, redefaultedKeyOf } from './compare.ts'
 import { checkHidden } from './hidden-columns.ts'
 import {
+  type Doubt,
   isKnownTable,
   type KnownColumn,
   type KnownTable,
@@ -25,8 +29,10 @@ import {
 } from './known-table.ts'
 import { afterChange, candidatesOf } from './logged-columns.ts'
 import { withLostInitial } from './lost-initial.ts'
-import { observe } from './table-states.ts'
+import { hasEmptyFiles, observe } from './table-states.ts'
 import { warningsOfHistory } from './warnings.ts'
+
+type Context = TableContext & { readonly topics: SourceTopics }
 
 /** Beyond this many for a table, a warning lasts only until the task ends. */
 const MAX_KEPT_WARNINGS = 50
@@ -39,7 +45,7 @@ export class TableHistory {
   /** This connection is never in a transaction, so no observation is older than the one before. */
   readonly connection: Connection
   readonly gaps: Gaps
-  readonly #context: TableContext
+  readonly #context: Context
   readonly #progress: Progress
   readonly #database: string
   readonly #tables = new Map<number, KnownTable>()
@@ -50,7 +56,7 @@ export class TableHistory {
   #sentLsn = 0
 
   constructor(
-    context: TableContext,
+    context: Context,
     progress: Progress,
     connection: Connection,
     { database, version }: { database: string; version: number },
@@ -68,8 +74,11 @@ export class TableHistory {
       else throw new ConnectError('A later release has stored the tables. Run that release again.')
     }
     this.#hasListed = this.#tables.size > 0
-    const { settings } = context
-    this.gaps = new Gaps({ settings, progress, connection, version, store: this.#store }, ofGaps)
+    const { settings, topics } = context
+    this.gaps = new Gaps(
+      { settings, topics, progress, connection, version, store: this.#store },
+      ofGaps,
+    )
   }
 
   get hasChanges(): boolean {
@@ -84,11 +93,13 @@ export class TableHistory {
   }
 
   /** Checks all tables, and forgets the dropped ones that have no changes after `sentLsn`. */
-  async checkAll(all: readonly TableName[], sentLsn: number): Promise<void> {
+  async checkAll(all: readonly ListedTable[], sentLsn: number): Promise<void> {
+    this.gaps.stale.listed = new Map(all.map((table) => [table.oid, table]))
     this.#sentLsn = sentLsn
     const captured = all.filter((table) => captures(this.#context.settings, table))
     await this.check([...new Set([...captured.map(({ oid }) => oid), ...this.#tables.keys()])])
     this.#hasListed = true
+    await this.#clearEmpty(captured)
     for (const { oid, columns } of this.#tables.values()) {
       if (columns.some(({ droppedLsn }) => (droppedLsn ?? Infinity) > sentLsn)) continue
       this.#tables.delete(oid)
@@ -98,7 +109,8 @@ export class TableHistory {
 
   /** Compares these tables in the catalog with what is remembered of them. */
   async check(oids: readonly number[]): Promise<void> {
-    const { settings } = this.#context
+    const { settings, topics } = this.#context
+    const reused = await this.#withOldTopics(oids.filter((oid) => !this.#tables.has(oid)))
     const observations = await observe(this.connection, oids)
     const hasNew = oids.some((oid) => !this.#tables.has(oid))
     const names = new Set(hasNew ? [...this.#tables.values()].map(nameOf) : [])
@@ -107,8 +119,11 @@ export class TableHistory {
       if (known === undefined && !now.exists) continue
       if (known === undefined && !this.#hasListed) this.#set(firstKnownOf(settings, now))
       else this.#set(compare(settings, known ?? emptyTableOf(now), now))
+      const rekeyed = known && topics.hasKeySchemas ? redefaultedKeyOf(settings, known, now) : []
+      if (rekeyed.length > 0) this.#update(now.oid, (table) => withDoubts(table, rekeyed))
       // The topic still has the rows of the table that had this name before.
-      if (known === undefined && names.has(nameOf(now))) this.doubtAll(now.oid)
+      if (known === undefined && (names.has(nameOf(now)) || reused.has(now.oid)))
+        this.doubtAll(now.oid)
     }
   }
 
@@ -122,12 +137,15 @@ export class TableHistory {
     )
   }
 
-  /** Keeps a warning about a table's events until a snapshot has sent that table again. */
-  keepWarning(oid: number, message: string): void {
+  /** Keeps a warning until a snapshot has sent its table again. Returns false if it cannot. */
+  keepWarning(oid: number, message: string): boolean {
     const table = this.#tables.get(oid)
-    if (!table || (table.doubts.includes(message) && !table.resending.includes(message))) return
-    const count = table.doubts.filter((doubt) => typeof doubt === 'string').length
-    if (count < MAX_KEPT_WARNINGS) this.#set(withDoubts(table, [message]))
+    if (table === undefined) return false
+    if (table.doubts.includes(message) && !table.resending.includes(message)) return true
+    const hasRoom =
+      table.doubts.filter((doubt) => typeof doubt === 'string').length < MAX_KEPT_WARNINGS
+    if (hasRoom) this.#set(withDoubts(table, [message]))
+    return hasRoom
   }
 
   /** Notes that a snapshot, which holds the table's lock, is about to read its first row. */
@@ -140,6 +158,17 @@ export class TableHistory {
       const resending = table.doubts.filter((doubt) => typeof doubt === 'string' || isRead(doubt))
       return { ...table, resending }
     })
+  }
+
+  /** Notes why that snapshot cannot delete the stale rows, if the topic should have any. */
+  keepStale(listed: TableName, obstacle: Obstacle): void {
+    const table = this.#tables.get(listed.oid)
+    if (table === undefined || this.gaps.stale.areMeant(table)) return
+    if (this.#context.settings.deletesStale && obstacle !== 'off') {
+      this.#progress.log(`Deleted rows of ${nameOf(listed)} may remain, as ${OBSTACLES[obstacle]}.`)
+    }
+    const hasStaleRows = table.resending.some((doubt) => this.#leavesRows(table, doubt))
+    this.gaps.keepStale(listed.oid, obstacle, hasStaleRows)
   }
 
   /** Notes that the next batch has the last row of that snapshot. */
@@ -207,6 +236,44 @@ export class TableHistory {
     return table
   }
 
+  /** Resolves to those of these new tables whose own topics have records, as of a dropped table. */
+  async #withOldTopics(oids: readonly number[]): Promise<Set<number>> {
+    const { settings, topics } = this.#context
+    if (!this.#hasListed || oids.length === 0) return new Set()
+    const own = (await observe(this.connection, oids))
+      .map((table) => ({ oid: table.oid, topic: topicOf(settings, table) }))
+      .filter(({ topic }) => isDeepStrictEqual(topics.destinationsOf(topic), [topic]))
+    const unwritten = await topics.unwritten(own.map(({ topic }) => topic))
+    return new Set(own.flatMap(({ oid, topic }) => (unwritten.has(topic) ? [] : oid)))
+  }
+
+  /** Whether a doubt means that the topic may have rows under keys that the table lacks. */
+  #leavesRows(table: KnownTable, doubt: Doubt): boolean {
+    if (typeof doubt === 'string') return isSkippedTruncate(doubt)
+    return keyNumbersOf(this.#context.settings, table, liveColumnsOf(table)).includes(doubt)
+  }
+
+  /** Ends the doubts about the columns of empty tables, where ALTER TABLE has changed no row. */
+  async #clearEmpty(captured: readonly TableName[]): Promise<void> {
+    const { settings, topics } = this.#context
+    for (const { oid } of captured) {
+      const table = this.#tables.get(oid)
+      if (table === undefined) continue
+      const ofColumns = table.doubts.filter((doubt) => typeof doubt === 'number')
+      if (ofColumns.length === 0 && !liveColumnsOf(table).some(({ isUnsent }) => isUnsent)) continue
+      if (!(await hasEmptyFiles(this.connection, oid))) continue
+      const hasOldKeys = ofColumns.some((doubt) => this.#leavesRows(table, doubt))
+      if (hasOldKeys && (await topics.unwritten([topicOf(settings, table)])).size === 0) continue
+      if (this.#tables.get(oid) !== table) continue
+      const columns = table.columns.map((column) => ({ ...column, isUnsent: false }))
+      this.#set({
+        ...table,
+        columns,
+        doubts: table.doubts.filter((one) => typeof one === 'string'),
+      })
+    }
+  }
+
   #update(oid: number, change: (table: KnownTable) => KnownTable): void {
     const table = this.#tables.get(oid)
     if (table !== undefined) this.#set(change(table))
@@ -216,8 +283,7 @@ export class TableHistory {
     const { oid } = table
     if (!isDeepStrictEqual(table, this.#tables.get(oid))) this.#store({ table: oid }, table)
     this.#tables.set(oid, table)
-    const warnings = warningsOfHistory(this.#context.settings, table, this.#sentLsn)
-    this.#progress.warnOfHistory(oid, warnings)
+    this.#progress.warnOf(oid, warningsOfHistory(this.gaps.stale, table, this.#sentLsn))
   }
 
   readonly #store = (of: JsonObject, value: JsonObject | null): void => {

@@ -1,6 +1,6 @@
 /** Reads the facts of the catalog that show whether a table has been altered. */
 import type { Connection } from '../../connection.ts'
-import { sqlStateOf } from '../../failures.ts'
+import { LOCKED, sqlStateOf } from '../../failures.ts'
 import { jsonRows, keyQuery } from '../catalog.ts'
 import { MAX_INITIAL_LENGTH } from '../header-writer.ts'
 import { END_LSN } from '../server-state.ts'
@@ -81,6 +81,16 @@ const OBSERVATIONS = `
 
 export function observe(connection: Connection, oids: readonly number[]): Promise<Observation[]> {
   return jsonRows<Observation>(connection, OBSERVATIONS, [oids])
+}
+
+/** Resolves to whether a table's files are empty, or to false if it is locked or gone. */
+export async function hasEmptyFiles(connection: Connection, oid: number): Promise<boolean> {
+  const query = `select sum(pg_relation_size(oid)) as bytes
+    from unnest(array(select relid::oid from pg_partition_tree($1::oid)) || $1::oid) as oid`
+  const [row] = await connection
+    .query(query, [oid])
+    .catch((error: unknown) => (sqlStateOf(error) === LOCKED ? [] : Promise.reject(error)))
+  return row?.['bytes'] === '0'
 }
 
 /** Returns an id of the database, since another one may use the same OIDs for its tables. */

@@ -1,5 +1,10 @@
+import type { NoticeKind } from '../../../../notices/kinds.ts'
+import { type Notice, noticeOf } from '../../../../notices/notice.ts'
 import { nameOf, namesOfColumn } from '../catalog.ts'
-import { captures, type Settings } from '../settings.ts'
+import { isSkippedTruncate, noticeOfLoss } from '../losses.ts'
+import { excluding, snapshotSteps, UNTIL_SNAPSHOT, updateStep } from '../remedies.ts'
+import { captures } from '../settings.ts'
+import type { StaleRows } from '../stale/stale-rows.ts'
 import { firstOf } from '../tables.ts'
 import { keyNumbersOf } from './compare.ts'
 import { exposureMessage } from './hidden-columns.ts'
@@ -8,40 +13,64 @@ import { type KnownColumn, type KnownTable, liveColumnsOf } from './known-table.
 const MAX_COLUMNS = 50
 
 /** Returns what the status says of a table, when all changes before `sentLsn` are sent. */
-export function warningsOfHistory(
-  settings: Settings,
-  table: KnownTable,
-  sentLsn: number,
-): string[] {
+export function warningsOfHistory(stale: StaleRows, table: KnownTable, sentLsn: number): Notice[] {
+  const { settings } = stale
   const live = liveColumnsOf(table)
   if (live.length === 0 || !captures(settings, table)) return []
   const key = keyNumbersOf(settings, table, live)
   const fullNameOf = ({ name }: KnownColumn) => `${nameOf(table)}.${name}`
   const isSent = (column: KnownColumn) =>
     key.includes(column.number) || settings.columns.has(fullNameOf(column))
-  const about = (columns: readonly KnownColumn[], text: (names: string) => string) => {
-    const names = columns.filter(isSent).map(fullNameOf)
-    return names.length === 0 ? [] : [text(firstOf(names, MAX_COLUMNS))]
+  const about = (
+    kind: NoticeKind,
+    columns: readonly KnownColumn[],
+    partsOf: (names: string) => Pick<Notice, 'text' | 'remedy' | 'until'>,
+  ) => {
+    const subject = firstOf(columns.filter(isSent).map(fullNameOf), MAX_COLUMNS)
+    return subject === '' ? [] : [noticeOf(kind, { subject, ...partsOf(subject) })]
   }
+  const doubted = table.doubts.flatMap((doubt) => live.filter(({ number }) => number === doubt))
   const hasOldKeys = key.some((number) => table.doubts.includes(number))
+  // All columns are in doubt after the table was renamed or replaced, which may keep its key.
+  const hasNewKey = hasOldKeys && doubted.length < live.length
+  const unsent = live.filter(({ isUnsent, seenLsn }) => isUnsent && seenLsn <= sentLsn)
+  const ofHidden = (column: KnownColumn, old: string) =>
+    about('missing-column', [column], (name) => {
+      const isExcluded = settings.columns.excludes(old)
+      const pair = isExcluded ? excluding(settings, [name]) : `MASK_KEY=OTHER_COLUMNS,${name}`
+      return {
+        text: exposureMessage(settings, old, namesOfColumn(table, { name: column.name! })),
+        remedy: [updateStep(settings, pair)],
+        until: 'the config hides the new name, or no longer has the former one',
+      }
+    })
+  const ofLoss = (text: string) => {
+    const subject = nameOf(table)
+    const kind = stale.areMeant(table) ? 'advice' : 'stale-rows'
+    if (isSkippedTruncate(text))
+      return noticeOf(kind, { subject, text, ...stale.remedyOf([table]) })
+    const column = table.columns.map(fullNameOf).find((name) => text.includes(` ${name} `))
+    return noticeOfLoss(settings, column ?? `${subject}.COLUMN`, text)
+  }
   return [
-    ...live
-      .filter((column) => column.hiddenAs !== null && isSent(column))
-      .map(({ hiddenAs, name }) =>
-        exposureMessage(settings, hiddenAs!, namesOfColumn(table, { name: name! })),
-      ),
-    ...about(
-      table.doubts.flatMap((doubt) => live.filter(({ number }) => number === doubt)),
-      (names) =>
+    ...live.flatMap((column) =>
+      column.hiddenAs === null ? [] : ofHidden(column, column.hiddenAs),
+    ),
+    ...about('wrong-values', doubted, (names) => ({
+      text:
         `After ALTER TABLE, older rows may have values in ${names} that no event has sent. ` +
         `Take a new snapshot of the table.${hasOldKeys ? ' Empty its copies first, as they may have rows under former keys.' : ''}`,
-    ),
-    ...about(
-      live.filter(({ isUnsent, seenLsn }) => isUnsent && seenLsn <= sentLsn),
-      (names) =>
+      remedy: snapshotSteps(settings),
+      until: UNTIL_SNAPSHOT,
+      ...(hasOldKeys && stale.remedyOf([table], hasNewKey)),
+    })),
+    ...about('missing-column', unsent, (names) => ({
+      text:
         `No event has had ${names} yet, so copies lack the default that ALTER TABLE has given ` +
         'the rows. The next insert or update in the table sends it.',
-    ),
-    ...table.doubts.filter((doubt) => typeof doubt === 'string'),
+      remedy: snapshotSteps(settings),
+      until: 'an insert, an update or a snapshot has sent a row of the table',
+    })),
+    ...table.doubts.filter((doubt) => typeof doubt === 'string').map(ofLoss),
   ]
 }

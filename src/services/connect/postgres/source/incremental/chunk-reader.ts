@@ -101,6 +101,7 @@ export class ChunkReader {
     if (before !== range && filter === 'true') {
       this.#source.history.beginSnapshot(table.description)
       this.#source.history.gaps.beginSnapshot(this.listed.oid)
+      this.#source.history.keepStale(this.listed, 'off')
     }
     const { columns, through, last } = before
     if (last === undefined) return { table, rows: [], before, after: before }

@@ -9,7 +9,7 @@ import { captures } from '../settings.ts'
 import { listTables } from '../tables.ts'
 import { keyOf } from './chunk.ts'
 import { ChunkReader, type Read } from './chunk-reader.ts'
-import { afterSignal } from './requests.ts'
+import { afterSignal, noticeOfSignal } from './requests.ts'
 
 const RETRY_MS = 900
 const MAX_MOVED = 100
@@ -146,7 +146,8 @@ export class IncrementalSnapshot {
     const name = this.#reader
       ? nameOf(this.#reader.listed)
       : `table ${this.#state.tables[0]?.table}`
-    this.#source.warn(`The incremental snapshot of ${name} has failed. ${reason}`)
+    const text = `The incremental snapshot of ${name} has failed. ${reason}`
+    this.#source.warn(noticeOfSignal(this.#source.settings, name, text))
     this.#endTable()
   }
 

@@ -1,8 +1,10 @@
+import { type Notice, noticeOf } from '../../../../notices/notice.ts'
 import { shortenText } from '../../../plugins/values.ts'
 import type { Connection } from '../../connection.ts'
 import { nameOf } from '../catalog.ts'
 import type { Incremental, RequestedTable } from '../offset.ts'
-import { captures } from '../settings.ts'
+import { snapshotSteps, UNTIL_RESTART } from '../remedies.ts'
+import { captures, type Settings } from '../settings.ts'
 import type { Row, TableContext } from '../table.ts'
 import { type ListedTable, listTables } from '../tables.ts'
 import { type Selection, selectionOf } from './signals.ts'
@@ -45,11 +47,17 @@ export async function afterSignal(
     throw new SyntaxError('too many tables wait for their snapshots')
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    warn(
-      `The signal ${JSON.stringify(shortenText(`${id}`))} is ignored: ${shortenText(error.message)}.`,
-    )
+    const name = JSON.stringify(shortenText(`${id}`))
+    const text = `The signal ${name} is ignored: ${shortenText(error.message)}.`
+    warn(noticeOfSignal(settings, `${settings.signalTable}`, text))
     return state
   }
+}
+
+/** Returns the notice of a failed signal. Except with no_data, missing rows have their own. */
+export function noticeOfSignal(settings: Settings, subject: string, text: string): Notice {
+  const kind = settings.snapshotMode === 'no_data' ? 'missing-rows' : 'advice'
+  return noticeOf(kind, { subject, text, remedy: snapshotSteps(settings), until: UNTIL_RESTART })
 }
 
 function chosenOf(
