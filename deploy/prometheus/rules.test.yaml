@@ -225,6 +225,42 @@ tests:
             exp_annotations: { summary: stuck is 11m 0s behind on t. }
       - { alertname: OttlaConsumerLag, eval_time: 14m, exp_alerts: [] }
 
+  - name: a lake sink that waits for the hour has no lag, but a slow one has
+    interval: 1m
+    input_series:
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="connect-hourly",topic="t"}
+        values: 0+60x20
+      - series: ottla_connector_lag_records{job="ottla",instance="a",connector="hourly"}
+        values: 5+100x20
+      - series: ottla_connector_progress{job="ottla",instance="a",connector="hourly",figure="scheduledOffsets"}
+        values: 0+100x20
+      - series: ottla_connector_read_records_total{job="ottla",instance="a",connector="hourly"}
+        values: 0+100x20
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="connect-slow",topic="t"}
+        values: 0+60x20
+      - series: ottla_connector_lag_records{job="ottla",instance="a",connector="slow"}
+        values: 0+100x20
+      - series: ottla_connector_progress{job="ottla",instance="a",connector="slow",figure="scheduledOffsets"}
+        values: 0+10x20
+      - series: ottla_connector_read_records_total{job="ottla",instance="a",connector="slow"}
+        values: 0+10x20
+      - series: ottla_consumergroup_lag_seconds{job="ottla",instance="a",consumergroup="connect-unscheduled",topic="t"}
+        values: 0+60x20
+      - series: ottla_connector_lag_records{job="ottla",instance="a",connector="unscheduled"}
+        values: 0+1x20
+      - series: ottla_connector_progress{job="ottla",instance="a",connector="unscheduled",figure="scheduledOffsets"}
+        values: 0x20
+      - series: ottla_connector_read_records_total{job="ottla",instance="a",connector="unscheduled"}
+        values: 0+100x20
+    alert_rule_test:
+      - alertname: OttlaConsumerLag
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: ottla, consumergroup: connect-slow, topic: t, severity: warning }
+            exp_annotations: { summary: connect-slow is 20m 0s behind on t. }
+          - exp_labels: { job: ottla, consumergroup: connect-unscheduled, topic: t, severity: warning }
+            exp_annotations: { summary: connect-unscheduled is 20m 0s behind on t. }
+
   - name: a backup that is out of date raises an alert
     interval: 1m
     input_series:

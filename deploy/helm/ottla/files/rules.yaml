@@ -201,6 +201,16 @@ groups:
         annotations:
           summary: The backup of {{ $labels.job }} in its bucket is out of date. The log says why.
 
+      # A lake sink commits when its files end, which may be once an hour. It is on schedule while
+      # the rest of its lag is no more than it reads in five minutes.
+      - record: ottla:group_on_schedule
+        expr: |
+          label_replace(max by (job, connector) (
+            ottla_connector_lag_records{job="ottla"}
+              - ignoring (figure) (ottla_connector_progress{figure="scheduledOffsets"} > 0)
+              <= increase(ottla_connector_read_records_total[5m])
+          ), "consumergroup", "connect-$1", "connector", "(.*)")
+
       # The coordinator of a group moves, and for a scrape or two no node may report the group.
       # Kafka's console consumer commits nothing in the groups that it names itself.
       - alert: OttlaConsumerLag
@@ -208,6 +218,7 @@ groups:
           max by (job, consumergroup, topic) (last_over_time(ottla_consumergroup_lag_seconds{
             job="ottla", consumergroup!~"console-consumer-[0-9]+"
           }[2m])) > 300
+            unless on (job, consumergroup) last_over_time(ottla:group_on_schedule[2m])
             or on (consumergroup, topic)
               ottla:kept_alerts{job="ottla", alertname="OttlaConsumerLag"}
         for: 5m

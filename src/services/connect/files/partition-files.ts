@@ -89,6 +89,12 @@ export class PartitionFiles {
     return this.#open?.count ?? 0
   }
 
+  /** The offsets that have been read, and only wait for the scheduled end of their files. */
+  get scheduledOffsets(): number {
+    const open = this.#open
+    return open && Number.isFinite(open.dueMs) ? (this.#next ?? open.first) - open.first : 0
+  }
+
   /** All records below this position are stored, once the ended files are uploaded. */
   get position(): Position | undefined {
     const offset = this.#recovery?.first ?? this.#open?.first ?? this.#next

@@ -133,8 +133,9 @@ class FileSink implements SinkTask {
       for (const files of all) files.endIfDue(nowMs)
       await this.#storeEnded()
       const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
+      const scheduledOffsets = all.reduce((sum, files) => sum + files.scheduledOffsets, 0)
       const notices = [...this.#unchanged.notices, ...this.#shared.notices, ...this.#untagged]
-      this.#context.report({ ...this.#written, waitingRecords, notices })
+      this.#context.report({ ...this.#written, waitingRecords, scheduledOffsets, notices })
       return all.flatMap(({ position }) => position ?? [])
     })
   }
