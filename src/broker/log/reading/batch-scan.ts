@@ -10,6 +10,7 @@ import {
   magicOf,
   sizeOf,
 } from '../../../records/batch.ts'
+import { verifyBatches } from '../../../records/verify-batches.ts'
 
 /**
  * Called with a batch at index `at` of `bytes`, which is what was read of the file, and at
@@ -59,30 +60,34 @@ export function nextHeader(file: DiskFile, bytes: Buffer, at: number, position: 
  * Visits the batches in [start, end) of a segment. Stops at the first position without a complete
  * batch, at a wrong checksum (with `checkCrc`), or when `visit` returns false, and returns that
  * position. Without `checkCrc`, `bytes` is only guaranteed to contain the header, and the whole of
- * control batches.
+ * control batches. With 'together', small batches share a call of the checksum. The first read
+ * goes to `firstWindow`, if the caller has one.
  */
 export async function scanBatches(
   file: Pick<DiskFile, 'read'>,
   start: number,
   end: number,
-  checkCrc: boolean,
+  checkCrc: boolean | 'together',
   visit: VisitBatch,
-  firstWindowBytes = FIRST_WINDOW_BYTES,
+  firstWindow?: Buffer,
 ): Promise<number> {
-  let window = Buffer.allocUnsafe(Math.min(firstWindowBytes, Math.max(0, end - start)))
+  let window =
+    firstWindow ?? Buffer.allocUnsafe(Math.min(FIRST_WINDOW_BYTES, Math.max(0, end - start)))
   let position = start
   while (end - position >= HEADER_BYTES) {
     const wanted = Math.min(window.length, end - position)
     const filled = await file.read(window.subarray(0, wanted), position)
     const bytes = window.subarray(0, filled)
     let at = 0
+    let verifiedTo = 0
     let needed = HEADER_BYTES
     while (filled - at >= HEADER_BYTES && isPlausibleHeader(bytes, at)) {
       const size = sizeOf(bytes, at)
       if (size > end - position - at) return position + at
       needed = checkCrc || isControl(bytes, at) ? size : HEADER_BYTES
       if (needed > filled - at) break
-      if (checkCrc && !hasValidCrc(bytes, at)) return position + at
+      if (checkCrc === 'together' && at === verifiedTo) verifiedTo = verifyBatches(bytes, at)
+      if (checkCrc && at >= verifiedTo && !hasValidCrc(bytes, at)) return position + at
       if (!visit(bytes, at, position + at)) return position + at
       at += size
       needed = HEADER_BYTES

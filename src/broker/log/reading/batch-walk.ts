@@ -9,6 +9,7 @@ import {
   sizeOf,
   stampOffset,
 } from '../../../records/batch.ts'
+import { verifyBatches } from '../../../records/verify-batches.ts'
 import type { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
 import type { Segment } from '../segments/segment.ts'
 import { isPlausibleHeader, nextHeader, overlapsNext } from './batch-scan.ts'
@@ -84,6 +85,7 @@ export function walk(
   const { offset, upperOffset, maxBytes, oversizeFirst } = request
   const end = bytes.length
   let at = 0
+  let verifiedTo = 0
   let start = -1
   let startOffset = fromOffset ?? segment.baseOffset
   let expected = startOffset
@@ -131,7 +133,8 @@ export function walk(
       if (start < 0) neededBytes = size
       break
     }
-    if (!hasValidCrc(bytes, at)) {
+    if (at >= verifiedTo) verifiedTo = verifyBatches(bytes, at, at + maxBytes - taken)
+    if (at === verifiedTo) {
       if (start < 0) throw new BatchDamage(segment, position + at)
       moreToCome = false
       break
@@ -141,12 +144,10 @@ export function walk(
     at += size
     nextOffset = lastOffset + 1
   }
-  const first = position + (start < 0 ? at : start)
-  const last = start < 0 ? first : position + at
   return {
-    start: first,
+    start: position + (start < 0 ? at : start),
     fromOffset: startOffset,
-    end: last,
+    end: position + at,
     nextOffset,
     neededBytes,
     moreToCome,

@@ -30,6 +30,8 @@ import {
 /** Number of segment files examined per turn of the event loop. */
 const REQUESTS_AT_ONCE = 128
 const HEADERS_AT_ONCE_BYTES = 64 * 1024
+/** Beyond this size, a read takes longer than handing it to a thread. */
+const QUICK_READ_BYTES = 256 * 1024
 
 export interface ReaderHost {
   readonly indexIntervalBytes: () => number
@@ -447,7 +449,7 @@ export class LogReader {
     let isFirst = true
     return {
       read: async (target, position) => {
-        const isQuick = isFirst && pace.reads.allowsSync
+        const isQuick = isFirst && target.length <= QUICK_READ_BYTES && pace.reads.allowsSync
         isFirst = false
         if (!isQuick) return file.read(target, position)
         const startMs = env.clock.monotonicMs()

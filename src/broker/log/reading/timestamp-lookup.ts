@@ -1,3 +1,4 @@
+import { bigBuffers, POOLED_FROM_BYTES } from '../../../base/big-buffers.ts'
 import type { DiskFile } from '../../../env/env.ts'
 import {
   baseOffsetOf,
@@ -33,7 +34,8 @@ export interface BatchTime {
 
 /** The part of a segment to search. Its file is open and its indexes are loaded. */
 export interface LookupRange {
-  readonly segment: Pick<Segment, 'writtenBytes' | 'timeIndex' | 'floorPosition'>
+  readonly segment: Pick<Segment, 'writtenBytes' | 'timeIndex' | 'floorPosition'> &
+    Partial<Pick<Segment, 'ceilingPosition'>>
   readonly file: Pick<DiskFile, 'read'>
   /** The first offset to search. */
   readonly fromOffset: number
@@ -50,16 +52,25 @@ export interface LookupRange {
 const nothing: Buffer = Buffer.alloc(0)
 /** A read of this size usually reaches the header of a batch from the index entry before it. */
 const NEAR_BYTES = 8 * 1024
+/** The limit on one read of a search by time. It holds two batches of the usual largest size. */
+const MAX_WINDOW_BYTES = 2 * 1024 * 1024
 
 /** Visits the batches from `start` on. Rejects at a damaged one, whose times mean nothing. */
-async function scanVerified(range: LookupRange, start: number, visit: VisitBatch): Promise<void> {
+async function scanVerified(
+  range: LookupRange,
+  start: number,
+  visit: VisitBatch,
+  window?: Buffer,
+): Promise<void> {
   const { segment, file, damageAt } = range
   const end = segment.writtenBytes
   let goesOn = true
-  const reached = await scanBatches(file, start, end, damageAt !== undefined, (...batch) => {
-    goesOn = visit(...batch)
+  const visitAndNote: VisitBatch = (bytes, at, position) => {
+    goesOn = visit(bytes, at, position)
     return goesOn
-  })
+  }
+  const checkCrc = damageAt === undefined ? false : 'together'
+  const reached = await scanBatches(file, start, end, checkCrc, visitAndNote, window)
   if (damageAt !== undefined && goesOn && reached < end) throw damageAt(reached)
 }
 
@@ -77,7 +88,7 @@ export async function firstBatchTime(range: LookupRange): Promise<BatchTime | un
     return false
   }
   const start = segment.floorPosition(fromOffset)
-  await scanBatches(file, start, segment.writtenBytes, false, visit, NEAR_BYTES)
+  await scanBatches(file, start, segment.writtenBytes, false, visit, Buffer.allocUnsafe(NEAR_BYTES))
   return found
 }
 
@@ -86,13 +97,31 @@ export async function firstRecordAtOrAfter(
   range: LookupRange,
   timestampMs: number,
 ): Promise<TimestampOffset | undefined> {
-  const { segment, file, fromOffset, upperOffset } = range
-  let position = Math.max(positionBefore(segment, timestampMs), segment.floorPosition(fromOffset))
+  const { segment, fromOffset } = range
+  const { before, after } = positionsAround(segment, timestampMs)
+  const start = Math.max(before, segment.floorPosition(fromOffset))
+  const sizeBytes = Math.min(Math.max(after - start, NEAR_BYTES), MAX_WINDOW_BYTES)
+  const memory = bigBuffers.take(Math.max(sizeBytes, POOLED_FROM_BYTES))
+  try {
+    return await searchFrom(range, start, timestampMs, memory.subarray(0, sizeBytes))
+  } finally {
+    bigBuffers.release(memory)
+  }
+}
+
+async function searchFrom(
+  range: LookupRange,
+  start: number,
+  timestampMs: number,
+  window: Buffer,
+): Promise<TimestampOffset | undefined> {
+  const { file, fromOffset, upperOffset } = range
+  let position = start
   for (;;) {
     let candidate = -1
     let size = 0
     let batch = nothing
-    await scanVerified(range, position, (bytes, at, found) => {
+    const visit: VisitBatch = (bytes, at, found) => {
       if (baseOffsetOf(bytes, at) >= upperOffset) return false
       if (lastOffsetOf(bytes, at) < fromOffset || maxTimestampOf(bytes, at) < timestampMs)
         return true
@@ -100,7 +129,8 @@ export async function firstRecordAtOrAfter(
       size = sizeOf(bytes, at)
       batch = bytes.subarray(at, at + size)
       return false
-    })
+    }
+    await scanVerified(range, position, visit, position === start ? window : undefined)
     if (candidate < 0) return undefined
     if (batch.length < size) {
       batch = Buffer.allocUnsafe(size)
@@ -113,13 +143,21 @@ export async function firstRecordAtOrAfter(
   }
 }
 
-/** Returns a position at or before the first batch with this timestamp or a later one. */
-function positionBefore(segment: LookupRange['segment'], timestampMs: number): number {
-  const { timeIndex } = segment
-  const earlier = timeIndex?.countEarlier(timestampMs) ?? 0
-  if (timeIndex === undefined || earlier === 0) return 0
+/**
+ * Returns positions around the first batch with this timestamp or a later one. `after` only sizes
+ * the first read, so a wrong one does no harm.
+ */
+function positionsAround(
+  segment: LookupRange['segment'],
+  timestampMs: number,
+): { before: number; after: number } {
+  const { timeIndex, writtenBytes } = segment
+  if (timeIndex === undefined) return { before: 0, after: 0 }
+  const earlier = timeIndex.countEarlier(timestampMs)
   // Up to the batch of this entry, no timestamp is larger than that of the entry.
-  return segment.floorPosition(timeIndex.offsetAt(earlier - 1))
+  const before = earlier === 0 ? 0 : segment.floorPosition(timeIndex.offsetAt(earlier - 1))
+  if (earlier === timeIndex.count) return { before, after: writtenBytes }
+  return { before, after: segment.ceilingPosition?.(timeIndex.offsetAt(earlier) + 1) ?? 0 }
 }
 
 function firstMatch(

@@ -631,7 +631,7 @@ describe('lookups by timestamp', () => {
 
   it.each([
     ['small', 100, 1],
-    ['large', 300_000, 2],
+    ['large', 300_000, 1],
   ])('read the file of a %s batch as rarely as possible', async (_size, valueBytes, expected) => {
     let reads = 0
     class CountingDisk extends MemoryDisk {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { type FilePart, inMemory } from '#protocol'
 import { othersTurn } from '../../../../src/env/pause.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
@@ -87,6 +87,33 @@ describe('a look-up by time', () => {
     await expect(lookUp()).rejects.toThrow('damaged batch')
     await expect(log.lookups.offsetOfMaxTimestamp(log.logEndOffset)).rejects.toThrow('damaged')
     expect(log.firstDamagedOffset).toBe(0)
+  })
+
+  it('is not failed by damage behind the wanted batch', async () => {
+    const { disk, log, batchBytes } = await written(10)
+    disk.flipBit(SEGMENT, 4 * batchBytes - 3, 1)
+    const found = await log.lookups.offsetForTimestamp(NOW_MS + 2_000, log.logEndOffset)
+    expect([found?.offset, log.damage]).toEqual([8, []])
+  })
+
+  it.each([
+    [2_000, 'readSync'],
+    [100_000, 'read'],
+  ] as const)('reads two batches with values of %i bytes in one %s', async (valueBytes, call) => {
+    const { log, batchBytes } = await written(valueBytes)
+    const { open } = log.locate(0, 1 << 20, log.logEndOffset, true)!.chunks[0] as FilePart
+    const { calls } = vi.spyOn(open(), call).mock
+    const found = await log.lookups.offsetForTimestamp(NOW_MS + 3_000, log.logEndOffset)
+    expect(found?.offset).toBe(12)
+    expect(calls.map(([target]) => target.length)).toEqual([2 * batchBytes])
+  })
+
+  it.each([100_000, 600_000])('runs beside others, with values of %i bytes', async (valueBytes) => {
+    const { log } = await written(valueBytes, { 'max.message.bytes': '3000000' })
+    const lookUp = (second: number) =>
+      log.lookups.offsetForTimestamp(NOW_MS + 1_000 * second, log.logEndOffset)
+    const found = await Promise.all([5, 0, 7, 2].map(lookUp))
+    expect(found.map((each) => each?.offset)).toEqual([20, 0, 28, 8])
   })
 })
 
