@@ -7,9 +7,9 @@
  */
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Kafka, logLevel } from 'kafkajs'
 import { median, printLine } from './measuring.ts'
-import { measureOpening, measureStart, startOttla } from './processes.ts'
+import { measureOpening, measureStart } from './processes.ts'
+import { firstMessageMs } from './time-to-message.ts'
 
 const { values: options, positionals: checkouts } = parseArgs({
   allowPositionals: true,
@@ -20,34 +20,12 @@ const { values: options, positionals: checkouts } = parseArgs({
 })
 const rounds = Number(options.rounds)
 
-async function firstMessageMs(main?: string): Promise<number> {
-  const began = performance.now()
-  const server = await startOttla({ memory: true, node: options.node, main })
-  const brokers = [`${server.host}:${server.port}`]
-  const kafka = new Kafka({ brokers, logLevel: logLevel.ERROR })
-  const producer = kafka.producer()
-  const consumer = kafka.consumer({ groupId: 'first' })
-  try {
-    await producer.connect()
-    await producer.send({ topic: 'first', messages: [{ value: 'message' }] })
-    await consumer.connect()
-    await consumer.subscribe({ topic: 'first', fromBeginning: true })
-    await new Promise<void>((consumed, reject) => {
-      consumer.run({ eachMessage: async () => consumed() }).catch(reject)
-    })
-    return performance.now() - began
-  } finally {
-    await Promise.all([producer.disconnect(), consumer.disconnect()])
-    await server.stop()
-  }
-}
-
 async function compare(): Promise<void> {
   const builds = ['.', ...checkouts].map((checkout) => ({ checkout, times: [] as number[] }))
   // The round before the first fills the compile caches.
   for (let round = -1; round < rounds; round++) {
     for (const { checkout, times } of round % 2 === 0 ? builds : builds.toReversed()) {
-      const ms = await firstMessageMs(resolve(checkout, 'dist/main.js'))
+      const ms = await firstMessageMs(options.node, resolve(checkout, 'dist/main.js'))
       if (round >= 0) times.push(ms)
     }
   }
@@ -58,14 +36,14 @@ async function compare(): Promise<void> {
 }
 
 async function measure(): Promise<void> {
-  await firstMessageMs() // fills the compile caches, which a new installation does not have
+  await firstMessageMs(options.node) // fills the compile caches, which a new installation does not have
   const messages: number[] = []
   const listening: number[] = []
   const baseline: number[] = []
   const ready: number[] = []
   const resident: number[] = []
   for (let round = 0; round < rounds; round++) {
-    messages.push(await firstMessageMs())
+    messages.push(await firstMessageMs(options.node))
     const start = await measureStart('ottla', options.node)
     ready.push(start.ms)
     listening.push(await measureOpening('ottla', options.node))

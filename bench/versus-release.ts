@@ -1,29 +1,43 @@
-// npx tsx bench/versus-release.ts CHECKOUT|MAIN.js [ROUNDS]
+// npx tsx bench/versus-release.ts [--rounds 5] [CHECKOUT|MAIN.js…]
 //
-// Compares this build with that in another checkout: start, idle memory, and the broker's processor
-// time per request. Both take turns, in alternating order. Exits with 1 if a ratio is above 1.1.
+// Compares this build with every release, or with the given builds: start, first message, idle
+// memory, and the broker's processor time per request. All take turns, in alternating order. Each
+// figure is judged against the build that is best at it, so that small losses cannot add up from
+// release to release. Exits with 1 if a ratio is above 1.1.
 import { resolve } from 'node:path'
-import { median } from './measuring.ts'
+import { parseArgs } from 'node:util'
+import { RELEASES } from '../test/releases/archives.ts'
 import { generate, measureStart, startOttla } from './processes.ts'
+import { againstBest, builtRelease } from './releases.ts'
 import { type Scenario, scenarios } from './scenarios.ts'
+import { firstMessageMs } from './time-to-message.ts'
 
 const SCENARIOS = ['produce-tiny', 'produce-tiny-d5', 'fetch-64k']
 const STARTS_PER_ROUND = 5
 const MAX_RATIO = 1.1
 
-const [, , checkout, roundsText = '5'] = process.argv
-if (checkout === undefined) throw new Error('expected the folder of a built checkout')
-const rounds = Number(roundsText)
+const { values: options, positionals: checkouts } = parseArgs({
+  allowPositionals: true,
+  options: { rounds: { type: 'string', default: '5' } },
+})
+const rounds = Number(options.rounds)
+if (!Number.isInteger(rounds) || rounds < 1) throw new Error('--rounds must be 1 or more')
+const others = checkouts.length > 0 ? checkouts : RELEASES
+const paths = checkouts.length > 0 ? checkouts : RELEASES.map(builtRelease)
 const mains = [
   undefined,
-  resolve(checkout, checkout.endsWith('.js') ? '' : 'dist/main.js'),
-] as const
+  ...paths.map((path) => resolve(path, path.endsWith('.js') ? '' : 'dist/main.js')),
+]
 
 type Figures = Readonly<Record<string, number>>
 
 async function start(main: string | undefined): Promise<Figures> {
   const { ms, residentMegabytes } = await measureStart('ottla', process.execPath, main)
-  return { 'start, ms': ms, 'idle memory, MB': residentMegabytes }
+  return {
+    'start, ms': ms,
+    'first message, ms': await firstMessageMs(process.execPath, main),
+    'idle memory, MB': residentMegabytes,
+  }
 }
 
 async function load(scenario: Scenario, main: string | undefined): Promise<Figures> {
@@ -44,24 +58,26 @@ async function load(scenario: Scenario, main: string | undefined): Promise<Figur
 }
 
 async function compare(count: number, measure: (main?: string) => Promise<Figures>): Promise<void> {
-  const pairs: Figures[][] = []
+  const builds = mains.map((main) => ({ main, turns: [] as Figures[] }))
   for (let round = 0; round < count; round++) {
-    const pair: Figures[] = []
-    for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) pair[side] = await measure(mains[side])
-    pairs.push(pair)
+    for (const { main, turns } of round % 2 === 0 ? builds : builds.toReversed()) {
+      turns.push(await measure(main))
+    }
   }
-  for (const name of Object.keys(pairs[0]![0]!)) {
-    const values = pairs.map((pair) => pair.map((figures) => figures[name]!))
-    const [own, other] = [0, 1].map((side) => median(values.map((pair) => pair[side]!)))
-    const ratio = median(values.map(([one, two]) => one! / two!))
-    console.log(`| ${name} | ${own!.toFixed(1)} | ${other!.toFixed(1)} | ${ratio.toFixed(2)} |`)
+  for (const name of Object.keys(builds[0]!.turns[0]!)) {
+    const [ours, ...theirs] = builds.map(({ turns }) => turns.map((figures) => figures[name]!))
+    const { own, best, index, ratio } = againstBest(ours!, theirs)
+    const cells = [name, own.toFixed(1), best.toFixed(1), others[index], ratio.toFixed(2)]
+    console.log(`| ${cells.join(' | ')} |`)
     if (!(ratio <= MAX_RATIO)) process.exitCode = 1
   }
 }
 
 // The first start writes the cache of compiled code.
 for (const main of mains) await start(main)
-console.log('| figure | this build | the other | ratio |\n| --- | ---: | ---: | ---: |')
+console.log(
+  '| figure | this build | the best | which | ratio |\n| --- | ---: | ---: | --- | ---: |',
+)
 await compare(rounds * STARTS_PER_ROUND, start)
 for (const scenario of scenarios.filter(({ name }) => SCENARIOS.includes(name))) {
   await compare(rounds, (main) => load(scenario, main))
