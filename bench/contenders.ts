@@ -1,4 +1,5 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { node24 } from '../compat-tests/runner/toolchains.ts'
 import { BrokerProcess } from '../compat-tests/servers/broker-process.ts'
@@ -65,21 +66,51 @@ function keyAndValue(word: string): [string, string] {
 export interface Cluster {
   readonly address: string
   readonly nodes: readonly BrokerProcess[]
+  /** The listeners with TLS, and the file of their certificate. */
+  readonly tls?: { readonly address: string; readonly certificate: string } | undefined
   stop(): Promise<void>
+}
+
+/** Writes a self-signed certificate, and returns the settings of a broker that uses it. */
+function certify(certificate: string): Settings {
+  const store = `${certificate}.store`
+  const names = ['-subj', '/CN=bench', '-addext', `subjectAltName=IP:${HOST}`]
+  const files = ['-nodes', '-keyout', store, '-out', certificate]
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', ...names, ...files], {
+    stdio: 'pipe',
+  })
+  writeFileSync(store, readFileSync(certificate), { flag: 'a' })
+  return {
+    'ssl.keystore.type': 'PEM',
+    'ssl.keystore.location': store,
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL',
+  }
 }
 
 /**
  * Starts combined nodes with the same `server.properties` for Kafka and Ottla. The clusters of
  * compat-tests do not serve here, because they have short timeouts and small heaps.
  */
-export async function startContender(contender: Contender, count: number): Promise<Cluster> {
+export async function startContender(
+  contender: Contender,
+  count: number,
+  hasTls = false,
+): Promise<Cluster> {
   const home = temporaryFolder('contender')
   process.once('exit', () => rmSync(home, { recursive: true, force: true }))
-  const places: { id: number; port: number; controller: string }[] = []
+  const certificate = join(home, 'certificate.pem')
+  const tlsSettings = hasTls ? certify(certificate) : {}
+  const freeAddress = async () => `${HOST}:${await freePort()}`
+  const places: { id: number; port: number; controller: string; secure: string }[] = []
   for (let id = 1; id <= count; id++) {
-    places.push({ id, port: await freePort(), controller: `${HOST}:${await freePort()}` })
+    places.push({
+      id,
+      port: await freePort(),
+      controller: await freeAddress(),
+      secure: await freeAddress(),
+    })
   }
-  const nodes = places.map(({ id, port, controller }) => {
+  const nodes = places.map(({ id, port, controller, secure }) => {
     const folder = join(home, `node-${id}`)
     mkdirSync(folder)
     const properties = {
@@ -87,14 +118,17 @@ export async function startContender(contender: Contender, count: number): Promi
       'node.id': `${id}`,
       'controller.quorum.voters': places.map((one) => `${one.id}@${one.controller}`).join(','),
       'controller.listener.names': 'CONTROLLER',
-      listeners: `PLAINTEXT://${HOST}:${port},CONTROLLER://${controller}`,
+      listeners: `PLAINTEXT://${HOST}:${port},CONTROLLER://${controller}${hasTls ? `,SSL://${secure}` : ''}`,
       'log.dirs': join(folder, 'data'),
       'default.replication.factor': `${count}`,
       'offsets.topic.replication.factor': `${count}`,
+      'transaction.state.log.replication.factor': `${count}`,
+      'transaction.state.log.min.isr': `${Math.min(count, 2)}`,
       // Retention has to delete within a turn, and a topic has to be gone before the next turn.
       'log.initial.task.delay.ms': '0',
       'log.retention.check.interval.ms': '1000',
       'log.segment.delete.delay.ms': '100',
+      ...tlsSettings,
       ...contender.settings,
     }
     if (contender.command === undefined) {
@@ -114,5 +148,8 @@ export async function startContender(contender: Contender, count: number): Promi
     if (contender.command !== undefined) await Promise.all(nodes.map((node) => node.stop()))
     await Promise.all(nodes.map((node) => node.dispose()))
   }
-  return { nodes, address: nodes.map(({ address }) => address).join(','), stop }
+  const tls = hasTls
+    ? { address: places.map(({ secure }) => secure).join(','), certificate }
+    : undefined
+  return { nodes, address: nodes.map(({ address }) => address).join(','), tls, stop }
 }

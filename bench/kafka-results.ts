@@ -15,7 +15,7 @@ export type Comparison = keyof typeof COMPARISONS
 export interface Medians {
   readonly rate: number
   readonly p99Ms: number
-  /** The cold consumer has none, since it shares the broker with a producer. */
+  /** A load that runs beside another has none, since they share the broker. */
   readonly cpuSecondsPerGB?: number | undefined
   readonly rounds: number
 }

@@ -1,4 +1,3 @@
-import type { Replay } from './cold-consumer.ts'
 import { COMPARISONS } from './kafka-results.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
@@ -9,6 +8,13 @@ export const FULL_SECONDS = 10
 /** A JVM is warm when its compilers use no more than this share of its processor time in a turn. */
 export const WARM_JIT_SHARE = 0.1
 
+/** The figures of the load that runs beside that of a row. */
+export interface Beside extends Pick<Sent, 'p99Ms' | 'bytes' | 'cpuSeconds'> {
+  readonly rate: number
+  /** What the broker has read from the disk for a cold consumer, by the kernel's count. */
+  readonly diskBytes?: number
+}
+
 export interface Figures extends Sent {
   readonly rate: number
   /** The rate that the disk allows with the same requests; measured after turns of `sync`. */
@@ -18,10 +24,13 @@ export interface Figures extends Sent {
   readonly clientCores: number
   /** The share of the broker's processor time that a JVM spent on compiling; 0 for Node. */
   readonly jitShare: number
-  /** The shares of the partitions in which a segment has rolled, and in which one was deleted. */
-  readonly rolled: number
-  readonly deleted: number
-  readonly cold?: Replay | undefined
+  /**
+   * The shares of the partitions in which a segment has rolled, and in which one was deleted. A
+   * topic that keeps its records has neither.
+   */
+  readonly rolled?: number
+  readonly deleted?: number
+  readonly beside?: Beside | undefined
 }
 
 /** One load on one contender, and a line in the file of results. */
@@ -42,7 +51,7 @@ type Pair<T> = readonly [T, T]
 type Columns = (figures: Figures) => number[]
 
 const ofProducer: Columns = ({ rate, p99Ms, cpuSecondsPerGB }) => [rate, p99Ms, cpuSecondsPerGB]
-const ofColdConsumer: Columns = ({ cold }) => [cold!.rate, cold!.p99Ms]
+const ofBeside: Columns = ({ beside }) => [beside!.rate, beside!.p99Ms]
 
 const TITLES: Readonly<Record<string, string>> = { kafka: 'Kafka', flushed: 'flushed Kafka' }
 
@@ -51,9 +60,10 @@ const digits = (value: number) => value.toLocaleString('en', { maximumSignifican
 const distinct = <T>(values: readonly T[]) => [...new Set(values)]
 export const percent = (share: number) => `${Math.round(100 * share)} %`
 
-function whyVoid({ jitShare, rolled, deleted, cold }: Figures): string | undefined {
+function whyVoid({ jitShare, rolled = 1, deleted = 1, beside }: Figures): string | undefined {
   if (jitShare > WARM_JIT_SHARE) return 'Kafka was not warm'
-  if (cold !== undefined && cold.diskBytes < cold.bytes) return 'the cache was not cold'
+  if (beside?.diskBytes !== undefined && beside.diskBytes < beside.bytes)
+    return 'the cache was not cold'
   if (!(rolled >= 0.5)) return 'too few segments rolled'
   return deleted >= 0.5 ? undefined : 'retention deleted too little'
 }
@@ -63,16 +73,17 @@ const isClientBound = ({ clientCores, brokerCores }: Figures) =>
 
 /** Describes a turn in one line. */
 export function summary(figures: Figures): string {
-  const { brokerCores, clientCores, jitShare, rolled, deleted, cold, limit } = figures
+  const { brokerCores, clientCores, jitShare, rolled, deleted = 0, beside, limit } = figures
   const [rate, p99, cpu] = ofProducer(figures).map(digits)
   const reason = whyVoid(figures)
   const parts = [
     `${rate}/s, p50 ${digits(figures.p50Ms)} ms, p99 ${p99} ms, ${cpu} CPU s/GB`,
     `cores: broker ${brokerCores.toFixed(2)}, clients ${clientCores.toFixed(2)}`,
-    `rolled ${percent(rolled)}, deleted ${percent(deleted)}`,
+    rolled !== undefined && `rolled ${percent(rolled)}, deleted ${percent(deleted)}`,
     limit && `the disk allows ${digits(limit)}/s`,
     jitShare > 0 && `compilers ${percent(jitShare)}`,
-    cold && `cold ${digits(cold.rate)}/s, ${percent(cold.diskBytes / cold.bytes)} from disk`,
+    beside && `beside it ${digits(beside.rate)}/s`,
+    beside?.diskBytes !== undefined && `${percent(beside.diskBytes / beside.bytes)} from disk`,
     reason && `void: ${reason}`,
   ]
   return parts.filter(Boolean).join('; ')
@@ -148,14 +159,12 @@ const rowsIn = (turns: readonly Turn[]) =>
 
 export const pacedRowsOf = (turns: readonly Turn[]) => rowsIn(turns).filter((row) => row.isPaced)
 
-/** Returns the lines of the rows in which the broker sets the rate. */
+/** Returns the lines of the loads in which the broker sets the rate. */
 export function linesOf(all: readonly Turn[]): Line[] {
-  return rowsIn(all).flatMap(({ title, turns, hasColdConsumer, isPaced }) => {
-    const cold = { title: 'that cold consumer', turns, columns: ofColdConsumer }
-    return isPaced
-      ? []
-      : [{ title, turns, columns: ofProducer }, ...(hasColdConsumer ? [cold] : [])]
-  })
+  return rowsIn(all).flatMap(({ title, turns, beside, isPaced }) => [
+    ...(isPaced ? [] : [{ title, turns, columns: ofProducer }]),
+    ...(beside ? [{ title: beside.title, turns, columns: ofBeside }] : []),
+  ])
 }
 
 export const commitsOf = (turns: readonly Turn[]) =>

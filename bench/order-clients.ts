@@ -4,7 +4,12 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { run } from '../compat-tests/runner/command.ts'
-import { clientJars, kafkaVersion, requireProgram } from '../compat-tests/runner/toolchains.ts'
+import {
+  clientJars,
+  goProgram,
+  kafkaVersion,
+  requireProgram,
+} from '../compat-tests/runner/toolchains.ts'
 import type { Settings } from '../compat-tests/servers/server.ts'
 import { compileC } from './compile-c.ts'
 import { temporaryFolder } from './measuring.ts'
@@ -20,6 +25,18 @@ export type Client =
       readonly properties: Settings
     }
   | { readonly library: 'java'; readonly load: JavaLoad }
+  | FranzGo
+
+export interface FranzGo {
+  readonly library: 'franz-go'
+  readonly load: 'history' | 'replay' | 'by-time' | 'bulk' | 'live' | 'commits' | 'transactions'
+  readonly flags: {
+    readonly clients?: number
+    readonly recordBytes?: number
+    readonly batchBytes?: number
+    readonly certificate?: string
+  }
+}
 
 export type JavaLoad = 'produce' | 'group' | 'round-trips' | 'kilobytes' | 'paced'
 
@@ -46,11 +63,12 @@ export interface Sent {
   readonly requestBytes?: number
 }
 
-/** The clients that send orders. Each is compiled or started when it is first needed. */
+/** The clients of the loads. Each is compiled or started when it is first needed. */
 export class OrderClients {
   readonly #folder = temporaryFolder('orders')
   readonly #orders = join(this.#folder, 'orders')
   #program: string | undefined
+  #franzGo: string | undefined
   #java: JavaProcess | undefined
 
   constructor() {
@@ -67,6 +85,11 @@ export class OrderClients {
       if (!this.#java?.isRunning) this.#java = new JavaProcess(this.#orders)
       return JSON.parse(await this.#java.ask([client.load, address, topic, ...limits])) as Sent
     }
+    if (client.library === 'franz-go') {
+      this.#franzGo ??= goProgram('bench', '../bench/clients/franz-go')
+      const flags = Object.entries(client.flags).map(([name, value]) => `-${name}=${value}`)
+      return runLoad(this.#franzGo, [client.load, address, topic, ...limits, ...flags], seconds)
+    }
     this.#program ??= compileC('clients/order-clients.c', this.#folder, 'rdkafka')
     const properties = Object.entries({
       'bootstrap.servers': address,
@@ -75,13 +98,17 @@ export class OrderClients {
       ...client.properties,
     }).map(([key, value]) => `${key}=${value}`)
     const words = [client.load, this.#orders, topic, ...limits, ...properties]
-    const { stdout } = await run(this.#program, words, { deadlineMs: (seconds + 180) * 1000 })
-    return JSON.parse(stdout.toString()) as Sent
+    return runLoad(this.#program, words, seconds)
   }
 
   async leaveGroups(): Promise<void> {
     if (this.#java?.isRunning) await this.#java.ask(['leave-groups'])
   }
+}
+
+async function runLoad(program: string, words: string[], seconds: number): Promise<Sent> {
+  const { stdout } = await run(program, words, { deadlineMs: (seconds + 180) * 1000 })
+  return JSON.parse(stdout.toString()) as Sent
 }
 
 class JavaProcess {

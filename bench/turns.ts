@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process'
 import { until } from '../compat-tests/servers/until.ts'
-import { coldConsumer, type Replay } from './cold-consumer.ts'
+import { backlog, readCold } from './cold-consumer.ts'
 import type { Cluster, Contender } from './contenders.ts'
-import { busiestRowLike, type Row } from './kafka-rows.ts'
-import { type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
+import { busiestRowLike, franzGo, type History, type Row, usualHistory } from './kafka-rows.ts'
+import { type Beside, type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
 import { jitCompilerMs, pause, processorMs } from './measuring.ts'
-import type { OrderClients } from './order-clients.ts'
+import type { Client, OrderClients, Target } from './order-clients.ts'
 import { partitionFolders, segmentShares } from './topic-files.ts'
 import { countRecords, createTopic, deleteTopic } from './topics.ts'
 
@@ -23,13 +23,16 @@ export function progress(text: string): void {
   process.stderr.write(`[${(performance.now() / 60_000).toFixed(1)} min] ${text}\n`)
 }
 
-/** Runs the turns of one cluster, each in a topic of its own. */
+type Load<Result> = (seconds: number) => Promise<Result>
+type TopicShape = Pick<Row, 'partitions' | 'topicConfig' | 'timeFactor' | 'keepsRecords'>
+
+/** Runs the turns of one cluster, each in a topic of its own or on a history. */
 export class Turns {
   readonly cluster: Cluster
   readonly #clients: OrderClients
   readonly #seconds: number
   readonly #warmRows = new Set<Row>()
-  #replay: (() => Promise<Replay>) | undefined
+  readonly #histories = new Set<History>()
   #topics = 0
 
   constructor(cluster: Cluster, clients: OrderClients, seconds: number) {
@@ -39,17 +42,13 @@ export class Turns {
   }
 
   async measure(row: Row, contender: Contender): Promise<Figures> {
-    if (row.hasColdConsumer) {
-      this.#replay ??= await coldConsumer(this.cluster, this.#clients, this.#seconds)
-    }
     // A JVM that is warm from full speed compiles much of its code again for a fixed rate.
-    const first = row.isPaced && contender.command === undefined ? row : busiestRowLike(row)
+    // The fixed rates on one node are too low to warm it.
+    const warmsItself = row.isPaced && row.nodes > 1 && contender.command === undefined
+    const first = warmsItself ? row : busiestRowLike(row)
     await this.#warmUp(first, contender, FIRST_WARM_UP)
     await this.#warmUp(row, contender, LATER_WARM_UP)
-    const replay = row.hasColdConsumer ? this.#replay : undefined
-    return this.#inNewTopic(row, contender, (topic) =>
-      this.#load(row, topic, this.#seconds * (row.timeFactor ?? 1), replay),
-    )
+    return this.#withLoad(row, contender, (load) => load(this.#seconds * (row.timeFactor ?? 1)))
   }
 
   /** Every broker gets one short load, and Kafka further ones while its JVM is compiling. */
@@ -58,9 +57,9 @@ export class Turns {
     this.#warmRows.add(row)
     const isKafka = contender.command === undefined
     const seconds = Math.min(this.#seconds, isKafka ? 5 : 2)
-    await this.#inNewTopic(row, contender, async (topic) => {
+    await this.#withLoad(row, contender, async (load) => {
       for (let done = 0; done < maxTurns * this.#seconds; done += seconds) {
-        const { jitShare } = await this.#load(row, topic, seconds)
+        const { jitShare } = await load(seconds)
         if (!isKafka) return
         progress(`warming Kafka with ${row.name}: its compilers take ${percent(jitShare)}`)
         if (jitShare <= WARM_JIT_SHARE) return
@@ -70,8 +69,71 @@ export class Turns {
     })
   }
 
-  async #inNewTopic<T>(
+  /** Prepares the topics of a row, and gives `use` a function that runs its clients. */
+  #withLoad<T>(
     row: Row,
+    contender: Contender,
+    use: (load: Load<Figures>) => Promise<T>,
+  ): Promise<T> {
+    return this.#withBeside(row, contender, async (beside) => {
+      const inTopic = (topic: string) => use((seconds) => this.#load(row, topic, seconds, beside))
+      if (row.history === undefined) return this.#inNewTopic(row, contender, inTopic)
+      return inTopic((await this.#written(row.history)).topic)
+    })
+  }
+
+  async #withBeside<T>(
+    row: Row,
+    contender: Contender,
+    use: (beside?: Load<Beside>) => Promise<T>,
+  ): Promise<T> {
+    const { cluster } = this
+    const useClient = (client: Client, address: string, topic: string) =>
+      use(async (seconds) => {
+        const sent = await this.#clients.send(client, {
+          address,
+          topic,
+          seconds,
+          maxRecords: Number.MAX_SAFE_INTEGER,
+        })
+        return { ...sent, rate: sent.records / sent.seconds }
+      })
+    switch (row.beside?.load) {
+      case undefined:
+        return use()
+      case 'cold': {
+        const target = await this.#written(backlog)
+        return use((seconds) => readCold(cluster, this.#clients, { ...target, seconds }))
+      }
+      case 'tls': {
+        const { address, certificate } = cluster.tls!
+        const { topic } = await this.#written(usualHistory)
+        return useClient(franzGo('replay', { certificate }), address, topic)
+      }
+      case 'bulk':
+        return this.#inNewTopic({ partitions: 12, topicConfig: {} }, contender, (topic) =>
+          useClient(franzGo('bulk'), cluster.address, topic),
+        )
+    }
+  }
+
+  /** Writes a history, unless the cluster has it. */
+  async #written(history: History): Promise<Omit<Target, 'seconds'>> {
+    const { cluster } = this
+    const { topic, records, writer } = history
+    const target = { address: cluster.address, topic, maxRecords: this.#seconds * records }
+    if (!this.#histories.has(history)) {
+      createTopic(cluster, topic, 12, { 'retention.ms': '-1' })
+      await countRecords(cluster, topic)
+      await this.#clients.send(writer, { ...target, seconds: 600 })
+      this.#histories.add(history)
+    }
+    await settle(cluster)
+    return target
+  }
+
+  async #inNewTopic<T>(
+    row: TopicShape,
     contender: Contender,
     use: (topic: string) => Promise<T>,
   ): Promise<T> {
@@ -79,13 +141,16 @@ export class Turns {
     const topic = `turn${++this.#topics}`
     // A partition that fills no segment rolls by time: once, and early enough for retention.
     const turnMs = 1000 * Math.max(this.#seconds, FULL_SECONDS) * (row.timeFactor ?? 1)
-    createTopic(cluster, topic, row.partitions, {
+    const expiry = {
       'segment.bytes': `${64 * 1024 * 1024}`,
       'segment.ms': `${Math.round(0.55 * turnMs)}`,
       'segment.jitter.ms': `${Math.round(0.1 * turnMs)}`,
       'retention.ms': `${Math.round(0.2 * turnMs)}`,
       // Otherwise, a record could expire while it waits in the producer's queue.
       'message.timestamp.type': 'LogAppendTime',
+    }
+    createTopic(cluster, topic, row.partitions, {
+      ...(row.keepsRecords ? {} : expiry),
       ...row.topicConfig,
       ...contender.topicConfig,
     })
@@ -103,29 +168,29 @@ export class Turns {
   }
 
   async #load(
-    { client }: Row,
+    { client, history, keepsRecords }: Row,
     topic: string,
     seconds: number,
-    replay?: () => Promise<Replay>,
+    loadBeside?: Load<Beside>,
   ): Promise<Figures> {
     const { cluster } = this
     const maxRecords = client.library === 'java' ? MAX_JAVA_RECORDS : Number.MAX_SAFE_INTEGER
     const [cpuMsBefore, jitMsBefore] = [cpuMs(cluster), jitMs(cluster)]
     const target = { address: cluster.address, topic, seconds, maxRecords }
-    const loads = [this.#clients.send(client, target), replay?.()] as const
+    const loads = [this.#clients.send(client, target), loadBeside?.(seconds)] as const
     // If one fails, the other must not run on into the next turn.
     await Promise.allSettled(loads)
-    const [sent, cold] = await Promise.all(loads)
+    const [sent, beside] = await Promise.all(loads)
     const usedMs = cpuMs(cluster) - cpuMsBefore
     return {
       ...sent,
       rate: sent.records / sent.seconds,
-      cpuSecondsPerGB: (usedMs * 1e6) / (sent.bytes + (cold?.bytes ?? 0)),
+      cpuSecondsPerGB: (usedMs * 1e6) / (sent.bytes + (beside?.bytes ?? 0)),
       brokerCores: usedMs / 1000 / sent.seconds,
-      clientCores: (sent.cpuSeconds + (cold?.cpuSeconds ?? 0)) / sent.seconds,
+      clientCores: (sent.cpuSeconds + (beside?.cpuSeconds ?? 0)) / sent.seconds,
       jitShare: (jitMs(cluster) - jitMsBefore) / Math.max(usedMs, TICK_MS),
-      ...segmentShares(cluster, topic),
-      cold,
+      ...(history || keepsRecords ? {} : segmentShares(cluster, topic)),
+      beside,
     }
   }
 }

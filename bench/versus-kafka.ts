@@ -3,7 +3,7 @@
  *
  * Lets Ottla and Apache Kafka take turns at the same loads. README.md has the method.
  *
- * --rows NAME,NAME        names from kafka-rows.ts
+ * --rows NAME,NAME        names from kafka-rows.ts; franz-go, java or librdkafka for all its rows
  * --contenders TEXT,TEXT  by default kafka,sync,flushed,os, or with --rows only kafka,sync.
  *                         contenders.ts says what may follow a name, as in
  *                         'os,os checkout=../release --cpu-prof'.
@@ -71,7 +71,8 @@ async function turnsOf(contender: Contender, nodes: number): Promise<Turns> {
   const key = JSON.stringify([contender.command, contender.settings, nodes])
   if (!running.has(key)) {
     progress(`starting ${contender.name}`)
-    running.set(key, new Turns(await startContender(contender, nodes), clients, seconds))
+    const hasTls = rows.some((row) => row.nodes === nodes && row.beside?.load === 'tls')
+    running.set(key, new Turns(await startContender(contender, nodes, hasTls), clients, seconds))
   }
   return running.get(key)!
 }
@@ -119,6 +120,7 @@ async function takeRounds(row: Row, contenders: readonly Contender[]): Promise<v
     for (const place of contenders.keys()) {
       // The order rotates, so that every contender gets every place.
       const contender = contenders[(place + round - 1) % contenders.length]!
+      if (row.usesCoordinator && 'flush.messages' in contender.topicConfig) continue
       for (let tries = 1; tries <= MAX_TRIES; tries++) {
         const { figures } = await takeTurn(round, row, contender)
         if (isTrial || figures === undefined || figures.jitShare <= WARM_JIT_SHARE) break

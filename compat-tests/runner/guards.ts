@@ -232,7 +232,10 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'disk-kill': REAL_FILES,
   'disk-full': REAL_FILES,
   'from-git': [...PACKAGE, ...own('install')],
-  'go-vet': own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
+  'go-vet': [
+    ...own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
+    'bench/clients/franz-go/',
+  ],
 }
 
 export function isGuarding(suite: string, path: string): boolean {

@@ -59,3 +59,15 @@ it('the page and the chart show what was recorded, and leave the rest empty', ()
   expect(page).toContain('| Kafka | 1 | 8.13 | 1 |')
   expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<'])
 })
+
+it('shows the latency of live traffic, and the rate of the load beside it', () => {
+  const live = (contender: string, p99Ms: number, rate: number, diskBytes = 1): Turn => {
+    const { rolled, deleted, ...figures } = VALID
+    const beside = { rate, diskBytes, p99Ms: 1, bytes: 1, cpuSeconds: 1 }
+    return { ...turn(0, contender, {}, 'live-cold'), figures: { ...figures, p99Ms, beside } }
+  }
+  const turns = [live('sync', 30, 400), live('kafka', 10, 500), live('os', 20, 900, 0)]
+  const { 'benchmarks.md': page } = benchmarkFiles(resultsOf(turns, '9.9'))
+  expect(page).toContain('| replay from the device | 400 |  |  | 0.80 |')
+  expect(page).toContain('| Ottla, `sync` | 1 | 30 | 1 |\n| Kafka | 1 | 10 | 1 |')
+})
