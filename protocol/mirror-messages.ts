@@ -1,4 +1,3 @@
-import type { Json } from '../src/base/json/json.ts'
 import type { MirrorRecord, MirrorState } from './mirror-records.ts'
 
 /** The JSON in the `details` field of OttlaMirror requests and responses, for each action. */
@@ -109,7 +108,7 @@ export interface MirrorDescription extends SyncStatus {
   readonly lagMs: number | null
   readonly topics: readonly MirroredTopicDescription[]
   /** The notices of `src/services/notices`. A broker of a release before 0.4.0 sends none. */
-  readonly notices?: Json
+  readonly notices?: unknown
 }
 
 export interface MirroredTopicDescription {

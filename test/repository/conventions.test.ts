@@ -157,7 +157,6 @@ describe('conventions', () => {
 
   it('no function has more than 70 lines, except those listed, which may only shrink', () => {
     const exceptions: Record<string, number> = {
-      'alerts.ts serviceAlerts': 80,
       'batch-walk.ts walk': 79,
       'broker-context.ts makeBrokerContext': 95,
       'calls.ts compileCall': 73,

@@ -23,7 +23,7 @@ export type Finding = Pick<Notice, 'kind' | 'subject' | 'text'> &
   Partial<Pick<Notice, 'remedy' | 'until' | 'isRechecked'>>
 
 export function noticeOf(kind: NoticeKind, parts: Omit<Notice, 'kind' | 'severity'>): Notice {
-  return { kind, severity: KINDS[kind][0], ...parts }
+  return { kind, severity: KINDS[kind], ...parts }
 }
 
 /** Returns a step of a remedy that calls `ottla`. Words in capitals are for the user to fill in. */
@@ -40,7 +40,7 @@ export function isHarm({ severity }: Notice): boolean {
 }
 
 /** Reads the notices of a stored status. A later release may have stored kinds of its own. */
-export function noticesIn(json: Json | undefined): Notice[] {
+export function noticesIn(json: unknown): Notice[] {
   return Array.isArray(json) ? json.filter(isNotice) : []
 }
 

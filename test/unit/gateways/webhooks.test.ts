@@ -71,6 +71,7 @@ function verified(secret: string, { body, headers }: Received): unknown {
   return new Webhook(secret).verify(body, headers as Record<string, string>)
 }
 
+const kindsOf = ({ notices }) => notices.map(({ kind }) => kind)
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => index)
 const attemptsOf = (requests: Received[]) => requests.map(({ headers }) => headers['ottla-attempt'])
 
@@ -227,10 +228,27 @@ describe('records that are removed', () => {
     await soon(deleted.state).toMatchObject({
       lastFailure: { reason: expect.stringContaining('the topic was deleted') },
     })
+    const kindsAfterResume = async () => kindsOf(await subscriptions.resume(trimmed.name))
+    expect([await kindsAfterResume(), await kindsAfterResume()]).toEqual([['lost-records'], []])
+    expect(kindsOf(await subscriptions.resume(deleted.name))).toEqual(['lost-records'])
+    await subscriptions.resume(deleted.name)
+    expect(kindsOf(await deleted.state())).toEqual([])
   })
 })
 
 describe('a webhook', () => {
+  it('has a notice while it fails, and another until its dead letters are delivered', async () => {
+    const statuses = [500]
+    const { name, send, state } = await subscribe(() => statuses.pop() ?? 200, { maxAttempts: 1 })
+    const kinds = () => state().then(kindsOf)
+    await send('1')
+    await soon(kinds).toEqual(['failed', 'dead-letters'])
+    await send('2')
+    await soon(kinds).toEqual(['dead-letters'])
+    await subscriptions.redrive(name)
+    await soon(kinds).toEqual([])
+  })
+
   it('gets the records of a new partition', async () => {
     const { topic, hook, send } = await subscribe()
     await send('1')

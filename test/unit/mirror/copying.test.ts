@@ -179,6 +179,8 @@ it.each([
   source.faults.clear()
   await eventually(() => copy.clock.advance('1s').then(() => keys())).toBe('ada,bob')
   expect((await side.mirror()).topics[0]?.missedRecords).toBe(missed)
+  const remedy = /lost-records.*\n +remedy +ottla topic delete users\n/
+  await eventually(async () => remedy.test(await side.must('mirror describe m'))).toBe(missed > 0)
 })
 
 describe('group offsets', () => {

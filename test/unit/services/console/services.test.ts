@@ -234,7 +234,10 @@ describe('the services in the console', () => {
     await visitor.post('topics/hooked/records', { value: 'b' })
     await expect
       .poll(async () => sentences(await visitor.get('alerts')), PATIENT)
-      .toEqual(['The webhook hook has dead letters'])
+      .toEqual([
+        expect.stringMatching(/^The webhook hook has failed: it cannot deliver: .*\d{3}/),
+        'The webhook hook warns: it has given up 1 record, now in dlq.webhooks.hook',
+      ])
   })
 
   it('shows no secret of a connector, and keeps them in an edit', async () => {

@@ -26,6 +26,8 @@ export interface ColumnFacts {
   readonly withoutDefault?: readonly string[]
   /** The columns that the table has lost since its last snapshot, even if they have come back. */
   readonly lostColumns?: readonly string[]
+  /** The columns that the table's schema has had. */
+  readonly foundColumns?: readonly string[]
 }
 
 /** Compares the columns that a query uses with the records of their topic. */
@@ -39,7 +41,7 @@ export class TopicSchema {
   #defaulted = new Set<string>()
   /** The fields that the schema of the newest record lacks, and those that any such schema had. */
   #missing: string[] = []
-  readonly #found = new Set<string>()
+  #found = new Set<string>()
   /** The fields that a table had, and then lost, as by a rename. */
   #lost = new Set<string>()
 
@@ -56,10 +58,12 @@ export class TopicSchema {
         withoutDefault: this.#withoutDefault,
       }),
       ...(this.#lost.size > 0 && { lostColumns: [...this.#lost] }),
+      ...(this.#found.size > 0 && { foundColumns: [...this.#found] }),
     }
   }
 
-  set facts({ lacked, withoutDefault, lostColumns }: ColumnFacts) {
+  set facts({ lacked, withoutDefault, lostColumns, foundColumns }: ColumnFacts) {
+    this.#found = new Set(foundColumns)
     this.#lost = new Set(lostColumns)
     this.#lacked = new Set(lacked)
     this.#defaulted = new Set(withoutDefault)

@@ -74,7 +74,7 @@ async function streamed(columns: string, options: string, records: readonly Reco
     reasons.push(...batch.unreadable.map(([, reason]) => reason))
     await stream.unload()
   }
-  return { rows, reasons, time: partition.time, warning: parser.warning }
+  return { rows, reasons, time: partition.time, warning: parser.findings[0]?.text }
 }
 
 it.each([

@@ -272,6 +272,19 @@ describe('a column that was added', () => {
     expect((await printed(client, SUM)).status.warning).toMatch(expected)
   })
 
+  it('is a harm until a new snapshot if it was gone for a time', async () => {
+    const client = await clusterWith({ items: 1 })
+    const whole = event(struct({ id, archived: { type: 'boolean' }, fee }), NEWER)
+    const kindsAfter = async (record: RecordToSend) => {
+      await store(client, [record])
+      return (await printed(client, SUM)).status.findings.map(({ kind }) => kind)
+    }
+    expect(await kindsAfter(whole)).toEqual([])
+    expect(await kindsAfter(event(OLD, { id: 1 }))).toEqual(['missing-column'])
+    expect(await kindsAfter(whole)).toEqual(['wrong-values'])
+    expect(await kindsAfter(marked(whole, [3]))).toEqual([])
+  })
+
   it('is NULL without a warning if it has no default', async () => {
     const client = await withOlderRows()
     await store(client, [event(struct({ id, archived: { type: 'boolean' }, fee }), NEWER)])
