@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { shellWord } from '../../src/base/shell-word.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ottla-scripts-'))
@@ -27,7 +28,14 @@ export function ottla(servers: string, ...words: string[]) {
   return run
 }
 
+/** Runs printed commands in a shell. */
+export function paste(commands: string) {
+  const defined = `ottla() { ${shellWord(process.execPath)} ${shellWord(ottlaMain)} "$@"; }`
+  return promisify(execFile)('sh', ['-ec', `${defined}\n${commands}`])
+}
+
 export async function forFlink(servers: string, name: string, script: string) {
   const { stdout, stderr } = await ottla(servers, 'sql', '--for', 'flink', saved(name, script))
-  return { script: stdout, warnings: stderr }
+  const [warnings = '', commands = ''] = stderr.split(/^Create the output topics.*\n/m)
+  return { script: stdout, warnings, commands }
 }

@@ -109,6 +109,7 @@ async function translate(script: Script | undefined, options: ParsedOptions, con
     script: script.text,
     file: script.file ?? 'query',
     servers: options.one('brokers'),
+    configFile: options.one('command-config'),
     properties: context.properties(options.one('command-config'), options.all('property')),
   })
   return undefined

@@ -1,8 +1,10 @@
+import { ottla } from '../../../services/notices/notice.ts'
 import { SqlError } from '../../../services/sql/engine/sql-error.ts'
 import {
   type FlinkScript,
   flinkScript,
   MAX_WARNINGS,
+  type OutputTopic,
 } from '../../../services/sql/flink/flink-script.ts'
 import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -12,13 +14,18 @@ export interface ForFlink {
   /** The path of the script, for messages and the name of the job. */
   readonly file: string
   readonly servers: string | undefined
+  /** The path of `--command-config`. */
+  readonly configFile: string | undefined
   readonly properties: ReadonlyMap<string, string>
 }
 
-/** Prints a script for Flink, and warnings to standard error. Needs no cluster and no DuckDB. */
+/**
+ * Prints a script for Flink. Warnings, and the commands that create its output topics, go to
+ * standard error. Needs no cluster and no DuckDB.
+ */
 export function printForFlink(context: ToolContext, request: ForFlink): void {
   const { file, properties } = request
-  const { text, warnings } = translated(context, request)
+  const { text, outputs, warnings } = translated(context, request)
   for (const { line, column, reason } of warnings) {
     context.complain(`warning: ${file}, line ${line}, column ${column}: ${reason}`)
   }
@@ -28,7 +35,16 @@ export function printForFlink(context: ToolContext, request: ForFlink): void {
     const advice = "add 'properties.sasl.jaas.config' or those of the stores to each table"
     context.complain(`warning: passwords are left out; ${advice}`)
   }
+  const commands = new Set(outputs.map((output) => createCommand(output, request)))
+  if (commands.size > 0) context.complain('Create the output topics before you start the job:')
+  for (const command of commands) context.complain(`  ${command}`)
   context.print(text.trimEnd())
+}
+
+function createCommand({ topic, servers, isCompacted }: OutputTopic, { configFile }: ForFlink) {
+  const policy = isCompacted ? ['-c', 'cleanup.policy=compact'] : []
+  const login = configFile === undefined ? [] : ['--command-config', configFile]
+  return ottla('topic', 'create', topic, '--if-not-exists', ...policy, '-b', servers, ...login)
 }
 
 function translated(

@@ -106,12 +106,16 @@ export function forReading(given: Options, table: Table, warn: WarnAt): Options 
   return fill(options, { 'properties.isolation.level': 'read_committed' })
 }
 
-/** Returns the options of a sink. `id` must differ from those of all other sinks in the cluster. */
-export function forWriting(given: Options, id: string): Options {
+/** Returns the options of a sink. No other sink of its topic may have the same `id`. */
+export function forWriting(given: Options, table: Table, id: string): Options {
   const options = without(given, /^scan\.|^sink\.semantic$/).set(
     'sink.delivery-guarantee',
     'exactly-once',
   )
+  // The topic of a table with a primary key is compacted, and takes no record without a key.
+  if (table.primaryKey.length > 0 && isChangelog(options)) {
+    fill(options, { 'key.fields': table.primaryKey.join(';') })
+  }
   const hasKey = options.has('key.fields') || options.get('connector') === 'upsert-kafka'
   if (hasKey) fill(options, { 'key.format': 'json' })
   const format = formatOf(options)
@@ -122,7 +126,11 @@ export function forWriting(given: Options, id: string): Options {
     fill(options, { [`${format.prefix}write-bigdecimal-in-scientific-notation`]: 'false' })
   }
   return fill(options, {
-    'sink.transactional-id-prefix': id,
+    // A sink that starts may abort all transactions with its prefix. No topic's name has a slash,
+    // so the prefix for `totals` does not match the ids for `totals_new`.
+    'sink.transactional-id-prefix': `${id}-${table.topic}/`,
+    // By default, each subtask takes a new transactional id at each checkpoint.
+    'sink.transaction-naming-strategy': 'POOLING',
     'properties.transaction.timeout.ms': TRANSACTION_TIMEOUT_MS,
   })
 }

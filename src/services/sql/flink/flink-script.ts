@@ -36,8 +36,16 @@ export interface Warning {
   readonly reason: string
 }
 
+export interface OutputTopic {
+  readonly topic: string
+  readonly servers: string
+  readonly isCompacted: boolean
+}
+
 export interface FlinkScript {
   readonly text: string
+  /** The topic of each INSERT. A sink that reuses its transactional ids fails without it. */
+  readonly outputs: readonly OutputTopic[]
   /** The first `MAX_WARNINGS` warnings, in the order of the script. */
   readonly warnings: readonly Warning[]
 }
@@ -57,6 +65,7 @@ class ScriptWriter {
   /** The declared tables. Those of CREATE TABLE … AS are added once their columns are known. */
   readonly #tables: Table[]
   readonly #statements: string[] = []
+  readonly #outputs: OutputTopic[] = []
   readonly #warnings = new Map<string, Warning>()
   /** The tables and views declared so far. A view is undefined while it is being written. */
   readonly #relations = new Map<string, Relation | undefined>()
@@ -85,7 +94,7 @@ class ScriptWriter {
     const warnings = [...this.#warnings.values()].sort(
       (left, right) => left.line - right.line || left.column - right.column,
     )
-    return { text: `${parts.join('\n\n')}\n`, warnings }
+    return { text: `${parts.join('\n\n')}\n`, outputs: this.#outputs, warnings }
   }
 
   readonly #warn = (sql: SqlText, at: number, reason: string): void => {
@@ -233,6 +242,11 @@ class ScriptWriter {
     }
     const table = findByName(this.#tables, target.name) ?? { ...target, ...undeclared }
     const options = topicOptions(table, this.#connection, this.#warnAt)
+    this.#outputs.push({
+      topic: table.topic,
+      servers: options.get('properties.bootstrap.servers')!,
+      isCompacted: table.primaryKey.length > 0,
+    })
     return insertStatements({
       statement,
       query,
@@ -240,7 +254,7 @@ class ScriptWriter {
       name: this.#claim(table.name),
       isChangelog: isChangelog(options),
       isInUtc: this.#script.timeZone === undefined,
-      optionsFor: (changed) => forWriting(changed(options), `${id}-${table.topic}`),
+      optionsFor: (changed) => forWriting(changed(options), table, id),
       script: this.#script.sql,
       warn: this.#warnAt,
     })

@@ -64,6 +64,23 @@ describe('ottla sql', () => {
     expect((await sql(['--for', 'flink', file])).stdout).toContain("'connector' = 'kafka'")
   })
 
+  it("prints the commands that create the topics of Flink's job", async () => {
+    const [file, login] = [join(folder, 'totals.sql'), join(folder, 'my login')]
+    writeFileSync(login, '')
+    writeFileSync(
+      file,
+      `CREATE TABLE t (n INT);
+      CREATE TABLE keyed (n INT PRIMARY KEY NOT ENFORCED) WITH ('topic' = 'latest');
+      INSERT INTO keyed FROM t; INSERT INTO plain FROM t; INSERT INTO plain FROM t`,
+    )
+    const { stderr } = await sql(['--for', 'flink', file, '--command-config', login])
+    const cluster = `-b ${broker.bootstrapServers} --command-config '${login}'`
+    expect(stderr.match(/^ +ottla .*/gm)).toEqual([
+      `  ottla topic create latest --if-not-exists -c cleanup.policy=compact ${cluster}`,
+      `  ottla topic create plain --if-not-exists ${cluster}`,
+    ])
+  })
+
   it('writes Parquet, from a file of statements as Windows saves it', async () => {
     const [script, file] = [join(folder, 'a.sql'), join(folder, `it's.parquet`)]
     writeFileSync(script, `\ufeffcreate table t as ${QUERY};\r\nfrom t -- all`, 'utf16le')

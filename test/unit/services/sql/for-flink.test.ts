@@ -39,6 +39,8 @@ describe('a script for Flink', () => {
       "'properties.isolation.level' = 'read_committed'",
       "CREATE TABLE `out.v1` WITH (\n  'connector' = 'kafka',\n  'topic' = 'out.v1'",
       "'sink.delivery-guarantee' = 'exactly-once'",
+      "'sink.transaction-naming-strategy' = 'POOLING'",
+      "'sink.transactional-id-prefix' = 'flink-job-1-out.v1/'",
       ') AS\nSELECT k AS `user`\nFROM t;\n',
     ]) {
       expect(text).toContain(part)
@@ -51,6 +53,14 @@ describe('a script for Flink', () => {
     )
     expect(new Set(text.match(/'sink.transactional-id-prefix' = .*/g)).size).toBe(2)
     expect(text.match(/'topic' = 'o'/g)).toHaveLength(2)
+  })
+
+  it('gives change events the key that their compacted topic needs', () => {
+    const { text, outputs } = printed(`${TABLE}
+      CREATE TABLE o (k STRING PRIMARY KEY NOT ENFORCED) WITH ('format' = 'debezium-json');
+      INSERT INTO o SELECT k FROM t`)
+    expect(outputs).toMatchObject([{ topic: 'o', isCompacted: true }])
+    expect(text).toContain("'key.fields' = 'k'")
   })
 
   it('has no secrets, neither of the client nor of the script', () => {
