@@ -2,7 +2,8 @@
 //   --seeds 1,2,…   default: 1
 //   --kills N       of workers and nodes, for each seed; default: 3
 //   --thorough      also checks that each warning of --for flink is deserved
-//   --parts A,B     of expressions, decimals, scripts, formats, clocks, windows, kills (needs windows)
+//   --parts A,B     of expressions, decimals, scripts, formats, clocks, ids, windows, and kills,
+//                   which needs windows
 import { parseArgs } from 'node:util'
 import { check, print } from '../runner/check.ts'
 import { startOttla } from '../servers/ottla.ts'
@@ -12,6 +13,7 @@ import { compareDecimals } from './decimals.ts'
 import { compareExpressions } from './expressions.ts'
 import { FlinkProcess } from './flink-process.ts'
 import { compareFormats } from './formats.ts'
+import { checkIdLimit } from './id-limit.ts'
 import { compareAfterKills } from './kills.ts'
 import { checkMovingUp } from './moving-up.ts'
 import { paymentsOf } from './payments.ts'
@@ -24,7 +26,10 @@ const { values: options } = parseArgs({
     seeds: { type: 'string', default: '1' },
     kills: { type: 'string', default: '3' },
     thorough: { type: 'boolean', default: false },
-    parts: { type: 'string', default: 'expressions,decimals,scripts,formats,clocks,windows,kills' },
+    parts: {
+      type: 'string',
+      default: 'expressions,decimals,scripts,formats,clocks,ids,windows,kills',
+    },
   },
 })
 
@@ -46,6 +51,8 @@ if (
   engines.topics.close()
   await broker.dispose()
 }
+
+if (parts.includes('ids')) await checkIdLimit(flink)
 
 for (const seed of parts.includes('windows') ? seeds : []) {
   const payments = paymentsOf(seed)

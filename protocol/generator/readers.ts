@@ -270,7 +270,9 @@ class ReaderEmitter {
       if (least < 1) throw new Error(`${this.#message.name}.${field.name}: elements may be empty`)
       const size = least === 1 ? 'count' : `count * ${least}`
       out.line(`if (${size} > ${scope.end} - position) tooManyElements()`)
-      out.line('budget -= count')
+      // When Flink's sink starts, it names all producers of its topic in ListTransactions. A broker
+      // keeps a million of them, and they cost far less than other elements.
+      out.line(field.name === 'producerIdFilters' ? 'budget -= count >> 5' : 'budget -= count')
       out.line('if (budget < 0) tooManyElements()')
       if (scope.nameBytes !== undefined) this.#countText(scope.nameBytes, 'count', true)
       out.line(`${name} = []`)

@@ -138,6 +138,13 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       .sort((a, b) => a - b)
   }
 
+  /** Returns the shards that are loaded. Their state may not be committed yet. */
+  activeShards(): { readonly partition: number; readonly shard: M }[] {
+    return [...this.#shardStates.values()].flatMap(({ context }) =>
+      context?.isActive ? [context] : [],
+    )
+  }
+
   /** Waits at most `timeoutMs` for the partition to be loaded. Resolves to true if it is. */
   async whenActive(partition: number, timeoutMs: number): Promise<boolean> {
     if (this.#shardStates.get(partition)?.context?.isActive) return true

@@ -29,5 +29,5 @@ export const MESSAGES_UNDER_WAY = 4
 /** Limit on the partitions in a message to another broker, unless all are of one transaction. */
 export const MAX_PARTITIONS_PER_MESSAGE = 10_000
 
-/** The number of transactional ids that are checked for expiry before other work may run. */
+/** The number of transactional ids that are checked for expiry, or evicted, at a time. */
 export const TRANSACTIONS_PER_SWEEP = 1_000

@@ -26,6 +26,7 @@ import { MAX_NEW_ID_LENGTH, TRANSACTIONS_PER_SWEEP } from './limits.ts'
 import {
   type ClientVersion,
   holds,
+  isIdle,
   isPrepared,
   NO_PARTITIONS,
   NO_PRODUCER_EPOCH,
@@ -77,6 +78,8 @@ export type Attempt<Response> =
   | { readonly response: Response }
   /** Try again with a new producer id. */
   | 'needs a producer id'
+  /** Try again when idle transactional ids have been evicted. */
+  | 'needs room'
   /** Try again when the transaction that is being completed is complete. */
   | 'being completed'
 
@@ -90,6 +93,7 @@ export interface TransactionListing {
 }
 
 const NEEDS_ID = { records: [], response: 'needs a producer id', isProvisional: true } as const
+const NEEDS_ROOM = { records: [], response: 'needs room', isProvisional: true } as const
 const BEING_COMPLETED = { records: [], response: 'being completed', isProvisional: true } as const
 
 /** All transactional ids of one partition of `__transaction_state`. */
@@ -101,6 +105,7 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   readonly #logger: Logger
   readonly #ids: { count: number }
   readonly #finish: (prepared: PreparedTransaction) => void
+  /** The ids in the order of the minute of their last change. */
   readonly #transactions = new Map<string, Transaction>()
   /** The states of transactions whose record is not committed yet. */
   readonly #uncommitted = new Set<Transaction>()
@@ -137,6 +142,9 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
       this.#transactions.delete(transactionalId)
       this.#ongoing.delete(transactionalId)
     } else {
+      // Moving one key at every change would make a large map slow.
+      const before = this.#transactions.get(transactionalId) ?? transaction
+      if (minuteOf(before) !== minuteOf(transaction)) this.#transactions.delete(transactionalId)
       this.#transactions.set(transactionalId, transaction)
       if (transaction.state !== 'Ongoing') this.#ongoing.delete(transactionalId)
       if (!this.#isLoading) {
@@ -259,13 +267,11 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     { transactionalId, timeoutMs }: InitRequest,
     newProducerId: number | undefined,
   ): Decision<TransactionRecord, Attempt<ProducerIdentity>> {
-    if (this.#ids.count >= this.#config.get('ottla.transactional.ids.max')) {
-      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'there are too many transactional ids')
-    }
     if (transactionalId.length > MAX_NEW_ID_LENGTH) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the transactional id is too long')
     }
     if (newProducerId === undefined) return NEEDS_ID
+    if (this.#ids.count >= this.#config.get('ottla.transactional.ids.max')) return NEEDS_ROOM
     const created = this.#growing({
       transactionalId,
       state: 'Empty',
@@ -383,16 +389,35 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     return this.#transactions.get(transactionalId)
   }
 
-  list(): TransactionListing[] {
+  list(isWanted: (listing: TransactionListing) => boolean): TransactionListing[] {
     const nowMs = this.#clock.now()
-    return [...this.#transactions.values()].map(
-      ({ transactionalId, producerId, state, startMs }) => ({
-        transactionalId,
-        producerId,
-        state,
-        durationMs: nowMs - startMs,
-      }),
-    )
+    const listed: TransactionListing[] = []
+    for (const { transactionalId, producerId, state, startMs } of this.#transactions.values()) {
+      const listing = { transactionalId, producerId, state, durationMs: nowMs - startMs }
+      if (isWanted(listing)) listed.push(listing)
+    }
+    return listed
+  }
+
+  // The limit on ids
+
+  get ongoingCount(): number {
+    return this.#ongoing.size
+  }
+
+  oldestIdle(count: number): Transaction[] {
+    const idle: Transaction[] = []
+    for (const transaction of this.#transactions.values()) {
+      if (idle.length >= count) break
+      if (isIdle(transaction)) idle.push(transaction)
+    }
+    return idle
+  }
+
+  /** Forgets ids that `oldestIdle` has returned in this turn, as if they had expired. */
+  evict(idle: readonly Transaction[]): Decision<TransactionRecord, undefined> {
+    const records = idle.map(({ transactionalId }) => ({ transactionalId, transaction: null }))
+    return { records, mayBeSplit: true, canBeRefused: true, response: undefined }
   }
 
   // Time
@@ -442,9 +467,8 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
         this.#scheduleExpiry()
         return records
       }
-      const { transactionalId, state, lastUpdateMs } = next.value
-      const isIdle = state === 'Empty' || state === 'CompleteCommit' || state === 'CompleteAbort'
-      if (!isIdle || nowMs - lastUpdateMs < expirationMs) continue
+      const { transactionalId, lastUpdateMs } = next.value
+      if (!isIdle(next.value) || nowMs - lastUpdateMs < expirationMs) continue
       records.push({ transactionalId, transaction: null })
     }
     this.#host.deadlines.set(this.#expiryDeadline, this.#clock.monotonicMs())
@@ -454,6 +478,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
 
 function recordOf(transaction: Transaction): TransactionRecord {
   return { transactionalId: transaction.transactionalId, transaction }
+}
+
+function minuteOf({ lastUpdateMs }: Transaction): number {
+  return Math.floor(lastUpdateMs / 60_000)
 }
 
 function identityOf({ producerId, producerEpoch }: Transaction): ProducerIdentity {

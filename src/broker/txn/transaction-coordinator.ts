@@ -1,7 +1,10 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { gatherByKey } from '../../base/gathered.ts'
+import { groupBy } from '../../base/group-by.ts'
 import { TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
 import { transactionRulesOf } from '../../config/like/rules/transactions.ts'
+import { type LimitUse, limitUse } from '../../config/limit-use.ts'
+import { logLimit } from '../../env/log-limit.ts'
 import { pause } from '../../env/pause.ts'
 import type { Decision } from '../coordinator/coordinator-shard.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
@@ -9,8 +12,9 @@ import { isStorableText } from '../coordinator/storable-text.ts'
 import type { JoinRequest } from './add-partitions.ts'
 import type { EndRequest } from './end-transaction.ts'
 import type { ProducerIdentity } from './epochs.ts'
+import { EVICTION_CANDIDATES, evictable } from './eviction.ts'
 import { HeldCompletions } from './held-completions.ts'
-import { COMPLETION_WAIT_MS } from './limits.ts'
+import { COMPLETION_WAIT_MS, TRANSACTIONS_PER_SWEEP } from './limits.ts'
 import { exists, type MarkedPartition, type MarkerDestination, MarkerSender } from './markers.ts'
 import type { Transaction } from './transaction.ts'
 import {
@@ -49,14 +53,17 @@ export class TransactionCoordinator {
   readonly #markers: MarkerSender
   readonly #completions: HeldCompletions
   readonly #topic: CoordinatorTopic<TransactionCoordinatorShard, TransactionRecord>
+  readonly #ids = { count: 0 }
+  readonly #mayLog: () => boolean
 
   constructor(options: TransactionCoordinatorOptions) {
     this.#options = options
     const { clock, config, logger, metadata, destination, retryClock = clock } = options
     this.#markers = new MarkerSender({ clock: retryClock, logger, metadata, destination })
     this.#completions = new HeldCompletions(retryClock)
+    this.#mayLog = logLimit(retryClock)
     const rules = transactionRulesOf(config)
-    const ids = { count: 0 }
+    const ids = this.#ids
     const finish = (prepared: PreparedTransaction) => void this.#finish(prepared)
     this.#topic = new CoordinatorTopic(
       TRANSACTIONS_TOPIC,
@@ -180,10 +187,44 @@ export class TransactionCoordinator {
         newProducerId = await producerIds.allocateProducerId()
         continue
       }
+      if (attempt === 'needs room') {
+        await this.#makeRoom()
+        continue
+      }
       const leftMs = startMs + waitMs - clock.monotonicMs()
       if (leftMs <= 0) throw new KafkaError(ErrorCode.CONCURRENT_TRANSACTIONS)
       await this.#whenCompleted(transactionalId, leftMs)
     }
+  }
+
+  /** Evicts idle ids of any partition, up to a hundredth of the limit more than is needed. */
+  async #makeRoom(): Promise<void> {
+    const { clock, logger, store } = this.#options
+    const { runtime } = this.#topic
+    const { key, used, max, evictable: notOngoing } = this.limit()
+    if (used < max) return
+    if (notOngoing === 0) {
+      const message = `new transactional ids are refused: open transactions use up ${key}`
+      if (this.#mayLog()) logger.warn({ max }, message)
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, message)
+    }
+    const idle = runtime
+      .activeShards()
+      .filter(({ partition }) => store.hasEnoughReplicas(partition))
+      .flatMap(({ shard }, _, { length }) => shard.oldestIdle(EVICTION_CANDIDATES / length))
+    const wanted = Math.min(used - max + Math.ceil(max / 100), TRANSACTIONS_PER_SWEEP)
+    const evicted = evictable(idle).slice(0, wanted)
+    const newest = evicted.at(-1)
+    // The other ids are being completed or loaded, or lack replicas. Clients retry this error.
+    if (newest === undefined) throw new KafkaError(ErrorCode.CONCURRENT_TRANSACTIONS)
+    const byPartition = groupBy(evicted, (each) => this.#topic.partitionOf(each.transactionalId))
+    await Promise.all(
+      [...byPartition].map(([partition, ids]) =>
+        runtime.run(partition, (shard) => shard.evict(ids)),
+      ),
+    )
+    const fields = { count: evicted.length, idleMs: clock.now() - newest.lastUpdateMs }
+    if (this.#mayLog()) logger.info(fields, `idle transactional ids were evicted at ${key}`)
   }
 
   async #whenCompleted(transactionalId: string, waitMs: number): Promise<void> {
@@ -259,10 +300,19 @@ export class TransactionCoordinator {
     return found
   }
 
-  /** Returns all transactional ids that this broker coordinates. */
-  async list(): Promise<readonly TransactionListing[]> {
+  limit(): LimitUse {
+    const { count } = this.#ids
+    const shards = this.#topic.runtime.activeShards()
+    const ongoing = shards.reduce((sum, { shard }) => sum + shard.ongoingCount, 0)
+    return limitUse(this.#options.config, 'ottla.transactional.ids.max', count, count - ongoing)
+  }
+
+  /** Returns the wanted transactional ids of those that this broker coordinates. */
+  async list(
+    isWanted: (listing: TransactionListing) => boolean = () => true,
+  ): Promise<readonly TransactionListing[]> {
     this.#completions.releaseAll()
-    const listed = await this.#topic.runtime.readEach((shard) => shard.list())
+    const listed = await this.#topic.runtime.readEach((shard) => shard.list(isWanted))
     return listed.flat()
   }
 }

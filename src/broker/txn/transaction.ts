@@ -80,6 +80,10 @@ export function isPrepared({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'
 }
 
+export function isIdle(transaction: Transaction): boolean {
+  return transaction.state !== 'Ongoing' && !isPrepared(transaction)
+}
+
 export function isEpochUsedUp(epoch: number): boolean {
   return epoch >= LAST_EPOCH - 1
 }

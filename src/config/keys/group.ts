@@ -664,7 +664,7 @@ export const groupKeys = {
     min: 1,
     max: INT_MAX,
     dynamic: 'cluster',
-    doc: 'Maximum number of transactional ids that a broker coordinates.',
+    doc: 'Maximum number of transactional ids that a broker coordinates. Idle ones make room for new ones.',
   },
   'transaction.max.timeout.ms': {
     type: 'int',

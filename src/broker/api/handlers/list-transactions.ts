@@ -19,7 +19,14 @@ export const listTransactions: Handler<'ListTransactions'> = async (context, req
   const unknownStateFilters = stateFilters.filter((name) => !STATE_NAMES.has(name))
   const states = new Set(stateFilters)
   const producerIds = new Set(producerIdFilters)
-  const listed = await list(context, request.transactionalIdPattern)
+  const listed = await list(
+    context,
+    request.transactionalIdPattern,
+    ({ state, producerId, durationMs }) =>
+      (states.size === 0 || states.has(state)) &&
+      (producerIds.size === 0 || producerIds.has(producerId)) &&
+      (durationFilter < 0 || durationMs > durationFilter),
+  )
   if (listed instanceof KafkaError) {
     return {
       throttleTimeMs: 0,
@@ -28,17 +35,11 @@ export const listTransactions: Handler<'ListTransactions'> = async (context, req
       transactionStates: [],
     }
   }
-  const chosen = listed.filter(
-    ({ state, producerId, durationMs }) =>
-      (states.size === 0 || states.has(state)) &&
-      (producerIds.size === 0 || producerIds.has(producerId)) &&
-      (durationFilter < 0 || durationMs > durationFilter),
-  )
   return {
     throttleTimeMs: 0,
     errorCode: ErrorCode.NONE,
     unknownStateFilters,
-    transactionStates: chosen.map(({ transactionalId, producerId, state }) => ({
+    transactionStates: listed.map(({ transactionalId, producerId, state }) => ({
       transactionalId,
       producerId,
       transactionState: state,
@@ -49,12 +50,13 @@ export const listTransactions: Handler<'ListTransactions'> = async (context, req
 async function list(
   { broker }: RequestContext,
   pattern: string | null,
+  isWanted: (listing: TransactionListing) => boolean,
 ): Promise<readonly TransactionListing[] | KafkaError> {
   try {
     const ids = pattern === null || pattern === '' ? undefined : await compiled(pattern)
     // A broker that is cut off has given up its transactions, and an empty list would pass for all.
     if (broker.replicas.isCutOff) throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    const listed = await broker.transactions.list()
+    const listed = await broker.transactions.list(isWanted)
     if (ids === undefined) return listed
     const matching: TransactionListing[] = []
     const budget = new TimeBudget(broker.clock)

@@ -517,3 +517,10 @@ describe('transactions for administrators (KIP-664)', () => {
     expect(await latest(name, 0)).toBe(0)
   })
 })
+
+it('lists transactions among as many producer ids as a partition keeps', async () => {
+  const { producerId } = await init('listed')
+  const producerIdFilters = Array.from({ length: 100_000 }, (_, index) => producerId + index)
+  const listed = await client.send('ListTransactions', 0, { stateFilters: [], producerIdFilters })
+  expect(listed.transactionStates).toMatchObject([{ transactionalId: 'listed' }])
+})

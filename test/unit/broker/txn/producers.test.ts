@@ -44,22 +44,6 @@ describe('a new producer', () => {
     },
   )
 
-  it('is refused at the limit on transactional ids, which covers all partitions of the broker', async () => {
-    const limits = {
-      'ottla.transactional.ids.max': '3',
-      'transactional.id.expiration.ms': '3600000',
-    }
-    const world = await TransactionWorld.open(limits, 5)
-    const begin = (transactionalId: string) => world.init({ transactionalId })
-    for (const id of ['a', 'b', 'c']) expect(await begin(id)).toMatchObject({ producerEpoch: 0 })
-    for (const id of ['d', 'e', 'f']) expect(await begin(id)).toBe(ErrorCode.POLICY_VIOLATION)
-    await world.failOver()
-    expect(await begin('d')).toBe(ErrorCode.POLICY_VIOLATION)
-    for (const id of ['a', 'b', 'c']) expect(await begin(id)).toMatchObject({ producerEpoch: 1 })
-    await world.clock.advance(world.config.get('transactional.id.expiration.ms') + 3_600_000)
-    expect(await begin('d')).toMatchObject({ producerEpoch: 0 })
-  })
-
   it('gets a new producer id when the epochs of the old one are used up', async () => {
     const world = await TransactionWorld.open()
     await worn(world)

@@ -15,8 +15,8 @@ import {
 } from '../../../../src/broker/txn/transaction-records.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
 import { TRANSACTIONS_TOPIC } from '../../../../src/config/internal-topics.ts'
-import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { SettlingClock } from '../../manual-clock.ts'
+import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import { topicRecords } from '../../topic-records.ts'
 import { watch } from '../../watch.ts'
 import { MemoryPartitionStore } from '../coordinator/memory-partition-store.ts'
@@ -58,6 +58,7 @@ export class TransactionWorld {
   readonly store = new MemoryPartitionStore(this.clock)
   readonly metadata = new MetadataStore('cluster')
   readonly destination = new TestDestination()
+  readonly lines: LogLine[] = []
   readonly config: BrokerConfig
   transactions: TransactionCoordinator
   nextProducerId = 1000
@@ -87,7 +88,7 @@ export class TransactionWorld {
   #newTransactions(): TransactionCoordinator {
     return new TransactionCoordinator({
       clock: this.clock,
-      logger: quietLogger,
+      logger: recordingLogger(this.lines),
       config: this.config,
       metadata: this.metadata,
       store: this.store,
