@@ -155,6 +155,35 @@ tests:
             exp_annotations:
               summary: The nodes of ottla differ in cluster-wide settings. ottla cluster info names them.
 
+  - name: a limit raises an alert until it is raised, unless its entries make room
+    interval: 1m
+    input_series:
+      - { series: 'ottla_limit_used{job="ottla",instance="a",key="ottla.transactional.ids.max"}', values: 100x60 }
+      - { series: 'ottla_limit_evictable{job="ottla",instance="a",key="ottla.transactional.ids.max"}', values: 95x60 }
+      - { series: 'ottla_limit_max{job="ottla",instance="a",key="ottla.transactional.ids.max"}', values: 100x60 }
+      - { series: 'ottla_limit_used{job="ottla",instance="a",key="ottla.mirrors.max"}', values: 0x60 }
+      - { series: 'ottla_limit_evictable{job="ottla",instance="a",key="ottla.mirrors.max"}', values: 0x60 }
+      - { series: 'ottla_limit_max{job="ottla",instance="a",key="ottla.mirrors.max"}', values: 0x60 }
+      # The node has the groups of another for five minutes, and is down itself at 36m.
+      - { series: 'ottla_limit_used{job="ottla",instance="a",key="ottla.groups.max"}', values: 60 90x4 79x13 80x15 stale 80x23 }
+      - { series: 'ottla_limit_evictable{job="ottla",instance="a",key="ottla.groups.max"}', values: 0x60 }
+      - { series: 'ottla_limit_max{job="ottla",instance="a",key="ottla.groups.max"}', values: 100x44 200x15 }
+      - { series: 'up{job="ottla",instance="a"}', values: 1x35 0 1x23 }
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="ottla",instance="b"}
+        values: 1x60
+    alert_rule_test:
+      - { alertname: OttlaLimitNear, eval_time: 5m, exp_alerts: [] }
+      - { alertname: OttlaLimitNear, eval_time: 19m, exp_alerts: [] }
+      - alertname: OttlaLimitNear
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { job: ottla, key: ottla.groups.max, severity: warning }
+            exp_annotations:
+              summary: >-
+                A node of ottla is near the limit of ottla.groups.max. Delete what is unused, or
+                raise the limit.
+      - { alertname: OttlaLimitNear, eval_time: 46m, exp_alerts: [] }
+
   - name: damage raises an alert unless it heals
     interval: 1m
     input_series:

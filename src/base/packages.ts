@@ -27,6 +27,11 @@ export function readBundledFile(name: string, file: string): Buffer {
   return readFileSync(path)
 }
 
+/** Loads Node's module for the heap, which would slow the start if it were imported. */
+export function requireV8(): typeof import('node:v8') {
+  return load('node:v8')
+}
+
 /** Returns a worker script's path. Node cannot run the sources, so they use the last build. */
 export function bundledScript(file: string): string {
   return load.resolve(isBundled ? `./${file}` : `../../dist/${file}`)

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts'
 import { CLUSTER_METADATA_FOLDER } from '../config/internal-topics.ts'
+import type { LimitUse } from '../config/limit-use.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
 import { isAlone, servedListeners } from '../config/node-roles.ts'
 import {
@@ -22,6 +23,7 @@ import { requireUsableListeners, saslOf } from './listener-security.ts'
 import { writeMetaProperties } from './log/directories/meta-properties.ts'
 import { NoDirectoryLeft } from './log/directories/no-directory-left.ts'
 import { LogManager } from './log/log-manager.ts'
+import { limitUses } from './metrics/limit-uses.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
 import { MetadataLogError } from './quorum/metadata-log-error.ts'
@@ -100,6 +102,13 @@ export class Broker {
   /** How often the event loop was blocked for seconds. */
   get blockedCount(): number {
     return this.#parts.diskWatch.blockedCount
+  }
+
+  limits(): LimitUse[] {
+    const { logs, heapUse } = this.#parts
+    // Several limits together can fill a small heap before any of them is near.
+    const heap = heapUse === undefined ? [] : [{ key: '--max-old-space-size', ...heapUse() }]
+    return [...limitUses(this.context, logs), ...heap]
   }
 
   /** The backup of the cluster, or undefined without a bucket. */
@@ -183,6 +192,7 @@ interface Parts extends ReturnType<typeof makeBrokerContext> {
   /** The clock for connections, which runs in real time. */
   readonly connectionClock: Clock
   readonly onStopStep: BrokerOptions['onStopStep']
+  readonly heapUse: BrokerOptions['heapUse']
   readonly logs: LogManager
   readonly open: OpenListeners
   readonly backup: ClusterBackup | undefined
@@ -212,6 +222,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
       ...parts,
       connectionClock: options.connectionClock ?? options.env.clock,
       onStopStep: options.onStopStep,
+      heapUse: options.heapUse,
       logs,
       open,
       backup: makeBackup(options, parts),

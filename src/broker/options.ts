@@ -82,6 +82,8 @@ export interface BrokerOptions {
   readonly startChecker?: StartThread | undefined
   /** Number of processor cores that this process may use. Default: 1. */
   readonly cores?: number
+  /** Measures the heap. Absent if the process belongs to an application. */
+  readonly heapUse?: (() => { used: number; max: number }) | undefined
 }
 
 /** Stands in for `BrokerOptions.readFile` if there is none, and always throws. */

@@ -1,3 +1,4 @@
+import { groupBy } from '../base/group-by.ts'
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
 import { CONTENT_TYPE, exposition, type Family } from '../broker/metrics/exposition.ts'
@@ -15,6 +16,7 @@ import {
 } from '../http/http-port.ts'
 import { response, textResponse } from '../http/responses.ts'
 import { CatchUp } from './catch-up.ts'
+import { limitMetrics } from './limit-reports.ts'
 import { probeRoutes, type WhyNotReady } from './probes.ts'
 import { ScrapeQueue } from './scrape-queue.ts'
 
@@ -53,8 +55,9 @@ export class MetricsPort {
     const metrics = (request: HttpRequest) =>
       queue.run(request, async () => {
         if (this.#broker === undefined) return notReadyResponse(whyNotReady())
+        const limits = limitMetrics(this.#broker.limits())
         const chunks = await scrape(this.#broker, this.#times, this.#figures)
-        const more = exposition(this.#clock, await this.#ofServices())
+        const more = exposition(this.#clock, merged([...limits, ...(await this.#ofServices())]))
         return response(200, CONTENT_TYPE, inTime(this.#clock, [chunks, more]))
       })
     const caughtUp = () => {
@@ -85,6 +88,14 @@ export class MetricsPort {
   async close(): Promise<void> {
     await this.#http?.close()
   }
+}
+
+/** Joins the families of one name, since the text format allows each name only once. */
+function merged(families: readonly Family[]): Family[] {
+  return [...groupBy(families, ({ name }) => name).values()].map((parts) => ({
+    ...parts[0]!,
+    samples: parts.flatMap(({ samples }) => [...samples]),
+  }))
 }
 
 /** This limit keeps a slow reader from holding its turn for hours. Monitors give up sooner. */

@@ -22,6 +22,7 @@ import type {
   storeRules as StoreRules,
   storeScramUsers as StoreScramUsers,
 } from './declared-access.ts'
+import { limitMetrics, watchLimits } from './limit-reports.ts'
 import type { LocalBroker } from './local-broker.ts'
 import { nodeClientOptions } from './node-client.ts'
 import type { registerSchema as RegisterSchema } from './register-schema.ts'
@@ -85,7 +86,7 @@ export async function startBesideBroker(
   const review = new StateReview(new KafkaClient(await nodeClientOptions(node)), config, env.logger)
   // The registry writes through the shared cache, and may have a login of its own for that.
   const registry = names.includes('registry') ? serviceNamed('registry') : undefined
-  const shared = { config, startWorker, clients: await nodeClientOptions(node, registry) }
+  const shared = { env, config, startWorker, clients: await nodeClientOptions(node, registry) }
   const offers = {}
   const running = await startAll(names, shared, async (service, schemas) => {
     const clients = await nodeClientOptions(node, service)
@@ -146,7 +147,12 @@ export async function startStandalone(
 
 async function startAll(
   names: readonly Service['name'][],
-  { config, clients, startWorker }: Pick<HostContext, 'config' | 'clients' | 'startWorker'>,
+  {
+    env,
+    config,
+    clients,
+    startWorker,
+  }: Pick<HostContext, 'env' | 'config' | 'clients' | 'startWorker'>,
   start: (service: Service, schemas: SharedSchemas) => Promise<RunningService>,
 ): Promise<RunningServices> {
   const settings = { ...clients.settings, clientId: 'schema-registry' }
@@ -160,7 +166,10 @@ async function startAll(
   const running: RunningService[] = []
   const urls: { -readonly [Name in keyof ServiceUrls]: string } = {}
   let closed: Promise<void> | undefined
+  const limits = () => running.flatMap((service) => service.limits?.() ?? [])
+  const watching = watchLimits(client.world.clock, env.logger, limits)
   const closeAll = async () => {
+    watching.cancel()
     try {
       for (const service of running.toReversed()) await service.close()
     } finally {
@@ -183,7 +192,10 @@ async function startAll(
     call: running.find(({ call }) => call !== undefined)?.call,
     accept: running.find(({ accept }) => accept !== undefined)?.accept,
     whyNotReady: () => [],
-    metrics: async () => running.flatMap((service) => service.metrics?.() ?? []),
+    metrics: async () => [
+      ...running.flatMap((service) => service.metrics?.() ?? []),
+      ...limitMetrics(limits()),
+    ],
     restored: async (how) => {
       schemas.cache.forget()
       for (const service of running) service.restored?.(how)
@@ -219,6 +231,7 @@ async function startOne(
       call: service.call,
       accept: service.accept,
       metrics: () => service.metrics?.() ?? [],
+      limits: () => service.limits?.() ?? [],
       restored: (how) => service.restored?.(how),
       declaring: () => service.declaring?.(),
       close: () => service.close().finally(closeClients),

@@ -15,6 +15,7 @@ import { boundSettings } from './bound-settings.ts'
 import type { ClientHold } from './client-hold.ts'
 import { createDeclaredTopics, type Declaring } from './declared-topics.ts'
 import { weakerController } from './joining.ts'
+import { watchLimits } from './limit-reports.ts'
 import { limitMemory } from './memory-limit.ts'
 import type { MetricsPort } from './metrics-port.ts'
 import { startMirroring } from './mirroring.ts'
@@ -93,6 +94,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
   let services: RunningServices | undefined
   let broker: Broker | undefined
   const stopping = new StopProgress(connectionClock, env.logger)
+  const watching = watchLimits(connectionClock, env.logger, () => broker?.limits() ?? [])
   const runBroker = async (disk: Disk) => {
     const options = { env: { ...env, disk }, config, apis, onStopStep: stopping.step }
     broker = await keptAlive(startBroker(plan, host, options))
@@ -101,6 +103,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
   }
   const stop: StartedNode['stop'] = async (how) => {
     readiness.whyNotReady = () => ['the node is stopping']
+    watching.cancel()
     metrics?.serve(undefined)
     stopping.step('stopping its services')
     await stopping.during(async () => {

@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../client/kafka-client.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import type { LimitUse } from '../config/limit-use.ts'
 import type { ListenerConfig } from '../config/listeners.ts'
 import type { Env, RelayedClient, Socket, StartWorker } from '../env/env.ts'
 import type { HttpEnv } from '../http/http-port.ts'
@@ -73,6 +74,8 @@ export interface RunningService {
   readonly accept?: ((socket: Socket, client: RelayedClient) => void) | undefined
   /** Returns the service's metrics, which are served with those of the node. */
   metrics?(): readonly Metric[]
+  /** Returns the use of its limits on what accumulates, for the metrics and the log. */
+  limits?(): readonly LimitUse[]
   /** Calls the service's HTTP API without port and login, for the command that runs it alone. */
   readonly call?: LocalCall | undefined
   /** What this service lets the console see and do. */

@@ -1,6 +1,7 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { OFFSETS_TOPIC } from '../../config/internal-topics.ts'
 import { type GroupRules, groupRulesOf } from '../../config/like/rules/groups.ts'
+import type { LimitUse } from '../../config/limit-use.ts'
 import type { Random } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
@@ -62,6 +63,7 @@ const FORGET_WAIT_MS = 60_000
 export class GroupCoordinator {
   readonly shares: ShareGroups
   readonly streams: StreamsGroups
+  readonly limits: () => LimitUse[]
   readonly #options: GroupCoordinatorOptions
   readonly #rules: GroupRules
   readonly #subscriptions: PatternSubscriptions
@@ -73,6 +75,7 @@ export class GroupCoordinator {
     const rules = groupRulesOf(config)
     this.#rules = rules
     const groupCount = new GroupCount(clock, logger, config)
+    this.limits = () => groupCount.limits()
     const refreshPatterns = () => this.#subscriptions.refreshSoon()
     const parts = { clock, random, config, rules, logger, metadata, groupCount, refreshPatterns }
     const groups = new CoordinatorTopic(

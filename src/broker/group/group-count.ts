@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { type LimitUse, limitUse } from '../../config/limit-use.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 
 /**
@@ -22,6 +23,10 @@ class HostAmounts {
 
   of(clientHost: string): number {
     return this.#ofHosts.get(clientHost) ?? 0
+  }
+
+  get largest(): number {
+    return [...this.#ofHosts.values()].reduce((most, amount) => Math.max(most, amount), 0)
   }
 
   add(clientHost: string | undefined, change: number): void {
@@ -50,6 +55,16 @@ export class GroupCount {
     this.#clock = clock
     this.#logger = logger
     this.#config = config
+  }
+
+  limits(): LimitUse[] {
+    // New members of a host must leave as much free as the host has, so that counts as used.
+    const memberBytes = this.#kept.total + this.#kept.largest
+    return [
+      limitUse(this.#config, 'ottla.groups.max', this.#groups.total),
+      limitUse(this.#config, 'ottla.group.memory.max.bytes', memberBytes),
+      limitUse(this.#config, 'ottla.offsets.memory.max.bytes', this.#offsets.total),
+    ]
   }
 
   /** Throws if clients on that host may not create another group. */

@@ -36,7 +36,7 @@ interface Entry {
  */
 export class KeptMemory {
   readonly #count: GroupCount
-  /** The memory by entry. The map is created on first use: groups that only commit need none. */
+  /** The memory by entry. An empty group has no map, since a broker may have very many. */
   #entries: Map<string, Entry> | undefined
   /** Host of the member stored last. Records that follow from it are charged to the same host. */
   #clientHost = ''
@@ -60,6 +60,7 @@ export class KeptMemory {
     const entry = this.#entries?.get(key)
     if (entry === undefined) return
     this.#entries?.delete(key)
+    if (this.#entries?.size === 0) this.#entries = undefined
     this.#count.keep(entry.clientHost, -entry.bytes)
   }
 

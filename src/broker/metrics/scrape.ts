@@ -1,4 +1,5 @@
 import { groupBy } from '../../base/group-by.ts'
+import type { LimitUse } from '../../config/limit-use.ts'
 import type { ProcessFigures } from '../../env/process-figures.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { ClusterBackup } from '../backup/cluster-backup.ts'
@@ -16,6 +17,7 @@ export interface MeasuredBroker {
   readonly connectionCount: number
   readonly blockedCount?: number
   readonly backup?: ClusterBackup | undefined
+  limits(): readonly LimitUse[]
 }
 
 /** Resolves to all metrics of a node, as Prometheus reads them, in chunks. */

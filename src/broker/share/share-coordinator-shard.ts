@@ -32,7 +32,7 @@ export interface ShareCoordinatorShardOptions {
 }
 
 /** Maximum number of states on one broker. */
-const MAX_STATES = 1_000_000
+export const MAX_STATES = 1_000_000
 /** Interval at which states of deleted topics are removed, and the number removed at once. */
 const SWEEP_PAUSE_MS = 600_000
 const RECORDS_PER_SWEEP = 1_000

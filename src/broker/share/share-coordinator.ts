@@ -8,10 +8,16 @@ import {
 } from '#protocol'
 import { Backoff } from '../../base/backoff.ts'
 import { SHARE_STATE_TOPIC } from '../../config/internal-topics.ts'
+import type { LimitUse } from '../../config/limit-use.ts'
 import { NetworkError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { type CoordinatorOptions, CoordinatorTopic } from '../coordinator/coordinator-topic.ts'
-import { keyText, ShareCoordinatorShard, type StateAction } from './share-coordinator-shard.ts'
+import {
+  keyText,
+  MAX_STATES,
+  ShareCoordinatorShard,
+  type StateAction,
+} from './share-coordinator-shard.ts'
 import { requestFromWire, requestToWire, stateFromWire, stateToWire } from './state-messages.ts'
 import {
   type ShareKey,
@@ -38,6 +44,7 @@ const REQUEST_TIMEOUT_MS = 5_000
  * Must be created after `replica` has subscribed to the metadata.
  */
 export class ShareCoordinator {
+  readonly limit: () => LimitUse
   readonly #options: ShareCoordinatorOptions
   readonly #topic: CoordinatorTopic<ShareCoordinatorShard, ShareStateRecord>
   #stopped = false
@@ -46,6 +53,7 @@ export class ShareCoordinator {
     this.#options = options
     const { clock, metadata } = options
     const states = { count: 0 }
+    this.limit = () => ({ key: 'share group states', used: states.count, max: MAX_STATES })
     this.#topic = new CoordinatorTopic(
       SHARE_STATE_TOPIC,
       options,

@@ -1,4 +1,5 @@
 // Runs the nodes of a plan in the process of a command.
+
 import { existsSync, realpathSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -15,6 +16,7 @@ import { NodeClock } from '../../env/node/clock.ts'
 import { NodeDisk } from '../../env/node/disk.ts'
 import type { EarlyPorts } from '../../env/node/early-ports.ts'
 import { trimFreedMemory } from '../../env/node/freed-memory.ts'
+import { heapUse } from '../../env/node/heap-use.ts'
 import { keptAlive } from '../../env/node/kept-alive.ts'
 import type { ProcessLog } from '../../env/node/logger.ts'
 import { hostname, openFileLimit, peerLocationOf } from '../../env/node/network-host.ts'
@@ -244,6 +246,7 @@ function machineFor(isInMemory: boolean): NodeHost['broker'] {
     startCleaner: isInMemory ? undefined : bundledThreads('cleaner-thread.js'),
     startChecker: isInMemory ? undefined : bundledThreads('checker-thread.js'),
     cores: availableParallelism(),
+    heapUse,
     openObjectStore: async (settings) => {
       // With a bucket, large unpooled buffers pass through the broker, so the heap needs room.
       const { keepHeapRoom } = await import('../../env/node/heap-room.ts')

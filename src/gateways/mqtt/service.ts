@@ -51,6 +51,7 @@ export const start: StartService = async (context) => {
       hub.restored()
     },
     metrics: () => [...connections.metrics(), ...sessions.metrics(), ...hub.metrics()],
+    limits: () => [...sessions.limits(), ...hub.limits()],
     close: async () => {
       await connections.close()
       await ports.close()

@@ -6,6 +6,7 @@ import { Declared } from './declared.ts'
 import { Delivery } from './delivery/delivery.ts'
 import { Directory } from './directory.ts'
 import type { Gateway } from './gateway.ts'
+import { limitUses } from './limits.ts'
 import { type Method, methodsOf } from './methods.ts'
 import { Names } from './names.ts'
 import { openPubSubPort } from './port.ts'
@@ -71,6 +72,7 @@ export const start: StartService = async (context) => {
       url,
       offers: { pubsub: { subscriptions: allSubscriptions(gateway, delivery) } },
       metrics: () => [...publishing.metrics(), ...delivery.metrics()],
+      limits: () => limitUses(gateway),
       restored: () => {
         publisher.forget()
         store.forget()

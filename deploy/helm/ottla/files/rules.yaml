@@ -178,6 +178,22 @@ groups:
             The nodes of {{ $labels.job }} differ in cluster-wide settings. ottla cluster info names
             them.
 
+      # Entries that make room for new ones do not count. A single client host is refused at seven
+      # eighths of the limits of groups.
+      - alert: OttlaLimitNear
+        expr: |
+          max by (job, key) (
+            (ottla_limit_used{job="ottla"} - ottla_limit_evictable) / (ottla_limit_max > 0)
+          ) >= 0.8
+            or on (key) ottla:kept_alerts{job="ottla", alertname="OttlaLimitNear"}
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            A node of {{ $labels.job }} is near the limit of {{ $labels.key }}. Delete what is
+            unused, or raise the limit.
+
       # Two hours are twice the default of ottla.remote.roll.ms.
       - alert: OttlaUploadsBehind
         expr: |

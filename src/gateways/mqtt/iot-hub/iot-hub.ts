@@ -1,6 +1,7 @@
 import { onceResolved } from '../../../base/once-resolved.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { topicExists } from '../../../client/topic-existence.ts'
+import type { LimitUse } from '../../../config/limit-use.ts'
 import { usesTls } from '../../../config/listeners.ts'
 import { OWN_TOPICS } from '../../../config/own-topics.ts'
 import type { HttpRequest, HttpResponse, TlsServerSettings } from '../../../env/env.ts'
@@ -17,7 +18,7 @@ import { ensureAuthority, serverSettings } from './authority.ts'
 import { logInDevice } from './connection/login.ts'
 import { Hub } from './hub.ts'
 import { HubError } from './hub-error.ts'
-import { deviceNamed } from './operations/registry.ts'
+import { deviceNamed, MAX_DEVICES } from './operations/registry.ts'
 import type { RestHandler } from './rest/call.ts'
 import { sendCommand } from './rest/commands.ts'
 import {
@@ -119,6 +120,10 @@ export class IotHub {
     // The port keeps its certificate, so its CA is stored again for other nodes to find.
     this.#secured = onceResolved(() => this.#secure())
     if (this.#lastAuthority) this.#secured().catch((error: unknown) => hub.failed(error))
+  }
+
+  limits(): readonly LimitUse[] {
+    return [{ key: 'IoT Hub devices', used: this.#hub.store.deviceCount, max: MAX_DEVICES }]
   }
 
   metrics(): readonly Metric[] {

@@ -1,4 +1,5 @@
 import { once } from '../../../base/once.ts'
+import type { LimitUse } from '../../../config/limit-use.ts'
 import type { TlsServerSettings } from '../../../env/env.ts'
 import type { Handler } from '../../../http/http-port.ts'
 import type { Route } from '../../../http/router.ts'
@@ -16,6 +17,7 @@ export interface IotHubOnDemand {
   tls(): Promise<TlsServerSettings>
   restored(): void
   metrics(): readonly Metric[]
+  limits(): readonly LimitUse[]
   /** Closes the hub. Call it after the connections have ended. */
   close(): Promise<void>
 }
@@ -46,6 +48,7 @@ export function iotHubOnDemand(options: IotHubOptions): IotHubOnDemand {
     tls: async () => (await load()).tls(),
     restored: () => loaded?.restored(),
     metrics: () => loaded?.metrics() ?? [],
+    limits: () => loaded?.limits() ?? [],
     close: async () => {
       isClosed = true
       await loaded?.close()

@@ -1,4 +1,5 @@
 import { routeOf } from '../../../config/keys/mqtt-store.ts'
+import { type LimitUse, limitUse } from '../../../config/limit-use.ts'
 import type { MqttClientRow } from '../../../services/listings.ts'
 import type { List } from '../../../services/offers.ts'
 import type { Metric, ServiceContext } from '../../../services/service.ts'
@@ -9,7 +10,7 @@ import { Store } from './store.ts'
 /** Keeps the state of MQTT in topics of the cluster. It creates none before it is used. */
 export function createSessions(
   context: ServiceContext,
-): Sessions & { readonly list: List<MqttClientRow> } {
+): Sessions & { readonly list: List<MqttClientRow>; limits(): LimitUse[] } {
   const { config } = context
   const client = context.client('ottla-mqtt')
   const routed = config.get('ottla.mqtt.routes').map(routeOf)
@@ -26,6 +27,10 @@ export function createSessions(
     list: (user, selection) => store.list(user, selection),
     restored,
     metrics: () => [...metricsOf(store), store.context.losses.metric()],
+    limits: () => [
+      limitUse(config, 'ottla.mqtt.sessions.max.bytes', store.context.table.sizeBytes),
+      limitUse(config, 'ottla.mqtt.retained.max.bytes', store.context.retained.sizeBytes),
+    ],
     close: () => {
       isClosed = true
       return store.close()

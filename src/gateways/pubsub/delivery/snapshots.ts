@@ -2,6 +2,7 @@ import { once } from '../../../base/once.ts'
 import { DAY_MS, HOUR_MS, MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { applyFieldMask, labelsOf, mapOf } from '../checks.ts'
+import { MAX_SNAPSHOTS } from '../limits.ts'
 import { millisecondsOf, timeOf } from '../messages/time.ts'
 import type { Message } from '../messages/types.ts'
 import type { Handlers } from '../methods.ts'
@@ -18,7 +19,6 @@ import { backlogBeganMs } from './terms.ts'
 
 /** A snapshot's lifetime counts from the timestamp of its oldest message. */
 const LIFETIME_MS = 7 * DAY_MS
-const MAX_SNAPSHOTS = 5_000
 /** Size limits for one snapshot and for all of them. A gap between acks takes 4 bytes. */
 const MAX_BYTES = 4 * MIB
 const MAX_NUMBERS_OF_ALL = 16_000_000

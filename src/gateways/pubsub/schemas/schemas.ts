@@ -2,6 +2,7 @@ import { MIB } from '../../../config/keys/row.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { shortenText } from '../checks.ts'
 import type { Gateway } from '../gateway.ts'
+import { MAX_CHARACTERS, MAX_SCHEMAS, schemaCharacters } from '../limits.ts'
 import { timeOf } from '../messages/time.ts'
 import type { Draft, Message } from '../messages/types.ts'
 import type { Call, Handlers } from '../methods.ts'
@@ -14,10 +15,7 @@ import type { Validate } from '../topics/publishing.ts'
 import { Checker, definitionOf, sourceOf } from './checker.ts'
 import { candidatesOf, movedBounds, revisionsFitting, validatorOf } from './validation.ts'
 
-const MAX_SCHEMAS = 10_000
 const MAX_REVISIONS = 20
-/** The limit for all revisions together, which each node has in memory. */
-const MAX_CHARACTERS = 64 * MIB
 /** A page has at most this many characters, since clients accept 4 MiB by default. */
 const PAGE_CHARACTERS = 3 * MIB
 
@@ -151,8 +149,7 @@ export class Schemas {
       const { schema, definition } = decide()
       const { name, type, revisionIds } = schema
       if (revisionIds.length >= MAX_REVISIONS) throw tooMany(`${MAX_REVISIONS} revisions`)
-      const used = store.revisions.all().reduce((sum, each) => sum + each.definition.length, 0)
-      if (used + definition.length > MAX_CHARACTERS) {
+      if (schemaCharacters(store) + definition.length > MAX_CHARACTERS) {
         throw tooMany(`${MAX_CHARACTERS} characters in all schemas`)
       }
       const revisionId = context.env.random.bytes(4).toString('hex')

@@ -284,7 +284,7 @@ describe('metrics', () => {
     }
     const scrapes = Array.from({ length: 12 }, async () => (await fetch(url)).text())
     for (const page of await Promise.all(scrapes))
-      expect(page).toMatch(/start_time_seconds 1000\n$/)
+      expect(page).toMatch(/_max{key="subscriptions to client metrics"} 1000\n$/)
   })
 
   it('escape special characters in names of topics', async () => {

@@ -11,7 +11,7 @@ export interface DeviceChanges {
   readonly secondaryKey?: string | undefined
 }
 
-const MAX_DEVICES = 200_000
+export const MAX_DEVICES = 200_000
 const KEY_BYTES = 32
 
 export function deviceNamed({ store }: Hub, deviceId: string): Device {
