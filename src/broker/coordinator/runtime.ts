@@ -138,11 +138,13 @@ export class CoordinatorRuntime<M extends CoordinatorShard<R>, R> {
       .sort((a, b) => a - b)
   }
 
-  /** Returns the shards that are loaded. Their state may not be committed yet. */
-  activeShards(): { readonly partition: number; readonly shard: M }[] {
-    return [...this.#shardStates.values()].flatMap(({ context }) =>
-      context?.isActive ? [context] : [],
-    )
+  /** Returns the shards that can store records now. Their state may not be committed yet. */
+  writableShards(): { readonly partition: number; readonly shard: M }[] {
+    const { store } = this.#options
+    return [...this.#shardStates.values()]
+      .flatMap(({ context }) => (context?.isActive ? [context] : []))
+      .filter(({ partition, leaderEpoch }) => store.leads(partition, leaderEpoch))
+      .filter(({ partition }) => store.hasEnoughReplicas(partition))
   }
 
   /** Waits at most `timeoutMs` for the partition to be loaded. Resolves to true if it is. */

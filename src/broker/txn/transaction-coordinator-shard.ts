@@ -54,8 +54,6 @@ export interface TransactionCoordinatorShardOptions {
   readonly config: BrokerConfig
   readonly rules: TransactionRules
   readonly logger: Logger
-  /** Number of transactional ids in all shards of this broker, to which each shard adds its own. */
-  readonly ids: { count: number }
   /** Writes the markers. Called once the PrepareCommit or PrepareAbort record is committed. */
   readonly finish: (prepared: PreparedTransaction) => void
 }
@@ -103,7 +101,6 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   readonly #config: BrokerConfig
   readonly #rules: TransactionRules
   readonly #logger: Logger
-  readonly #ids: { count: number }
   readonly #finish: (prepared: PreparedTransaction) => void
   /** The ids in the order of the minute of their last change. */
   readonly #transactions = new Map<string, Transaction>()
@@ -130,14 +127,12 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     this.#config = options.config
     this.#rules = options.rules
     this.#logger = options.logger
-    this.#ids = options.ids
     this.#finish = options.finish
   }
 
   // Stored state
 
   replay({ transactionalId, transaction }: TransactionRecord): void {
-    this.#ids.count -= this.#transactions.size
     if (transaction === null) {
       this.#transactions.delete(transactionalId)
       this.#ongoing.delete(transactionalId)
@@ -153,7 +148,6 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
         this.#begin(transaction)
       }
     }
-    this.#ids.count += this.#transactions.size
     if (transaction === null || !isPrepared(transaction)) this.#wake(transactionalId)
   }
 
@@ -171,7 +165,6 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
 
   dropped(): void {
     this.#isDropped = true
-    this.#ids.count -= this.#transactions.size
     for (const transactionalId of this.#waiting.keys()) this.#wake(transactionalId)
   }
 
@@ -229,9 +222,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   init(
     request: InitRequest,
     newProducerId: number | undefined,
+    hasRoom: () => boolean,
   ): Decision<TransactionRecord, Attempt<ProducerIdentity>> {
     const current = this.#transactions.get(request.transactionalId)
-    if (current === undefined) return this.#create(request, newProducerId)
+    if (current === undefined) return this.#create(request, newProducerId, hasRoom)
     if (isNext(current, request)) return BEING_COMPLETED
     requireNotReplaced(current, request)
     if (isPrepared(current)) return BEING_COMPLETED
@@ -266,12 +260,13 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
   #create(
     { transactionalId, timeoutMs }: InitRequest,
     newProducerId: number | undefined,
+    hasRoom: () => boolean,
   ): Decision<TransactionRecord, Attempt<ProducerIdentity>> {
     if (transactionalId.length > MAX_NEW_ID_LENGTH) {
       throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the transactional id is too long')
     }
     if (newProducerId === undefined) return NEEDS_ID
-    if (this.#ids.count >= this.#config.get('ottla.transactional.ids.max')) return NEEDS_ROOM
+    if (!hasRoom()) return NEEDS_ROOM
     const created = this.#growing({
       transactionalId,
       state: 'Empty',
@@ -401,6 +396,10 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
 
   // The limit on ids
 
+  get idCount(): number {
+    return this.#transactions.size
+  }
+
   get ongoingCount(): number {
     return this.#ongoing.size
   }
@@ -414,9 +413,11 @@ export class TransactionCoordinatorShard implements CoordinatorShard<Transaction
     return idle
   }
 
-  /** Forgets ids that `oldestIdle` has returned in this turn, as if they had expired. */
+  /** Forgets those of the idle ids that are in this shard and unchanged, as if they had expired. */
   evict(idle: readonly Transaction[]): Decision<TransactionRecord, undefined> {
-    const records = idle.map(({ transactionalId }) => ({ transactionalId, transaction: null }))
+    const records = idle
+      .filter((each) => this.#transactions.get(each.transactionalId) === each)
+      .map(({ transactionalId }) => ({ transactionalId, transaction: null }))
     return { records, mayBeSplit: true, canBeRefused: true, response: undefined }
   }
 

@@ -1,6 +1,5 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { gatherByKey } from '../../base/gathered.ts'
-import { groupBy } from '../../base/group-by.ts'
 import { TRANSACTIONS_TOPIC } from '../../config/internal-topics.ts'
 import { transactionRulesOf } from '../../config/like/rules/transactions.ts'
 import { type LimitUse, limitUse } from '../../config/limit-use.ts'
@@ -53,7 +52,6 @@ export class TransactionCoordinator {
   readonly #markers: MarkerSender
   readonly #completions: HeldCompletions
   readonly #topic: CoordinatorTopic<TransactionCoordinatorShard, TransactionRecord>
-  readonly #ids = { count: 0 }
   readonly #mayLog: () => boolean
 
   constructor(options: TransactionCoordinatorOptions) {
@@ -63,14 +61,12 @@ export class TransactionCoordinator {
     this.#completions = new HeldCompletions(retryClock)
     this.#mayLog = logLimit(retryClock)
     const rules = transactionRulesOf(config)
-    const ids = this.#ids
     const finish = (prepared: PreparedTransaction) => void this.#finish(prepared)
     this.#topic = new CoordinatorTopic(
       TRANSACTIONS_TOPIC,
       options,
       transactionRecordCodec(options.transactionVersion),
-      (host) =>
-        new TransactionCoordinatorShard({ host, clock, config, rules, logger, ids, finish }),
+      (host) => new TransactionCoordinatorShard({ host, clock, config, rules, logger, finish }),
     )
   }
 
@@ -102,7 +98,11 @@ export class TransactionCoordinator {
     if (timeoutMs <= 0 || timeoutMs > this.#options.config.get('transaction.max.timeout.ms')) {
       throw new KafkaError(ErrorCode.INVALID_TRANSACTION_TIMEOUT)
     }
-    return this.#attempt(transactionalId, (shard, id) => shard.init(request, id), waitMs)
+    return this.#attempt(
+      transactionalId,
+      (shard, id, hasRoom) => shard.init(request, id, hasRoom),
+      waitMs,
+    )
   }
 
   async add(request: AddRequest, waitMs = COMPLETION_WAIT_MS): Promise<void> {
@@ -169,6 +169,7 @@ export class TransactionCoordinator {
     decide: (
       shard: TransactionCoordinatorShard,
       newProducerId: number | undefined,
+      hasRoom: () => boolean,
     ) => Decision<TransactionRecord, Attempt<Response>>,
     waitMs: number,
   ): Promise<Response> {
@@ -176,10 +177,12 @@ export class TransactionCoordinator {
     const { clock, producerIds } = this.#options
     const startMs = clock.monotonicMs()
     let newProducerId: number | undefined
+    let mayExceed = false
+    const hasRoom = () => mayExceed || isBelow(this.limit())
     for (;;) {
       this.#completions.release(transactionalId)
       const attempt = await this.#topic.run(transactionalId, (shard) => ({
-        ...decide(shard, newProducerId),
+        ...decide(shard, newProducerId, hasRoom),
         canBeRefused: true,
       }))
       if (typeof attempt === 'object') return attempt.response
@@ -188,7 +191,7 @@ export class TransactionCoordinator {
         continue
       }
       if (attempt === 'needs room') {
-        await this.#makeRoom()
+        mayExceed = await this.#makeRoom()
         continue
       }
       const leftMs = startMs + waitMs - clock.monotonicMs()
@@ -197,34 +200,35 @@ export class TransactionCoordinator {
     }
   }
 
-  /** Evicts idle ids of any partition, up to a hundredth of the limit more than is needed. */
-  async #makeRoom(): Promise<void> {
-    const { clock, logger, store } = this.#options
+  /**
+   * Evicts idle ids of any partition, up to a hundredth of the limit more than is needed. Resolves
+   * to true if one round was not enough, as after a failover. No producer waits for more rounds.
+   */
+  async #makeRoom(): Promise<boolean> {
+    const { clock, logger } = this.#options
     const { runtime } = this.#topic
     const { key, used, max, evictable: notOngoing } = this.limit()
-    if (used < max) return
+    if (used < max) return false
     if (notOngoing === 0) {
       const message = `new transactional ids are refused: open transactions use up ${key}`
       if (this.#mayLog()) logger.warn({ max }, message)
       throw new KafkaError(ErrorCode.POLICY_VIOLATION, message)
     }
-    const idle = runtime
-      .activeShards()
-      .filter(({ partition }) => store.hasEnoughReplicas(partition))
-      .flatMap(({ shard }, _, { length }) => shard.oldestIdle(EVICTION_CANDIDATES / length))
+    const shards = runtime.writableShards()
+    const idle = shards.flatMap(({ shard }) =>
+      shard.oldestIdle(EVICTION_CANDIDATES / shards.length),
+    )
     const wanted = Math.min(used - max + Math.ceil(max / 100), TRANSACTIONS_PER_SWEEP)
     const evicted = evictable(idle).slice(0, wanted)
     const newest = evicted.at(-1)
-    // The other ids are being completed or loaded, or lack replicas. Clients retry this error.
+    // The other ids are being completed. Clients retry this error.
     if (newest === undefined) throw new KafkaError(ErrorCode.CONCURRENT_TRANSACTIONS)
-    const byPartition = groupBy(evicted, (each) => this.#topic.partitionOf(each.transactionalId))
     await Promise.all(
-      [...byPartition].map(([partition, ids]) =>
-        runtime.run(partition, (shard) => shard.evict(ids)),
-      ),
+      shards.map(({ partition }) => runtime.run(partition, (shard) => shard.evict(evicted))),
     )
     const fields = { count: evicted.length, idleMs: clock.now() - newest.lastUpdateMs }
     if (this.#mayLog()) logger.info(fields, `idle transactional ids were evicted at ${key}`)
+    return used - evicted.length >= max
   }
 
   async #whenCompleted(transactionalId: string, waitMs: number): Promise<void> {
@@ -300,9 +304,10 @@ export class TransactionCoordinator {
     return found
   }
 
+  /** Only shards that can evict count, or they would lose all their ids for the others. */
   limit(): LimitUse {
-    const { count } = this.#ids
-    const shards = this.#topic.runtime.activeShards()
+    const shards = this.#topic.runtime.writableShards()
+    const count = shards.reduce((sum, { shard }) => sum + shard.idCount, 0)
     const ongoing = shards.reduce((sum, { shard }) => sum + shard.ongoingCount, 0)
     return limitUse(this.#options.config, 'ottla.transactional.ids.max', count, count - ongoing)
   }
@@ -315,6 +320,10 @@ export class TransactionCoordinator {
     const listed = await this.#topic.runtime.readEach((shard) => shard.list(isWanted))
     return listed.flat()
   }
+}
+
+function isBelow({ used, max }: LimitUse): boolean {
+  return used < max
 }
 
 function requireTransactionalId(transactionalId: string): void {

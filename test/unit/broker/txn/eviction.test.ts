@@ -78,6 +78,20 @@ describe('at the limit on transactional ids', () => {
     expect(await world.add(quiet)).toBeUndefined()
   })
 
+  it('a broker that takes over too many ids sheds them step by step', async () => {
+    const former = await TransactionWorld.open()
+    await take(former, 'job', 40)
+    const world = await TransactionWorld.open({ [KEY]: '5' })
+    for (const record of former.store.records(0)) world.store.put(0, record)
+    await world.failOver()
+    const counts = []
+    for (const id of 'uvwxyz') {
+      await world.producer(id)
+      counts.push(world.transactions.limit().used)
+    }
+    expect(counts).toEqual([21, 11, 6, 5, 5, 5])
+  })
+
   it('old ids that are still in use do not hide an idle one', async () => {
     const world = await TransactionWorld.open({ [KEY]: `${EVICTION_CANDIDATES + 1}` })
     await take(world, 'used', EVICTION_CANDIDATES)
