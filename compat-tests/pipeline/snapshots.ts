@@ -42,7 +42,6 @@ const FORMATS: Record<string, Config> = {
   },
   Avro: registered('AvroConverter'),
   Protobuf: registered('ProtobufConverter'),
-  'JSON Schema': registered('JsonSchemaConverter'),
 }
 
 interface Refusal {

@@ -142,6 +142,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   sensors: ['examples/sensors/', 'src/gateways/mqtt/', ...own('sensors/')],
   pipeline: YEAR,
   'pipeline-expiring': YEAR,
+  'pipeline-snapshots': YEAR,
   cdc: ['examples/cdc/', 'src/services/connect/', ...own('cdc/')],
   'release-kafkajs': [...CLIENT, ...RELEASE],
   'release-examples': [...below('src', 'cli/', 'embed/', 'gateways/', 'services/'), ...RELEASE],

@@ -605,6 +605,14 @@ export const suites: readonly Suite[] = [
   eventStore('event-store-long', 'the same with more kills', 12),
   year('pipeline', "the guide's pipeline, and a year of its life", '2'),
   year('pipeline-expiring', 'the same without compacted topics', '1'),
+  {
+    ...onPostgres(
+      'pipeline-snapshots',
+      'snapshots that delete stale rows, and the remedies of the source',
+      'pipeline/snapshots.ts',
+    ),
+    limitMs: minutes(20),
+  },
   onPostgres('cdc', 'examples/cdc with the packed package', 'cdc/cdc.ts'),
   onPostgres(
     'postgres-source',

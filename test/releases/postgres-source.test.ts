@@ -51,13 +51,17 @@ it('format 9 opens with the history of a Postgres source', () => {
   ])
 })
 
-it('format 10 opens with the gaps of a Postgres source', () => {
-  const entries = recorded<HistoryEntry[]>('format-10', 'postgres-history')
+it.each([
+  [10, []],
+  [12, [expect.stringContaining('public.t may still have deleted rows, as only a full')]],
+])('format %i opens with the gaps of a Postgres source', (format, more) => {
+  const entries = recorded<HistoryEntry[]>(`format-${format}`, 'postgres-history')
   const values = entries.filter(({ id }) => 'feed' in id).map(({ value }) => value)
   const feeds = values.filter(isFeed)
   expect(feeds).toEqual(values)
   const notices = warningsOfGaps(staleRowsOf(settingsOf({})), feeds, Infinity, () => false)
   expect(notices.map(({ text }) => text)).toEqual([
     expect.stringContaining('its former name in public.steps.step'),
+    ...more,
   ])
 })

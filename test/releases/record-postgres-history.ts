@@ -15,7 +15,10 @@ try {
   pipeline.config = { 'column.mask.with.1.chars': 'public.t.email' }
   await pipeline.start()
   await pipeline.catchUp()
-  await pipeline.sql('truncate t')
+  await pipeline.sql('insert into t values (1); truncate t')
+  await pipeline.catchUp()
+  pipeline.offset = undefined
+  await pipeline.restart()
   await pipeline.catchUp()
   await pipeline.sql(
     `alter table t rename email to mail; alter table t drop gone, add n int default 7;

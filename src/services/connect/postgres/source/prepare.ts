@@ -85,12 +85,11 @@ export async function prepare(
         `The publication ${settings.publication} may be newer than the changes in the slot, so ` +
         'deletes from before this snapshot may be missing.'
       progress.warn(adviceOf(settings.publication, text))
-      skipsChanges = true
     }
     // Servers before version 18 fail at a change from before the publication.
     if (!isUnsure || state.version >= 180_000) {
       stored = { lsn: slotLsn, ...reached, snapshot: { all_deletes: true, ...NOTHING_SENT } }
-    }
+    } else skipsChanges = true
   }
   return { connection, replication, state, stored, willRead, slotLsn, skipsChanges }
 }

@@ -63,8 +63,8 @@ export class Progress {
     const kinds = [...groupBy(all, ({ kind }) => kind).values()]
     const shown = new Set(kinds.flatMap((ofKind) => ofKind.slice(-MAX_SHOWN)))
     const more = all.length - shown.size
-    const rest = more > 0 ? [adviceOf('the log', `The log has ${more} more warnings.`)] : []
-    this.#shown = [...all.filter((notice) => shown.has(notice)), ...rest]
+    const rest = { isRechecked: true, ...adviceOf('the log', `The log has ${more} more warnings.`) }
+    this.#shown = [...all.filter((notice) => shown.has(notice)), ...(more > 0 ? [rest] : [])]
     this.show({})
   }
 }

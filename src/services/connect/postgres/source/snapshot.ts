@@ -97,6 +97,7 @@ export class SnapshotReader {
         // This frees the locks, so that others can alter the tables that are not being read.
         await connection.query('rollback to unlocked')
         for await (const batch of this.#read(current, current === last)) {
+          // Batches of deletes show their own progress.
           if (batch.isSnapshot !== undefined) show(current)
           yield batch
         }

@@ -252,7 +252,7 @@ export class Table {
     const pair = hasUnknownTypes ? excluding(settings, [subject]) : 'include.unknown.datatypes=true'
     const advice = hasUnknownTypes ? '' : ` Try ${pair}.`
     const text = `The column ${subject} is left out, as events have no type for it.${advice}`
-    const until = 'the config sends the column, or excludes it'
+    const until = 'the connector is restarted, and the column is sent, excluded or dropped'
     warn(
       noticeOf('missing-column', { subject, text, remedy: snapshotSteps(settings, pair), until }),
     )

@@ -38,7 +38,8 @@ export async function* findStaleKeys(
   const keys = new TopicKeys(run, search, ranges)
   try {
     const obstacle = await keys.readTopic()
-    if (obstacle !== undefined) return yield obstacle
+    // The remedy for other obstacles deletes the topic.
+    if (obstacle) return yield (await hasOtherSource(run, search.topic)) ? 'foreign' : obstacle
     if (keys.hasRecords) {
       for await (const some of search.keys()) for (const key of some) await keys.remove(key)
       yield []

@@ -72,7 +72,8 @@ async function run(
     },
     {
       ...{ client, signal, mayRead: async () => true, onNotice: () => undefined },
-      refusal: async (use, topic) => (`${use} ${topic}` === 'create forbidden' ? 'no' : undefined),
+      refusal: async (use, topic) =>
+        ['create forbidden', 'read unreadable'].includes(`${use} ${topic}`) ? 'no' : undefined,
       report: (report) => reports.push(report),
     },
   )
@@ -198,6 +199,45 @@ describe('a source', () => {
       const config = { name: 'mended', 'connector.class': 'Numbers' }
       await run(config, { source }, undefined, { warnings, reports })
     }, 80_000)
+
+    it('creates the topics of empty tables, as far as its user may', async () => {
+      const source: StartSource = async () => ({
+        ...{ committed: async () => {}, close: async () => {} },
+        tables: () => ['forbidden', 'empty'].map((topic) => ({ topic, hasKey: true })),
+        poll: async () => void (await expect.poll(() => topicExists(client, 'empty')).toBe(true)),
+      })
+      await run({ name: 'empty', 'connector.class': 'Numbers' }, { source })
+      expect(await topicExists(client, 'forbidden')).toBe(false)
+    })
+
+    it.each([
+      ['searched', ['stale']],
+      ['unreadable', ['denied']],
+    ])('looks for stale keys in all that it has sent to %s', async (topic, expected) => {
+      const found: unknown[] = []
+      const deleted = { ...rowOf(topic, 'deleted'), value: NO_DATA }
+      const records = [...['live', 'stale', 'deleted'].map((key) => rowOf(topic, key)), deleted]
+      const batches = records.map((one) => ({
+        records: [one],
+        offset: { partition: {}, offset: {} },
+      }))
+      const source: StartSource = async (_context, _offsets, _history, topics) => ({
+        ...{ committed: async () => {}, close: async () => {} },
+        async poll() {
+          if (batches.length > 0) return batches.shift()
+          const stale = topics.staleKeys({
+            ...{ topic, keySchema: text('').schema, classify: () => 'row', onProgress() {} },
+            async *keys() {
+              yield ['live', 'new']
+            },
+          })
+          for await (const some of stale) found.push(some)
+          return undefined
+        },
+      })
+      await run({ name: topic, 'connector.class': 'Numbers' }, { source })
+      expect(found.flat()).toEqual(expected)
+    })
 
     it('keeps records without a key whole where topics are compacted', async () => {
       const truncateOf = (topic: string) => ({ ...rowOf(topic), standInKey: text('all') })
