@@ -1,5 +1,5 @@
 import { equal } from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
+import { mkdtempSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command } from '../runner/command.ts'
 import { prometheus as programs } from '../runner/toolchains.ts'
@@ -12,44 +12,68 @@ export interface Series {
   readonly value: readonly [number, string]
 }
 
-/** Scrapes the pods as their ServiceMonitor says, and evaluates their PrometheusRule. */
+interface Setup {
+  readonly job: string
+  readonly path: string
+  readonly rules: object
+  readonly scrapeInterval: string
+}
+
 export class Prometheus {
   readonly job: string
+  readonly #folder = mkdtempSync(join(workFolder, 'prometheus-'))
   readonly #process: Command
   readonly #url: string
 
-  private constructor(set: StatefulSet, port: number) {
-    const [{ path, port: portName, relabelings }] =
-      set.manifests.one('ServiceMonitor').spec.endpoints
-    this.job = relabelings[0]?.replacement ?? ''
-    const [rules, targets, config] = [fileOf('rules'), fileOf('targets'), fileOf('prometheus')]
-    set.onChange = () => {
-      const groups = set.pods.map((pod) => ({
-        targets: [`${pod.address}:${pod.port(portName)}`],
-        labels: { instance: pod.name },
-      }))
-      replaceFile(targets, JSON.stringify(groups))
-    }
-    set.onChange()
-    const job = { job_name: this.job, metrics_path: path, file_sd_configs: [{ files: [targets] }] }
-    const global = { scrape_interval: '2s', evaluation_interval: '1s' }
-    writeFileSync(rules, JSON.stringify(set.manifests.one('PrometheusRule').spec))
+  private constructor(setup: Setup, port: number) {
+    this.job = setup.job
+    const [rules, config] = [this.#fileOf('rules'), this.#fileOf('prometheus')]
+    this.scrape({})
+    const files = [this.#fileOf('targets')]
+    const job = { job_name: this.job, metrics_path: setup.path, file_sd_configs: [{ files }] }
+    const global = { scrape_interval: setup.scrapeInterval, evaluation_interval: '1s' }
+    writeFileSync(rules, JSON.stringify(setup.rules))
     writeFileSync(config, JSON.stringify({ global, rule_files: [rules], scrape_configs: [job] }))
     this.#url = `http://127.0.0.1:${port}`
     this.#process = new Command(programs().prometheus, [
       `--config.file=${config}`,
       `--web.listen-address=127.0.0.1:${port}`,
-      `--storage.tsdb.path=${join(workFolder, 'series')}`,
+      `--storage.tsdb.path=${join(this.#folder, 'series')}`,
     ])
   }
 
-  static async start(set: StatefulSet): Promise<Prometheus> {
-    const started = new Prometheus(set, await freePort())
+  /** Scrapes the pods as their ServiceMonitor says, and evaluates their PrometheusRule. */
+  static async watch(set: StatefulSet): Promise<Prometheus> {
+    const [{ path, port, relabelings }] = set.manifests.one('ServiceMonitor').spec.endpoints
+    const [job, rules] = [
+      relabelings[0]?.replacement ?? '',
+      set.manifests.one('PrometheusRule').spec,
+    ]
+    const started = await Prometheus.start({ job, path, rules, scrapeInterval: '2s' })
+    set.onChange = () => {
+      const addresses = set.pods.map((pod) => [pod.name, `${pod.address}:${pod.port(port)}`])
+      started.scrape(Object.fromEntries(addresses))
+    }
+    set.onChange()
+    return started
+  }
+
+  static async start(setup: Setup): Promise<Prometheus> {
+    const started = new Prometheus(setup, await freePort())
     await until('Prometheus is ready', () => {
       equal(started.#process.child.exitCode, null, started.#process.complaints)
       return started.#process.complaints.includes('Server is ready')
     })
     return started
+  }
+
+  /** Replaces the targets, which are given as the address of each instance. */
+  scrape(addresses: Readonly<Record<string, string>>): void {
+    const groups = Object.entries(addresses).map(([instance, address]) => ({
+      targets: [address],
+      labels: { instance },
+    }))
+    replaceFile(this.#fileOf('targets'), JSON.stringify(groups))
   }
 
   async query(query: string): Promise<readonly Series[]> {
@@ -68,8 +92,8 @@ export class Prometheus {
   stop(): Promise<void> {
     return this.#process.end('SIGKILL')
   }
-}
 
-function fileOf(name: string): string {
-  return join(workFolder, `${name}.json`)
+  #fileOf(name: string): string {
+    return join(this.#folder, `${name}.json`)
+  }
 }

@@ -53,7 +53,7 @@ export async function checkRolling(): Promise<void> {
   const values = { ...EVERYTHING, services, config, shutdownDelaySeconds: 1 }
   const set = await StatefulSet.of(values, SECRETS)
   await set.startAll()
-  const prometheus = await Prometheus.start(set)
+  const prometheus = await Prometheus.watch(set)
   const kafka = clientOf(set, login('admin', PASSWORDS.admin))
   const admin = kafka.admin()
   await admin.createTopics({

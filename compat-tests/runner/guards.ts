@@ -120,6 +120,12 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
     ...below('src/services', 'jobs/', 'connect/runtime/', 'sql/query-data.ts', 'webhooks/'),
     ...own('operations/'),
   ],
+  alerts: [
+    'deploy/helm/ottla/files/rules.yaml',
+    'src/mirror/',
+    ...below('src/services', 'notices/', 'jobs/', 'tables/', 'connect/', 'sql/', 'webhooks/'),
+    ...own('alerts/', 'operations/prometheus.ts'),
+  ],
 
   chaos: [...CHAOS, ...own('chaos/', 'go/chaos/')],
   redelivery: [...CHAOS, ...own('chaos/', 'go/chaos/', 'rust/')],

@@ -763,6 +763,19 @@ export const suites: readonly Suite[] = [
     },
   },
   {
+    name: 'alerts',
+    what: 'no alert for a healthy pipeline, and the alert and the remedy of each harm',
+    limitMs: minutes(15),
+    lane: 'busy',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      prometheus()
+      postgresProgram('postgres')
+      return typescript('alerts/alerts.ts')
+    },
+  },
+  {
     name: 'security',
     what: 'stock clients over TLS and SASL',
     limitMs: minutes(9),

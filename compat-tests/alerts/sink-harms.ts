@@ -1,0 +1,143 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Config } from '../pipeline/site.ts'
+import { afterSql, type Harm, type Mending } from './harm.ts'
+import { becomes, plainTo, type Scene } from './scene.ts'
+
+export const LONG_DEFAULT = `alter table t add terms text default repeat('x', 2000);
+  insert into t values (3, 30)`
+
+const LARGE_VALUES = `alter table t add flags boolean[]; alter table t alter flags set storage external;
+  update t set flags = array_fill(true, '{9000}')`
+
+/** The events are then those of Debezium itself. */
+const WITHOUT_HEADER = {
+  transforms: 'drop',
+  'transforms.drop.type': 'org.apache.kafka.connect.transforms.DropHeaders',
+  'transforms.drop.headers': '__ottla.columns',
+}
+
+const NOT_COMPACTED = { 'topic.creation.default.cleanup.policy': undefined }
+
+export const SINK_HARMS: readonly Harm[] = [
+  ['sink', 'unassigned', 'its worker is gone', loseWorker],
+  ['sink', 'failed', 'its table refuses a row', refuseRow({})],
+  ['sink', 'skipped-records', 'it tolerates a bad row', refuseRow({ 'errors.tolerance': 'all' })],
+  [
+    'sink',
+    'dead-letters',
+    'it sets a bad row aside',
+    refuseRow({
+      'errors.tolerance': 'all',
+      'errors.deadletterqueue.topic.name': 'refused',
+      'errors.deadletterqueue.topic.replication.factor': '1',
+    }),
+  ],
+  ['sink', 'held-up', 'its topic does not exist', awaitTopic],
+  ['sink', 'missing-rows', 'it begins after retention', beginLate],
+  ['sink', 'stale-rows', 'it skips a tombstone', skipTombstone],
+  ['sink', 'stale-rows', 'a tombstone without its event names no table', loseDelete],
+  [
+    'sink',
+    'stale-rows',
+    'it skips a truncate',
+    afterSql('truncate t; insert into t values (3, 30)', {
+      source: { 'skipped.operations': 'none' },
+    }),
+  ],
+  ['sink', 'wrong-values', 'a default is too long for the header', afterSql(LONG_DEFAULT)],
+  [
+    'sink',
+    'wrong-values',
+    'an event has a default in place of NULL',
+    afterSql('alter table t alter n set default 7; insert into t values (3, null)', {
+      source: WITHOUT_HEADER,
+    }),
+  ],
+  [
+    'sink',
+    'wrong-values',
+    'an event has NULL in place of a large array',
+    afterSql('update t set n = 0', { sql: LARGE_VALUES, source: WITHOUT_HEADER }),
+  ],
+  ['sink', 'wrong-values', 'Parquet files lack a large value', leaveOutOfFiles],
+]
+
+function produce(scene: Scene, id: number, value: object | null = { id }) {
+  const record = JSON.stringify({ key: { id }, value })
+  return scene.shell(`echo '${record}' | ottla produce ${scene.name} --json`)
+}
+
+function holds(scene: Scene, ...ids: number[]) {
+  return becomes(() => scene.sql('table t', scene.sink), ids.map(String))
+}
+
+async function loseWorker(scene: Scene): Promise<Mending> {
+  const config = await scene.sinkConfig(plainTo('t', scene.name))
+  writeFileSync(join(scene.folder, `${scene.sink}.json`), JSON.stringify(config))
+  await produce(scene, 1)
+  const worker = scene.start(`ottla connect ${scene.sink}.json --port 0`)
+  await holds(scene, 1)
+  await worker.end()
+  await produce(scene, 2)
+  return { verify: () => holds(scene, 1, 2) }
+}
+
+function refuseRow(config: Config) {
+  return async (scene: Scene): Promise<Mending> => {
+    await scene.sql(
+      'create table t (id int primary key constraint small check (id < 2))',
+      scene.sink,
+    )
+    await produce(scene, 2)
+    await scene.startSink({ ...plainTo('t', scene.name), ...config })
+    return {
+      before: () => scene.sql('alter table t drop constraint small', scene.sink),
+      verify: () => holds(scene, 2),
+    }
+  }
+}
+
+async function awaitTopic(scene: Scene): Promise<Mending> {
+  await scene.startSink(plainTo('t', scene.name))
+  return { verify: () => produce(scene, 1).then(() => holds(scene, 1)) }
+}
+
+async function beginLate(scene: Scene): Promise<Mending> {
+  await scene.createTable()
+  await scene.startSource(NOT_COMPACTED)
+  await becomes(async () => (await scene.valuesIn(scene.topic)).length, 2)
+  await scene.shell(`ottla topic trim ${scene.topic} --before 1`)
+  await scene.startSink()
+  return { verify: () => scene.copied() }
+}
+
+async function skipTombstone(scene: Scene): Promise<Mending> {
+  await Promise.all([produce(scene, 1), produce(scene, 2)])
+  await produce(scene, 1, null)
+  await scene.startSink({ ...plainTo('t', scene.name), 'delete.enabled': undefined })
+  return { verify: () => holds(scene, 2) }
+}
+
+/** The topic gets only the tombstone of a delete, as compaction leaves it. */
+async function loseDelete(scene: Scene): Promise<Mending> {
+  const { name, topic } = scene
+  const plainKeys = { 'key.converter.schemas.enable': 'false' }
+  const verify = () => scene.copied('table t', `table ${name}`)
+  await scene.createTable()
+  await scene.startSource({ 'skipped.operations': 'd', ...plainKeys })
+  await scene.startSink({ 'collection.name.format': `\${source.db}`, ...plainKeys })
+  await verify()
+  await scene.sql('delete from t where id = 1')
+  await scene.shell(`echo '{"key": {"id": 1}, "value": null}' | ottla produce ${topic} --json`)
+  return { words: { COPIED_TABLES: name }, verify }
+}
+
+async function leaveOutOfFiles(scene: Scene): Promise<Mending> {
+  await scene.createTable(LARGE_VALUES)
+  await scene.startSource(NOT_COMPACTED)
+  await scene.startLake(scene.sink, { topics: scene.topic, 'rotate.schedule.interval.ms': '500' })
+  await becomes(async () => (await scene.valuesIn(scene.topic)).length, 2)
+  await scene.sql('update t set n = 0')
+  return { verify: () => scene.filed(scene.sink, 't', 'n + array_length(flags, 1)') }
+}
