@@ -134,7 +134,8 @@ class FileSink implements SinkTask {
       await this.#storeEnded()
       const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
       const scheduledOffsets = all.reduce((sum, files) => sum + files.scheduledOffsets, 0)
-      const notices = [...this.#unchanged.notices, ...this.#shared.notices, ...this.#untagged]
+      const harms = this.#unchanged.notices.filter(({ subject }) => this.#topics.has(subject))
+      const notices = [...harms, ...this.#shared.notices, ...this.#untagged]
       this.#context.report({ ...this.#written, waitingRecords, scheduledOffsets, notices })
       return all.flatMap(({ position }) => position ?? [])
     })

@@ -33,7 +33,7 @@ export class UnchangedValues {
         subject: topic,
         text: `In the files of ${topic}, updated rows lack the large values that have not changed.`,
         remedy: [command, SNAPSHOT_COMMAND],
-        until: 'the sink reads a new snapshot of the table, or its offsets are reset',
+        until: 'the sink reads a new snapshot of the table, or no longer reads the topic',
         isRechecked: true,
       }),
     )
