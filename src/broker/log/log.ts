@@ -398,6 +398,10 @@ export class Log {
     return this.#parts.producers.snapshots()
   }
 
+  get producerCount(): number {
+    return this.#parts.producers.size
+  }
+
   // The key index.
 
   get keyIndex(): KeyIndex | undefined {

@@ -20,10 +20,12 @@ export function limitUses(broker: BrokerContext, logs: LogManager): LimitUse[] {
 
 /** A limit of each partition is reported for the partition that is nearest to it. */
 function ofLogs({ config }: BrokerContext, logs: LogManager): LimitUse[] {
-  let partitions = 0
+  let [partitions, producers, mostProducers] = [0, 0, 0]
   let keys: LimitUse | undefined
   for (const log of logs.all()) {
     partitions++
+    producers += log.producerCount
+    mostProducers = Math.max(mostProducers, log.producerCount)
     if (log.keyIndex === undefined) continue
     const key = 'ottla.key.index.max.keys'
     const max = log.config[key]
@@ -33,6 +35,8 @@ function ofLogs({ config }: BrokerContext, logs: LogManager): LimitUse[] {
   }
   return [
     limitUse(config, 'ottla.partitions.per.broker.max', partitions),
+    limitUse(config, 'ottla.producer.ids.max', producers, producers),
+    limitUse(config, 'ottla.producer.ids.per.partition.max', mostProducers, mostProducers),
     ...(keys === undefined ? [] : [keys]),
   ]
 }

@@ -41,6 +41,7 @@ it('the metrics and the log name the limits of a broker and of its services', as
     'ottla.groups.max': 1,
     'ottla.offsets.memory.max.bytes': 400,
     'ottla.key.index.max.keys': 2,
+    'ottla.producer.ids.max': expect.any(Number),
     'ottla.pubsub.max.topics': 1,
     'ottla.mqtt.sessions.max.bytes': expect.any(Number),
     'ottla.partitions.per.broker.max': expect.any(Number),
