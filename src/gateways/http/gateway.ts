@@ -17,7 +17,7 @@ export interface Gateway {
 
 /** A group of routes, with what runs behind them. */
 export interface GatewayPart
-  extends Pick<RunningService, 'restored' | 'declaring' | 'offers' | 'metrics'> {
+  extends Pick<RunningService, 'restored' | 'declaring' | 'offers' | 'metrics' | 'limits'> {
   readonly routes: readonly Route<Handler>[]
   /** Called after the port has closed. */
   close?(): Promise<void>

@@ -62,6 +62,7 @@ export const start: StartService = async (context) => {
   return {
     url,
     offers: Object.assign({}, ...parts.map(({ offers }) => offers)),
+    limits: () => parts.flatMap((part) => part.limits?.() ?? []),
     metrics: () => parts.flatMap((part) => part.metrics?.() ?? []),
     restored: (how) => {
       gateway.publisher.forget()

@@ -24,6 +24,7 @@ export const start: StartService = async (context) => {
     call: localCall(worker),
     offers: { connect: connectOffer(connectors, defaultsOf(config), security.host) },
     restored: () => connectors.restored(),
+    limits: () => connectors.limits(),
     metrics: () => connectors.metrics(),
     close: () => close().finally(() => connectors.close()),
   }

@@ -1,5 +1,6 @@
 import { didYouMean } from '../../base/nearest.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
+import type { LimitUse } from '../../config/limit-use.ts'
 import { pause } from '../../env/pause.ts'
 import { HttpError } from '../../http/http-error.ts'
 import type { EndUser } from '../../http/listener-security.ts'
@@ -80,6 +81,10 @@ export class Jobs {
   get unassigned(): JobDescription[] {
     const all = this.#store.isLoaded ? this.#store.listed : []
     return all.map((job) => this.#described(job)).filter(({ state }) => state === 'unassigned')
+  }
+
+  limits(): LimitUse[] {
+    return [{ ...this.#limits.all, used: this.#store.listed.length }]
   }
 
   async list(user: EndUser): Promise<JobDescription[]> {

@@ -35,6 +35,7 @@ export const start: StartService = async (context) => {
   return {
     url,
     restored: () => queries.restored(),
+    limits: () => queries.limits(),
     metrics: () => metricsOf(queries.own.map(queryData), queries.unassigned.map(queryData)),
     close: () => close().finally(closeParts),
   }

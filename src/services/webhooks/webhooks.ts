@@ -6,6 +6,7 @@ import { moveShareGroup } from '../../client/share-offsets.ts'
 import { type Start, startingPoints } from '../../client/starting-points.ts'
 import { topicExists } from '../../client/topic-existence.ts'
 import { DAY_MS } from '../../config/keys/row.ts'
+import { type LimitUse, limitUse } from '../../config/limit-use.ts'
 import { pause } from '../../env/pause.ts'
 import { editorsAfter, keepsOwner, type StoredUser } from '../owners.ts'
 import type { Metric } from '../service.ts'
@@ -168,6 +169,15 @@ export class Webhooks {
     while (store.groupsToDelete.has(groupOf(subscription)) && clock.monotonicMs() < endMs) {
       await pause(clock, DELETION_LOOK_MS)
     }
+  }
+
+  limits(): LimitUse[] {
+    const { config, store } = this.#context
+    const concurrency = store.all.reduce((sum, each) => sum + each.concurrency, 0)
+    return [
+      limitUse(config, 'ottla.webhooks.max.subscriptions', store.all.length),
+      limitUse(config, 'ottla.webhooks.max.concurrency', concurrency),
+    ]
   }
 
   metrics(): Metric[] {

@@ -2,13 +2,14 @@ import { tmpdir } from 'node:os'
 import { Kafka, logLevel } from 'kafkajs'
 import { connectAsync } from 'mqtt'
 import { expect, it, onTestFinished } from 'vitest'
+import { subscriptionsAt } from '../../../src/embed/subscriptions.ts'
 import { connected } from '../../connected.ts'
 import { OttlaProcess } from '../../unit/cli/process.ts'
 
 it('the metrics and the log name the limits of a broker and of its services', async () => {
   const settings = [
-    ...['metrics', 'mqtt', 'pubsub'].map((name) => `ottla.${name}.port=0`),
-    ...['ottla.groups.max=1', 'ottla.pubsub.max.topics=1'],
+    ...['metrics', 'mqtt', 'pubsub', 'http', 'sql'].map((name) => `ottla.${name}.port=0`),
+    ...['ottla.groups.max=2', 'ottla.pubsub.max.topics=1'],
   ].map((setting) => `--set=${setting}`)
   const node = new OttlaProcess(['serve', '--memory', '--port=0', ...settings], tmpdir())
   onTestFinished(() => void node.process.kill('SIGKILL'))
@@ -31,6 +32,16 @@ it('the metrics and the log name the limits of a broker and of its services', as
   await producer.send({ topic, messages: ['a', 'b', 'a'].map((key) => ({ key, value: key })) })
   await fetch(`${ready.pubsub}/v1/projects/shop/topics/parcels`, { method: 'PUT' })
   await (await connectAsync(ready.mqtt, { clientId: 'meter', clean: false })).endAsync()
+  await fetch(`${ready.sql}/queries/copy`, {
+    method: 'PUT',
+    body: 'CREATE TABLE orders (id INT); INSERT INTO copies SELECT id FROM orders',
+  })
+  await subscriptionsAt(ready.http).create({
+    name: 'hook',
+    topic,
+    url: ready.metrics,
+    concurrency: 3,
+  })
 
   await node.prints(/the limit of ottla.groups.max is reached/)
   await node.prints(/the limit of ottla.pubsub.max.topics is reached/)
@@ -38,7 +49,10 @@ it('the metrics and the log name the limits of a broker and of its services', as
   expect(page.match(/^# TYPE ottla_limit_used /gm)).toHaveLength(1)
   const used = [...page.matchAll(/^ottla_limit_used\{key="(.*)"\} ([1-9]\d*)$/gm)]
   expect(Object.fromEntries(used.map(([, key, value]) => [key, Number(value)]))).toMatchObject({
-    'ottla.groups.max': 1,
+    'ottla.groups.max': 2,
+    'ottla.sql.max.queries': 1,
+    'ottla.webhooks.max.subscriptions': 1,
+    'ottla.webhooks.max.concurrency': 3,
     'ottla.offsets.memory.max.bytes': 400,
     'ottla.key.index.max.keys': 2,
     'ottla.producer.ids.max': expect.any(Number),

@@ -100,6 +100,7 @@ export function subscriptionRoutes(gateway: Gateway): GatewayPart {
       webhooks.restored()
       if (withWebhooks) declared = declareIn(round)
     },
+    limits: () => webhooks.limits(),
     metrics: () => webhooks.metrics(),
     declaring: () => declared,
     close: () => {

@@ -1,5 +1,6 @@
 import { PatternBudget } from '../../../base/pattern-size.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
+import type { LimitUse } from '../../../config/limit-use.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { mayChangeAll } from '../../jobs/access.ts'
@@ -225,6 +226,10 @@ export class Connectors {
     const names = this.#loggers.set(logger, level, this.#client.world.clock.now())
     this.#kind.levelsChanged()
     return names
+  }
+
+  limits(): LimitUse[] {
+    return this.#jobs.limits()
   }
 
   /** Returns the metrics of the connectors that are assigned to this node, or to none. */
