@@ -12,6 +12,7 @@ import {
   ottla,
 } from '../notices/notice.ts'
 import { failed, heldUp, unassigned } from '../notices/stopped-work.ts'
+import { NEW_SNAPSHOT, SNAPSHOT_COMMAND } from '../tables/table-reading.ts'
 
 type Query = Pick<Job, 'name'>
 
@@ -41,7 +42,8 @@ export function noticeFor(query: Query, { kind, ...finding }: Finding): Notice {
     const remedy = [keepLonger(finding.subject), ...restart]
     return noticeOf(kind, { remedy, until: RESTARTED, ...finding })
   }
-  const remedy = kind === 'advice' ? [] : reset(query)
+  const emptying = kind === 'stale-rows' ? [ottla('topic', 'delete', 'OUTPUT_TOPIC')] : []
+  const remedy = kind === 'advice' ? [] : reset(query, ...emptying)
   const until = finding.isRechecked ? ANEW : `${RESTARTED}, which mends nothing, or when ${ANEW}`
   return noticeOf(kind, { remedy, until, ...finding })
 }
@@ -55,8 +57,8 @@ export function storedNotices(
   return [noticeFor(query, { kind: 'wrong-values', subject: query.name, text })]
 }
 
-function reset({ name }: Query): string[] {
-  return [ottla('query', 'delete', name), ottla('query', 'create', name, '-f', 'FILE')]
+function reset({ name }: Query, ...between: string[]): string[] {
+  return [ottla('query', 'delete', name), ...between, ottla('query', 'create', name, '-f', 'FILE')]
 }
 
 function ofState(job: JobDescription): Notice[] {
@@ -67,7 +69,10 @@ function ofState(job: JobDescription): Notice[] {
   }
   if (state !== 'retrying' && state !== 'failed') return []
   const cause = lastError?.message ?? ''
-  const remedy = cause.includes(HOW_TO_RESET) ? reset(job) : [ottla('query', 'start', name)]
+  const first = cause.includes(NEW_SNAPSHOT) ? [SNAPSHOT_COMMAND] : []
+  const remedy = cause.includes(HOW_TO_RESET)
+    ? reset(job)
+    : [...first, ottla('query', 'start', name)]
   return [failed(name, cause, remedy)]
 }
 

@@ -21,7 +21,7 @@ export function connectorNotices(job: JobDescription, cause: string | undefined)
   const restart = [ottla('connector', 'restart', name)]
   const { waiting } = progress
   return [
-    ...(state === 'failed' || state === 'retrying' ? [failed(name, cause ?? HIDDEN, restart)] : []),
+    ...(state === 'failed' || state === 'retrying' ? [ofFailure(job, cause ?? HIDDEN)] : []),
     ...(state === 'running' && typeof waiting === 'string' ? [heldUp(name, waiting, restart)] : []),
     ...ofBadRecords(job),
     ...storedNotices(name, progress),
@@ -51,11 +51,27 @@ export function storedNotices(name: string, { notices, task, rechecked }: JsonOb
 /** Returns the commands after which a connector copies everything again. */
 export function startOver(name: string, type: 'source' | 'sink'): string[] {
   if (type === 'source') return [ottla('connector', 'snapshot', name)]
-  return [
-    ottla('connector', 'stop', name),
-    ottla('connector', 'offsets', name, '--reset'),
-    ottla('connector', 'resume', name),
-  ]
+  return whileStopped(name, ottla('connector', 'offsets', name, '--reset'))
+}
+
+export function whileStopped(name: string, ...commands: string[]): string[] {
+  return [ottla('connector', 'stop', name), ...commands, ottla('connector', 'resume', name)]
+}
+
+/** A failure is stored only as text, which says whether a restart can help. */
+function ofFailure({ name, definition }: JobDescription, cause: string): Notice {
+  if (cause.includes('change or reset its offsets')) {
+    // After a reset, the sink would not know that its copy may have missed deletes.
+    return failed(
+      name,
+      cause,
+      whileStopped(name, ottla('connector', 'offsets', name, '--set', 'FILE')),
+    )
+  }
+  const remedy = /reset (its|the connector's) offsets/.test(cause)
+    ? startOver(name, storedConnector(definition).type)
+    : [ottla('connector', 'restart', name)]
+  return failed(name, cause, remedy)
 }
 
 function ofBadRecords({ name, progress, definition }: JobDescription): Notice[] {

@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { gapError } from '../../../../src/services/connect/postgres/source/server-state.ts'
 import { describeConnector } from '../../../../src/services/connect/runtime/description.ts'
 import { metricsOf } from '../../../../src/services/connect/runtime/metrics.ts'
+import { HOW_TO_MOVE } from '../../../../src/services/connect/runtime/worker/sink-positions.ts'
 import { KeptNotices } from '../../../../src/services/jobs/kept-notices.ts'
 import { KINDS } from '../../../../src/services/notices/kinds.ts'
 import { noticeOf, ottla } from '../../../../src/services/notices/notice.ts'
@@ -87,6 +89,15 @@ describe('the notices of a job', () => {
       'warning stale-rows',
     ])
     expect(samplesOf('stopped')).toEqual([])
+  })
+
+  it.each([
+    ['source', 'snapshot a', gapError('The slot is gone').message],
+    ['sink', 'offsets a --set FILE', HOW_TO_MOVE],
+    ['sink', 'restart a', 'The table refuses a row.'],
+  ])('lead a failed %s to %s', (type, words, message) => {
+    const failing = { ...job('failed', {}), lastError: { message }, definition: { type } }
+    expect(describeConnector(failing, true).notices[0].remedy).toContain(`ottla connector ${words}`)
   })
 
   it('quote an error only to those who may see it', () => {

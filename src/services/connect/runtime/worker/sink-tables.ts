@@ -4,17 +4,18 @@ import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import type { Position } from '../../../../client/topic-partition.ts'
 import { MINUTE_MS } from '../../../../config/keys/row.ts'
-import { type Finding, noticeOf } from '../../../notices/notice.ts'
+import { type Finding, noticeOf, ottla } from '../../../notices/notice.ts'
 import { cleanupOf } from '../../../tables/cleanup.ts'
 import { snapshotStartsOf } from '../../../tables/snapshot-header.ts'
 import { type PartitionProgress, TableReading } from '../../../tables/table-reading.ts'
 import { isOfDebezium } from '../../converters/json/envelope-reader.ts'
 import { COLUMNS_HEADER } from '../../data/columns-header.ts'
 import type { SinkRecord } from '../../data/record.ts'
-import type { SinkTask } from '../../plugins/task.ts'
+import type { SinkTask, TaskContext } from '../../plugins/task.ts'
+import { psql } from '../../postgres/remedies.ts'
 import { operationOf } from '../../transforms/envelope.ts'
 import type { OffsetTopicEntry } from '../entries.ts'
-import { startOver } from '../notices.ts'
+import { whileStopped } from '../notices.ts'
 import type { RunContext } from './run.ts'
 
 interface Table {
@@ -32,7 +33,7 @@ export interface NewStart extends Position {
 /** The time at which a sink was caught up is stored in steps of this, to spare it commits. */
 const CAUGHT_UP_STEP_MS = 10 * MINUTE_MS
 const START_OVER = 'Empty the copy, and reset the offsets of this sink'
-const STARTED_OVER = 'the offsets are reset. Empty the copy while the sink is stopped'
+const RESET = 'the offsets are reset'
 
 /** Tracks whether a sink has all of each topic that holds a table, and warns in its status if not. */
 export class SinkTables {
@@ -101,7 +102,7 @@ export class SinkTables {
       if (isTable !== false) findings.push(...reading.findings(START_OVER, isTable === true))
     }
     const notices = findings.map(({ kind, ...finding }) =>
-      noticeOf(kind, { remedy: startOver(context.name, 'sink'), until: STARTED_OVER, ...finding }),
+      noticeOf(kind, { remedy: refill(context), until: RESET, ...finding }),
     )
     reporter.warnOfTopics(notices)
   }
@@ -137,4 +138,13 @@ export class SinkTables {
     this.#tables.set(topic, table)
     return table
   }
+}
+
+/** Returns the commands that fill an empty copy: a truncated table, or a new folder of files. */
+function refill({ name, config }: TaskContext): string[] {
+  const empty =
+    'topics.dir' in config
+      ? ottla('connector', 'update', name, 'topics.dir=NEW_FOLDER')
+      : psql('COPY_DATABASE', 'TRUNCATE COPY_TABLE')
+  return whileStopped(name, empty, ottla('connector', 'offsets', name, '--reset'))
 }
