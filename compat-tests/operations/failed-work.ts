@@ -170,7 +170,9 @@ async function warn({ database, put, scrapeWhen }: Stage): Promise<void> {
     'the warning',
     (all) => valueIn(all, 'ottla_connector_warnings', '"partial"') === 1,
   )
-  await requireAlerts(scraped, [['OttlaConnectorWarns', 'connector="partial"']])
+  await requireAlerts(scraped, [
+    ['OttlaConnectorWarns', 'connector="partial",kind="missing-changes"'],
+  ])
   await put('partial/stop')
 }
 
@@ -196,13 +198,13 @@ async function fail({ database, source, answer, ottla, scrapeWhen }: Stage): Pro
   const restarts = (series: string) =>
     Number(series.includes('restarts_total') && Number(scraped.get(series)) > 0)
   const alerts = [
-    ['OttlaConnectorDown', 'connector="shop"'],
+    ['OttlaConnectorDown', 'connector="shop",kind="failed"'],
     ['OttlaConnectorRestarting', 'connector="shop"'],
-    ['OttlaConnectorDown', 'connector="lake"'],
-    ['OttlaQueryDown', 'query="shop"'],
+    ['OttlaConnectorDown', 'connector="lake",kind="failed"'],
+    ['OttlaQueryDown', 'query="shop",kind="failed"'],
     ['OttlaQueryRestarting', 'query="shop"'],
-    ['OttlaWebhookFailing', 'webhook="shop"'],
-    ['OttlaMirrorFailing', 'mirror="old"'],
+    ['OttlaWebhookFailing', 'webhook="shop",kind="failed"'],
+    ['OttlaMirrorFailing', 'mirror="old",kind="held-up"'],
   ] as const
   await requireAlerts(scraped, alerts, restarts)
 }
@@ -216,6 +218,6 @@ async function abandon({ ottla, put, workers, ports, scrapeWhen }: Stage): Promi
   await ottla('subscription pause shop')
   await ottla('mirror stop old --force')
   const scraped = await scrapeWhen('no node', (all) => stateOf(all, 'lake', 'UNASSIGNED') === 1)
-  await requireAlerts(scraped, [['OttlaConnectorDown', 'connector="lake"']])
+  await requireAlerts(scraped, [['OttlaConnectorDown', 'connector="lake",kind="unassigned"']])
   equal(valueIn(scraped, '_total', '"lake"'), undefined)
 }
