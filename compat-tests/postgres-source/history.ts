@@ -64,6 +64,28 @@ export const historyChecks: Checks = {
     match(told(pipeline), /public.t.id .* rows under former keys/)
   },
 
+  async 'the status names a key whose enum has got a value'(pipeline) {
+    await stoppedAfter(
+      pipeline,
+      `create type step as enum ('a'); create table t (id step primary key, other step);
+      insert into t values ('a')`,
+    )
+    await pipeline.sql("alter type step add value 'b'")
+    await pipeline.sql("update t set other = 'b'")
+    await resume(pipeline)
+    notDeepEqual(pipeline.events[0]?.record.key.schema, pipeline.events[1]?.record.key.schema)
+    match(told(pipeline), /in public.t.id that .* rows under former keys/)
+  },
+
+  async 'the status names a column that is no longer excluded, until a snapshot'(pipeline) {
+    await stoppedAfter(pipeline, PEOPLE, { 'column.exclude.list': 'public.t.note,public.t.email' })
+    await resume(pipeline, { 'column.exclude.list': 'public.t.email' })
+    match(told(pipeline), /values in public.t.note that no event has sent/)
+    pipeline.offset = undefined
+    await resume(pipeline)
+    equal(told(pipeline), '')
+  },
+
   async 'the status names a new table whose topic has the rows of a forgotten one'(pipeline) {
     await stoppedAfter(pipeline, PEOPLE)
     await pipeline.sql('drop table t')

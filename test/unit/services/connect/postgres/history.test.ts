@@ -9,7 +9,8 @@ import { candidatesOf } from '../../../../../src/services/connect/postgres/sourc
 import type { Observation } from '../../../../../src/services/connect/postgres/source/history/table-states.ts'
 import { warningsOfHistory } from '../../../../../src/services/connect/postgres/source/history/warnings.ts'
 import { settingsOf } from '../../../../../src/services/connect/postgres/source/settings.ts'
-import { staleRowsOf } from './stale-rows.ts'
+import { StaleRows } from '../../../../../src/services/connect/postgres/source/stale/stale-rows.ts'
+import { staleRowsOf, WITHOUT_TRANSFORMS } from './stale-rows.ts'
 
 const settings = settingsOf({
   'column.mask.with.1.chars': 'public.t.masked,public.t.also,public.parent.b',
@@ -112,4 +113,19 @@ describe('the history of a table', () => {
     })
     fc.assert(property)
   })
+})
+
+it('no remedy deletes a routed topic that other sources may write', () => {
+  const routed = new StaleRows(
+    settings,
+    { ...WITHOUT_TRANSFORMS, destinationsOf: () => ['all'] },
+    () => undefined,
+  )
+  const deleted = [staleRowsOf(settings), routed].map((stale) =>
+    stale.remedyOf([knownAfter(seen('id'))], true).remedy.find((step) => step.includes('delete ')),
+  )
+  expect(deleted).toEqual([
+    expect.stringMatching(/public\.t$/),
+    'ottla topic delete ROUTED_TOPIC_IF_UNSHARED',
+  ])
 })

@@ -1,4 +1,5 @@
 /** What a connector's process does, in this process, with plugins that each test writes. */
+
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -29,6 +30,7 @@ import { taskSettingsOf } from '../../../../../src/services/connect/runtime/prep
 import { workWith } from '../../../../../src/services/connect/runtime/worker/work.ts'
 import { Writer } from '../../../../../src/services/connect/runtime/writer.ts'
 import { validate } from '../../../../../src/services/connect/validation/validate.ts'
+import { noticeOf } from '../../../../../src/services/notices/notice.ts'
 import {
   SNAPSHOT_HEADER,
   snapshotStartsOf,
@@ -61,14 +63,14 @@ async function run(
   config: Config,
   plugin: { source: StartSource } | { sink: StartSink },
   signal = new AbortController().signal,
-  { warnings = [] as string[], reports = [] as unknown[] } = {},
+  { reports = [] as unknown[] } = {},
 ): Promise<string> {
   const defaults = { 'key.converter': 'StringConverter', 'value.converter': 'StringConverter' }
   const plan = taskSettingsOf(validate(config, { plugins, defaults }).settings!)
   await workWith({ http: nodeHttp, openStore: openObjectStore, load: async () => plugin })(
     {
       ...{ jobId: '1', plan, limits: LIMITS, secrets: [[REFERENCE, 'swordfish']] },
-      ...{ counts: countsIn({}), warnings, logLevel: 'INFO', topicsVersion: '1' },
+      ...{ counts: countsIn({}), logLevel: 'INFO', topicsVersion: '1' },
     },
     {
       ...{ client, signal, mayRead: async () => true, onNotice: () => undefined },
@@ -163,7 +165,7 @@ describe('a source', () => {
       const due = new Date(sentMs + 7 * 86_400_000).toISOString().slice(0, 16)
       const status = async () => (await send('retained', [])).reports
       expect(await status()).toContain(
-        '"warnings":["Retention will remove the snapshot in r.a, r.b, r.c and 2 more topics from ' +
+        '"text":"Retention will remove the snapshot in r.a, r.b, r.c and 2 more topics from ' +
           `${due}Z on. A new reader then gets only a part of the table. For each topic, ` +
           'run a command like: ottla topic alter r.a -c cleanup.policy=compact (',
       )
@@ -182,22 +184,20 @@ describe('a source', () => {
       expect(compacted).toEqual({ 'r.a': true, 'r.b': true, 'r.c': false, 'r.d': false })
     })
 
-    it('drops the warning of a topic that is altered while it runs, also an earlier one', async () => {
+    it('drops the warning of a topic that is altered while it runs', async () => {
       await send('mended', [rowOf('m.a', '1')])
-      const warningsOf = (report: unknown) => /"warnings":(\[.*?"\])/.exec(JSON.stringify(report))
-      const warnings = JSON.parse(warningsOf(JSON.parse((await send('mended', [])).reports))![1]!)
       const [reports, wait] = [[] as unknown[], { timeout: 70_000 }]
       const source: StartSource = async () => ({
         ...{ isTableTopic: () => true, committed: async () => {}, close: async () => {} },
         async poll() {
-          await expect.poll(() => warningsOf(reports.at(-1))?.[1], wait).toMatch(/^\["Retention/)
+          await expect.poll(() => reports.at(-1)?.notices?.[0]?.text, wait).toMatch(/^Retention/)
           await alter('m.a', { 'cleanup.policy': 'compact' })
-          await expect.poll(() => warningsOf(reports.at(-1)), wait).toBeNull()
+          await expect.poll(() => reports.at(-1).notices, wait).toEqual([])
           return undefined
         },
       })
       const config = { name: 'mended', 'connector.class': 'Numbers' }
-      await run(config, { source }, undefined, { warnings, reports })
+      await run(config, { source }, undefined, { reports })
     }, 80_000)
 
     it('creates the topics of empty tables, as far as its user may', async () => {
@@ -295,16 +295,14 @@ describe('a source', () => {
   it('has no secret in its log or its progress', async () => {
     const reports = await runSource('secretive', {}, async ({ logger, report }) => {
       logger.warn({}, 'logged swordfish')
-      report({ warnings: ['reported swordfish'] })
+      const text = 'noticed swordfish'
+      const notice = noticeOf('advice', { subject: text, text, remedy: [text], until: '' })
+      report({ phase: 'reported swordfish', notices: [notice] })
     }).result
     expect(reports).toContain(`logged ${REFERENCE}`)
     expect(reports).toContain(`reported ${REFERENCE}`)
-  })
-
-  it('has the first of very many warnings in its status', async () => {
-    const warnings = Array.from({ length: 5_000 }, (_, number) => `warning ${number}`)
-    const reports = await runSource('loud', {}, async ({ report }) => report({ warnings })).result
-    expect(reports).toMatch(/"warning 0",.{10000,16000}"The log has more warnings/)
+    expect(reports).toContain(`noticed ${REFERENCE}`)
+    expect(reports).not.toContain('swordfish')
   })
 })
 
@@ -326,12 +324,12 @@ it("a transform's warning is in the status", async () => {
   const keys = { type: 'TimestampConverter$Value', 'target.type': 'Timestamp' }
   const config = { transforms: 't', ...prefixed('transforms.t', keys) }
   const reports = await send(['cut'], config, '2024-01-01T00:00:00.000001Z')
-  expect(reports).toMatch(/"warnings":\["TimestampConverter.Value, first in the topic cut: .*cuts/)
+  expect(reports).toMatch(/"text":"TimestampConverter.Value, first in the topic cut: .*cuts/)
 })
 
 it('a key without effect is in the status', async () => {
   const reports = await send(['idle'], { 'errors.log.include.messages': 'true' })
-  expect(reports).toContain('"warnings":["errors.log.include.messages has no effect')
+  expect(reports).toContain('"text":"errors.log.include.messages has no effect')
 })
 
 it('a new topic has the settings of the first group that includes it', async () => {
@@ -443,7 +441,7 @@ describe('a sink', () => {
       'errors.tolerance': 'all',
     }
     const reports = await runSink(name, config, async ({ positions }) => positions)
-    expect(reports.includes('"warnings":["Records have a schema')).toBe(warns)
+    expect(reports.includes('"text":"Records have a schema')).toBe(warns)
   })
 
   it.each([
@@ -553,7 +551,10 @@ describe('a sink of a table', () => {
     const json = { 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': 'false' }
     const config = { name, 'connector.class': 'Lines', topics: name, ...json, ...more }
     const reports = JSON.parse(await run(config, { sink }, stopping.signal))
-    return reports.findLast(({ progress }) => progress).progress.task.warnings?.join('\n') ?? ''
+    return reports
+      .findLast(({ progress }) => progress)
+      .notices.map(({ text }) => text)
+      .join('\n')
   }
 
   it('warns of a lost start, also after a restart, until a new snapshot covers it', async () => {

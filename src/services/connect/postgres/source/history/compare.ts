@@ -49,12 +49,14 @@ export function compare(settings: Settings, known: KnownTable, now: Observation)
   const isRewritten = known.file !== file
   // A column that has come and gone unseen may have had the name of one that was added after it.
   const unseen = columns.find(({ number, name }) => name === null && !byNumber.has(number))
-  const altered = liveColumnsOf(table).filter(({ number, name, version, isGenerated }) => {
+  const altered = liveColumnsOf(table).filter((column) => {
+    const { number, name, version, isGenerated, isFiltered } = column
     const old = byNumber.get(number)
     // A renamed table has another topic, which lacks the older rows.
     if (nameOf(known) !== nameOf(now)) return true
     if (old !== undefined) {
       if (old.name !== name || old.isGenerated !== isGenerated) return true
+      if (old.isFiltered && !isFiltered) return true
       return isRewritten && (old.version !== version || old.isUnsent)
     }
     if (isRewritten || now.withoutInitial.includes(number)) return true
@@ -66,16 +68,18 @@ export function compare(settings: Settings, known: KnownTable, now: Observation)
   return withDoubts(table, hasNewKey ? [...numbers, ...oldKey, ...key] : numbers)
 }
 
-/** Returns the numbers of the key's columns that have got or lost a default, which schemas show. */
-export function redefaultedKeyOf(
+/** Returns the numbers of the key's columns whose schemas differ in a default or an enum's values. */
+export function changedKeySchemasOf(
   settings: Settings,
   known: KnownTable,
   now: Observation,
 ): number[] {
   const hasDefault = (column?: { version: string }) => column?.version.startsWith('default')
-  return keyNumbersOf(settings, now, now.columns).filter(
-    (number) => hasDefault(known.columns[number - 1]) !== hasDefault(now.columns[number - 1]),
-  )
+  return keyNumbersOf(settings, now, now.columns).filter((number) => {
+    const [old, column] = [known.columns[number - 1], now.columns[number - 1]]
+    const hasNewLabels = old?.labelCount !== undefined && old.labelCount !== column?.labelCount
+    return hasNewLabels || hasDefault(old) !== hasDefault(column)
+  })
 }
 
 /** Returns the numbers of the columns that the keys of the table's records have. */
@@ -95,10 +99,14 @@ function columnOf(
   known: KnownTable,
   old: KnownColumn | undefined,
   now: Observation,
-  { hasInitial, hasText, ...state }: ColumnState,
+  { hasInitial, hasText, labelCount = 0, ...state }: ColumnState,
   isKey: boolean,
 ): KnownColumn {
-  const column = old ?? {
+  const {
+    isFiltered: _,
+    labelCount: __,
+    ...column
+  }: KnownColumn = old ?? {
     ...state,
     seenLsn: now.lsn,
     droppedLsn: null,
@@ -122,6 +130,9 @@ function columnOf(
     droppedLsn: null,
     mayBeAbsent: column.mayBeAbsent || state.isGenerated || now.hasColumnList,
     mayBeKey: column.mayBeKey || (isKey && !settings.columns.excludes(names[0]!)),
+    // A task of format 11 refuses these two fields, so only the columns that need them have them.
+    ...(!isKey && !settings.columns.has(names[0]!) && { isFiltered: true }),
+    ...(isKey && labelCount > 0 && { labelCount }),
     isRenamed: column.isRenamed || column.name !== name,
     hiddenAs: hiddenNameOf(settings, column, former, names),
   }

@@ -15,6 +15,8 @@ export type KnownColumn = Omit<ColumnState, 'hasInitial' | 'hasText'> & {
   /** True if record keys may show the column even though the config excludes it. */
   readonly mayBeKey: boolean
   readonly isRenamed: boolean
+  /** True while the config keeps the column out of events, and else missing. */
+  readonly isFiltered?: boolean
   /** True if the column was added with a value for the older rows, and no event has had it yet. */
   readonly isUnsent: boolean
   /** A former `schema.table.column` that the config hides more than the present name. */
@@ -67,6 +69,8 @@ const isKnownColumn = objectOf({
   mayBeAbsent: isFlag,
   mayBeKey: isFlag,
   isRenamed: isFlag,
+  isFiltered: (value) => value === undefined || isFlag(value),
+  labelCount: (value) => value === undefined || isCount(value),
   isUnsent: isFlag,
   hiddenAs: isTextOrNull,
 })

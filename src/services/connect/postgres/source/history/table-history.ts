@@ -17,7 +17,13 @@ import { captures, topicOf } from '../settings.ts'
 import { OBSTACLES, type Obstacle } from '../stale/obstacles.ts'
 import { Table, type TableContext } from '../table.ts'
 import type { ListedTable } from '../tables.ts'
-import { compare, emptyTableOf, firstKnownOf, keyNumbersOf, redefaultedKeyOf } from './compare.ts'
+import {
+  changedKeySchemasOf,
+  compare,
+  emptyTableOf,
+  firstKnownOf,
+  keyNumbersOf,
+} from './compare.ts'
 import { checkHidden } from './hidden-columns.ts'
 import {
   type Doubt,
@@ -119,7 +125,7 @@ export class TableHistory {
       if (known === undefined && !now.exists) continue
       if (known === undefined && !this.#hasListed) this.#set(firstKnownOf(settings, now))
       else this.#set(compare(settings, known ?? emptyTableOf(now), now))
-      const rekeyed = known && topics.hasKeySchemas ? redefaultedKeyOf(settings, known, now) : []
+      const rekeyed = known && topics.hasKeySchemas ? changedKeySchemasOf(settings, known, now) : []
       if (rekeyed.length > 0) this.#update(now.oid, (table) => withDoubts(table, rekeyed))
       // The topic still has the rows of the table that had this name before.
       if (known === undefined && (names.has(nameOf(now)) || reused.has(now.oid)))

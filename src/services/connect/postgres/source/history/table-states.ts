@@ -13,6 +13,8 @@ export type ColumnState = {
   /** This value changes with every ALTER COLUMN … TYPE, and with some other statements. */
   readonly version: string
   readonly isGenerated: boolean
+  /** The number of values of its enum, or 0. It is stored only for an enum in the key. */
+  readonly labelCount?: number
   /** True for the types of text, bytes and JSON. */
   readonly hasText: boolean
   /** True if ADD COLUMN has given the older rows a value, and no rewrite has followed. */
@@ -72,6 +74,7 @@ const OBSERVATIONS = `
         'name', case when not attisdropped then attname end,
         'version', coalesce('default ' || d.oid, a.xmin::text),
         'isGenerated', attgenerated <> '', 'hasInitial', atthasmissing,
+        'labelCount', (select count(*) from pg_enum where enumtypid in (atttypid, typbasetype)),
         'hasText', coalesce(typcategory = 'S' or typname in ('bytea', 'json', 'jsonb'), false))
       from pg_attribute a left join pg_type t on t.oid = atttypid
         left join pg_attrdef d on adrelid = attrelid and adnum = attnum

@@ -55,7 +55,7 @@ export class StaleRows {
     const topicsWith = (...obstacles: Obstacle[]) => {
       const names = tables
         .filter((table) => obstacles.some((one) => one === this.#expected(table, hasNewKey)))
-        .flatMap((table) => this.#topics.destinationsOf(topicOf(settings, table)))
+        .flatMap((table) => this.#topicsToName(table))
       return [...new Set(names)].slice(0, MAX_TOPICS)
     }
     const pairs = settings.deletesStale ? [] : [`${DELETES_STALE}=true`]
@@ -81,6 +81,16 @@ export class StaleRows {
     const spoilt = topicsWith('filtered', 'transformed', 'mixed', 'rekeyed', 'cut')
     const steps = spoilt.length === 0 ? snapshot : anew(ottla('topic', 'delete', ...spoilt))
     return { remedy: [...grants, ...steps], until }
+  }
+
+  /** Other sources may route to the same topic. Unless a search has ruled that out, the user must. */
+  #topicsToName(table: TableName): string[] {
+    const own = topicOf(this.settings, table)
+    const last = this.#lastObstacleOf(table.oid)
+    const isKnown = last === 'mixed' || last === 'denied'
+    return this.#topics
+      .destinationsOf(own)
+      .map((topic) => (topic === own || isKnown ? topic : 'ROUTED_TOPIC_IF_UNSHARED'))
   }
 
   /** Returns the obstacle that the next snapshot will meet, as far as that is known. */
