@@ -28,6 +28,8 @@ export interface Given {
 export interface Start {
   readonly isTolerant?: boolean
   readonly partitions?: number
+  /** Stands for the state in the cluster, by topic. */
+  readonly state?: Map<string, JsonObject | undefined>
   /** False hands over each batch whole. By default the sink may draft it, as in a worker. */
   readonly usesDrafts?: boolean
   /** Of the group, and the version of each partition. */
@@ -90,7 +92,7 @@ export class Sink {
   }
 
   async start(config: Config, start: Start): Promise<void> {
-    const { isTolerant, offsets, onReject, usesDrafts = true } = start
+    const { isTolerant, offsets, onReject, usesDrafts = true, state = new Map() } = start
     this.#usesDrafts = usesDrafts
     const { problems, settings } = validate(config)
     ok(settings, JSON.stringify(problems))
@@ -106,7 +108,12 @@ export class Sink {
       signal: new AbortController().signal,
       refuseAddress: () => undefined,
       openStore: unused,
-      state: { read: unused, write: unused },
+      state: {
+        read: ({ topic }) => state.get(topic),
+        write: async (entries) => {
+          for (const [{ topic }, value] of entries) state.set(topic, value ?? undefined)
+        },
+      },
       report: (progress) => {
         this.progress = progress
       },

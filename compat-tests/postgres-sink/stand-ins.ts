@@ -29,6 +29,25 @@ const told = ({ progress }: Sink) =>
     .join('\n')
 
 export const standInChecks: Checks = {
+  async 'a field that the config newly lets through is a harm'(scene) {
+    const state = new Map()
+    const counts: number[] = []
+    for (const step of [
+      'exclude a',
+      'exclude a,b',
+      'exclude b',
+      'include a',
+      'include a,c',
+      '',
+      '',
+    ]) {
+      const [verb, names = ''] = step.split(' ')
+      const config = { ...CONFIG, ...(verb ? { [`field.${verb}.list`]: names } : {}) }
+      counts.push((await scene.sink(config, { state })).harms.length)
+    }
+    deepEqual(counts, [0, 0, 1, 0, 1, 1, 0])
+  },
+
   async "Debezium's 1970 is not stored, and what may be a stand-in is named"(scene) {
     const sink = await scene.sink(CONFIG)
     const fields = [ID, MADE, STOCK, FLAGS]

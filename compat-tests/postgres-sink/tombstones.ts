@@ -14,6 +14,15 @@ const event = (topic: string, op: string, id: number) => {
 }
 
 export const tombstoneChecks: Checks = {
+  async 'a truncate is a harm only in a topic with several partitions'(scene) {
+    await scene.run('create table t (id int primary key)')
+    for (const partitions of [1, 2]) {
+      const sink = await scene.sink({ ...UPSERT, 'truncate.enabled': 'true' }, { partitions })
+      await sink.put(event('t', 't', 1))
+      deepStrictEqual(sink.harms, partitions === 1 ? [] : ['missing-rows t'])
+    }
+  },
+
   'a skipped delete or truncate is a harm to a copy, unless the config asks for it': async (
     scene,
   ) => {

@@ -1,5 +1,4 @@
 import type { SinkRecord } from '../../data/record.ts'
-import type { Skipped } from './events.ts'
 import { hasNewKey } from './key-changes.ts'
 import { Planner } from './plan.ts'
 import { type Query, queryOf } from './queries.ts'
@@ -7,7 +6,7 @@ import type { TargetTables } from './targets.ts'
 import type { TranslatedRecord, Translator } from './translator.ts'
 
 export interface Ready {
-  /** The outcomes of at least the skipped records. */
+  /** The outcomes of at least the skipped records and the truncates. */
   readonly entries: readonly Pick<TranslatedRecord, 'outcome'>[]
   readonly queries: readonly Query[]
 }
@@ -18,7 +17,7 @@ export class Draft {
   readonly #targets: TargetTables
   readonly #version: number
   readonly #planner: Planner
-  readonly #skipped: { readonly outcome: Skipped }[] = []
+  readonly #entries: Pick<TranslatedRecord, 'outcome'>[] = []
 
   constructor(translator: Translator, targets: TargetTables, maxRows: number) {
     this.#translator = translator
@@ -33,15 +32,18 @@ export class Draft {
    */
   add(record: SinkRecord): boolean {
     const outcome = hasNewKey(record) ? undefined : this.#translator.withKnownTable(record)
-    if (typeof outcome === 'string') this.#skipped.push({ outcome })
+    if (typeof outcome === 'string') this.#entries.push({ outcome })
     else if (outcome === undefined || outcome.table.hasTriggers) return false
-    else this.#planner.add(outcome)
+    else {
+      if (outcome.kind === 'truncate') this.#entries.push({ outcome })
+      this.#planner.add(outcome)
+    }
     return true
   }
 
   /** Returns undefined if the cached tables have changed or grown stale in the meantime. */
   finish(): Ready | undefined {
     if (this.#targets.version !== this.#version || this.#targets.areStale) return undefined
-    return { entries: this.#skipped, queries: this.#planner.statements.map(queryOf) }
+    return { entries: this.#entries, queries: this.#planner.statements.map(queryOf) }
   }
 }

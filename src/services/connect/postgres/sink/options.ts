@@ -29,6 +29,7 @@ export interface Options {
   readonly truncates: boolean
   /** The warnings for a skipped `delete` and `truncate`, unless the config asks to skip them. */
   readonly warningsOfSkipped: Readonly<Record<string, Warning>>
+  readonly fieldLists: Readonly<Record<'included' | 'excluded', readonly string[]>>
   readonly createsTables: boolean
   readonly addsColumns: boolean
   readonly nameFormat: readonly NamePart[]
@@ -99,6 +100,7 @@ export function optionsOf(config: Config): Options {
     deletes: config['delete.enabled'] === 'true',
     truncates: config['truncate.enabled'] === 'true',
     warningsOfSkipped: warningsOfSkipped(config, keyNames),
+    fieldLists: { included: [...included], excluded: [...excluded] },
     createsTables: evolves || config['auto.create'] === 'true',
     addsColumns: evolves || config['auto.evolve'] === 'true',
     nameFormat: partsOf(config[keyNames.nameFormat] ?? `\${topic}`, keyNames.nameFormat),

@@ -1,9 +1,11 @@
 /** The task's status: counts of the records that the config has it skip, and its notices. */
+
 import { getOrMake } from '../../../../base/get-or-make.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Ready } from './draft.ts'
 import { shown } from './names.ts'
+import { isChange } from './translator.ts'
 import { type Place, WARNINGS, type Warn, type Warning } from './warnings.ts'
 
 /** The limit for the column names in one warning. */
@@ -17,6 +19,8 @@ const WHY_SKIPPED = {
 } as const
 
 export class Progress {
+  /** The topics with several partitions, as far as the task has opened them. */
+  readonly partitionedTopics = new Set<string>()
   readonly #context: TaskContext
   readonly #database: string
   readonly #counts = {
@@ -36,6 +40,8 @@ export class Progress {
     for (const { outcome } of done) {
       if (outcome === 'delete') this.#skip('skippedDeletes', 1)
       else if (outcome === 'truncate') this.#skip('skippedTruncates', 1)
+      else if (isChange(outcome) && this.partitionedTopics.has(outcome.truncatedBy ?? ''))
+        this.warn(outcome.table, null, 'unorderedTruncate')
     }
     if (unmatched > 0) this.#skip('updatesWithoutRow', unmatched)
     this.#report()
@@ -44,6 +50,10 @@ export class Progress {
   readonly warn: Warn = ({ sql }, column, warning, source) => {
     if (warning === 'skippedTombstone' && this.#warned.get('skippedDelete')?.has(sql)) return
     this.#warn(column === null ? sql : `${sql}.${shown(column)}`, warning, { table: sql, source })
+  }
+
+  warnOfTables(warning: Warning): void {
+    this.#warn('its tables', warning, {})
   }
 
   warnOfTopic(topic: string, warning: Warning): void {

@@ -18,6 +18,8 @@ import { FULL_IDENTITY, type Warn } from './warnings.ts'
 export interface Change {
   /** A patch is an upsert that lacks TOAST values, so its row must exist. */
   readonly kind: 'insert' | 'upsert' | 'update' | 'patch' | 'delete' | 'truncate'
+  /** The topic of a truncate. */
+  readonly truncatedBy?: string
   readonly table: Table
   /** The key's columns, in the table's order. Consecutive changes with one key share this array. */
   readonly key: readonly Column[]
@@ -59,7 +61,8 @@ export class TargetTable {
     const { table } = this
     const row: Row = new Array(table.columns.length)
     const key = this.#keyOf(row, event)
-    if (event.action === 'truncate') return { kind: 'truncate', table, key, row }
+    if (event.action === 'truncate')
+      return { kind: 'truncate', table, key, row, truncatedBy: topic }
     if (event.action === 'delete') {
       return { kind: 'delete', table, key, row, newKey: newKey && this.#moved(event, key, newKey) }
     }

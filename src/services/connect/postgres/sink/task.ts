@@ -9,14 +9,22 @@ import type {
   StartSink,
 } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
+import { storeFieldLists } from './field-lists.ts'
 import { type Ordered, withKeyChanges } from './key-changes.ts'
 import { Offsets } from './offsets.ts'
-import { optionsOf } from './options.ts'
+import { type Options, optionsOf } from './options.ts'
+import { Progress } from './progress.ts'
 import { openSession } from './session.ts'
 import { type Prepared, Writer, type Written } from './writer.ts'
 
-export const startPostgresSink: StartSink = async (context) =>
-  new PostgresSink(context, await openSession(context))
+export const startPostgresSink: StartSink = async (context) => {
+  const options = optionsOf(context.config)
+  const connection = await openSession(context)
+  const progress = new Progress(context, connection.server.database)
+  if (options.insertMode === 'upsert' && (await storeFieldLists(context, options)))
+    progress.warnOfTables('moreFields')
+  return new PostgresSink(context, connection, options, progress)
+}
 
 /** One transaction is under way while the next batch is read and converted. */
 class PostgresSink implements SinkTask {
@@ -24,19 +32,19 @@ class PostgresSink implements SinkTask {
   readonly #connection: Connection
   readonly #offsets: Offsets
   readonly #writer: Writer
-  readonly #partitionedTopics = new Set<string>()
+  readonly #partitionedTopics: Set<string>
   /** The write in progress. This promise never rejects. */
   #writing: Promise<void> = Promise.resolve()
   /** The positions that are stored, but that `put` has not returned yet. */
   readonly #stored = new Map<string, Position>()
   #failure: Written['failure']
 
-  constructor(context: SinkContext, connection: Connection) {
-    const options = optionsOf(context.config)
+  constructor(context: SinkContext, connection: Connection, options: Options, progress: Progress) {
+    this.#partitionedTopics = progress.partitionedTopics
     this.readsTables = options.insertMode !== 'insert' && options.keyMode === 'record_key'
     this.#connection = connection
     this.#offsets = new Offsets(context, connection)
-    this.#writer = new Writer(context, connection, this.#offsets, options)
+    this.#writer = new Writer(context, connection, this.#offsets, options, progress)
   }
 
   async open(partitions: readonly OpenedPartition[], committed: readonly Position[]) {

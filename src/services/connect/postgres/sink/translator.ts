@@ -24,10 +24,14 @@ export function isMismatch(outcome: TranslatedRecord['outcome']): outcome is Row
   return typeof outcome !== 'string' && outcome.kind === 'mismatch'
 }
 
+export function isChange(outcome: TranslatedRecord['outcome']): outcome is Change {
+  return typeof outcome !== 'string' && outcome.kind !== 'mismatch'
+}
+
 export function changesOf(entries: readonly TranslatedRecord[]): Change[] {
   const changes: Change[] = []
   for (const { outcome } of entries) {
-    if (typeof outcome !== 'string' && outcome.kind !== 'mismatch') changes.push(outcome)
+    if (isChange(outcome)) changes.push(outcome)
   }
   return changes
 }

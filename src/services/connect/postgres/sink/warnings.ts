@@ -118,6 +118,16 @@ export const WARNINGS = {
     `${SKIPPED_TRUNCATE} If you want that, set truncate.enabled=false.`,
     enabling('truncate.enabled', refill),
   ],
+  unorderedTruncate: [
+    'missing-rows',
+    'a truncate came from a topic with several partitions, so it may have removed later rows, or left earlier ones.',
+    refill,
+  ],
+  moreFields: [
+    'wrong-values',
+    'older rows lack the fields that the config has left out until now.',
+    readAgain,
+  ],
   /** Confluent's class has no key for truncates. */
   unsupportedTruncate: ['stale-rows', SKIPPED_TRUNCATE, refill],
 } as const satisfies Record<string, Row>

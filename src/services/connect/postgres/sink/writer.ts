@@ -11,7 +11,7 @@ import { execute, queriesOf } from './execute.ts'
 import type { Ordered } from './key-changes.ts'
 import type { Offsets } from './offsets.ts'
 import type { Options } from './options.ts'
-import { Progress } from './progress.ts'
+import type { Progress } from './progress.ts'
 import { classifyError, Refusal } from './refusals.ts'
 import { inTransaction } from './session.ts'
 import { TargetTables } from './targets.ts'
@@ -49,11 +49,17 @@ export class Writer {
   readonly #progress: Progress
   readonly #maxRows: number
 
-  constructor(context: SinkContext, connection: Connection, offsets: Offsets, options: Options) {
+  constructor(
+    context: SinkContext,
+    connection: Connection,
+    offsets: Offsets,
+    options: Options,
+    progress: Progress,
+  ) {
     this.#context = context
     this.#connection = connection
     this.#offsets = offsets
-    this.#progress = new Progress(context, connection.server.database)
+    this.#progress = progress
     this.#targets = new TargetTables(context, connection, options, this.#progress.warn)
     const tombstones = new Tombstones(options, (topic) =>
       this.#progress.warnOfTopic(topic, 'lostDelete'),
