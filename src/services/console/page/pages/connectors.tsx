@@ -1,4 +1,3 @@
-import { WorkNotices } from '../work-notices.tsx'
 import type { ConnectorData } from '../../../connect/rest/data.ts'
 import { phaseText, stateOf } from '../../../connect/rest/progress-text.ts'
 import type { State } from '../../../connect/runtime/states.ts'
@@ -10,6 +9,7 @@ import { Facts, Heading, Table, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceButtons } from '../service.tsx'
 import { count, size, time } from '../words.ts'
+import { WorkNotices } from '../work-notices.tsx'
 
 const TAG_CLASSES: Readonly<Record<State, string>> = {
   RUNNING: 'good',

@@ -1,10 +1,10 @@
-import { Remedy } from '../work-notices.tsx'
 import type { AlertData, OverviewData, TrafficData } from '../../data.ts'
 import { Chart } from '../chart.tsx'
 import { useView } from '../loading.ts'
 import { Facts, Heading, Table, Trouble } from '../parts.tsx'
 import { placeOf } from '../place.ts'
 import { amount, count } from '../words.ts'
+import { Remedy } from '../work-notices.tsx'
 
 const ALERTS_MS = 10_000
 

@@ -1,4 +1,3 @@
-import { WorkNotices } from '../work-notices.tsx'
 import { useContext } from 'preact/hooks'
 import type { WebhookRow } from '../../../listings.ts'
 import { Confirm } from '../confirm.tsx'
@@ -9,6 +8,7 @@ import { Facts, Heading, WhenLoaded } from '../parts.tsx'
 import { type PageAddress, pathOf, placeOf } from '../place.ts'
 import { ServiceList, Session, WithService } from '../service.tsx'
 import { count, formatCount, time } from '../words.ts'
+import { WorkNotices } from '../work-notices.tsx'
 
 const TAG_CLASSES = { active: 'good', paused: '', disabled: 'bad' }
 

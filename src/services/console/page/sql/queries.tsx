@@ -1,9 +1,9 @@
-import { WorkNotices } from '../work-notices.tsx'
 import type { QueryData } from '../../../sql/data.ts'
 import { useView } from '../loading.ts'
 import { Facts, Table, WhenLoaded } from '../parts.tsx'
 import { placeOf } from '../place.ts'
 import { count, size, time } from '../words.ts'
+import { WorkNotices } from '../work-notices.tsx'
 
 const TAG_CLASSES: Readonly<Record<QueryData['state'], string>> = {
   running: 'good',
