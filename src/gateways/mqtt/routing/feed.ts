@@ -1,6 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { ReceivedRecord } from '../../../client/received-records.ts'
 import type { Clock, Logger, Timer } from '../../../env/env.ts'
+import { within } from '../../../env/pause.ts'
 import { firstWhere } from './first-where.ts'
 import { Follower } from './follower.ts'
 import { Pages } from './pages.ts'
@@ -79,6 +80,12 @@ export class Feed {
   /** Waits until all records before the positions have been handed on, or the time is up. */
   reach(positions: Positions, limitMs: number): Promise<boolean> {
     return this.#follower.reach(positions, limitMs)
+  }
+
+  /** Does the same for the ends that the log has after `writes`. Resolves to false if it cannot. */
+  reachEndsAfter(writes: Promise<void>, limitMs: number): Promise<boolean> {
+    const reached = writes.then(async () => this.reach(await this.partitions.ends(), limitMs))
+    return within(this.#clock, limitMs, reached, () => false).catch(() => false)
   }
 
   /** The positions up to which the feed has read. */

@@ -23,6 +23,8 @@ import { isTooLarge } from './state-log.ts'
 
 /** How long a subscription waits for the feed, which an open transaction may hold up. */
 const FEED_WAIT_MS = 250
+/** An UNSUBSCRIBE waits at most this long for the log, so that it also works in an outage. */
+const UNSUBSCRIBE_WAIT_MS = 2_000
 
 /** A stored session that a connection of this node has just taken over. */
 export interface Claim {
@@ -123,11 +125,7 @@ export class LiveSession implements Session, ConnectedSession {
   }
 
   unsubscribe(filters: readonly string[], done: (reasons: number[]) => void): void {
-    if (!this.isOpen) return
-    this.#inTurn(() => {
-      const reasons = filters.map((filter) => this.#outbound.unsubscribe(filter))
-      this.save(() => this.isOpen && done(reasons))
-    })
+    if (this.isOpen) this.#inTurn(() => this.#holdUp(this.#unsubscribe(filters, done)))
   }
 
   acknowledged(packetId: number): void {
@@ -285,6 +283,16 @@ export class LiveSession implements Session, ConnectedSession {
     if (!this.isOpen) return
     done(reasons)
     this.#outbound.release()
+  }
+
+  /** The subscriptions first get what the log has, as far as the client has room for it. */
+  async #unsubscribe(filters: readonly string[], done: (reasons: number[]) => void): Promise<void> {
+    if (this.isOpen && filters.some((filter) => this.#outbound.has(filter))) {
+      const stored = new Promise<void>((then) => this.#inbound.whenIdle(then))
+      await this.context.feed.reachEndsAfter(stored, UNSUBSCRIBE_WAIT_MS)
+    }
+    const reasons = filters.map((filter) => this.#outbound.unsubscribe(filter))
+    this.save(() => this.isOpen && done(reasons))
   }
 
   async #begin(subscriptions: readonly Subscription[]): Promise<number[]> {

@@ -104,6 +104,10 @@ export class Outbound implements CursorListener, Member {
     this.#wake()
   }
 
+  has(filter: string): boolean {
+    return this.#entries.has(filter)
+  }
+
   unsubscribe(filter: string): number {
     if (!this.#entries.delete(filter)) return Reason.noSubscriptionExisted
     this.#count(filter, -1)

@@ -429,3 +429,17 @@ describe('the data of a test', () => {
     expect(await fresh.payloads(1)).toEqual(['first'])
   })
 })
+
+it('a subscription gets what was published before its UNSUBSCRIBE, and nothing after it', async () => {
+  const device = await join()
+  await device.subscribe('doors/last')
+  for (const text of numbers(20)) {
+    await device.subscribe('doors/front')
+    device.post('doors/front', text)
+    const unsubscribed = device.unsubscribe('doors/front')
+    device.post('doors/front', 'late')
+    await unsubscribed
+  }
+  device.post('doors/last', 'last')
+  expect(await device.until('last')).toEqual(numbers(20))
+})
