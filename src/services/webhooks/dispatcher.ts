@@ -150,13 +150,18 @@ export class Dispatcher {
   }
 
   #watched(): WatchedGroup[] {
-    const all = this.#context.store.all.map<WatchedGroup>((subscription) => ({
+    const { store } = this.#context
+    // While the store is read again, it has old offsets and topic ids, which would look like losses.
+    if (!store.isLoaded) return []
+    const all = store.all.map<WatchedGroup>((subscription) => ({
       groupId: groupOf(subscription),
       topic: subscription.topic,
       onTopic: (topicId) => this.#noteTopic(subscription, topicId),
       deadLetters: {
         topic: subscription.deadLetterTopic,
-        onStarts: (starts) => reportRemovedLetters(this.#context, subscription.name, starts),
+        onStarts: (starts) => {
+          if (store.isLoaded) reportRemovedLetters(this.#context, subscription.name, starts)
+        },
       },
     }))
     return all.filter(({ groupId }) => this.#owns(groupId))

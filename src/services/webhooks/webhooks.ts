@@ -133,8 +133,6 @@ export class Webhooks {
   async resume(subscription: Subscription): Promise<Subscription> {
     const figures =
       subscription.state === 'active' && (await figuresOf(this.#context.client, subscription))
-    // A loss whose report still waits would come back after this change.
-    if (figures) await this.#context.store.storeReports()
     return this.#update(subscription, (now) => {
       if (!figures) return { ...now, state: 'active' }
       const acceptedLostRecords = figures.lostRecords ?? now.acceptedLostRecords
