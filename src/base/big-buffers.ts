@@ -1,9 +1,13 @@
 /** Below this size Node's own allocation costs less than the bookkeeping here. */
 export const POOLED_FROM_BYTES = 32 * 1024
 const MIN_BLOCK_BYTES = 64 * 1024
-const MAX_BLOCK_BYTES = 4 * 1024 * 1024
-/** Limit on all free blocks together; further ones are left to the garbage collector. */
+const MAX_BLOCK_BYTES = 32 * 1024 * 1024
+/** Free blocks are kept for good up to this size each, and up to `KEPT_BYTES` together. */
+const MAX_KEPT_BLOCK_BYTES = 4 * 1024 * 1024
 const KEPT_BYTES = 24 * 1024 * 1024
+/** Further free blocks are kept for a moment, up to this limit. A bulk load needs them again. */
+const SURPLUS_BYTES = 96 * 1024 * 1024
+const SURPLUS_SWEEPS = 5
 
 /** Bytes that may be in this pool, in other memory, or (without `buffer`) in a file. */
 interface MaybePooled {
@@ -24,18 +28,41 @@ class BigBuffers {
   /** The free blocks of each size class. Sizes double from `MIN_BLOCK_BYTES` on. */
   readonly #free: Buffer[][] = []
   #freeBytes = 0
+  /** The further free blocks, oldest first. There are none unless somebody calls `sweep`. */
+  #surplus: { readonly memory: ArrayBufferLike; sweeps: number }[] | undefined
+  #surplusBytes = 0
   readonly #users = new WeakMap<ArrayBufferLike, number>()
 
   take(sizeBytes: number): Buffer {
-    if (sizeBytes < POOLED_FROM_BYTES || sizeBytes > MAX_BLOCK_BYTES) {
+    const maxBytes = this.#surplus === undefined ? MAX_KEPT_BLOCK_BYTES : MAX_BLOCK_BYTES
+    if (sizeBytes < POOLED_FROM_BYTES || sizeBytes > maxBytes) {
       return Buffer.allocUnsafe(sizeBytes)
     }
     const sizeClass = sizeClassOf(sizeBytes)
     let block = this.#free[sizeClass]?.pop()
-    if (block === undefined) block = Buffer.allocUnsafeSlow(MIN_BLOCK_BYTES << sizeClass)
+    if (block === undefined) block = this.#surplusOrNew(MIN_BLOCK_BYTES << sizeClass)
     else this.#freeBytes -= block.length
     this.#users.set(block.buffer, 1)
     return sizeBytes === block.length ? block : block.subarray(0, sizeBytes)
+  }
+
+  #surplusOrNew(blockBytes: number): Buffer {
+    const surplus = this.#surplus ?? []
+    const index = surplus.findLastIndex(({ memory }) => memory.byteLength === blockBytes)
+    if (index < 0) return Buffer.allocUnsafeSlow(blockBytes)
+    this.#surplusBytes -= blockBytes
+    return Buffer.from(surplus.splice(index, 1)[0]!.memory)
+  }
+
+  /** Leaves the surplus that has gone unused to the garbage collector. It is called periodically. */
+  sweep(): void {
+    this.#surplus = this.#surplus?.filter((block) => ++block.sweeps < SURPLUS_SWEEPS) ?? []
+    this.#surplusBytes = this.#surplus.reduce((sum, { memory }) => sum + memory.byteLength, 0)
+  }
+
+  /** Must follow the last call of `sweep`. */
+  dropSurplus(): void {
+    this.#surplus = undefined
   }
 
   /** Adds a reference to the block that contains `bytes`. Memory from elsewhere is ignored. */
@@ -53,9 +80,15 @@ class BigBuffers {
       return
     }
     this.#users.delete(memory)
-    if (this.#freeBytes + memory.byteLength > KEPT_BYTES) return
-    this.#freeBytes += memory.byteLength
-    const sizeClass = sizeClassOf(memory.byteLength)
+    const { byteLength } = memory
+    if (byteLength > MAX_KEPT_BLOCK_BYTES || this.#freeBytes + byteLength > KEPT_BYTES) {
+      if (this.#surplus === undefined || this.#surplusBytes + byteLength > SURPLUS_BYTES) return
+      this.#surplus.push({ memory, sweeps: 0 })
+      this.#surplusBytes += byteLength
+      return
+    }
+    this.#freeBytes += byteLength
+    const sizeClass = sizeClassOf(byteLength)
     while (this.#free.length <= sizeClass) this.#free.push([])
     this.#free[sizeClass]!.push(Buffer.from(memory))
   }

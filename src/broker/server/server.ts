@@ -1,4 +1,5 @@
 import { assert, type BrokenInvariant } from '../../base/assert.ts'
+import { bigBuffers } from '../../base/big-buffers.ts'
 import { EVENT_HUBS } from '../../config/event-hubs.ts'
 import { acceptsUnknownHosts, advertisedNow, usesSasl, usesTls } from '../../config/listeners.ts'
 import { coalescedMs } from '../../env/coalescing.ts'
@@ -271,6 +272,7 @@ export class Server implements ConnectionHost<Connection> {
     for (const connection of [...this.#connections]) connection.close('shutdown')
     for (const { socket } of this.#relayed) socket.destroy()
     this.#sweeper?.cancel()
+    bigBuffers.dropSurplus()
   }
 
   /**
@@ -494,6 +496,7 @@ export class Server implements ConnectionHost<Connection> {
       const { staysExhausted } = this.#readThrottle
       for (const connection of this.#connections) connection.sweep(staysExhausted)
       this.#readThrottle.sweep()
+      bigBuffers.sweep()
       this.#tls.sweep(this.nowMs)
       this.#sweepLater()
     })

@@ -40,7 +40,23 @@ describe('big buffers', () => {
     bigBuffers.releaseAll([first, second])
   })
 
-  it('does not pool very small and very large buffers', () => {
+  it('reuses up to 96 MiB of large blocks, until they have gone unused for five sweeps', () => {
+    const use = () => {
+      const blocks = Array.from({ length: 8 }, () => bigBuffers.take(11_000_000))
+      bigBuffers.releaseAll(blocks)
+      return new Set(blocks.map(({ buffer }) => buffer))
+    }
+    const reusedAfter = (sweeps: number) => {
+      const before = use()
+      for (let count = 0; count < sweeps; count++) bigBuffers.sweep()
+      return [...use()].filter((memory) => before.has(memory)).length
+    }
+    bigBuffers.sweep()
+    expect([reusedAfter(4), reusedAfter(5), use().size]).toEqual([6, 0, 8])
+  })
+
+  it('does not pool very small buffers, nor very large ones without sweeps', () => {
+    bigBuffers.dropSurplus()
     const small = bigBuffers.take(POOLED_FROM_BYTES - 1)
     const large = bigBuffers.take(5 * 1024 * 1024)
     expect([small.length, large.length]).toEqual([POOLED_FROM_BYTES - 1, 5 * 1024 * 1024])
