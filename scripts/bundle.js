@@ -414,7 +414,7 @@ writeFileSync(`${root}/dist/sbom.cdx.json`, JSON.stringify(sbomOf(manifest, pack
 const contents = createHash('sha256')
 for (const program of ['ottla', 'tools']) {
   const path = `${root}/dist/${program}.js`
-  const code = withOneKeyForModules(asciiOnly(path))
+  const code = withOneCopyOfImports(withOneKeyForModules(asciiOnly(path)))
   writeFileSync(path, code)
   contents.update(code)
 }
@@ -465,6 +465,16 @@ function requireAllModules() {
  */
 function withOneKeyForModules(code) {
   return code.replace(/\b(__esm|__commonJS)\(\{\s*"[^"]+"\(/g, '$1({load(')
+}
+
+/** For each default import of a module of Node, esbuild defines a getter for each of its exports. */
+function withOneCopyOfImports(code) {
+  const shared = code.replace(
+    /\b__toESM\(\s*require\(\s*("node:[\w/]+")\),\s*1\)/g,
+    '(__toESM[$1]??=$&)',
+  )
+  if (shared === code) throw new Error('esbuild writes default imports in an unknown way')
+  return shared
 }
 
 /**

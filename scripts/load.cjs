@@ -43,6 +43,8 @@ let spare
 let isLoading = false
 takeSpare()
 
+/** Hundreds of modules in a bundle require the same few files, and Node resolves each call anew. */
+const required = new Map()
 /** Undefined in a worker, which keeps no cache of parts. */
 let buildOfParts
 const parts = new Map()
@@ -125,7 +127,10 @@ function requireAsPart(name) {
 }
 
 function requireWithSpare(name) {
-  return name.startsWith('node:') ? require(name) : withSpare(() => require(name))
+  if (!required.has(name)) {
+    required.set(name, name.startsWith('node:') ? require(name) : withSpare(() => require(name)))
+  }
+  return required.get(name)
 }
 
 function withSpare(load) {

@@ -327,7 +327,9 @@ export class BrokerConfig {
 
   #resolve(key: BrokerKey): Value {
     const row = rowOf(key)
-    const winner = this.#chain(key)[0]
+    const isGiven = this.#static.has(key) || this.#cluster.has(key) || this.#broker.has(key)
+    // A start resolves hundreds of keys, of which few have more than their default.
+    const winner = isGiven || row.synonyms !== undefined ? this.#chain(key)[0] : undefined
     if (winner === undefined) return this.#defaultOf(row)
     if (winner.source === ConfigSource.default) {
       return scaled(key, winner.key, this.#defaultOf(rowOf(winner.key)))

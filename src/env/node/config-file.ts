@@ -1,5 +1,4 @@
-import { readFileSync, type Stats, statSync } from 'node:fs'
-import { readFile, stat } from 'node:fs/promises'
+import fs, { type Stats } from 'node:fs'
 
 /** A trust store with all public certificate authorities has less than 1 MiB. */
 const MAX_BYTES = 16 * 1024 * 1024
@@ -9,14 +8,14 @@ const MAX_BYTES = 16 * 1024 * 1024
  * which could block the process: clients may change such names.
  */
 export function readConfigFile(path: string): Buffer {
-  requireSmallFile(statSync(path))
-  return readFileSync(path)
+  requireSmallFile(fs.statSync(path))
+  return fs.readFileSync(path)
 }
 
 /** Like `readConfigFile`, on another thread. */
 export async function readConfigFileAsync(path: string): Promise<Buffer> {
-  requireSmallFile(await stat(path))
-  return readFile(path)
+  requireSmallFile(await fs.promises.stat(path))
+  return fs.promises.readFile(path)
 }
 
 function requireSmallFile(stats: Stats): void {

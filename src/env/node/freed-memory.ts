@@ -1,7 +1,10 @@
+import timers from 'node:timers'
 import { loadKoffi } from './koffi.ts'
 import { residentBytes } from './resident-memory.ts'
 
 const MAX_ADJUSTABLE_BYTES = 31 * 1024 * 1024
+/** The block causes a full garbage collection, which would delay the first requests. */
+const AFTER_START_MS = 500
 const TRIM_MS = 60_000
 /** A smaller process has little to return, and loading koffi would make it larger. */
 const TRIM_FROM_BYTES = 128 * 1024 * 1024
@@ -16,14 +19,12 @@ let isTrimming = false
  * to 32 MiB). Therefore one such block is allocated and left to the garbage collector. It is never
  * written, so it takes no memory itself.
  *
- * With 1 MiB requests (`produce-1m` in bench/scenarios.ts) this gives 1.4 times the throughput,
- * slightly less than a pool of our own, to which everyone would have to return the memory of
- * requests. Without glibc it has no effect.
+ * That helps the buffers that no pool reuses, such as those of TLS. Without glibc it has no effect.
  */
 export function keepFreedMemory(): void {
   if (done) return
   done = true
-  Buffer.allocUnsafeSlow(MAX_ADJUSTABLE_BYTES)
+  timers.setTimeout(() => Buffer.allocUnsafeSlow(MAX_ADJUSTABLE_BYTES), AFTER_START_MS).unref()
 }
 
 /**

@@ -88,9 +88,10 @@ function advertised(
   oldClients: boolean,
   release: ReleaseFacts | undefined,
 ): ApiVersionsResponseDraft['apiKeys'] {
+  const rows = new Map(Object.entries(table))
   return Object.entries(ApiKey)
     .flatMap(([name, apiKey]) => {
-      const row = Object.entries(table).find(([key]) => key === name)?.[1]
+      const row = rows.get(name)
       if (row === undefined || row.nodesOnly === true || row.isUnadvertised === true) return []
       const offered = offeredVersions(release, name, row)
       if (offered === undefined) return []
