@@ -23,13 +23,13 @@ export const MAGIC = 2
 export const NO_PRODUCER_ID = -1
 export const NO_TIMESTAMP = -1
 
-const LENGTH = 8
-const LEADER_EPOCH = 12
-const MAGIC_BYTE = 16
-const CRC = 17
+export const LENGTH = 8
+export const LEADER_EPOCH = 12
+export const MAGIC_BYTE = 16
+export const CRC = 17
 export const CHECKSUMMED = 21
 const ATTRIBUTES = 21
-const LAST_OFFSET_DELTA = 23
+export const LAST_OFFSET_DELTA = 23
 const BASE_TIMESTAMP = 27
 const MAX_TIMESTAMP = 35
 const PRODUCER_ID = 43
@@ -55,7 +55,7 @@ function int16At(bytes: Buffer, position: number): number {
   return ((bytes[position]! << 24) | (bytes[position + 1]! << 16)) >> 16
 }
 
-function int32At(bytes: Buffer, position: number): number {
+export function int32At(bytes: Buffer, position: number): number {
   return (
     (bytes[position]! << 24) |
     (bytes[position + 1]! << 16) |

@@ -1,9 +1,23 @@
 import { once } from '../base/once.ts'
-import { CHECKSUMMED, crcOf, HEADER_BYTES, hasValidCrc, sizeOf } from './batch.ts'
+import {
+  CHECKSUMMED,
+  CRC,
+  HEADER_BYTES,
+  hasValidCrc,
+  LAST_OFFSET_DELTA,
+  LEADER_EPOCH,
+  LENGTH,
+  LENGTH_PREFIX_BYTES,
+  lastOffsetOf,
+  MAGIC,
+  MAGIC_BYTE,
+  sizeOf,
+} from './batch.ts'
 import { crc32c } from './crc32c.ts'
 
 // Verifies many small batches with one checksum, since a call into native code costs far more than
 // the bytes of a small batch. The row `replay-small` of bench/kafka-rows.ts measures this path.
+// Its loops read headers through a `DataView`, with which a field takes one instruction.
 
 /** Copying a larger batch costs more than a call of its own. */
 const SMALL_BYTES = 4 * 1024
@@ -57,14 +71,44 @@ function endOfSmall(bytes: Buffer, start: number, limit: number): number {
 export function haveValidCrcs(bytes: Buffer, start: number, end: number): boolean {
   const { copy, view } = scratch()
   const length = bytes.copy(copy, 0, start, end)
-  let crc = crcOf(bytes, start)
-  for (let at = sizeOf(bytes, start); at < length; at += sizeOf(bytes, start + at)) {
+  let crc = view.getInt32(CRC)
+  for (let at = sizeOf(copy, 0); at < length; ) {
+    const size = view.getInt32(at + LENGTH) + LENGTH_PREFIX_BYTES
     view.setInt32(at, ~crc, true)
+    crc = view.getInt32(at + CRC)
     view.setFloat64(at + 4, 0)
     view.setFloat64(at + 12, 0)
     view.setInt8(at + 20, 0)
     view.setInt32(at + CHECKSUMMED, ~view.getInt32(at + CHECKSUMMED))
-    crc = crcOf(bytes, start + at)
+    at += size
   }
-  return crc32c(copy, CHECKSUMMED, length) === crc
+  return crc32c(copy, CHECKSUMMED, length) === crc >>> 0
+}
+
+/**
+ * Returns the position of the last batch that continues the one at `start`: without a gap, in the
+ * same leader epoch, and below `upperOffset`. That checks the fields which no checksum covers. The
+ * batches up to `end` must have passed `verifyBatches`.
+ */
+export function lastInSequence(
+  bytes: Buffer,
+  start: number,
+  end: number,
+  upperOffset: number,
+): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, end)
+  const epoch = view.getInt32(start + LEADER_EPOCH)
+  let expected = lastOffsetOf(bytes, start) + 1
+  for (let last = start; ; ) {
+    const at = last + view.getInt32(last + LENGTH) + LENGTH_PREFIX_BYTES
+    if (at >= end) return last
+    const delta = view.getInt32(at + LAST_OFFSET_DELTA)
+    const continues =
+      view.getInt32(at) * 2 ** 32 + view.getUint32(at + 4) === expected &&
+      view.getInt32(at + LEADER_EPOCH) === epoch &&
+      view.getInt8(at + MAGIC_BYTE) === MAGIC
+    if (!continues || delta < 0 || expected + delta >= upperOffset) return last
+    expected += delta + 1
+    last = at
+  }
 }

@@ -157,7 +157,7 @@ describe('conventions', () => {
 
   it('no function has more than 70 lines, except those listed, which may only shrink', () => {
     const exceptions: Record<string, number> = {
-      'batch-walk.ts walk': 79,
+      'batch-walk.ts walk': 75,
       'broker-context.ts makeBrokerContext': 95,
       'calls.ts compileCall': 73,
       'cluster-families.ts partitionFamilies': 95,

@@ -9,7 +9,7 @@ import {
   sizeOf,
   stampOffset,
 } from '../../../records/batch.ts'
-import { verifyBatches } from '../../../records/verify-batches.ts'
+import { lastInSequence, verifyBatches } from '../../../records/verify-batches.ts'
 import type { LeaderEpochs } from '../checkpoints/leader-epochs.ts'
 import type { Segment } from '../segments/segment.ts'
 import { isPlausibleHeader, nextHeader, overlapsNext } from './batch-scan.ts'
@@ -99,23 +99,16 @@ export function walk(
   while (end - at >= HEADER_BYTES) {
     const size = sizeOf(bytes, at)
     const lastOffset = lastOffsetOf(bytes, at)
-    // Offsets are not checksummed: a wrong one shows only by comparison with its neighbours.
-    const baseOffset = baseOffsetOf(bytes, at)
-    const inOrder = baseOffset >= expected && lastOffset < source.endOffset
-    if (
-      !isPlausibleHeader(bytes, at) ||
-      !inOrder ||
-      (baseOffset > expected && overlapsNext(source.file, bytes, at, position + at))
-    ) {
+    if (!isInOrder(source, bytes, at, position + at, expected)) {
       if (start < 0) throw new BatchDamage(segment, position + at)
       moreToCome = false
       break
     }
-    expected = lastOffset + 1
     if (lastOffset < offset) {
       if (!isCrossable(source, bytes, at, position + at))
         throw new BatchDamage(segment, position + at)
       at += size
+      expected = lastOffset + 1
       startOffset = expected
       continue
     }
@@ -133,7 +126,8 @@ export function walk(
       if (start < 0) neededBytes = size
       break
     }
-    if (at >= verifiedTo) verifiedTo = verifyBatches(bytes, at, at + maxBytes - taken)
+    const beginsWindow = at >= verifiedTo
+    if (beginsWindow) verifiedTo = verifyBatches(bytes, at, at + maxBytes - taken)
     if (at === verifiedTo) {
       if (start < 0) throw new BatchDamage(segment, position + at)
       moreToCome = false
@@ -141,8 +135,10 @@ export function walk(
     }
     if (correctEpoch(source, bytes, at)) isCorrected = true
     if (start < 0) start = at
-    at += size
-    nextOffset = lastOffset + 1
+    if (beginsWindow && at + size < verifiedTo) at = lastLike(source, bytes, at, verifiedTo)
+    nextOffset = lastOffsetOf(bytes, at) + 1
+    expected = nextOffset
+    at += sizeOf(bytes, at)
   }
   return {
     start: position + (start < 0 ? at : start),
@@ -153,6 +149,30 @@ export function walk(
     moreToCome,
     isCorrected,
   }
+}
+
+/** Offsets are not checksummed: a wrong one shows only by comparison with its neighbours. */
+function isInOrder(
+  { file, endOffset }: Walked,
+  bytes: Buffer,
+  at: number,
+  position: number,
+  expected: number,
+): boolean {
+  const baseOffset = baseOffsetOf(bytes, at)
+  if (!isPlausibleHeader(bytes, at) || lastOffsetOf(bytes, at) >= endOffset) return false
+  return (
+    baseOffset === expected || (baseOffset > expected && !overlapsNext(file, bytes, at, position))
+  )
+}
+
+/** Returns the position of the last verified batch that can be taken along with the one at `at`. */
+function lastLike({ request, endOffset }: Walked, bytes: Buffer, at: number, end: number): number {
+  const { epochs, upperOffset } = request
+  const last = lastInSequence(bytes, at, end, Math.min(upperOffset, endOffset))
+  const hasOneEpoch =
+    epochs.epochAt(baseOffsetOf(bytes, at)) === epochs.epochAt(baseOffsetOf(bytes, last))
+  return hasOneEpoch ? last : at
 }
 
 /**

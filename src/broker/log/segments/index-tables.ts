@@ -1,4 +1,4 @@
-import { int64At, putInt64 } from '../../../records/batch.ts'
+import { int32At, int64At, putInt64 } from '../../../records/batch.ts'
 
 export const NO_ENTRIES = Buffer.alloc(0)
 
@@ -141,7 +141,7 @@ export class OffsetIndex extends IndexTable {
   }
 
   offsetAt(entry: number): number {
-    return this.baseOffset + this.bytes.readInt32BE(entry * OFFSET_ENTRY_BYTES)
+    return this.baseOffset + int32At(this.bytes, entry * OFFSET_ENTRY_BYTES)
   }
 
   /** Returns the position of the last entry at or before `position`; 0 if there is none. */
@@ -157,7 +157,7 @@ export class OffsetIndex extends IndexTable {
   }
 
   positionAt(entry: number): number {
-    return this.bytes.readInt32BE(entry * OFFSET_ENTRY_BYTES + 4)
+    return int32At(this.bytes, entry * OFFSET_ENTRY_BYTES + 4)
   }
 
   positions(): number[] {
@@ -206,7 +206,7 @@ export class TimeIndex extends IndexTable {
   }
 
   offsetAt(entry: number): number {
-    return this.baseOffset + this.bytes.readInt32BE(entry * TIME_ENTRY_BYTES + 8)
+    return this.baseOffset + int32At(this.bytes, entry * TIME_ENTRY_BYTES + 8)
   }
 
   timestampAt(entry: number): number {
