@@ -1,32 +1,38 @@
+interface Waiting {
+  readonly weight: number
+  readonly start: () => void
+}
+
 /** Limits how many operations run at once. The others start in the order of the calls. */
 export class Slots {
   readonly #count: () => number
-  readonly #waiting = new Set<() => void>()
+  readonly #waiting = new Set<Waiting>()
   #used = 0
 
   constructor(count: () => number) {
     this.#count = count
   }
 
-  async run<Result>(work: () => Promise<Result>): Promise<Result> {
-    await new Promise<void>((resolve) => {
-      this.#waiting.add(resolve)
+  /** Starts `work` when any slot is free. It then takes `weight` slots, even beyond the limit. */
+  async run<Result>(work: () => Promise<Result>, weight = 1): Promise<Result> {
+    await new Promise<void>((start) => {
+      this.#waiting.add({ weight, start })
       this.#admit()
     })
     try {
       return await work()
     } finally {
-      this.#used--
+      this.#used -= weight
       this.#admit()
     }
   }
 
   #admit(): void {
-    for (const start of this.#waiting) {
+    for (const next of this.#waiting) {
       if (this.#used >= this.#count()) return
-      this.#waiting.delete(start)
-      this.#used++
-      start()
+      this.#waiting.delete(next)
+      this.#used += next.weight
+      next.start()
     }
   }
 }

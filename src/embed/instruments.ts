@@ -54,6 +54,7 @@ export class Instruments {
       monotonicMs: () => machineClock.monotonicMs(),
       after: (delayMs, run) => machineClock.after(delayMs, run),
       endOfTick: (run) => machineClock.endOfTick(run),
+      scheduler: machineClock.scheduler,
     }
     this.faults = new FaultRules(Object.keys(apis), seed)
     this.recorder = new RequestRing(machineClock, recordedRequests)

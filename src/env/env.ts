@@ -29,6 +29,19 @@ export interface Clock {
   after(delayMs: number, run: () => void): Timer
   /** Runs `run` after the I/O callbacks of this turn of the event loop. */
   endOfTick(run: () => void): void
+  /** Gives turns to bulk work. All clocks of one event loop have the same scheduler. */
+  readonly scheduler: Scheduler
+}
+
+/** Gives live traffic its turn before bulk work; see scheduler.ts. */
+export interface Scheduler {
+  /** Must be called for each write to a log. Small ones show that there is live traffic. */
+  noteWrite(sizeBytes: number): void
+  readonly hasLiveTraffic: boolean
+  /** The budget of bulk work on a device: the bytes in flight for each kind of call. */
+  readonly deviceBytes: number
+  /** Asks for a step of bulk work on the event loop. Returns undefined if it may start at once. */
+  turn(sizeBytes: number): Promise<void> | undefined
 }
 
 export interface Timer {
@@ -141,6 +154,8 @@ export interface DiskFile {
    * whether the page cache has it.
    */
   canSend(position: number, length: number): boolean
+  /** Reports whether reading this part is known to wait for a device. Missing without one. */
+  isCold?(position: number, length: number): boolean
   /** Writes the whole chunk at `position`, or throws. */
   writeSync(chunk: Buffer, position: number): void
   /**

@@ -1,5 +1,5 @@
 import { COALESCING_MS, coalescedMs } from './coalescing.ts'
-import type { Clock, Timer } from './env.ts'
+import type { Clock, Scheduler, Timer } from './env.ts'
 
 /** Interval at which the time is checked on a busy machine. */
 const LOOK_MS = 50
@@ -76,6 +76,10 @@ export class PauseAwareClock implements Clock {
     this.#pending.add(timer)
     if (this.#look === undefined) this.#lookLater()
     return timer
+  }
+
+  get scheduler(): Scheduler {
+    return this.#inner.scheduler
   }
 
   endOfTick(run: () => void): void {

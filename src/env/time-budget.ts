@@ -6,17 +6,21 @@ const SLICE_MS = 5
 /** Number of elements between two looks at the clock. */
 const SLICE_ELEMENTS = 64
 
+export type LoopClock = Pick<Clock, 'monotonicMs' | 'endOfTick'>
+
 /**
  * Divides the work on a long list into time slices, so that other requests get turns in between.
  * Nested lists share one budget.
  */
 export class TimeBudget {
-  readonly #clock: Clock
+  readonly #clock: LoopClock
+  readonly #sliceMs: number
   #startMs: number
   #earlierMs = 0
   #elements = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: LoopClock, sliceMs = SLICE_MS) {
+    this.#sliceMs = sliceMs
     this.#clock = clock
     this.#startMs = clock.monotonicMs()
   }
@@ -27,7 +31,7 @@ export class TimeBudget {
    */
   isOver(mayBeLong = false): boolean {
     if (++this.#elements % SLICE_ELEMENTS !== 0 && !mayBeLong) return false
-    return this.#clock.monotonicMs() - this.#startMs > SLICE_MS
+    return this.#clock.monotonicMs() - this.#startMs > this.#sliceMs
   }
 
   /** Time spent on the list so far, in all slices. */

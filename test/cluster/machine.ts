@@ -9,6 +9,7 @@ import { NodeNetwork } from '../../src/env/node/network.ts'
 import { NodeRandom } from '../../src/env/node/random.ts'
 import { openObjectStore } from '../../src/env/node/stores/open-store.ts'
 import { PauseAwareClock } from '../../src/env/pause-aware-clock.ts'
+import { LoopScheduler } from '../../src/env/scheduler.ts'
 import { startMirroring } from '../../src/launch/mirroring.ts'
 import { startSchemaValidator } from '../../src/launch/schema-validation.ts'
 import { noHttp } from '../no-http.ts'
@@ -29,6 +30,7 @@ const SETTINGS: Partial<Record<BrokerKey, string>> = {
 
 /** A clock whose timers stop firing after `stop`. */
 class MortalClock implements Clock {
+  readonly scheduler = new LoopScheduler(this)
   readonly #inner = new PauseAwareClock(new NodeClock())
   #alive = true
 

@@ -42,6 +42,7 @@ const REMAINING: Record<string, Record<string, string>> = {
     'log/reading/batch-walk.ts': 'readSync',
     'log/keys/run-files.ts': 'open readSync',
     'log/keys/run-format.ts': 'readSync sizeBytes',
+    'log/reading/indexed-time.ts': 'readSync',
     'log/reading/log-reader.ts': 'list readSync',
     'log/segments/open-files.ts': 'close open',
     'log/reading/send-verifier.ts': 'readSync',

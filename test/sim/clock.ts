@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../src/env/env.ts'
+import { LoopScheduler } from '../../src/env/scheduler.ts'
 import type { World } from './world.ts'
 
 /** Initial wall clock time: 2026-11-01. */
@@ -8,6 +9,7 @@ export const EPOCH_MS = 1_793_491_200_000
 export class SimClock implements Clock {
   /** Offset of the wall clock; the monotonic clock is unaffected. */
   wallOffsetMs: number
+  readonly scheduler = new LoopScheduler(this)
   readonly #world: World
   readonly #timerLabel: string
   readonly #turnLabel: string

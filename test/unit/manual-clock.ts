@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../src/env/env.ts'
+import { LoopScheduler } from '../../src/env/scheduler.ts'
 
 /** Wall-clock time at which a `ManualClock` starts. */
 export const NOW_MS = 1_700_000_000_000
@@ -12,6 +13,7 @@ interface DueTimer {
 export class ManualClock implements Clock {
   /** How far the wall clock was set forward. Timers do not notice. */
   wallClockShiftMs = 0
+  scheduler = new LoopScheduler(this)
   #monotonicMs = 0
   #timers: DueTimer[] = []
   /** Changes with `kill`, so that callbacks of earlier turns are dropped. */
@@ -81,6 +83,7 @@ export class ManualClock implements Clock {
   /** Drops all timers and callbacks, as the end of the process does. */
   kill(): void {
     this.#life++
+    this.scheduler = new LoopScheduler(this)
     this.#timers = []
   }
 

@@ -1,5 +1,6 @@
 import type { ProduceRequestPartitionProduceData, ProduceRequestTopicProduceData } from '#protocol'
 import { othersTurn } from '../../env/pause.ts'
+import { ByteBudget } from '../../env/scheduler.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { PartitionAppend } from './append-request.ts'
 import { Check, keepBatch } from './batch-checks.ts'
@@ -25,6 +26,8 @@ export interface QueuedBatch {
   readonly partitionResponses: PartitionAppend[]
   /** The check that was started for this batch, until its result is taken. */
   check: Pending | undefined
+  /** Set if the batch has already asked the scheduler for its turn. */
+  readonly scheduled?: Promise<void> | undefined
 }
 
 /**
@@ -69,6 +72,7 @@ export class AppendQueue {
    */
   append(produce: Produce, checkWhole: WholeCheck | undefined): Promise<void> | undefined {
     const turn = new Turn()
+    const budget = new ByteBudget(produce.context.broker.clock.scheduler)
     const mustQueue = this.isBusy || checkWhole !== undefined
     const queued: QueuedBatch[] = []
     for (const topic of produce.request.topicData) {
@@ -76,10 +80,12 @@ export class AppendQueue {
       produce.responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses })
       for (const data of topic.partitionData) {
         const { index, records } = data
-        if (mustQueue || queued.length > 0 || turn.isOver) {
+        const isBehind = mustQueue || queued.length > 0 || turn.isOver
+        const scheduled = isBehind ? undefined : budget.take(records?.length ?? 0)
+        if (isBehind || scheduled !== undefined) {
           const kept = { index, records: records === null ? null : keepBatch(records) }
           const check = produce.startCheck(topic, kept)
-          queued.push({ topic, data: kept, partitionResponses, check })
+          queued.push({ topic, data: kept, partitionResponses, check, scheduled })
           continue
         }
         turn.batchesLeft--
@@ -142,7 +148,10 @@ async function appendQueued(
     for (const [at, each] of refusals.entries()) queued[at]?.partitionResponses.push(each)
     return turn
   }
+  const budget = new ByteBudget(broker.clock.scheduler)
   for (const batch of queued) {
+    const scheduled = batch.scheduled ?? budget.take(batch.data.records?.length ?? 0)
+    if (scheduled !== undefined) await scheduled
     for (;;) {
       const { check } = batch
       batch.check = undefined

@@ -2,6 +2,7 @@ import { type Chunk, ErrorCode, KafkaError } from '#protocol'
 import { bigBuffers } from '../../base/big-buffers.ts'
 import { type Clock, DiskError } from '../../env/env.ts'
 import { othersTurn } from '../../env/pause.ts'
+import { BULK_SHARE } from '../../env/scheduler.ts'
 import { storageError } from '../log/disk-errors.ts'
 import type { AbortedTransaction, SendableSlice } from '../log/log.ts'
 import { isRemote } from '../tiered/reading/whole-log.ts'
@@ -42,6 +43,8 @@ export interface PartitionFetched {
 
 /** Bytes that one fetch may read in a turn of the event loop before others get theirs. */
 export const TURN_BYTES = 1024 * 1024
+/** The cost of one read, as the bytes that could be copied in that time. */
+export const BYTES_PER_READ = 4 * 1024
 
 const NO_RECORDS: readonly Chunk[] = []
 const NONE_ABORTED: readonly AbortedTransaction[] = []
@@ -68,6 +71,12 @@ export class FetchResponseBuilder {
   #availableBytes = 0
   /** Bytes read in this turn of the event loop. */
   turnBytes = 0
+  /** True if reading the current partition is bulk work. */
+  #isBulk = false
+  /** The bytes of backlogs in the response, less their share of what was produced meanwhile. */
+  #bulkBytes = 0
+  /** True if the next partition has already waited for its turn. */
+  #hasTurn = false
   /** Bytes counted in the memory limit that all fetches share. */
   heldBytes = 0
   /**
@@ -106,6 +115,8 @@ export class FetchResponseBuilder {
     this.bytes = 0
     this.#availableBytes = 0
     this.turnBytes = 0
+    this.#hasTurn = false
+    this.#bulkBytes = 0
     this.#gaveWay = false
     this.#urgent = false
     this.bucketWaitMs = 0
@@ -127,9 +138,42 @@ export class FetchResponseBuilder {
     this.directory.fetchMemory.take(bytes)
   }
 
-  yieldTurn(): Promise<void> {
+  /** Must be called first for each partition that has records to read. */
+  beginPartition(target: PartitionFetch, partition: Partition): void {
+    const { follower } = this.options
+    // Producers wait for an in-sync follower, however far behind it is.
+    const isAwaited = follower && partition.leaderState.remote?.waitsFor(follower.brokerId)
+    this.#isBulk = !isAwaited && partition.log.lookups.isBacklog(target.fetchOffset)
+    const producedBytes = target.readUpTo < 0 ? 0 : partition.committedBytes - target.countedBytes
+    this.#bulkBytes -= BULK_SHARE * Math.max(0, producedBytes)
+  }
+
+  /**
+   * True if this partition's backlog is left to the next fetch. A follower gets its live partitions
+   * in the same responses, so their producers would wait for all of it.
+   */
+  get hasEnoughBacklog(): boolean {
+    const isCatchingUp = this.#isBulk && this.options.follower !== undefined
+    return isCatchingUp && this.#bulkBytes >= this.clock.scheduler.deviceBytes
+  }
+
+  /** Must precede the read of a partition. If it returns a promise, it is called again after that. */
+  turnFor(target: PartitionFetch): Promise<void> | undefined {
+    const hasTurn = this.#hasTurn || (!this.#isBulk && this.turnBytes < TURN_BYTES)
+    this.#hasTurn = false
+    if (hasTurn) return undefined
+    const { maxBytes } = this.options
+    const turn = this.yieldTurn(Math.min(target.maxBytes, maxBytes - this.bytes, TURN_BYTES))
+    this.#hasTurn = turn !== undefined
+    return turn
+  }
+
+  /** Lets others go first, before the fetch reads up to `sizeBytes` more. */
+  yieldTurn(sizeBytes = TURN_BYTES): Promise<void> | undefined {
     this.turnBytes = 0
-    return othersTurn(this.clock)
+    return this.#isBulk
+      ? this.clock.scheduler.turn(Math.max(sizeBytes, BYTES_PER_READ))
+      : othersTurn(this.clock)
   }
 
   /**
@@ -180,6 +224,7 @@ export class FetchResponseBuilder {
     }
     if (isRemote(partition.log, target.fetchOffset)) this.#urgent = true
     this.bytes += slice.sizeBytes
+    if (this.#isBulk) this.#bulkBytes += slice.sizeBytes
     target.readyBytes = slice.sizeBytes
     const response = this.#partitionResponse(target, partition, undefined)
     response.records = slice.chunks

@@ -1,5 +1,5 @@
 import type { Clock } from '../../env/env.ts'
-import { othersTurn } from '../../env/pause.ts'
+import { TimeBudget } from '../../env/time-budget.ts'
 
 type Job = () => Promise<void>
 /**
@@ -18,7 +18,7 @@ const SLICE_MS = 2
  * created again at any time, and in slices overall, since a topic may have thousands of partitions.
  */
 export class FolderQueue {
-  readonly #clock: Clock
+  readonly #budget: TimeBudget
   /**
    * The waiting jobs. They are in a set, since removing an array's first element moves the rest.
    */
@@ -26,12 +26,10 @@ export class FolderQueue {
   /** The latest work of each folder. */
   readonly #newest = new Map<string, Promise<void>>()
   #workers = 0
-  #sliceStartMs: number
   #pause: Promise<void> | undefined
 
   constructor(clock: Clock) {
-    this.#clock = clock
-    this.#sliceStartMs = clock.monotonicMs()
+    this.#budget = new TimeBudget(clock, SLICE_MS)
   }
 
   /**
@@ -64,7 +62,7 @@ export class FolderQueue {
     for (const job of this.#jobs) {
       this.#jobs.delete(job)
       await job()
-      if (this.#clock.monotonicMs() - this.#sliceStartMs < SLICE_MS) continue
+      if (!this.#budget.isOver(true)) continue
       this.#pause ??= this.#nextSlice()
       await this.#pause
     }
@@ -72,8 +70,7 @@ export class FolderQueue {
   }
 
   async #nextSlice(): Promise<void> {
-    await othersTurn(this.#clock)
-    this.#sliceStartMs = this.#clock.monotonicMs()
+    await this.#budget.pause()
     this.#pause = undefined
   }
 }

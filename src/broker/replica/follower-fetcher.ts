@@ -10,6 +10,7 @@ import { bigBuffers } from '../../base/big-buffers.ts'
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { DiskError, NetworkError, type Timer } from '../../env/env.ts'
 import { othersTurn, within } from '../../env/pause.ts'
+import { ByteBudget } from '../../env/scheduler.ts'
 import { baseOffsetOf, HEADER_BYTES, isControl, lastOffsetOf, sizeOf } from '../../records/batch.ts'
 import { codecWork } from '../../records/decompress.ts'
 import { FollowedPartition, MAX_WAIT_MS } from './followed-partition.ts'
@@ -286,15 +287,21 @@ export class FollowerFetcher {
 
   async #accept(response: FetchResponse): Promise<void> {
     const later: Promise<void>[] = []
+    const budget = new ByteBudget(this.#options.clock.scheduler)
     let workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const { topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
+        const key = keyOfPartition(topicId, fetched.partitionIndex)
+        // Catching up is bulk work, since no producer waits for it.
+        const isInSync = this.#followed.get(key)?.partition.isElectable
+        const scheduled = isInSync ? undefined : budget.take(fetched.records?.[0]?.length ?? 0)
+        if (scheduled !== undefined) await scheduled
         if (codecWork() > workEnd) {
           await othersTurn(this.#options.clock)
           workEnd = codecWork() + CODEC_WORK_PER_TURN
-          if (this.#stopped) return
         }
-        const followed = this.#followed.get(keyOfPartition(topicId, fetched.partitionIndex))
+        if (this.#stopped) return
+        const followed = this.#followed.get(key)
         // Skip answers to requests from before this partition's role changed.
         if (followed === undefined || followed.told === undefined || !followed.isCurrent) continue
         if (followed.isLost) {

@@ -6,17 +6,17 @@ import type { LogSlice } from '../log/log.ts'
 import { isRemote } from '../tiered/reading/whole-log.ts'
 import { readMessages } from './down-conversion.ts'
 import type { FetchOptions } from './fetch-options.ts'
-import { type FetchResponseBuilder, readFailure, TURN_BYTES } from './fetch-response-builder.ts'
+import {
+  BYTES_PER_READ,
+  type FetchResponseBuilder,
+  readFailure,
+  TURN_BYTES,
+} from './fetch-response-builder.ts'
 import type { FollowerState } from './follower-state.ts'
 import type { Partition } from './partition.ts'
 import type { PartitionFetch } from './partition-fetch.ts'
 import { readRemote } from './read-remote.ts'
 import { HERE } from './read-replica.ts'
-
-/**
- * The cost of one read, as the bytes that could be copied in that time. It counts towards a turn.
- */
-const BYTES_PER_READ = 4 * 1024
 
 /**
  * Once a fetch holds this many bytes, it sends even small slices from files, so that a client that
@@ -170,13 +170,14 @@ function readRecords(
   partition: Partition,
 ): Promise<void> | undefined {
   const upTo = readableUpTo(fetch.options, partition)
+  const hasSome = target.fetchOffset < upTo
+  if (hasSome) fetch.beginPartition(target, partition)
   target.readUpTo = upTo
   target.isHeldUp = fetch.options.readCommitted && upTo < partition.highWatermark
   target.readyBytes = 0
   target.bucketChangeCount = -1
   target.countedBytes = partition.committedBytes
-  const { maxBytes, messages, sendsFiles, cutsLastBatch } = fetch.options
-  const hasSome = target.fetchOffset < upTo
+  const { maxBytes, messages } = fetch.options
   const allowedBytes =
     hasSome && fetch.mustGiveWay() ? Math.min(maxBytes, MAX_BYTES_WHEN_MEMORY_FULL) : maxBytes
   const isFull = fetch.bytes >= allowedBytes && fetch.bytes > 0
@@ -185,12 +186,12 @@ function readRecords(
     fetch.addError(target, ErrorCode.CORRUPT_MESSAGE)
     return undefined
   }
-  if (!hasSome || isFull || isHeldBack(fetch, partition)) {
+  if (!hasSome || isFull || fetch.hasEnoughBacklog || isHeldBack(fetch, partition)) {
     fetch.addWithoutRecords(target, partition)
     return undefined
   }
-  if (fetch.turnBytes >= TURN_BYTES)
-    return fetch.yieldTurn().then(() => readPartition(fetch, target))
+  const turn = fetch.turnFor(target)
+  if (turn !== undefined) return turn.then(() => readPartition(fetch, target))
   fetch.turnBytes += BYTES_PER_READ
   if (messages !== undefined) {
     // This limit is not reduced when memory is short, because an old client that receives part of a
@@ -204,6 +205,17 @@ function readRecords(
       isAdded ? undefined : readPartition(fetch, target),
     )
   }
+  return readLocal(fetch, target, partition, limit)
+}
+
+function readLocal(
+  fetch: FetchResponseBuilder,
+  target: PartitionFetch,
+  partition: Partition,
+  limit: number,
+): Promise<void> | undefined {
+  const { sendsFiles, cutsLastBatch } = fetch.options
+  const upTo = target.readUpTo
   const turnLimit = Math.min(limit, TURN_BYTES)
   if (fetch.bytes === 0 && heals(fetch, target)) {
     const slice = partition.log.scrub.readAroundDamage(target.fetchOffset, turnLimit, upTo)

@@ -1,9 +1,7 @@
 import { inChunks } from '../../base/in-chunks.ts'
 import { Slots } from '../../base/slots.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
-import { NO_LIMIT } from '../../config/keys/row.ts'
 import type { Logger, Random } from '../../env/env.ts'
-import { endOfTurn } from '../../env/pause.ts'
 import { Throttler } from '../log/throttler.ts'
 import type { Fence } from './fence.ts'
 import type { Lease } from './lease.ts'
@@ -91,9 +89,8 @@ export class BucketWriter {
   }
 
   /** Lets others run between the steps of an upload, and keeps to the quota. */
-  async pace(sizeBytes: number): Promise<void> {
-    if (this.#bytesPerSecond < NO_LIMIT) await this.#throttler.pause(sizeBytes)
-    await endOfTurn(this.bucket.clock)
+  pace(sizeBytes: number): Promise<void> {
+    return this.#throttler.pause(sizeBytes)
   }
 
   async delete(keys: readonly string[]): Promise<void> {

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../env.ts'
+import type { Clock, Scheduler, Timer } from '../env.ts'
 import { endOfTurn } from '../pause.ts'
 
 /** Limit on the number of steps in which `advance` moves the time. */
@@ -90,6 +90,10 @@ export class ControllableClock implements Clock {
     this.#timers.splice(this.#placeOf(timer), 0, timer)
     this.#setAlarm()
     return { cancel: () => this.#cancel(timer) }
+  }
+
+  get scheduler(): Scheduler {
+    return this.#inner.scheduler
   }
 
   endOfTick(run: () => void): void {

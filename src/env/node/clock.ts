@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
-import type { Clock, Timer } from '../env.ts'
+import type { Clock, Scheduler, Timer } from '../env.ts'
+import { LoopScheduler } from '../scheduler.ts'
 
 /**
  * The timer functions are captured when the module loads, because test frameworks replace them
@@ -40,6 +41,10 @@ export class NodeClock implements Clock {
     return new NodeTimer(delayMs, run)
   }
 
+  get scheduler(): Scheduler {
+    return scheduler
+  }
+
   endOfTick(run: () => void): void {
     this.#runs.push(run)
     if (this.#scheduled) return
@@ -71,6 +76,9 @@ export class NodeClock implements Clock {
     this.#spare = runs
   }
 }
+
+/** There is one instance, because all brokers of a thread share its event loop. */
+export const scheduler: Scheduler = new LoopScheduler(new NodeClock())
 
 class NodeTimer implements Timer {
   #timeout: NodeJS.Timeout

@@ -26,6 +26,8 @@ export class NodeDiskFile implements DiskFile {
   readonly #descriptor: number
   readonly #calls: DeviceCalls
   #open = true
+  /** The bytes that were written since the last sync began. */
+  #unsyncedBytes = 0
   #direct: DirectWriter | false | undefined
   /** The parts that sockets are sending. The descriptor stays open until they have been sent. */
   readonly #sentParts = new Set<SentPart>()
@@ -71,12 +73,16 @@ export class NodeDiskFile implements DiskFile {
   }
 
   /** Runs a call when a thread is free, unless the descriptor was closed in the meantime. */
-  async #call<Result>(kind: CallKind, call: () => Promise<Result>): Promise<Result> {
-    return this.#calls.run(kind, () =>
+  async #call<Result>(
+    kind: CallKind,
+    call: () => Promise<Result>,
+    deviceBytes = 0,
+  ): Promise<Result> {
+    const unlessClosed = () =>
       this.#open || this.#sentParts.size > 0
         ? call()
-        : Promise.reject(new DiskError('EBADF', this.path, kind)),
-    )
+        : Promise.reject(new DiskError('EBADF', this.path, kind))
+    return this.#calls.run(kind, unlessClosed, deviceBytes)
   }
 
   readSync(target: Buffer, position: number): number {
@@ -100,7 +106,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   read(target: Buffer, position: number): Promise<number> {
-    return this.#call('read', () => this.#read(target, position))
+    return this.#call('read', () => this.#read(target, position), target.length)
   }
 
   #read(target: Buffer, position: number): Promise<number> {
@@ -124,6 +130,10 @@ export class NodeDiskFile implements DiskFile {
     return systemCalls()?.isCached(this.#descriptor, position, length) ?? false
   }
 
+  isCold(position: number, length: number): boolean {
+    return systemCalls()?.isCached(this.#descriptor, position, length) === false
+  }
+
   writeSync(chunk: Buffer, position: number): void {
     let written = 0
     try {
@@ -138,6 +148,7 @@ export class NodeDiskFile implements DiskFile {
         // Without progress or an error, the loop would never end.
         if (count === 0) throw new DiskError('EIO', this.path, 'write')
         written += count
+        this.#unsyncedBytes += count
       }
     } catch (error) {
       throw diskError(error, this.path, 'write')
@@ -146,7 +157,8 @@ export class NodeDiskFile implements DiskFile {
 
   write(chunks: readonly Buffer[], position: number): Promise<void> {
     const rest = chunks.filter((chunk) => chunk.length > 0)
-    return this.#call('write', () => this.#write(rest, position))
+    const sizeBytes = rest.reduce((sum, { length }) => sum + length, 0)
+    return this.#call('write', () => this.#write(rest, position), sizeBytes)
   }
 
   #write(rest: Buffer[], position: number): Promise<void> {
@@ -156,6 +168,7 @@ export class NodeDiskFile implements DiskFile {
         if (error !== null) return reject(diskError(error, this.path, 'write'))
         if (count === 0) return reject(new DiskError('EIO', this.path, 'write'))
         at += count
+        this.#unsyncedBytes += count
         dropWritten(rest, count)
         next()
       }
@@ -170,10 +183,11 @@ export class NodeDiskFile implements DiskFile {
   }
 
   sync(): Promise<void> {
-    return this.#call('sync', () => this.#sync())
+    return this.#call('sync', () => this.#sync(), this.#unsyncedBytes)
   }
 
   #sync(): Promise<void> {
+    this.#unsyncedBytes = 0
     return new Promise((resolve, reject) => {
       fs.fdatasync(this.#descriptor, (error) => {
         this.#calls.noteSynced()

@@ -10,6 +10,7 @@ import {
   type DiskSpace,
 } from '../env.ts'
 import { BlockSizes } from './block-sizes.ts'
+import { scheduler } from './clock.ts'
 import { descriptorLimit } from './descriptor-limit.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { type CallKind, DeviceCalls, diskCalls } from './disk-calls.ts'
@@ -96,7 +97,8 @@ export class NodeDisk implements Disk {
     isDirect: boolean,
   ): Promise<number> {
     try {
-      return await this.#callFor(file, 'read', () => readPart(file, target, position, isDirect))
+      const read = () => readPart(file, target, position, isDirect)
+      return await this.#callsOf(file).run('read', read, target.length)
     } catch (error) {
       throw diskError(error, file, 'read')
     }
@@ -124,14 +126,17 @@ export class NodeDisk implements Disk {
   }
 
   async remove(target: string): Promise<void> {
+    // Most targets are files, for which `rm` would make three trips to a thread.
+    const remove = () =>
+      fs.promises
+        .unlink(target)
+        .catch(() => fs.promises.rm(target, { recursive: true, force: true }))
+    // If this fails, the removal reports why.
+    const measure = () =>
+      new Promise<number>((done) => fs.lstat(target, (_, stats) => done(stats?.size ?? 0)))
     try {
-      // Queued like a sync, since freeing the blocks of a large file takes as long.
-      // Most targets are files, for which `rm` would make three trips to a thread.
-      await this.#callFor(target, 'sync', () =>
-        fs.promises
-          .unlink(target)
-          .catch(() => fs.promises.rm(target, { recursive: true, force: true })),
-      )
+      const sizeBytes = scheduler.hasLiveTraffic ? await this.#callFor(target, 'read', measure) : 0
+      await this.#callsOf(target).remove(remove, sizeBytes)
     } catch (error) {
       throw diskError(error, target, 'remove')
     }

@@ -1,6 +1,8 @@
 import net from 'node:net'
 import { type Chunk, inMemory } from '#protocol'
 import type { Socket, SocketAddresses, SocketReceiver } from '../env.ts'
+import { BULK_BYTES } from '../scheduler.ts'
+import { scheduler } from './clock.ts'
 import { SendQueue } from './send-queue.ts'
 import { maySendFiles, systemCalls } from './system-calls.ts'
 
@@ -45,6 +47,8 @@ export type ReadingWay = 'user buffer' | 'data'
  * version: 16 KiB in 20, 64 KiB in 22.
  */
 const DRAIN_PROMISED_BYTES = 64 * 1024
+/** The longest read beside live traffic. The kernel may have tens of megabytes ready. */
+const READ_STEP_BYTES = 2 * BULK_BYTES
 
 /**
  * Takes the TCP handle out of a socket that has not read yet, and destroys the socket. To the
@@ -345,10 +349,16 @@ export class NodeSocket implements Socket {
       allowHalfOpen: true,
       writableHighWaterMark: DRAIN_PROMISED_BYTES,
       onread: {
-        buffer: () => this.#receiver!.readTarget(),
+        buffer: () => {
+          const target = this.#receiver!.readTarget()
+          const isLong = target.length > READ_STEP_BYTES && scheduler.hasLiveTraffic
+          return isLong ? target.subarray(0, READ_STEP_BYTES) : target
+        },
         callback: (length: number) => {
           this.#received(length)
-          return !this.#paused
+          const turn = length > BULK_BYTES ? scheduler.turn(length) : undefined
+          void turn?.then(() => this.#setReading(!this.#paused))
+          return !this.#paused && turn === undefined
         },
       },
     }
@@ -389,15 +399,19 @@ function slicesOf(chunks: readonly Buffer[]): Buffer[] {
   let parts: Buffer[] = []
   let room = SLICE_BYTES
   for (const chunk of chunks) {
-    for (let position = 0; position < chunk.length; ) {
-      const part = chunk.subarray(position, position + room)
-      parts.push(part)
-      position += part.length
-      room -= part.length
-      if (room > 0) continue
+    // A large chunk is joined with nothing, since such copies cause garbage collections.
+    const isLarge = chunk.length >= SLICE_BYTES / 2
+    if (parts.length > 0 && (isLarge || chunk.length > room)) {
       slices.push(joined(parts))
       parts = []
       room = SLICE_BYTES
+    }
+    if (isLarge) {
+      for (let at = 0; at < chunk.length; at += SLICE_BYTES)
+        slices.push(chunk.subarray(at, at + SLICE_BYTES))
+    } else {
+      parts.push(chunk)
+      room -= chunk.length
     }
   }
   if (parts.length > 0 || slices.length === 0) slices.push(joined(parts))

@@ -14,6 +14,8 @@ import {
   type TlsServerSettings,
   type TlsSettings,
 } from '../env.ts'
+import { BULK_BYTES } from '../scheduler.ts'
+import { scheduler } from './clock.ts'
 import { NodeSocket, type ReadingWay } from './network-socket.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 10_000
@@ -192,8 +194,8 @@ export function secureSocket(
 
 /**
  * Disables `_writev`, with which Node encrypts all queued data at once, on the event loop. Without
- * it, each slice (see `NodeSocket.write`) is encrypted in a turn of its own. Other connections are
- * served in between, and the client decrypts one slice while the next is encrypted.
+ * it, one slice (see `NodeSocket.write`) is encrypted at a time, while the client decrypts the
+ * last. Node goes on to the next slice without serving other sockets, so each asks for a turn.
  */
 function overTls(
   secure: tls.TLSSocket,
@@ -201,7 +203,13 @@ function overTls(
   reading: ReadingWay,
   certificate: Buffer | undefined,
 ): NodeSocket {
-  Object.assign(secure, { _writev: undefined })
+  const write = secure._write.bind(secure)
+  const writeInTurn: typeof write = (slice: Buffer, encoding, done) => {
+    const turn = secure.writableLength > BULK_BYTES ? scheduler.turn(slice.length) : undefined
+    if (turn === undefined) write(slice, encoding, done)
+    else void turn.then(() => write(slice, encoding, done))
+  }
+  Object.assign(secure, { _writev: undefined, _write: writeInTurn })
   return new NodeSocket({ addresses, socket: secure, reading }, certificate)
 }
 

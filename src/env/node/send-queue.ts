@@ -1,13 +1,10 @@
-import timers from 'node:timers'
 import { type Chunk, type FilePart, inMemory } from '#protocol'
 import { DiskError } from '../env.ts'
+import { BULK_BYTES } from '../scheduler.ts'
+import { scheduler } from './clock.ts'
 import { NodeDiskFile, type SentPart } from './disk-file.ts'
 import type { SystemCalls } from './system-calls.ts'
 
-/** This is captured when the module loads, since test frameworks replace timers (see clock.ts). */
-const { setImmediate } = timers
-/** Bytes sent in one turn of the event loop before others get theirs. */
-const TURN_BYTES = 4 * 1024 * 1024
 /** The most bytes that are sent from a file with one system call. */
 const CALL_BYTES = 1024 * 1024
 /** Size of the piece that is read into memory when the kernel takes no more from the file. */
@@ -48,8 +45,10 @@ export class SendQueue {
   #queue: (Buffer | Part | Taken)[] = []
   #queuedBytes = 0
   #fileBytes = 0
-  /** True if the rest has to wait for the next turn of the event loop, or for the disk. */
+  /** True if the rest has to wait for its turn, or for the disk. */
   #paused = false
+  /** The bytes that may be sent before the scheduler is asked again. */
+  #grantedBytes = 0
   /** True if some bytes could not be sent at once, so that `emptied` must be called later. */
   #waited = false
 
@@ -99,15 +98,9 @@ export class SendQueue {
 
   readonly #send = (): void => {
     if (this.#paused) return
-    let bytes = 0
     try {
-      while (!this.#paused && this.#canSendNext()) {
-        if (bytes >= TURN_BYTES) {
-          this.#paused = true
-          setImmediate(this.#resume)
-          break
-        }
-        bytes += this.#sendNext()
+      while (!this.#paused && this.#canSendNext() && this.#hasTurn()) {
+        this.#grantedBytes -= this.#sendNext()
       }
     } catch (error) {
       this.#fail(error)
@@ -122,6 +115,16 @@ export class SendQueue {
 
   #canSendNext(): boolean {
     return this.#queue.length > 0 && this.#target.isOpen && this.#target.unsentBytes === 0
+  }
+
+  /** Asks for a turn if much is queued. Returns false if sending resumes later. */
+  #hasTurn(): boolean {
+    if (this.#grantedBytes > 0 || this.#queuedBytes <= BULK_BYTES) return true
+    this.#grantedBytes = Math.min(this.#queuedBytes, CALL_BYTES)
+    const turn = scheduler.turn(this.#grantedBytes)
+    this.#paused = turn !== undefined
+    void turn?.then(this.#resume)
+    return !this.#paused
   }
 
   readonly #resume = (): void => {

@@ -4,13 +4,10 @@ import { ManualClock } from '../manual-clock.ts'
 
 function pool(threads: number) {
   const clock = new ManualClock()
-  const calls = new DiskCalls(
-    () => clock.monotonicMs(),
-    () => threads,
-  )
+  const calls = new DiskCalls(clock, () => threads)
   const started: (() => void)[] = []
-  const hang = (kind: CallKind) =>
-    calls.run(1, kind, () => new Promise<void>((end) => started.push(end)))
+  const hang = (kind: CallKind, deviceBytes = 0) =>
+    calls.run(1, kind, () => new Promise<void>((end) => started.push(end)), deviceBytes)
   return { clock, calls, started, hang }
 }
 
@@ -59,4 +56,21 @@ it.each([
   expect(calls.isSlow).toBe(after)
   clock.advance(10_000)
   expect(calls.isSlow).toBe(false)
+})
+
+it.each([
+  [2, true],
+  [4, false],
+])('runs %i syncs of 1 MB at once on a device (live traffic: %s)', async (count, hasLive) => {
+  const { clock, calls, started, hang } = pool(8)
+  if (hasLive) clock.scheduler.noteWrite(1)
+  const all = Array.from({ length: 10 }, () => hang('sync', 1e6))
+  expect(await calls.run(2, 'sync', async () => 'other device', 1e6)).toBe('other device')
+  expect(await calls.run(1, 'priority', async () => 'frame', 1e6)).toBe('frame')
+  for (const [at, end] of started.entries()) {
+    expect(started).toHaveLength(Math.min(at + count, 10))
+    end()
+    await new Promise(setImmediate)
+  }
+  await Promise.all(all)
 })

@@ -12,6 +12,7 @@ export class CleanedSegment {
   #buffer: Buffer
   #filled = 0
   #writtenBytes = 0
+  #syncedBytes = 0
 
   constructor(
     disk: Disk,
@@ -53,13 +54,20 @@ export class CleanedSegment {
     for (const transaction of byMarker) this.segment.transactionIndex?.append(transaction)
   }
 
-  /** Writes the appended batches to the file, and returns their size in bytes. */
-  async write(): Promise<number> {
+  /**
+   * Writes the appended batches to the file, and returns their size in bytes. The file is synced
+   * every `syncBytes`, since live traffic would wait for one sync of a whole segment.
+   */
+  async write(syncBytes = Number.POSITIVE_INFINITY): Promise<number> {
     const count = this.#filled
     if (count === 0) return 0
     await this.#file.write([this.#buffer.subarray(0, count)], this.#writtenBytes)
     this.#writtenBytes += count
     this.#filled = 0
+    if (this.#writtenBytes - this.#syncedBytes >= syncBytes) {
+      this.#syncedBytes = this.#writtenBytes
+      await this.#file.sync()
+    }
     return count
   }
 

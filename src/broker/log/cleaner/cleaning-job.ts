@@ -100,9 +100,9 @@ export interface JobHost {
   readonly putInPlace: PutInPlace
   /**
    * Called between steps with the bytes read and written since the last call. Throws if the job
-   * must end.
+   * must end. Resolves to `Scheduler.deviceBytes`.
    */
-  readonly pause: (bytes: number) => Promise<void>
+  readonly pause: (bytes: number) => Promise<number>
 }
 
 const MIN_SLOTS = 16
@@ -119,6 +119,7 @@ export class JobRun {
   readonly #tombstones = noKeptTombstones()
   #bytesBefore = 0
   #bytesAfter = 0
+  #deviceBytes = Number.POSITIVE_INFINITY
 
   constructor(job: CleaningJob, host: JobHost) {
     this.#job = job
@@ -262,7 +263,7 @@ export class JobRun {
           markers.add(lastOffsetOf(left, start))
         }
       }
-      await this.#forEachBatch(segment, visit, () => cleaned.write())
+      await this.#forEachBatch(segment, visit, () => cleaned.write(this.#deviceBytes))
     }
     // Only transactions that keep their marker are indexed: without it, a consumer would take the
     // producer's later transactions for aborted too.
@@ -286,7 +287,7 @@ export class JobRun {
       while (await windows.fill()) {
         while (windows.next()) visit(windows.bytes, windows.at)
         const written = (await between?.()) ?? 0
-        await this.#host.pause(windows.readBytes + written)
+        this.#deviceBytes = await this.#host.pause(windows.readBytes + written)
       }
     } finally {
       file.close()

@@ -9,6 +9,7 @@ import type { Log } from '../log.ts'
 import type { LogContext } from '../log-context.ts'
 import { isPlausibleHeader } from '../reading/batch-scan.ts'
 import type { Segment } from '../segments/segment.ts'
+import { SerialQueue } from '../serial-queue.ts'
 import { DamagedBatch } from './batch-windows.ts'
 import {
   type Cleanable,
@@ -66,6 +67,7 @@ export class LogCleaner {
   readonly #postponedUntilMs = new WeakMap<Log, number>()
   /** What the last compaction of each log has kept, and how long the longest one took. */
   readonly #history = new WeakMap<Log, { tombstones: KeptTombstones; longestMs: number }>()
+  readonly #compactions = new SerialQueue()
   #timer: Timer | undefined
   #running: Promise<void> | undefined
   #stopped = false
@@ -74,7 +76,10 @@ export class LogCleaner {
   constructor(options: LogCleanerOptions) {
     this.#options = options
     const { startThread } = options
-    this.#thread = startThread === undefined ? undefined : new CleanerThread(startThread)
+    this.#thread =
+      startThread === undefined
+        ? undefined
+        : new CleanerThread(startThread, options.context.env.clock.scheduler)
   }
 
   start(): void {
@@ -103,7 +108,11 @@ export class LogCleaner {
   }
 
   /** Compacts the log that needs it most. Returns false if there is none, or if it failed. */
-  async cleanOne(): Promise<boolean> {
+  cleanOne(): Promise<boolean> {
+    return this.#compactions.run(() => this.#cleanNext())
+  }
+
+  async #cleanNext(): Promise<boolean> {
     const choice = await this.#choose()
     if (choice === undefined) return false
     const { log, directory, cutCount } = choice

@@ -1,4 +1,4 @@
-import { DiskError, type StartThread, type Thread } from '../../../env/env.ts'
+import { DiskError, type Scheduler, type StartThread, type Thread } from '../../../env/env.ts'
 import type { LogEnv } from '../log-context.ts'
 import { Throttler } from '../throttler.ts'
 import { DamagedBatch } from './batch-windows.ts'
@@ -27,13 +27,14 @@ export class NoThread extends Error {
   override readonly name = 'NoThread'
 }
 
-/** Runs jobs on the event loop, in slices of a few milliseconds, where there is no other thread. */
+/** Runs jobs on the event loop, where there is no other thread. */
 export function runBesides(env: LogEnv, mayGoOn: () => boolean): RunJob {
   return (job, putInPlace) => {
     const throttler = new Throttler(env.clock, () => job.bytesPerSecond)
     const pause = async (bytes: number) => {
       await throttler.pause(bytes)
       if (!mayGoOn()) throw new CleaningEnded()
+      return env.clock.scheduler.deviceBytes
     }
     return new JobRun(job, { disk: env.disk, random: env.random, putInPlace, pause }).run()
   }
@@ -45,11 +46,13 @@ export function runBesides(env: LogEnv, mayGoOn: () => boolean): RunJob {
  */
 export class CleanerThread {
   readonly #start: StartThread
+  readonly #scheduler: Scheduler
   #thread: Thread | undefined
   #heard: (message: FromThread) => void = () => undefined
   #failed: (error: Error) => void = () => undefined
 
-  constructor(start: StartThread) {
+  constructor(start: StartThread, scheduler: Scheduler) {
+    this.#scheduler = scheduler
     this.#start = start
   }
 
@@ -59,6 +62,8 @@ export class CleanerThread {
       this.#failed = reject
       this.#heard = (message) => {
         switch (message.kind) {
+          case 'step':
+            return void this.#giveTurn(thread, message.sizeBytes)
           case 'file':
             putInPlace(message.file).then(
               (isTaken) => thread.tell({ kind: 'reply', isTaken } satisfies ToThread),
@@ -77,6 +82,12 @@ export class CleanerThread {
       }
       thread.tell({ kind: 'job', job } satisfies ToThread)
     })
+  }
+
+  async #giveTurn(thread: Thread, sizeBytes: number): Promise<void> {
+    await this.#scheduler.turn(sizeBytes)
+    const { deviceBytes } = this.#scheduler
+    if (thread === this.#thread) thread.tell({ kind: 'turn', deviceBytes } satisfies ToThread)
   }
 
   #begin(): Thread {

@@ -11,11 +11,13 @@ import type { FromThread, ToThread } from './messages.ts'
 // The main script of the compaction thread.
 
 let onReply: (isTaken: boolean) => void = () => undefined
+let onTurn: (deviceBytes: number) => void = () => undefined
 
 const main = mainThread((message) => {
   // The cast is safe, since all messages come from `run-job.ts`.
   const heard = message as ToThread
   if (heard.kind === 'reply') onReply(heard.isTaken)
+  else if (heard.kind === 'turn') onTurn(heard.deviceBytes)
   else void clean(heard.job)
 })
 
@@ -24,17 +26,19 @@ function tell(message: FromThread): void {
 }
 
 async function clean(job: CleaningJob): Promise<void> {
-  // The thread has no event loop to keep responsive, so only throttling makes it pause.
-  const throttler = new Throttler(
-    new NodeClock(),
-    () => job.bytesPerSecond,
-    Number.POSITIVE_INFINITY,
-  )
+  const throttler = new Throttler(new NodeClock(), () => job.bytesPerSecond)
   try {
     const run = new JobRun(job, {
       disk: new NodeDisk(),
       random: new NodeRandom(),
-      pause: (bytes) => throttler.pause(bytes),
+      pause: async (sizeBytes) => {
+        await throttler.pause(sizeBytes)
+        // Only the main thread's scheduler knows of live traffic.
+        return new Promise((resolve) => {
+          onTurn = resolve
+          tell({ kind: 'step', sizeBytes })
+        })
+      },
       putInPlace: (file) =>
         new Promise((resolve) => {
           onReply = resolve

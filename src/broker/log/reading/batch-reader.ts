@@ -1,6 +1,7 @@
 import type { Chunk, FilePart } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { DiskError } from '../../../env/env.ts'
+import { BULK_BYTES } from '../../../env/scheduler.ts'
 import {
   baseOffsetOf,
   HEADER_BYTES,
@@ -210,13 +211,21 @@ export class BatchReader {
     const { reads } = this.#context.pace
     const source = { segment, file, limit, request, endOffset, hints: this.#hints }
     const fromOffset = hinted === undefined ? undefined : request.offset
-    const isCached = () => file.canSend(start, Math.min(limit - start, request.maxBytes))
-    if (!isHot(segment, start) && !reads.allowsSync && !isCached())
-      return this.#readLater(source, start, fromOffset)
+    if (this.#mayWaitForDevice(source, start)) return this.#readLater(source, start, fromOffset)
     const startMs = this.#context.env.clock.monotonicMs()
     const slice = this.#readNow(source, start, fromOffset)
     reads.observe(startMs)
     return slice
+  }
+
+  /** Reports whether a read from `start` on has to be left to a thread. */
+  #mayWaitForDevice({ segment, file, limit, request }: Source, start: number): boolean {
+    const { env, pace } = this.#context
+    const length = Math.min(limit - start, request.maxBytes)
+    if (!isHot(segment, start) && !pace.reads.allowsSync) return !file.canSend(start, length)
+    if (limit - start <= BULK_BYTES || this.recent.has(request.offset, env.clock.monotonicMs()))
+      return false
+    return file.isCold?.(start, Math.max(length, 1)) ?? false
   }
 
   #hintedPosition(segment: Segment, offset: number): number | undefined {
@@ -265,7 +274,7 @@ export class BatchReader {
       let position = start
       let fromOffset = startOffset
       for (;;) {
-        const probe = Buffer.allocUnsafe(Math.max(0, Math.min(SCRATCH_BYTES, limit - position)))
+        const probe = Buffer.allocUnsafe(Math.max(0, Math.min(PROBE_BYTES, limit - position)))
         const filled = await file.read(probe, position)
         const found = walk(source, probe.subarray(0, filled), position, fromOffset)
         if (found.end > found.start || found.neededBytes > 0) {

@@ -1,7 +1,9 @@
+import { BULK_BYTES } from '../../../env/scheduler.ts'
 import type { LogParts } from '../log-parts.ts'
 import type { LogState } from '../log-state.ts'
 import type { OffsetRange } from '../scrub/damaged-offsets.ts'
 import type { Segment } from '../segments/segment.ts'
+import { findIndexedTime } from './indexed-time.ts'
 import type { BatchTime, TimestampOffset } from './timestamp-lookup.ts'
 
 /** Finds offsets by time, and positions by offset. */
@@ -20,11 +22,13 @@ export class LogLookups {
     upperOffset: number,
   ): Promise<TimestampOffset | undefined> {
     const visible = this.#visibleUpTo(upperOffset)
-    const { reader } = this.#parts
+    const { context, segments, damaged, reader } = this.#parts
+    const indexed = damaged.isEmpty && findIndexedTime(context, segments, visible, timestampMs)
+    if (indexed) return indexed
     const found = await reader.translated(reader.offsetForTimestamp(timestampMs, visible))
     // The wanted record may be a lost one. The start of the lost range is returned, so that the
     // consumer learns of the loss.
-    const lost = this.#parts.damaged.ranges.find(({ to }) => to === (found?.offset ?? visible.to))
+    const lost = damaged.ranges.find(({ to }) => to === (found?.offset ?? visible.to))
     if (lost === undefined) return found
     return { offset: lost.from, timestampMs, leaderEpoch: this.#parts.epochs.epochAt(lost.from) }
   }
@@ -44,6 +48,17 @@ export class LogLookups {
     } catch (error) {
       throw this.#parts.reader.translate(error)
     }
+  }
+
+  /** Reports whether a reader at this offset is far behind, both in time and in bytes. */
+  isBacklog(offset: number): boolean {
+    const { context, reader, segments } = this.#parts
+    if (reader.recent.has(offset, context.env.clock.monotonicMs())) return false
+    let index = segments.floorIndex(offset)
+    let sizeBytes = -(segments.at(index)?.floorPosition(offset) ?? 0)
+    while (sizeBytes <= BULK_BYTES && index < segments.count)
+      sizeBytes += segments.at(index++)?.sizeBytes ?? 0
+    return sizeBytes > BULK_BYTES
   }
 
   #visibleUpTo(upperOffset: number): OffsetRange {

@@ -7,8 +7,11 @@ import { type Found, type Walked, walk } from './batch-walk.ts'
 
 /** The most bytes verified for one send. That is done in one go, and blocks the event loop. */
 const MAX_VERIFIED_BYTES = 8 * 1024 * 1024
+const MAX_VERIFIED_BYTES_BESIDE_LIVE = 2 * 1024 * 1024
 /** Batches are verified in windows of this size, which fit into a processor's cache. */
 const VERIFY_WINDOW_BYTES = 1024 * 1024
+/** The headers of small batches are visited several times, so they get a nearer cache. */
+const SMALL_WINDOW_BYTES = 128 * 1024
 
 /** A consumer that returns this soon gets batches that were verified while it was busy. */
 const AHEAD_MS = 100
@@ -49,7 +52,11 @@ export class SendVerifier {
     const isQuick =
       last?.segment === segment && last.from === first.start && atMs - last.atMs <= AHEAD_MS
     const rest = isQuick ? { start: last.to, fromOffset: last.nextOffset, neededBytes: 0 } : first
-    if (!areIntact(source, rest, end)) return false
+    const maxBytes = clock.scheduler.hasLiveTraffic
+      ? MAX_VERIFIED_BYTES_BESIDE_LIVE
+      : MAX_VERIFIED_BYTES
+    const windowBytes = first.neededBytes === 0 ? SMALL_WINDOW_BYTES : VERIFY_WINDOW_BYTES
+    if (end - rest.start > maxBytes || !areIntact(source, rest, end, windowBytes)) return false
     const ahead = { segment, from: end, atMs, to: end, nextOffset }
     this.#ahead = ahead
     if (isQuick && end < limit) {
@@ -87,13 +94,10 @@ export class SendVerifier {
 }
 
 /** Reads the batches from `first.start` to `end`, and reports whether they are unchanged. */
-function areIntact(source: Walked, first: Start, end: number): boolean {
-  if (end - first.start > MAX_VERIFIED_BYTES) return false
+function areIntact(source: Walked, first: Start, end: number, windowBytes: number): boolean {
   let { start: position, fromOffset, neededBytes } = first
   while (position < end) {
-    const window = bigBuffers.take(
-      Math.min(end - position, Math.max(neededBytes, VERIFY_WINDOW_BYTES)),
-    )
+    const window = bigBuffers.take(Math.min(end - position, Math.max(neededBytes, windowBytes)))
     try {
       const filled = source.file.readSync(window, position)
       const found = walk(source, window.subarray(0, filled), position, fromOffset)

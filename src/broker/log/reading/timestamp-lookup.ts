@@ -160,9 +160,10 @@ function positionsAround(
   return { before, after: segment.ceilingPosition?.(timeIndex.offsetAt(earlier) + 1) ?? 0 }
 }
 
-function firstMatch(
+/** Finds the first record of a batch that is in the range, and not earlier than `timestampMs`. */
+export function firstMatch(
   batch: Buffer,
-  range: LookupRange,
+  range: Pick<LookupRange, 'fromOffset' | 'upperOffset' | 'limits'>,
   timestampMs: number,
 ): TimestampOffset | undefined {
   const baseOffset = baseOffsetOf(batch, 0)

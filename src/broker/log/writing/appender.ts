@@ -178,6 +178,7 @@ export class Appender {
   #write(group: WriteGroup): boolean {
     const { pace, openFiles } = this.#context
     const { segment, chunks } = group
+    this.#clock.scheduler.noteWrite(group.sizeBytes)
     const writable = segment.exists ? undefined : pace.whenWritable(dirname(segment.path('.log')))
     try {
       if (writable !== undefined || !openFiles.hasRoom(segment)) {

@@ -1,5 +1,5 @@
 import { bigBuffers } from '../../../base/big-buffers.ts'
-import { othersTurn } from '../../../env/pause.ts'
+import { ByteBudget } from '../../../env/scheduler.ts'
 import { baseOffsetOf, lastOffsetOf, sizeOf } from '../../../records/batch.ts'
 import type { RemoteSegment } from '../manifest.ts'
 import type { RemoteSegments } from '../remote-segments.ts'
@@ -36,7 +36,6 @@ export interface Wanted {
 const MIN_COST_BYTES = 64 * 1024
 /** A decoded index takes this many times its stored size. */
 const INDEX_GROWTH = 3
-const VERIFIED_PER_TURN_BYTES = 1024 * 1024
 
 /** Chooses blocks from the one with `offset` on, of up to `maxBytes`, but at least one. */
 export function planRange(
@@ -119,14 +118,13 @@ export class Range implements Cached {
       this.index ?? readSegmentIndex(remoteLog.store, remoteLog.place, segment),
       readBytes(remoteLog, segment, { position, sizeBytes }),
     ])
+    const budget = new ByteBudget(remoteLog.bucket.clock.scheduler)
     const blocks: Block[] = []
     let at = 0
-    for (let next = firstBlockFrom(index.blocks, this.baseOffset), turnAt = 0; at < sizeBytes; ) {
-      if (at - turnAt >= VERIFIED_PER_TURN_BYTES) {
-        await othersTurn(remoteLog.bucket.clock)
-        turnAt = at
-      }
+    for (let next = firstBlockFrom(index.blocks, this.baseOffset); at < sizeBytes; ) {
       const block = index.blocks[next++]!
+      const turn = budget.take(block.sizeBytes)
+      if (turn !== undefined) await turn
       const defect = defectOf(block, bytes, at)
       if (defect !== undefined) {
         if (at === 0) throw damageError(remoteLog, segment, defect)

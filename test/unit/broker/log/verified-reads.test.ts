@@ -2,8 +2,9 @@ import { describe, expect, it, vi } from 'vitest'
 import { type FilePart, inMemory } from '#protocol'
 import { othersTurn } from '../../../../src/env/pause.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
+import { SeededRandom } from '../../../sim/seeded-random.ts'
 import { NOW_MS } from '../../manual-clock.ts'
-import { batchesIn, batchOf, openLog, testEnv } from './harness.ts'
+import { append, batchesIn, batchOf, openLog, testEnv } from './harness.ts'
 
 // A log that has written its batches itself, and keeps running while its files are damaged.
 
@@ -36,6 +37,18 @@ describe('a read', () => {
     await expect(read(8)).rejects.toThrow('damaged batch')
     expect(log.damage).toEqual([{ from: 0, to: 9 }])
     expect(env.lines).toHaveLength(1)
+  })
+
+  it('serves no changed byte among small batches, also outside their checksums', async () => {
+    for (let at = 0; at < 8 * 27; at++) {
+      const { disk, stored, batchBytes, read } = await written(10)
+      disk.flipBit(SEGMENT, 3 * batchBytes + (at >> 3), at % 8)
+      // A leader epoch is corrected.
+      const count = at >> 3 >= 12 && at >> 3 <= LEADER_EPOCH_AT ? COUNT : 3
+      expect(
+        Buffer.concat((await read(0)).chunks).equals(stored.subarray(0, count * batchBytes)),
+      ).toBe(true)
+    }
   })
 
   it('verifies a batch again that it has read before', async () => {
@@ -96,16 +109,56 @@ describe('a look-up by time', () => {
     expect([found?.offset, log.damage]).toEqual([8, []])
   })
 
-  it.each([
-    [2_000, 'readSync'],
-    [100_000, 'read'],
-  ] as const)('reads two batches with values of %i bytes in one %s', async (valueBytes, call) => {
-    const { log, batchBytes } = await written(valueBytes)
+  it('reads two large batches in one call, on a thread', async () => {
+    const { log, batchBytes } = await written(100_000)
     const { open } = log.locate(0, 1 << 20, log.logEndOffset, true)!.chunks[0] as FilePart
-    const { calls } = vi.spyOn(open(), call).mock
+    const { calls } = vi.spyOn(open(), 'read').mock
     const found = await log.lookups.offsetForTimestamp(NOW_MS + 3_000, log.logEndOffset)
     expect(found?.offset).toBe(12)
     expect(calls.map(([target]) => target.length)).toEqual([2 * batchBytes])
+  })
+
+  /** Writes a batch of one record for each of the times, which count from `NOW_MS`. */
+  async function withTimes(times: number[], valueBytes: () => number) {
+    const env = testEnv(new SimulatedDisk({ seed: 1 }))
+    const log = await openLog(env, { overrides: { 'segment.bytes': '1000000' } })
+    for (const ms of times) append(log, 'x'.repeat(valueBytes()), NOW_MS + ms)
+    await log.flush()
+    const offsetOf = async (ms: number) =>
+      (await log.lookups.offsetForTimestamp(NOW_MS + ms, log.logEndOffset))?.offset ?? -1
+    return { disk: env.disk, log, offsetOf }
+  }
+
+  it('reads one header and one batch, however many batches share a timestamp', async () => {
+    const { log, offsetOf } = await withTimes([...Array(100).fill(0), 5, 5], () => 5_000)
+    const { open } = log.locate(0, 1 << 20, log.logEndOffset)!.chunks[0] as FilePart
+    const { calls } = vi.spyOn(open(), 'readSync').mock
+    expect(await offsetOf(1)).toBe(100)
+    expect(calls.map(([target]) => target.length)).toEqual([61, log.sizeBytes / 102])
+  })
+
+  it.each([1, 3, 40])(
+    'agrees with a scan, if times are up to %i ms out of order',
+    async (spread) => {
+      const random = new SeededRandom(spread)
+      const times = Array.from(
+        { length: 1_500 },
+        (_, at) => Math.floor(at / 7) + random.below(spread),
+      )
+      const { offsetOf } = await withTimes(times, () => random.below(2 ** random.below(15)))
+      for (let ms = 0; ms < 260; ms++)
+        expect(await offsetOf(ms)).toBe(times.findIndex((each) => each >= ms))
+    },
+  )
+
+  it('is right or fails, whichever checksummed byte of a header near the record is damaged', async () => {
+    for (let at = 0; at < 2 * 44; at++) {
+      const { disk, log, offsetOf } = await withTimes([0, 0, 0, 5, 9], () => 5_000)
+      disk.flipBit(SEGMENT, ((2 + (at % 2)) * log.sizeBytes) / 5 + 17 + (at >> 1), 0)
+      expect(String(await offsetOf(5).catch(String))).toMatch(
+        at % 2 ? /damaged batch/ : /^3$|damaged batch/,
+      )
+    }
   })
 
   it.each([100_000, 600_000])('runs beside others, with values of %i bytes', async (valueBytes) => {
