@@ -1,11 +1,17 @@
 import type { Clock } from '../../env/env.ts'
 import { within } from '../../env/pause.ts'
+import { BULK_BYTES } from '../../env/scheduler.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 
 /** Waiting for a sync this short costs less than a report, and makes the next response larger. */
 const QUICK_SYNC_MS = 2
 /** A disk counts as quick for this long after one such sync. */
-const QUICK_FOR_MS = 1_000
+const QUICK_FOR_MS = 10_000
+/**
+ * A longer sync on a quick disk means a busy machine. Fetching ahead would then only add requests
+ * (bench/batch-costs.ts), so the next fetch waits for up to this long.
+ */
+const BUSY_SYNC_MS = 25
 
 export interface FollowerSyncsHost {
   readonly clock: Clock
@@ -20,7 +26,7 @@ export class FollowerSyncs {
   readonly #host: FollowerSyncsHost
   readonly #synced = new Set<FollowedPartition>()
   #unsyncedBytes = 0
-  /** The sync of the latest append, until `whenQuickSyncEnds` has taken it. */
+  /** The sync of the latest small append, until `whenQuickSyncEnds` has taken it. */
   #latest: Promise<void> | undefined
   #quickUntilMs = Number.NEGATIVE_INFINITY
 
@@ -46,18 +52,18 @@ export class FollowerSyncs {
       if (this.#synced.size === 0) clock.endOfTick(this.#report)
       this.#synced.add(followed)
     })
-    this.#latest = done
+    if (sizeBytes <= BULK_BYTES) this.#latest = done
     const goesOn = mayFetchAhead && !followed.hasOpenGap && this.#unsyncedBytes <= maxBytes()
     return goesOn ? undefined : done
   }
 
-  /** On a quick disk, waits a moment for the latest append. Otherwise returns undefined. */
+  /** On a quick disk, waits a moment for the latest small append. Otherwise returns undefined. */
   whenQuickSyncEnds(): Promise<void> | undefined {
     const { clock } = this.#host
     const latest = this.#latest
     this.#latest = undefined
     if (latest === undefined || clock.monotonicMs() >= this.#quickUntilMs) return undefined
-    return within(clock, QUICK_SYNC_MS, latest, () => undefined)
+    return within(clock, BUSY_SYNC_MS, latest, () => undefined)
   }
 
   readonly #report = (): void => {

@@ -92,3 +92,15 @@ it('a follower does not blame its disk for a truncation that its stop interrupts
   await cluster.finish(leader.stop(), 'the stop')
   expect(warn).not.toHaveBeenCalled()
 })
+
+it('a follower sends no reports while a quick disk is busy, but again once it stays slow', async () => {
+  const { cluster, leader, send } = await withSlowFollower(0)
+  await send(1)
+  cluster.node(2).pace = { syncMaxMs: 0, otherMaxMs: 0, syncExtraMs: 8 }
+  const report = vi.spyOn(leader, 'takeReport')
+  await cluster.finish(Promise.all(await send(200)), 'answers')
+  expect(report).not.toHaveBeenCalled()
+  await cluster.pass(10_000)
+  await cluster.finish(Promise.all(await send(1)), 'answer')
+  expect(report).toHaveBeenCalledOnce()
+})
