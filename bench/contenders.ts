@@ -15,7 +15,8 @@ const HOST = '127.0.0.1'
 const KAFKA_HEAP = '1G'
 
 // A compiler thread that ends would take its processor time out of `jitCompilerMs`.
-process.env['JDK_JAVA_OPTIONS'] ??= '-XX:-UseDynamicNumberOfCompilerThreads'
+process.env['JDK_JAVA_OPTIONS'] ??=
+  `-XX:-UseDynamicNumberOfCompilerThreads -Djava.rmi.server.hostname=${HOST}`
 
 /** A broker with its settings. */
 export interface Contender {
@@ -68,6 +69,10 @@ export interface Cluster {
   readonly nodes: readonly BrokerProcess[]
   /** The listeners with TLS, and the file of their certificate. */
   readonly tls?: { readonly address: string; readonly certificate: string } | undefined
+  /** Where the nodes of Ottla have their metrics, if these were asked for. */
+  readonly metricsUrls: readonly string[]
+  /** The time from the spawn of the nodes until all have answered. */
+  readonly startMs: number
   stop(): Promise<void>
 }
 
@@ -94,23 +99,30 @@ function certify(certificate: string): Settings {
 export async function startContender(
   contender: Contender,
   count: number,
-  hasTls = false,
+  { hasTls = false, hasMetrics = false } = {},
 ): Promise<Cluster> {
   const home = temporaryFolder('contender')
   process.once('exit', () => rmSync(home, { recursive: true, force: true }))
   const certificate = join(home, 'certificate.pem')
   const tlsSettings = hasTls ? certify(certificate) : {}
   const freeAddress = async () => `${HOST}:${await freePort()}`
-  const places: { id: number; port: number; controller: string; secure: string }[] = []
+  const places: {
+    id: number
+    port: number
+    controller: string
+    secure: string
+    metrics: number
+  }[] = []
   for (let id = 1; id <= count; id++) {
     places.push({
       id,
       port: await freePort(),
       controller: await freeAddress(),
       secure: await freeAddress(),
+      metrics: await freePort(),
     })
   }
-  const nodes = places.map(({ id, port, controller, secure }) => {
+  const nodes = places.map(({ id, port, controller, secure, metrics }) => {
     const folder = join(home, `node-${id}`)
     mkdirSync(folder)
     const properties = {
@@ -129,6 +141,7 @@ export async function startContender(
       'log.retention.check.interval.ms': '1000',
       'log.segment.delete.delay.ms': '100',
       ...tlsSettings,
+      ...(hasMetrics ? { 'ottla.metrics.port': `${metrics}` } : {}),
       ...contender.settings,
     }
     if (contender.command === undefined) {
@@ -142,7 +155,9 @@ export async function startContender(
       ...{ port, folder, dataDirectory: properties['log.dirs'] },
     })
   })
+  const beganMs = performance.now()
   await Promise.all(nodes.map((node) => node.start()))
+  const startMs = performance.now() - beganMs
   const stop = async () => {
     // Node writes a profile only if it is not killed.
     if (contender.command !== undefined) await Promise.all(nodes.map((node) => node.stop()))
@@ -151,5 +166,15 @@ export async function startContender(
   const tls = hasTls
     ? { address: places.map(({ secure }) => secure).join(','), certificate }
     : undefined
-  return { nodes, address: nodes.map(({ address }) => address).join(','), tls, stop }
+  const metricsUrls = hasMetrics
+    ? places.map(({ metrics }) => `http://${HOST}:${metrics}/metrics`)
+    : []
+  return {
+    startMs,
+    metricsUrls,
+    nodes,
+    address: nodes.map(({ address }) => address).join(','),
+    tls,
+    stop,
+  }
 }

@@ -5,9 +5,9 @@ export const RESULTS_FILE = new URL('kafka-results.json', import.meta.url)
 
 /** The contender of Ottla and that of Kafka in each comparison. */
 export const COMPARISONS = {
+  'both defaults': ['sync', 'kafka'],
   'both wait for the disk': ['sync', 'flushed'],
   'neither waits': ['os', 'kafka'],
-  'both defaults': ['sync', 'kafka'],
 } as const
 
 export type Comparison = keyof typeof COMPARISONS
@@ -42,10 +42,23 @@ export interface Latency {
   readonly rounds: number
 }
 
+/** A new node: the time from its spawn until it answers, and its resident memory a second later. */
+export interface Start {
+  readonly startMs: number
+  readonly idleMegabytes: number
+}
+
+export interface Footprint extends Start {
+  readonly contender: string
+  /** The most resident memory of a node at the end of any turn. */
+  readonly loadedMegabytes?: number | undefined
+}
+
 export interface KafkaResults {
   /** The commit that was measured, or several with commas between them. */
   readonly commit: string
   readonly kafkaVersion: string
+  readonly footprints: readonly Footprint[]
   readonly loads: readonly LoadResult[]
   readonly paced: readonly { readonly title: string; readonly latencies: readonly Latency[] }[]
 }

@@ -1,4 +1,4 @@
-import { COMPARISONS } from './kafka-results.ts'
+import { COMPARISONS, type Footprint, type Start } from './kafka-results.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
 import type { Sent } from './order-clients.ts'
@@ -22,6 +22,8 @@ export interface Figures extends Sent {
   readonly cpuSecondsPerGB: number
   readonly brokerCores: number
   readonly clientCores: number
+  /** The resident memory of the largest node at the end of the turn. */
+  readonly megabytes: number
   /** The share of the broker's processor time that a JVM spent on compiling; 0 for Node. */
   readonly jitShare: number
   /**
@@ -43,6 +45,7 @@ export interface Turn {
   readonly row: string
   readonly contender: string
   readonly figures?: Figures
+  readonly start?: Start
   readonly failure?: string
 }
 
@@ -177,6 +180,23 @@ export function figuresOf(turns: readonly Turn[], name: string): Figures[] {
   )
 }
 
+/** Returns the start time and the memory of each contender whose start was measured. */
+export function footprintsOf(turns: readonly Turn[]): Footprint[] {
+  return distinct(turns.map(({ contender }) => contender)).flatMap((contender) => {
+    const starts = turns.flatMap((turn) => (turn.contender === contender && turn.start) || [])
+    if (starts.length === 0) return []
+    const medianOf = (figure: keyof Start) => Math.round(median(starts.map((one) => one[figure])))
+    const loaded = figuresOf(turns, contender).map(({ megabytes }) => Math.round(megabytes))
+    const loadedMegabytes = loaded.length > 0 ? Math.max(...loaded) : undefined
+    return {
+      contender,
+      startMs: medianOf('startMs'),
+      idleMegabytes: medianOf('idleMegabytes'),
+      loadedMegabytes,
+    }
+  })
+}
+
 function markdown(head: readonly string[], lines: readonly string[][]): string[] {
   const rule = head.map((_, column) => (column === 0 ? '---' : '---:'))
   return [...[head, rule, ...lines].map((cells) => `| ${cells.join(' | ')} |`), '']
@@ -227,6 +247,10 @@ export function table(turns: readonly Turn[]): string {
   return [
     ...ratioTable(turns, names),
     ...latencies,
+    ...footprintsOf(turns).map(
+      (one) =>
+        `${titleOf(one.contender)} starts in ${one.startMs} ms, with ${one.idleMegabytes} MB.`,
+    ),
     `† The clients limit Ottla's rate. Measured at ${commitsOf(turns)}.`,
     ...failed.map(({ row, contender, failure }) => `Failed: ${row} on ${contender}: ${failure}`),
   ].join('\n')

@@ -61,6 +61,8 @@ export interface Sent {
   /** The number and the total size of the requests, where each is for one partition. */
   readonly requests?: number
   readonly requestBytes?: number
+  /** The number of batches, by the metrics of Java's producer. */
+  readonly batches?: number
 }
 
 /** The clients of the loads. Each is compiled or started when it is first needed. */

@@ -9,6 +9,7 @@ import {
   commitsOf,
   compare,
   figuresOf,
+  footprintsOf,
   type Line,
   linesOf,
   medians,
@@ -54,5 +55,5 @@ export function resultsOf(all: readonly Turn[], kafkaVersion: string): KafkaResu
   const paced = pacedRowsOf(turns)
     .map(({ title, turns }) => ({ title, latencies: latenciesOf(turns) }))
     .filter(({ latencies }) => latencies.length > 0)
-  return { commit: commitsOf(turns), kafkaVersion, loads, paced }
+  return { commit: commitsOf(turns), kafkaVersion, footprints: footprintsOf(turns), loads, paced }
 }

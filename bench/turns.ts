@@ -4,7 +4,7 @@ import { backlog, readCold } from './cold-consumer.ts'
 import type { Cluster, Contender } from './contenders.ts'
 import { busiestRowLike, franzGo, type History, type Row, usualHistory } from './kafka-rows.ts'
 import { type Beside, type Figures, FULL_SECONDS, percent, WARM_JIT_SHARE } from './kafka-table.ts'
-import { jitCompilerMs, pause, processorMs } from './measuring.ts'
+import { jitCompilerMs, pause, processorMs, residentMegabytes } from './measuring.ts'
 import type { Client, OrderClients, Target } from './order-clients.ts'
 import { partitionFolders, segmentShares } from './topic-files.ts'
 import { countRecords, createTopic, deleteTopic } from './topics.ts'
@@ -12,6 +12,8 @@ import { countRecords, createTopic, deleteTopic } from './topics.ts'
 /** The longest warm-up of a JVM, in turns: after its start, and for each row. */
 const FIRST_WARM_UP = 15
 const LATER_WARM_UP = 2
+/** Node does not tell what its compiler takes, so it gets this share of the longest warm-up. */
+const NODE_WARM_UP_SHARE = 0.2
 /** Sizes the Java client's array of latencies. */
 const MAX_JAVA_RECORDS = 50_000_000
 /** A cluster is idle when no node uses more than one tick of processor time in this period. */
@@ -51,16 +53,17 @@ export class Turns {
     return this.#withLoad(row, contender, (load) => load(this.#seconds * (row.timeFactor ?? 1)))
   }
 
-  /** Every broker gets one short load, and Kafka further ones while its JVM is compiling. */
+  /** Runs short loads: a fixed number on Ottla, and on Kafka while its JVM is compiling. */
   async #warmUp(row: Row, contender: Contender, maxTurns: number): Promise<void> {
     if (this.#warmRows.has(row)) return
     this.#warmRows.add(row)
     const isKafka = contender.command === undefined
-    const seconds = Math.min(this.#seconds, isKafka ? 5 : 2)
+    const seconds = Math.min(this.#seconds, 5)
+    const maxSeconds = maxTurns * this.#seconds * (isKafka ? 1 : NODE_WARM_UP_SHARE)
     await this.#withLoad(row, contender, async (load) => {
-      for (let done = 0; done < maxTurns * this.#seconds; done += seconds) {
+      for (let done = 0; done < maxSeconds; done += seconds) {
         const { jitShare } = await load(seconds)
-        if (!isKafka) return
+        if (!isKafka) continue
         progress(`warming Kafka with ${row.name}: its compilers take ${percent(jitShare)}`)
         if (jitShare <= WARM_JIT_SHARE) return
         // Under load, the compilers get only a small share of the processors.
@@ -188,6 +191,7 @@ export class Turns {
       cpuSecondsPerGB: (usedMs * 1e6) / (sent.bytes + (beside?.bytes ?? 0)),
       brokerCores: usedMs / 1000 / sent.seconds,
       clientCores: (sent.cpuSeconds + (beside?.cpuSeconds ?? 0)) / sent.seconds,
+      megabytes: Math.max(...cluster.nodes.map(({ pid }) => residentMegabytes(pid))),
       jitShare: (jitMs(cluster) - jitMsBefore) / Math.max(usedMs, TICK_MS),
       ...(history || keepsRecords ? {} : segmentShares(cluster, topic)),
       beside,

@@ -3,7 +3,8 @@
  *
  * Lets Ottla and Apache Kafka take turns at the same loads. README.md has the method.
  *
- * --rows NAME,NAME        names from kafka-rows.ts; franz-go, java or librdkafka for all its rows
+ * --rows NAME,NAME        names from kafka-rows.ts; franz-go, java or librdkafka for all its rows;
+ *                         start for the start time and the memory of a new node
  * --contenders TEXT,TEXT  by default kafka,sync,flushed,os, or with --rows only kafka,sync.
  *                         contenders.ts says what may follow a name, as in
  *                         'os,os checkout=../release --cpu-prof'.
@@ -37,12 +38,15 @@ import {
   table,
   WARM_JIT_SHARE,
 } from './kafka-table.ts'
+import { pause, residentMegabytes } from './measuring.ts'
 import { OrderClients } from './order-clients.ts'
 import { resultsOf } from './record-results.ts'
 import { progress, Turns } from './turns.ts'
 
 /** A turn is repeated while Kafka's JVM is still compiling. */
 const MAX_TRIES = 8
+const START = 'start'
+const IDLE_MS = 1_000
 
 const { values: options } = parseArgs({
   options: {
@@ -58,7 +62,8 @@ const { values: options } = parseArgs({
 const [rounds, seconds] = [Number(options.rounds), Number(options.seconds)]
 if (!Number.isInteger(rounds) || rounds < 0) throw new Error('--rounds must be 0 or more')
 if (!Number.isInteger(seconds) || seconds < 1) throw new Error('--seconds must be 1 or more')
-const rows = options.rows === undefined ? defaultRows : rowsNamed(options.rows.split(','))
+const rowNames = options.rows?.split(',')
+const rows = rowNames ? rowsNamed(rowNames.filter((name) => name !== START)) : defaultRows
 const isTrial = seconds < FULL_SECONDS
 const clients = new OrderClients()
 const diskLimit = new DiskLimit()
@@ -72,7 +77,10 @@ async function turnsOf(contender: Contender, nodes: number): Promise<Turns> {
   if (!running.has(key)) {
     progress(`starting ${contender.name}`)
     const hasTls = rows.some((row) => row.nodes === nodes && row.beside?.load === 'tls')
-    running.set(key, new Turns(await startContender(contender, nodes, hasTls), clients, seconds))
+    running.set(
+      key,
+      new Turns(await startContender(contender, nodes, { hasTls }), clients, seconds),
+    )
   }
   return running.get(key)!
 }
@@ -129,6 +137,28 @@ async function takeRounds(row: Row, contenders: readonly Contender[]): Promise<v
   }
 }
 
+/** The round before the first fills the page cache, and Ottla's cache of compiled code. */
+async function takeStarts(contenders: readonly Contender[]): Promise<void> {
+  for (let round = 0; round <= rounds; round++) {
+    for (const contender of contenders) {
+      const { startMs, nodes, stop } = await startContender(contender, 1)
+      await pause(round === 0 ? 5 * IDLE_MS : IDLE_MS)
+      const start = { startMs, idleMegabytes: residentMegabytes(nodes[0]!.pid) }
+      await stop()
+      const turn: Turn = {
+        ...current!,
+        isTrial,
+        round,
+        row: START,
+        contender: contender.name,
+        start,
+      }
+      if (round > 0) appendFileSync(options.file, `${JSON.stringify(turn)}\n`)
+      progress(`round ${round} of ${rounds}, start, ${contender.name}: ${Math.round(startMs)} ms`)
+    }
+  }
+}
+
 async function stopClusters(keepsKafka: boolean): Promise<void> {
   const isKept = ({ cluster }: Turns) => keepsKafka && cluster.nodes[0]!.kind === 'kafka'
   const ending = [...running].filter(([, turns]) => !isKept(turns))
@@ -143,6 +173,7 @@ async function runRows(names: string): Promise<void> {
   current = { run: new Date().toISOString(), commit }
   const count = rounds * rows.length * contenders.length
   progress(`${count} turns of ${seconds} s go to ${options.file}`)
+  if (rounds > 0 && (rowNames?.includes(START) ?? true)) await takeStarts(contenders)
   for (const [index, row] of rows.entries()) {
     await takeRounds(row, contenders)
     if (rows[index + 1]?.nodes === row.nodes) continue

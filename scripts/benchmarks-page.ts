@@ -37,12 +37,26 @@ function loadTable(loads: readonly LoadResult[], figure: keyof Medians, unit: st
   return table(['load', `\`sync\`: ${unit}`, ...comparisons], filled)
 }
 
-function pacedTable({ title, latencies }: KafkaResults['paced'][number]): string {
-  const lines = latencies.map(({ contender, p50Ms, p99Ms, cores }) => [
-    CONTENDERS[contender] ?? contender,
-    ...[p50Ms, p99Ms, cores].map((value) => value.toLocaleString('en')),
+function pacedTable(paced: KafkaResults['paced']): string {
+  const names = Object.keys(CONTENDERS).filter((name) =>
+    paced.some(({ latencies }) => latencies.some(({ contender }) => contender === name)),
+  )
+  const lines = paced.map(({ title, latencies }) => [
+    title,
+    ...names.map((name) => {
+      const found = latencies.find(({ contender }) => contender === name)
+      return found === undefined ? '' : `${found.p50Ms} / ${found.p99Ms}`
+    }),
   ])
-  return table([title, 'p50 ms', 'p99 ms', 'cores'], lines)
+  return table(['p50 / p99 ms', ...names.map((name) => CONTENDERS[name]!)], lines)
+}
+
+function footprintTable(footprints: KafkaResults['footprints']): string {
+  const lines = footprints.map(({ contender, startMs, idleMegabytes, loadedMegabytes }) => [
+    CONTENDERS[contender] ?? contender,
+    ...[startMs, idleMegabytes, loadedMegabytes].map((value) => value?.toLocaleString('en') ?? ''),
+  ])
+  return table(['a node', 'start, ms', 'idle, MB', 'most after a load, MB'], lines)
 }
 
 function origin({ commit, kafkaVersion, loads, paced }: KafkaResults): string {
@@ -73,15 +87,16 @@ export function benchmarkFiles(
 ): Record<string, string> {
   const { loads, paced } = results
   const parts = {
-    chart: `![${CHART_TITLE}, as bars. The first table has the same numbers.](${CHART})`,
+    chart: `![${CHART_TITLE}, as bars. The tables have the same numbers.](${CHART})`,
     origin: origin(results),
     rate: loadTable(loads, 'rate', 'records/s'),
     p99: loadTable(loads, 'p99Ms', 'p99 ms'),
-    paced: paced.map(pacedTable).join('\n\n'),
+    paced: pacedTable(paced),
+    footprint: footprintTable(results.footprints),
     processor: loadTable(loads, 'cpuSecondsPerGB', 's/GB'),
   }
   const page = Object.entries(parts).reduce(withPart, readFileSync(inDocs(PAGE), 'utf8'))
-  return { [PAGE]: page, [CHART]: benchmarksChart(loads) }
+  return { [PAGE]: page, [CHART]: benchmarksChart(results) }
 }
 
 export function writeBenchmarks(): void {

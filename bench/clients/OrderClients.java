@@ -96,8 +96,15 @@ public class OrderClients {
         });
       }
       producer.flush();
-      return turn.result("");
+      double batches = metric(producer, "byte-total") / metric(producer, "batch-size-avg");
+      return turn.result(",\"batches\":" + Math.round(batches));
     }
+  }
+
+  static double metric(KafkaProducer<byte[], byte[]> producer, String name) {
+    return (double) producer.metrics().values().stream()
+        .filter(metric -> metric.metricName().name().equals(name))
+        .findAny().orElseThrow().metricValue();
   }
 
   static String produceToGroup(Turn turn) throws Exception {

@@ -30,6 +30,7 @@ it('records the medians of valid rounds, without trials and variants', () => {
   expect(resultsOf(TURNS, '4.4.0')).toEqual({
     commit: 'abc1234',
     kafkaVersion: '4.4.0',
+    footprints: [],
     loads: [
       {
         title: '16 KB, 12 partitions',
@@ -54,9 +55,9 @@ it('records nothing if Kafka was never warm', () => {
 it('the page and the chart show what was recorded, and leave the rest empty', () => {
   const { 'benchmarks.md': page, 'benchmarks.svg': chart } = benchmarkFiles(resultsOf(TURNS, '9.9'))
   expect(page).toContain('abc1234 with Kafka 9.9.\nEach is the median of 1 to 3 rounds.')
-  expect(page).toContain('| 16 KB, 12 partitions | 2,000 |  |  | 2.00 |')
-  expect(page).toContain('| 16 KB, 12 partitions | 3 |  |  | 1.50 |')
-  expect(page).toContain('| Kafka | 1 | 8.13 | 1 |')
+  expect(page).toContain('| 16 KB, 12 partitions | 2,000 | 2.00 |  |  |')
+  expect(page).toContain('| 16 KB, 12 partitions | 3 | 1.50 |  |  |')
+  expect(page).toContain('| three nodes, 5,000 a second | 1 / 8.13 |')
   expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<'])
 })
 
@@ -67,7 +68,23 @@ it('shows the latency of live traffic, and the rate of the load beside it', () =
     return { ...turn(0, contender, {}, 'live-cold'), figures: { ...figures, p99Ms, beside } }
   }
   const turns = [live('sync', 30, 400), live('kafka', 10, 500), live('os', 20, 900, 0)]
-  const { 'benchmarks.md': page } = benchmarkFiles(resultsOf(turns, '9.9'))
-  expect(page).toContain('| replay from the device | 400 |  |  | 0.80 |')
-  expect(page).toContain('| Ottla, `sync` | 1 | 30 | 1 |\n| Kafka | 1 | 10 | 1 |')
+  const { 'benchmarks.md': page, 'benchmarks.svg': chart } = benchmarkFiles(resultsOf(turns, '9.9'))
+  expect(page).toContain('| replay from the device | 400 | 0.80 |  |  |')
+  expect(page).toContain('from the device | 1 / 30 | 1 / 10 |')
+  expect(chart).toMatch(/#d4760a.*\n.*>3.00</)
+})
+
+it('shows the median start, and the most memory after a load', () => {
+  const turnsOf = (contender: string, factor: number) =>
+    [1, 2, 9].flatMap((size) => [
+      turn(size, contender, { megabytes: 20 * size * factor }),
+      {
+        ...turn(size, contender, {}, 'start'),
+        figures: undefined,
+        start: { startMs: 100 * size * factor, idleMegabytes: 70 },
+      },
+    ])
+  const files = benchmarkFiles(resultsOf([...turnsOf('sync', 1), ...turnsOf('kafka', 5)], '9.9'))
+  expect(files['benchmarks.md']).toContain('| 200 | 70 | 180 |\n| Kafka | 1,000 | 70 | 900 |')
+  expect(files['benchmarks.svg']).toMatch(/#0969da.*\n.*>0.20</)
 })
