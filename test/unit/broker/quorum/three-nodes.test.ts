@@ -184,7 +184,13 @@ describe('three nodes over real sockets', () => {
         const monotonicMs = () => clock.monotonicMs() + (aheadMs.get(id) ?? 0)
         const after = (delayMs: number, run: () => void) => clock.after(delayMs, run)
         const endOfTick = (run: () => void) => clock.endOfTick(run)
-        const own = { now: () => clock.now(), monotonicMs, after, endOfTick }
+        const own = {
+          now: () => clock.now(),
+          monotonicMs,
+          after,
+          endOfTick,
+          scheduler: clock.scheduler,
+        }
         return trio.open(id, { env: { ...env, clock: own } })
       }),
     )
