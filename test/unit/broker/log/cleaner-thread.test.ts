@@ -2,7 +2,7 @@ import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, expect, it } from 'vitest'
+import { afterAll, expect, it, vi } from 'vitest'
 import { LogManager } from '../../../../src/broker/log/log-manager.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import type { StartThread } from '../../../../src/env/env.ts'
@@ -46,6 +46,25 @@ it('the compaction thread writes new segments, and the broker replaces the old o
   expect(log.sizeBytes).toBeLessThan(before / 2)
   const newest = new Map((await recordsIn(log)).map(({ key, value }) => [key, value]))
   expect([...newest.values()]).toEqual(['a', 'b', 'c'].map((key) => `${key.repeat(10)}29`))
+  await logs.close()
+})
+
+it('the compaction thread asks the broker for each turn, and is told the budget of the device', async () => {
+  const budgets = []
+  const { env, logs, log } = await openCompacted('turns', (heard, failed) => {
+    const thread = threadsOf(script)(heard, failed)
+    const tell = (message) => {
+      if (message.kind === 'turn') budgets.push(message.deviceBytes)
+      thread.tell(message)
+    }
+    return { tell, end: () => thread.end() }
+  })
+  const before = log.sizeBytes
+  const { calls } = vi.spyOn(env.clock.scheduler, 'turn').mock
+  await logs.cleanOne()
+  // It reads the segments twice: to find the keys, and to copy the records.
+  expect(calls.reduce((sum, [sizeBytes]) => sum + sizeBytes, 0)).toBeGreaterThan(before)
+  expect(budgets).toEqual(calls.map(() => 1.5 * 1024 * 1024))
   await logs.close()
 })
 
