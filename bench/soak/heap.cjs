@@ -1,7 +1,8 @@
 // Loaded into every process of a soak. Whenever the file `collect` changes, the broker and the
 // services of node 1 collect all garbage, and store the megabytes that remain on their heaps. They
-// also add a line to memory.jsonl that tells what their memory consists of.
-const { appendFileSync, renameSync, watchFile, writeFileSync } = require('node:fs')
+// also add a line to memory.jsonl that tells what their memory consists of. If the file has a name in
+// it, they write a heap snapshot under that name.
+const { appendFileSync, readFileSync, renameSync, watchFile, writeFileSync } = require('node:fs')
 const { basename } = require('node:path')
 const { isMainThread } = require('node:worker_threads')
 
@@ -33,5 +34,7 @@ if (isMainThread && process.argv[1]?.endsWith('main.js') && process.cwd().endsWi
     const code = v8.getHeapCodeStatistics().code_and_metadata_size
     const line = { script: basename(process.argv[1]), seconds: process.uptime(), ...usage, code }
     appendFileSync(`${folder}/memory.jsonl`, `${JSON.stringify({ ...line, ...mallocBytes() })}\n`)
+    const name = readFileSync(`${folder}/collect`, 'utf8')
+    if (name) v8.writeHeapSnapshot(`${folder}/${basename(line.script, '.js')}-${name}.heapsnapshot`)
   })
 }

@@ -1,4 +1,5 @@
-// The soak: npm run bench:soak -- [--minutes 30] [--kill-seconds 60]. It needs Linux and DuckDB.
+// The soak: npm run bench:soak -- [--minutes 30] [--kill-seconds 60] [--snapshots]. It needs Linux
+// and DuckDB.
 //
 // Three node processes have every service in light use. Nodes 2 and 3 get SIGKILL in turn and start
 // again 5 s later; a kill waits until the cluster has recovered from the last. Node 1 is never
@@ -24,7 +25,8 @@
 //
 // Some growth is no leak: V8 goes on compiling functions, the times of appends and the state of
 // producers fill up to their limits, a heap gets more room with a bucket (heap-room.ts), and malloc
-// keeps holes until they are returned (freed-memory.ts).
+// keeps holes until they are returned (freed-memory.ts). To tell which it is, --snapshots has node 1
+// write heap snapshots at every tenth kill, and heap-growth.ts compares them.
 //
 // A run of a few minutes ends within the warm-up, so its memory is seldom flat. The folder that is
 // printed keeps samples.jsonl, memory.jsonl and all logs, and after a failure the data of the nodes.
@@ -64,6 +66,7 @@ const { values } = parseArgs({
   options: {
     minutes: { type: 'string', default: '30' },
     'kill-seconds': { type: 'string', default: '60' },
+    snapshots: { type: 'boolean', default: false },
   },
 })
 const [runSeconds, killSeconds] = [Number(values.minutes) * 60, Number(values['kill-seconds'])]
@@ -192,7 +195,9 @@ async function killInTurn(): Promise<void> {
     await pause(DOWN_MS)
     // An old figure would look flat.
     for (const pid of firstPids.values()) fs.rmSync(join(folder, `heap-${pid}`), { force: true })
-    fs.appendFileSync(join(folder, 'collect'), '.')
+    const snapshot = values.snapshots && kills % 10 === 0 ? `kill-${kills}` : ''
+    fs.writeFileSync(join(folder, 'collect.new'), snapshot)
+    fs.renameSync(join(folder, 'collect.new'), join(folder, 'collect'))
     await process.start().catch((error) => fail(`node ${id} has not started: ${error}`))
     if (await eventually(hasRecovered)) log('the cluster has recovered')
     else fail(`the cluster has not recovered from kill ${kills}`)
