@@ -23,10 +23,11 @@
 //     are made to collect it after each kill. The heap that remains may grow by 10 % and 2 MB.
 //   - The p99 of writes is the median over the fifths of a period. It may grow by half and 10 ms.
 //
-// Some growth is no leak: V8 goes on compiling functions, the times of appends and the state of
-// producers fill up to their limits, a heap gets more room with a bucket (heap-room.ts), and malloc
-// keeps holes until they are returned (freed-memory.ts). To tell which it is, --snapshots has node 1
-// write heap snapshots at every tenth kill, and heap-growth.ts compares them.
+// Some growth is no leak: V8 goes on compiling functions, the registry gets a new subject every 5 s,
+// caches, the times of appends and the state of producers fill up to their limits, a heap gets more
+// room with a bucket (heap-room.ts), and malloc keeps holes until they are returned (freed-memory.ts).
+// With --snapshots, node 1 writes heap snapshots at every tenth kill, for heap-growth.ts. Each stops
+// the node for seconds, so that its roles may move, and adds to its resident memory.
 //
 // A run of a few minutes ends within the warm-up, so its memory is seldom flat. The folder that is
 // printed keeps samples.jsonl, memory.jsonl and all logs, and after a failure the data of the nodes.
@@ -48,6 +49,7 @@ import { TOPIC } from '../../test/slow/protocols/clients.ts'
 import { pause, processorMs } from '../measuring.ts'
 import { Driver, type Node, type Surroundings, type Workload } from './driver.ts'
 import { createTopics, KAFKA_WORKLOADS } from './kafka-workloads.ts'
+import { describeMachine, type MachineSample, sampleMachine } from './machine.ts'
 import { createResources, serviceWorkloads } from './service-workloads.ts'
 import {
   LASTING_PROCESSES,
@@ -246,12 +248,17 @@ function usageOfNodes(): Record<string, Usage> {
 }
 
 async function takeSamples(): Promise<Sample[]> {
-  const samples: Sample[] = []
+  const samples: (Sample & MachineSample)[] = []
   let [minute, usedMs, lastMs] = [1, 0, processorMs(process.pid)]
   while (seconds() < runSeconds) {
     await pause(SAMPLE_MS)
     const usage = calmSinceMs === Infinity ? {} : usageOfNodes()
-    samples.push({ seconds: round(seconds()), usage, writes: Object.fromEntries(writes) })
+    samples.push({
+      seconds: round(seconds()),
+      usage,
+      writes: Object.fromEntries(writes),
+      ...sampleMachine(),
+    })
     fs.appendFileSync(join(folder, 'samples.jsonl'), `${JSON.stringify(samples.at(-1))}\n`)
     writes = new Map()
     // The time of a killed node's children leaves the sum.
@@ -274,6 +281,7 @@ async function takeSamples(): Promise<Sample[]> {
     )
     const load = `p99 ${round(p99Of(recent))} ms, ${(usedMs / 60_000).toFixed(2)} cores`
     say(`minute ${minute++}: ${kills} kills, ${acknowledged} writes, ${load}; ${used.join('; ')}`)
+    say(`  the machine: ${describeMachine(recent)}`)
     usedMs = 0
   }
   return samples
