@@ -62,6 +62,7 @@ export class Lease {
   /** The incarnation that had this directory before. Its last write may still arrive. */
   #predecessorId: string | undefined
   #waitsSinceMs: number | undefined
+  #loggedState: LeaseState | undefined
   #looking: Promise<void> | undefined
   #timer: Timer | undefined
   #isStopped = false
@@ -272,6 +273,7 @@ export class Lease {
     this.state = 'held'
     this.#renewedAt = renewedAt
     this.#waitsSinceMs = undefined
+    this.#loggedState = undefined
     if (this.#keepsOut) await this.#onDisk(disk.remove(this.#keepOutPath))
     this.#keepsOut = false
     if (!hasWaited) return
@@ -302,8 +304,15 @@ export class Lease {
     const { logger, store, clock } = this.#options
     const state = this.#keepsOut ? 'locked out' : 'waiting'
     this.#waitsSinceMs ??= clock.monotonicMs()
-    if (state === this.state) return
     this.state = state
+    if (state === this.#loggedState) return
+    // A node of this cluster that has the lease lists a new one with its next renewal at the latest.
+    const expectsListing =
+      lease !== undefined &&
+      !this.#isOfAnother(lease) &&
+      clock.monotonicMs() - this.#waitsSinceMs <= lease.durationMs / RENEWALS
+    if (state === 'waiting' && expectsListing) return
+    this.#loggedState = state
     const fields = { url: store.url, renewedByNode: lease?.writerId }
     if (state === 'waiting') {
       logger.warn(

@@ -208,6 +208,30 @@ describe('three nodes', () => {
     expect(moved.keepsOut()).toBe(false)
   })
 
+  it('start without a warning, though one has to wait until it is listed', async () => {
+    const scene = new Scene()
+    const first = await scene.start()
+    scene.bucket.faultOf = ({ operation }) => (operation === 'write' ? 'fail' : undefined)
+    const second = await scene.start({ nodeId: 2 })
+    expect(second.lease.state).toBe('waiting')
+    scene.bucket.faultOf = () => undefined
+    await scene.pass(2 * STEP_MS)
+    expect(second.lease.state).toBe('held')
+    expect([...first.log, ...second.log].filter(({ level }) => level !== 'info')).toEqual([])
+  })
+
+  it('warn once in the copy of one that nobody lists, before it takes the lease', async () => {
+    const scene = new Scene()
+    const first = await scene.start()
+    first.kill()
+    const copy = await scene.copy(2)
+    await scene.pass(LEASE_MS / 2)
+    expect(copy.lease.state).toBe('waiting')
+    expect(copy.log).toMatchObject([
+      { level: 'warn', message: expect.stringMatching(/--rehearse/) },
+    ])
+  })
+
   it('keep out the copy of one that is stopped, also in a copy of the cluster', async () => {
     const { scene, nodes } = await three()
     await nodes[2]!.lease.leave()
