@@ -134,7 +134,7 @@ export const NOT_READS = [
     acl: 'create delete',
     completion: 'bash fish suggest zsh',
     config: 'set unset',
-    connector: 'adopt create delete pause restart resume stop update',
+    connector: 'adopt create delete pause restart resume snapshot stop update',
     device: 'adopt call create delete send set',
     group: 'delete',
     mirror: 'create delete stop',
