@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol'
+import { getOrMake } from '../base/get-or-make.ts'
 import { type BrokerError, errorIn, throwIfError } from './broker-error.ts'
 import type { KafkaClient } from './kafka-client.ts'
 import { byTopic, type Position, type TopicPartition } from './topic-partition.ts'
@@ -21,6 +22,16 @@ const DELETED: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
 ])
 
+const readers = new WeakMap<KafkaClient, KafkaClient>()
+
+/**
+ * Returns the client for DescribeShareGroupOffsets. It has connections of its own, since a broker
+ * holds that request, and all behind it, for seconds while the state of a group has no leader.
+ */
+function shareStateReader(client: KafkaClient): KafkaClient {
+  return getOrMake(readers, client, () => client.fork())
+}
+
 /**
  * Returns the partitions of all topics that a share group has subscribed to. A group that does not
  * exist has none. Rejects if the state of a partition cannot be read, unless its topic is deleted.
@@ -29,9 +40,10 @@ export async function shareProgress(
   client: KafkaClient,
   groupId: string,
 ): Promise<ShareProgress[]> {
-  const topics = await client.withRetries(async () => {
+  const reader = shareStateReader(client)
+  const topics = await reader.withRetries(async () => {
     const request = { groups: [{ groupId, topics: null }] }
-    const { groups } = await client.sendToCoordinator(groupId, 'DescribeShareGroupOffsets', request)
+    const { groups } = await reader.sendToCoordinator(groupId, 'DescribeShareGroupOffsets', request)
     for (const group of groups) throwIfError(group)
     return groups.flatMap((group) => group.topics)
   })

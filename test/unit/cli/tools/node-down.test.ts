@@ -83,6 +83,18 @@ describe('while a partition has no leader', () => {
     expect(stdout).toMatch(/\napp +split +0 +2\napp +split +1 +-\n$/)
   })
 
+  it('a share group without its state holds up no other request to its coordinator', async () => {
+    const others = async () => {
+      // By the last of these round trips, the request for the progress has been sent.
+      for (let count = 0; count < 20; count++)
+        await client.sendToCoordinator('workers', 'Metadata', { topics: [] })
+      return 'the others'
+    }
+    const progress = shareProgress(client, 'workers').catch(() => 'the progress')
+    expect(await Promise.race([progress, others()])).toBe('the others')
+    expect(await progress).toBe('the progress')
+  })
+
   it("a group's progress is not given in part", async () => {
     // Both requests wait until the node gives up on the state of the share group.
     const [groups] = await Promise.all([
