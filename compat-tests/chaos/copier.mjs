@@ -8,7 +8,7 @@ const COUNT = 12
 async function copy({ brokers, mode }) {
   const common = { clientId: 'copier', bootstrapBrokers: brokers }
   const admin = new Admin(common)
-  const producer = new Producer({ ...common, serializers: stringSerializers })
+  const producer = new Producer({ ...common, acks: -1, serializers: stringSerializers })
   const consumer = new Consumer({
     ...common,
     groupId: 'copier',

@@ -71,7 +71,7 @@ def confluent(servers, mode):
 def kafka_python(servers, mode):
     from kafka import KafkaConsumer, KafkaProducer, errors
 
-    producer = KafkaProducer(bootstrap_servers=servers.split(","))
+    producer = KafkaProducer(bootstrap_servers=servers.split(","), acks="all")
     for key, value in NUMBERS:
         producer.send("in", value, key).get()
     consumer = KafkaConsumer("in", bootstrap_servers=servers.split(","), group_id="copier",
@@ -111,10 +111,12 @@ async def with_aiokafka(servers, mode):
             pass
 
     exact, copied = mode == "transaction", set()
-    async with AIOKafkaProducer(bootstrap_servers=servers, enable_idempotence=exact) as producer:
+    async with AIOKafkaProducer(bootstrap_servers=servers, acks="all",
+                                enable_idempotence=exact) as producer:
         for key, value in NUMBERS:
             await producer.send_and_wait("in", value, key)
-    producer = AIOKafkaProducer(bootstrap_servers=servers, transactional_id="copier" if exact else None)
+    producer = AIOKafkaProducer(bootstrap_servers=servers, acks="all",
+                                transactional_id="copier" if exact else None)
     consumer = AIOKafkaConsumer(bootstrap_servers=servers, group_id="copier",
                                 auto_offset_reset="earliest", enable_auto_commit=mode == "auto")
     consumer.subscribe(["in"], listener=Listener())

@@ -130,6 +130,7 @@ func (h handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.
 func withSarama(servers []string, _ string) {
 	config := sarama.NewConfig()
 	config.Producer.Return.Successes = true
+	config.Producer.RequiredAcks = sarama.WaitForAll
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	producer := must(sarama.NewSyncProducer(servers, config))
 	defer producer.Close()

@@ -22,6 +22,10 @@ export const NOTES = {
     'lost-produce-response',
     'A producer without idempotence lost a response, so its retry stores the records twice. Let consumers skip duplicates.',
   ),
+  lossWithAcksOne: noteOf(
+    'leader-move',
+    'A leader moved in a topic that is written with acks=1, the default of some clients. That loses acknowledged records which the new leader has not copied yet. Set acks=all.',
+  ),
   partialRetryOfKafkajs: noteOf(
     'leader-move',
     'kafkajs itself may lose records of a send to several partitions when a leader moves. Send to one partition at a time.',

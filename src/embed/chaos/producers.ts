@@ -1,6 +1,6 @@
 import { departsFor } from '../../broker/api/departs-for.ts'
 import type { Caller } from '../../broker/api/request-context.ts'
-import { ACKS_NONE } from '../../broker/replica/partition.ts'
+import { ACKS_LEADER, ACKS_NONE } from '../../broker/replica/partition.ts'
 import { baseSequenceOf, hasHeader, NO_PRODUCER_ID, producerIdOf } from '../../records/batch.ts'
 import { clientOf, loseResponse } from './clients.ts'
 import { type Call, type Disturber, type Outcome, run, runThen, topicNameOf } from './disturber.ts'
@@ -29,7 +29,7 @@ export class Producers {
       move: disturber.schedule('leader-move'),
     }))
     this.#failuresOf = disturber.memory('producers', () => [-Infinity, -Infinity])
-    this.#topicOf = disturber.memory('topics', () => ({ hasAcksNone: false }))
+    this.#topicOf = disturber.memory('topics', () => ({ hasAcksNone: false, hasAcksLeader: false }))
   }
 
   produce(call: Call<'Produce'>): Outcome<'Produce'> {
@@ -45,6 +45,9 @@ export class Producers {
     if (request.acks === ACKS_NONE) {
       this.#unacknowledged.add(caller)
       for (const { topic } of batches) this.#topicOf(topic).hasAcksNone = true
+    }
+    if (request.acks === ACKS_LEADER) {
+      for (const { topic } of batches) this.#topicOf(topic).hasAcksLeader = true
     }
     const { aim, log } = this.#disturber
     const first = batches.find(({ topic }) => aim.includes(clientId, topic))
@@ -121,6 +124,7 @@ export class Producers {
         { topic },
         `node ${next} took over ${topic}-${index}`,
       )
+      if (this.#topicOf(topic).hasAcksLeader) this.#disturber.log.note(NOTES.lossWithAcksOne)
       const isUnshielded = !departsFor(context, 'kafkajs follows moves')
       if (isUnshielded && clientOf(context) === 'kafkajs')
         this.#disturber.log.note(NOTES.partialRetryOfKafkajs)

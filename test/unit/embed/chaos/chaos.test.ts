@@ -194,6 +194,17 @@ describe('chaos', { timeout: 60_000 }, () => {
     expect(kafka.chaos()?.counts).toEqual({})
   })
 
+  it.each([
+    [1, true],
+    [-1, false],
+  ])('says whether a real move can lose records with acks=%i', async (acks, isNoted) => {
+    const kafka = await started(['leader-move'], 3, 3)
+    await kafka.createTopics(['t'])
+    await (await producerOf(kafka)).send({ topic: 't', acks, messages: [{ value: 'a' }] })
+    expect(kafka.chaos()?.counts).toEqual({ 'leader-move': 1 })
+    expect(kafka.chaos()?.text.includes('Set acks=all')).toBe(isNoted)
+  })
+
   it('really swaps two leaders in a cluster, and keeps the order of the replicas', async () => {
     const kafka = await started(['leader-move'], 3, 3)
     await kafka.createTopics([{ name: 't', partitions: 3 }])
