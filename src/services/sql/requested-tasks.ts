@@ -61,7 +61,7 @@ export class RequestedTasks {
       progress = reading
     }
     const given = { maxRows, maxBytes: config.get('ottla.sql.adhoc.max.result.bytes') }
-    const limit = { ms: config.get(TIMEOUT_KEY), source: ` (${TIMEOUT_KEY})` }
+    const limit = { ms: config.get(TIMEOUT_KEY), suffix: ` (${TIMEOUT_KEY})` }
     const result = this.#run(caller, this.#queries, limit, { name: 'ask', sql, given, reported })
     if (!caller.request.header('accept')?.includes(JSON_LINES)) {
       return response(200, 'application/json', await result)
@@ -84,7 +84,7 @@ export class RequestedTasks {
     const endMs = clock.monotonicMs() + QUEUE_MS
     const name = callerName(caller.user, caller.request)
     while (!this.#checks.hasRoom(name) && clock.monotonicMs() < endMs) await pause(clock, 50)
-    const limit = { ms: CHECK_MS, source: '' }
+    const limit = { ms: CHECK_MS, suffix: ' to check the script. Split it, or try again later' }
     return this.#run(caller, this.#checks, limit, { name: 'check', sql, given: {} })
   }
 
@@ -97,7 +97,7 @@ export class RequestedTasks {
   #run<Name extends 'ask' | 'check'>(
     { request, user, client }: Caller,
     slots: Slots,
-    limit: { readonly ms: number; readonly source: string },
+    limit: { readonly ms: number; readonly suffix: string },
     task: Omit<TaskOptions<Name>, 'title' | 'client' | 'rights'>,
   ): Promise<Tasks[Name]['result']> {
     requireDuckDb()
@@ -107,7 +107,7 @@ export class RequestedTasks {
     const worker = startTask(this.#context, { ...task, ...own })
     const free = slots.take(caller)
     const deadline = client.world.clock.after(limit.ms, () => {
-      const message = `it takes longer than ${limit.ms / 1_000} s${limit.source}`
+      const message = `it takes longer than ${limit.ms / 1_000} s${limit.suffix}`
       worker.kill({ kind: 'limit', message })
     })
     const ended = Promise.allSettled([worker.result]).then(() => {
