@@ -5,6 +5,7 @@ import { committedOffsets } from '../../src/client/committed-offsets.ts'
 import { listOffsets, OffsetTime } from '../../src/client/offsets.ts'
 import { isCompactedAfter } from '../../src/services/tables/cleanup.ts'
 import { SeededRandom } from '../../test/sim/seeded-random.ts'
+import { print } from '../runner/check.ts'
 import { until as poll, timeoutMs } from '../servers/until.ts'
 import {
   copyOf,
@@ -80,6 +81,8 @@ export class Year {
       for (const watched of this.#watched) await this.#resume(watched)
       for (let deeds = 2; deeds > 0; deeds--) await this.#act()
       await this.#check()
+      // The runner stops a suite that passes no check for long, and a year can take longer.
+      print({ area: 'transactions', test: `the results in week ${this.#week}`, passed: true })
     }
     this.#week = Infinity
     for (const watched of this.#watched) await this.#resume(watched)

@@ -1,6 +1,11 @@
 import type { Reporter, TestCase, TestModule } from 'vitest/node'
 import { print } from './check.ts'
 
+/** The stack of a timeout lacks the message, since Vitest takes it before the test starts. */
+function describe({ message, stack = '' }: { message: string; stack?: string }): string {
+  return stack.includes(message) ? stack : `${message}\n${stack}`
+}
+
 /**
  * Prints vitest's results in the format of all suites. The area is the name of the first
  * `describe`.
@@ -13,7 +18,7 @@ export default class LinesReporter implements Reporter {
   onTestCaseResult(testCase: TestCase): void {
     const { state, errors } = testCase.result()
     const suite = testCase.parent.type === 'suite' ? testCase.parent.name : testCase.module.moduleId
-    const message = errors?.map((error) => error.stack ?? error.message).join('\n')
+    const message = errors?.map(describe).join('\n')
     print({
       area: suite.split(':')[0] ?? suite,
       test: testCase.name,
@@ -27,7 +32,7 @@ export default class LinesReporter implements Reporter {
   onTestModuleEnd(module: TestModule): void {
     for (const error of module.errors()) {
       const test = `${module.moduleId.split('/').at(-1)} loads`
-      print({ area: 'network', test, passed: false, message: error.stack ?? error.message })
+      print({ area: 'network', test, passed: false, message: describe(error) })
     }
   }
 }
