@@ -194,10 +194,13 @@ test('the checks detect a leader that trusts its log after a blackout', async ()
   vi.spyOn(LogComparison.prototype, 'next').mockReturnValue({ type: 'serve' })
   onTestFinished(() => void vi.restoreAllMocks())
   const options = { cast: light, tiered: false, blackouts: true, durationMs: 1_300 }
-  let broken = ''
+  let [seed, broken] = [0, '']
   // The bad disk must hide its loss, and its node must be elected.
-  for (let seed = 1; seed <= 4 * FEW_SEEDS && broken === ''; seed++) {
-    broken = (await simulateCluster({ seed, ...options })).broken.join('\n')
+  while (seed < 4 * FEW_SEEDS && broken === '') {
+    broken = (await simulateCluster({ seed: ++seed, ...options })).broken.join('\n')
   }
-  expect(broken).toMatch(/nothing-lost|committed-offsets|no-copy-goes-early/)
+  // An idempotent producer may be the first to notice the loss, as a gap in its sequence numbers.
+  expect(broken).toMatch(/nothing-lost|committed-offsets|no-copy-goes-early|OUT_OF_ORDER_SEQUENCE/)
+  vi.restoreAllMocks()
+  expect((await simulateCluster({ seed, ...options })).broken).toEqual([])
 }, 300_000)
