@@ -91,8 +91,9 @@ describe.concurrent.each([
     const write = (value: string) => gateway.broker.produce(name, [value])
     /** Writes a record, and resolves when the status and the log say why it waits. */
     const isHeld = async (value: string, reason: string) => {
-      await write(value)
+      // Services in a process of their own know of the change by their next HTTP request.
       expect((await kind.status(name)).problem).toContain(reason)
+      await write(value)
       await vi.waitUntil(
         () => warnings.some((line) => line.includes(`${name}"`) && line.includes(reason)),
         30_000,
@@ -111,14 +112,15 @@ describe.concurrent.each([
       ['may not make a node open', () => owner.revoke('CLUSTER'), () => owner.grant('CLUSTER')],
       ['is deleted', owner.delete, owner.add],
     ] as const
+    const values = ['first', ...steps.map(([reason]) => reason)]
     for (const [index, [reason, take, giveBack]] of steps.entries()) {
       await take()
       await isHeld(reason, `${principal} ${reason}`)
-      expect(hook.requests).toHaveLength(index + 1)
+      expect(kind.valuesAt(hook)).toEqual(values.slice(0, index + 1))
       await giveBack()
       await hook.received(index + 2)
     }
-    expect(kind.valuesAt(hook)).toEqual(['first', ...steps.map(([reason]) => reason)])
+    expect(kind.valuesAt(hook)).toEqual(values)
     expect(await kind.status(name)).toMatchObject({ owner: principal, problem: null })
   })
 
