@@ -108,9 +108,12 @@ try {
       const read = async (prefix: string, table: string) =>
         withEvents(await worker.read(prefix + table)).map((record) => comparable(record, prefix))
       ok(tablesOf(ours).length >= 4)
-      deepEqual(tablesOf(ours), tablesOf(theirs))
+      // Only Ottla creates a topic for a table without rows.
+      const tables = tablesOf(ours).filter((table) => table !== '.public.empty')
+      deepEqual(tables, tablesOf(theirs))
+      deepEqual(await read(ours, '.public.empty'), [])
       // Debezium may still be writing its watermarks into the table of signals.
-      for (const table of tablesOf(ours).filter((each) => each !== '.public.signals')) {
+      for (const table of tables.filter((each) => each !== '.public.signals')) {
         const own = await read(ours, table)
         // Debezium's producer keeps no order between topics.
         const other = await until(`Debezium has sent ${table}`, async () => {
