@@ -10,7 +10,7 @@ export const ON_EVERY_CHANGE: readonly string[] = ['tests-enumeration', 'sim-pow
 
 /** For the sum of all suites but those of every run. */
 export const BUDGET_SECONDS = 600
-/** What is set aside for a suite that has no recorded pass. */
+/** The least that is set aside for a suite that has no recorded pass. */
 const UNMEASURED_SECONDS = 200
 /**
  * What is set aside for downloads and builds on a new machine, which the recorded seconds leave
@@ -61,7 +61,8 @@ function candidateOf(name: string, { results, changes }: Committed): Candidate {
   const installation = INSTALLATION_SECONDS.find(([pattern]) => pattern.test(name))![1]
   const unknown = { name, hasChanged: true, age: Number.MAX_SAFE_INTEGER }
   if (result === undefined || result.failed > 0) {
-    return { ...unknown, seconds: installation + UNMEASURED_SECONDS, reason: 'no pass is recorded' }
+    const seconds = installation + Math.max(UNMEASURED_SECONDS, result?.seconds ?? 0)
+    return { ...unknown, seconds, reason: 'no pass is recorded' }
   }
   const seconds = installation + result.seconds
   const since = changes.get(result.commit)

@@ -47,6 +47,10 @@ it.each(['log/wal', 'replica', 'quorum'])('a change in %s always meets crashes',
   expect(chosen(suites, ['src/cli/a.ts'])).toEqual(['tests-log'])
 })
 
+it('a suite that failed after more than the budget is left out', () => {
+  expect(chosen({ 'tests-sql': { ...pass('new', 2), failed: 1 } })).toEqual([])
+})
+
 it.each([
   ['no record', undefined],
   ['a failure', { ...pass('new', 0), failed: 1 }],
