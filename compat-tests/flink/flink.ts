@@ -54,11 +54,15 @@ if (
 
 if (parts.includes('ids')) await checkIdLimit(flink)
 
+// Flink leaves the admin clients of its sinks open, and they keep trying to reach a broker that is
+// gone. A hundred of them starve all other work, so each seed has a JVM that ends before the kills.
+flink.stop()
 for (const seed of parts.includes('windows') ? seeds : []) {
   const payments = paymentsOf(seed)
   let expected: Expected | undefined
   await check('transactions', `both engines run all queries (seed ${seed})`, async () => {
-    expected = await compareWindows(flink, payments, seed)
+    const ofSeed = new FlinkProcess()
+    expected = await compareWindows(ofSeed, payments, seed).finally(() => ofSeed.stop())
   })
   if (expected === undefined || !parts.includes('kills')) continue
   const rows = expected
