@@ -1,3 +1,4 @@
+import { bigBuffers, POOLED_FROM_BYTES } from '../../base/big-buffers.ts'
 import { once } from '../../base/once.ts'
 import { requireOptionalPackage } from '../../base/packages.ts'
 import { MAX_WASM_BLOCK_BYTES, WasmBlocks } from './blocks-wasm.ts'
@@ -32,6 +33,8 @@ const HEADER = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82])
 const BLOCK_BYTES = 64 * 1024
 /** Highest compression ratio that LZ4 can reach. */
 const BEST_RATIO = 255
+/** A result that fills less than this share of its buffer is copied out of it. */
+const MIN_FILLED_SHARE = 1 / 8
 
 /** The native package compresses, and WebAssembly decompresses. Both get blocks, not frames. */
 export function lz4With(
@@ -95,7 +98,10 @@ function decompressFrame(
     bound += boundOf(end - start, isStored)
   })
   // The output has room for a block that crosses the limit, to tell it from a broken one.
-  const output = new Output(bytes, Math.min(bound, maxBytes + frame.maxBlockBytes))
+  const capacity = Math.min(bound, maxBytes + frame.maxBlockBytes)
+  // Only stored blocks tell their size. All others get pooled memory, since most of it goes unused.
+  const isExact = bound < bytes.length
+  const output = new Output(bytes, isExact ? capacity : Math.max(capacity, POOLED_FROM_BYTES))
   const isIndependent = hasIndependentBlocks(frame)
   const wasm = isIndependent && bytes.length >= NATIVE_FROM_BYTES ? loadWasm() : undefined
   let filled = 0
@@ -113,5 +119,17 @@ function decompressFrame(
     if (filled < 0) throw new CodecError('lz4: broken block')
     if (filled > maxBytes) throw new DecompressionLimitError('lz4', maxBytes)
   })
-  return output.bytes.subarray(0, filled)
+  return trimmed(output.bytes, filled)
+}
+
+/**
+ * Returns the first `sizeBytes` of `buffer`, which must not be used again. A reader keeps the
+ * records of thousands of small batches at once, so each must not hold a whole block.
+ */
+function trimmed(buffer: Buffer, sizeBytes: number): Buffer {
+  if (sizeBytes >= MIN_FILLED_SHARE * buffer.length) return buffer.subarray(0, sizeBytes)
+  const content = bigBuffers.take(sizeBytes)
+  buffer.copy(content, 0, 0, sizeBytes)
+  bigBuffers.release(buffer)
+  return content
 }

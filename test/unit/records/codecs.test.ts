@@ -87,6 +87,16 @@ describe.each(Object.keys(CODECS))('codec %s', (name) => {
     expect(codec(name).decompress(packed, texty.length).equals(texty)).toBe(true)
   })
 
+  it.each([100, 400, 3_000, 20_000])('holds little memory for results of %i bytes', (size) => {
+    const inputs = Array.from({ length: 500 }, (_, at) => texty.subarray(at, at + size))
+    const packed = inputs.map((bytes) => codec(name).compress(bytes, 3))
+    const results = packed.map((bytes) => codec(name).decompress(bytes, NO_LIMIT))
+    expect(Buffer.concat(results).equals(Buffer.concat(inputs))).toBe(true)
+    const memories = [...new Set(results.map(({ buffer }) => buffer))]
+    const heldBytes = memories.reduce((sum, { byteLength }) => sum + byteLength, 0)
+    expect(heldBytes / results.length).toBeLessThan(16 * size)
+  })
+
   it('refuses to exceed the size limit', () => {
     const zeros = Buffer.alloc(4 << 20)
     const packed = codec(name).compress(zeros, 3)
