@@ -22,6 +22,8 @@
 //   - Garbage gathers for minutes and would hide a leak. So the broker and the services of node 1
 //     are made to collect it after each kill. The heap that remains may grow by 10 % and 2 MB.
 //   - The p99 of writes is the median over the fifths of a period. It may grow by half and 10 ms.
+//   - The 10 s after a recovery have a p99 of their own, which may also grow in step with the run.
+//     Coordinators and services then read their topics, which grow until a segment is compacted.
 //
 // Some growth is no leak: V8 goes on compiling functions, the registry gets a new subject every 5 s,
 // caches, the times of appends and the state of producers fill up to their limits, a heap gets more
@@ -53,6 +55,7 @@ import { describeMachine, type MachineSample, sampleMachine } from './machine.ts
 import { createResources, serviceWorkloads } from './service-workloads.ts'
 import {
   LASTING_PROCESSES,
+  LOADING_SECONDS,
   p99Of,
   type Sample,
   type Sent,
@@ -189,7 +192,7 @@ const seconds = () => (performance.now() - beganMs) / 1000
 async function killInTurn(): Promise<void> {
   // Each kill is in the middle of its period, so that all periods are alike.
   for (let due = killSeconds / 2; Math.max(due, seconds()) < runSeconds; due += killSeconds) {
-    await pause(Math.max(2 * SAMPLE_MS, (due - seconds()) * 1000))
+    await pause(Math.max(LOADING_SECONDS * 1000 + 2 * SAMPLE_MS, (due - seconds()) * 1000))
     const { id, process } = cluster.nodes[1 + (kills++ % 2)]!
     calmSinceMs = Infinity
     log(`killing node ${id}`)
