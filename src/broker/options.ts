@@ -7,7 +7,7 @@ import type { ApiTable } from './api/api-row.ts'
 import type { StartMirroring } from './mirror/mirrors.ts'
 import type { OnWaiting } from './quorum/start-watch.ts'
 import type { NodeEndpoint } from './quorum/voter-set.ts'
-import type { StartSchemaValidator } from './replica/schema-checks.ts'
+import type { StartSchemaValidator } from './replica/produce/schema-checks.ts'
 
 export interface BrokerOptions {
   readonly env: Env

@@ -1,4 +1,4 @@
-import type { StartSchemaValidator } from '../broker/replica/schema-checks.ts'
+import type { StartSchemaValidator } from '../broker/replica/produce/schema-checks.ts'
 
 /** Starts a broker's schema validator. Its code is loaded only when this is called. */
 export const startSchemaValidator: StartSchemaValidator = async (host) => {

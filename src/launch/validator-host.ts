@@ -1,4 +1,4 @@
-import type { StartSchemaValidator } from '../broker/replica/schema-checks.ts'
+import type { StartSchemaValidator } from '../broker/replica/produce/schema-checks.ts'
 import { KafkaClient } from '../client/kafka-client.ts'
 import { startWorker } from '../env/node/worker-process.ts'
 import { BatchValidator } from '../services/schemas/validation/batch-validator.ts'

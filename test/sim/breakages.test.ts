@@ -2,9 +2,9 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { Run } from '../../src/broker/log/keys/run.ts'
 import { MetadataDelta } from '../../src/broker/metadata/metadata-delta.ts'
-import { FetchResponseBuilder } from '../../src/broker/replica/fetch-response-builder.ts'
-import { FollowerHealing } from '../../src/broker/replica/follower-healing.ts'
-import { LogComparison } from '../../src/broker/replica/log-comparison.ts'
+import { FetchResponseBuilder } from '../../src/broker/replica/fetch/fetch-response-builder.ts'
+import { FollowerHealing } from '../../src/broker/replica/follower/follower-healing.ts'
+import { LogComparison } from '../../src/broker/replica/leader/log-comparison.ts'
 import { RemoteReader } from '../../src/broker/tiered/reading/remote-reader.ts'
 import {
   acknowledgementsLost,

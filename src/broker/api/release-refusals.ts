@@ -3,9 +3,9 @@ import { ErrorCode, type FetchRequest, KafkaError, type ProduceRequest } from '#
 import { keyOfPartition } from '../../base/partition-key.ts'
 import { brokerKeyRows } from '../../config/keys.ts'
 import { hasHeader, isTransactional } from '../../records/batch.ts'
-import type { FetchOptions } from '../replica/fetch-options.ts'
+import type { FetchOptions } from '../replica/fetch/fetch-options.ts'
 import { ACKS_ALL } from '../replica/partition.ts'
-import type { PartitionRefusal } from '../replica/produce.ts'
+import type { PartitionRefusal } from '../replica/produce/produce.ts'
 import { departsFor } from './departs-for.ts'
 import type { RequestContext } from './request-context.ts'
 

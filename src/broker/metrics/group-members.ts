@@ -3,7 +3,7 @@ import { readAssignment } from '../group/consumer/embedded-protocol.ts'
 import type { GroupListing } from '../group/group-listing.ts'
 import { taskKey } from '../group/streams/streams-tasks.ts'
 import { sourcesOf } from '../group/streams/streams-topics.ts'
-import { readerName } from '../replica/reader-starts.ts'
+import { readerName } from '../replica/backlog/reader-starts.ts'
 
 /** A member of a group of any type. */
 export interface GroupMember {

@@ -1,4 +1,4 @@
-import { type Backlog, type Positions, UNCOMMITTED } from '../replica/backlogs.ts'
+import { type Backlog, type Positions, UNCOMMITTED } from '../replica/backlog/backlogs.ts'
 import type { Sample } from './exposition.ts'
 
 /** The partitions of one topic in one group: those before `end`, and after the previous topic's. */

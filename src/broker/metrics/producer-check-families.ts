@@ -1,8 +1,8 @@
 import { getOrMake } from '../../base/get-or-make.ts'
 import { validatesSchemas } from '../../config/schema-validation.ts'
 import type { BrokerContext } from '../api/request-context.ts'
-import type { BacklogReport } from '../replica/back-pressure.ts'
-import type { SchemaRefusals } from '../replica/schema-checks.ts'
+import type { BacklogReport } from '../replica/produce/back-pressure.ts'
+import type { SchemaRefusals } from '../replica/produce/schema-checks.ts'
 import { counter, type Family, gauge } from './exposition.ts'
 
 /** Metrics of the partitions that this node leads, and that validate schemas or limit a backlog. */

@@ -26,7 +26,7 @@ import type {
   VisitRecord,
 } from '../coordinator/partition-store.ts'
 import type { Partition } from './partition.ts'
-import { awaitAppend } from './pending-appends.ts'
+import { awaitAppend } from './produce/pending-appends.ts'
 
 /** The part of `ReplicaManager` that a coordinator's log needs. */
 export interface OpenPartitions {

@@ -9,11 +9,11 @@ import {
 import { type Clock, NetworkError } from '../../env/env.ts'
 import type { MetadataView } from '../metadata/image.ts'
 import { NODE_CLIENT_ID, type Peer } from '../peer/peer.ts'
-import { AppendRequest } from './append-request.ts'
-import { senderInProcess } from './checked-batch.ts'
-import { LATEST } from './offset-lookup.ts'
+import { LATEST } from './fetch/offset-lookup.ts'
 import { ACKS_ALL } from './partition.ts'
-import { appendChecked } from './producer-checks.ts'
+import { AppendRequest } from './produce/append-request.ts'
+import { senderInProcess } from './produce/checked-batch.ts'
+import { appendChecked } from './produce/producer-checks.ts'
 import type { ReplicaManager } from './replica-manager.ts'
 
 /** A connection to another broker. */

@@ -1,7 +1,7 @@
 import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
-import type { IsrChanges } from './isr-changes.ts'
+import type { IsrChanges } from './leader/isr-changes.ts'
 import type { PartitionEvents } from './partition-events.ts'
 
 /** The follower that sends a fetch. */

@@ -1,4 +1,4 @@
-import type { PartitionFetched } from '../../broker/replica/fetch-response-builder.ts'
+import type { PartitionFetched } from '../../broker/replica/fetch/fetch-response-builder.ts'
 import type { Member } from './group-state.ts'
 
 /** The records of one partition in a response. */

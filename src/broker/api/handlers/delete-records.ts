@@ -3,7 +3,7 @@ import {
   ErrorCode,
   KafkaError,
 } from '#protocol'
-import { refusalOfMirror } from '../../replica/mirror-refusal.ts'
+import { refusalOfMirror } from '../../replica/produce/mirror-refusal.ts'
 import { eachPartition } from '../each-partition.ts'
 import type { Handler } from '../request-context.ts'
 

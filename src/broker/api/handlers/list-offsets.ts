@@ -7,6 +7,7 @@ import {
 } from '#protocol'
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { within } from '../../../env/pause.ts'
+import { readerName } from '../../replica/backlog/reader-starts.ts'
 import {
   EARLIEST,
   EARLIEST_LOCAL,
@@ -18,9 +19,8 @@ import {
   mayNeedBucket,
   type Reader,
   startsBefore,
-} from '../../replica/offset-lookup.ts'
+} from '../../replica/fetch/offset-lookup.ts'
 import type { Partition } from '../../replica/partition.ts'
-import { readerName } from '../../replica/reader-starts.ts'
 import { clientHostOf } from '../client-host.ts'
 import { eachAtOnce, eachPartition } from '../each-partition.ts'
 import type { Handler, RequestContext } from '../request-context.ts'

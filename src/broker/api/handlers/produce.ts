@@ -1,6 +1,6 @@
-import { AppendQueue } from '../../replica/append-queue.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
-import { Produce } from '../../replica/produce.ts'
+import { AppendQueue } from '../../replica/produce/append-queue.ts'
+import { Produce } from '../../replica/produce/produce.ts'
 import { isCheckedAsWhole, refusalsOfWhole } from '../kafkajs/whole-requests.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import { produceRefusal } from '../release-refusals.ts'

@@ -1,7 +1,10 @@
 import { ErrorCode, KafkaError, type TxnOffsetCommitRequest } from '#protocol'
 import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
 import type { OffsetToCommit } from '../../group/offsets/offset-protocol.ts'
-import { refusalOfWrite, whenInTransaction } from '../../replica/transaction-verification.ts'
+import {
+  refusalOfWrite,
+  whenInTransaction,
+} from '../../replica/produce/transaction-verification.ts'
 import { clientHostOf } from '../client-host.ts'
 import { commitEach } from '../commit-each.ts'
 import type { Handler, RequestContext } from '../request-context.ts'

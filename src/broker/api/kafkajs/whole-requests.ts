@@ -7,13 +7,13 @@ import {
   producerIdOf,
   recordCountOf,
 } from '../../../records/batch.ts'
-import type { QueuedBatch } from '../../replica/append-queue.ts'
-import type { AppendRequest, PartitionAppend } from '../../replica/append-request.ts'
-import { Check, checkNow } from '../../replica/batch-checks.ts'
-import { CheckedBatch } from '../../replica/checked-batch.ts'
 import { ACKS_NONE } from '../../replica/partition.ts'
-import type { Produce, ProduceContext } from '../../replica/produce.ts'
-import { hasProducerChecks } from '../../replica/producer-checks.ts'
+import type { QueuedBatch } from '../../replica/produce/append-queue.ts'
+import type { AppendRequest, PartitionAppend } from '../../replica/produce/append-request.ts'
+import { Check, checkNow } from '../../replica/produce/batch-checks.ts'
+import { CheckedBatch } from '../../replica/produce/checked-batch.ts'
+import type { Produce, ProduceContext } from '../../replica/produce/produce.ts'
+import { hasProducerChecks } from '../../replica/produce/producer-checks.ts'
 import type { RequestContext } from '../request-context.ts'
 
 // When one partition refuses its batch, kafkajs 2.2 takes the whole request for unsent. Its retries

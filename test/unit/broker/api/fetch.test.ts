@@ -7,7 +7,7 @@ import {
 } from '#protocol'
 import { fetch } from '../../../../src/broker/api/handlers/fetch.ts'
 import { CLOSE_CONNECTION } from '../../../../src/broker/api/request-context.ts'
-import { awaitAppend as committed } from '../../../../src/broker/replica/pending-appends.ts'
+import { awaitAppend as committed } from '../../../../src/broker/replica/produce/pending-appends.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { sizeOf } from '../../../../src/records/batch.ts'
 import { turns } from '../../manual-clock.ts'

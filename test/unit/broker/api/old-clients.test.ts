@@ -6,7 +6,7 @@ import { listOffsets } from '../../../../src/broker/api/handlers/list-offsets.ts
 import { produce } from '../../../../src/broker/api/handlers/produce.ts'
 import { apis } from '../../../../src/broker/api/table.ts'
 import type { Controller } from '../../../../src/broker/controller/controller.ts'
-import { PromisedAppend } from '../../../../src/broker/replica/pending-appends.ts'
+import { PromisedAppend } from '../../../../src/broker/replica/produce/pending-appends.ts'
 import { apiEntries } from '../../../../src/broker/server/api-entries.ts'
 import { turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, errorCodeOf } from '#protocol'
 import { produce } from '../../../../src/broker/api/handlers/produce.ts'
-import { awaitAppend } from '../../../../src/broker/replica/pending-appends.ts'
+import { awaitAppend } from '../../../../src/broker/replica/produce/pending-appends.ts'
 import type { Coordinators } from '../../../../src/broker/txn/add-partitions.ts'
 import { turns } from '../../manual-clock.ts'
 import { watch } from '../../watch.ts'

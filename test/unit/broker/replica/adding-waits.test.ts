@@ -1,12 +1,15 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
-import { BackPressure } from '../../../../src/broker/replica/back-pressure.ts'
-import { senderInProcess } from '../../../../src/broker/replica/checked-batch.ts'
-import { MisplacedKeys } from '../../../../src/broker/replica/misplaced-keys.ts'
 import { ACKS_LEADER, ACKS_NONE } from '../../../../src/broker/replica/partition.ts'
-import { appendChecked, ProducerChecks } from '../../../../src/broker/replica/producer-checks.ts'
-import { SchemaChecks } from '../../../../src/broker/replica/schema-checks.ts'
+import { AppendRequest } from '../../../../src/broker/replica/produce/append-request.ts'
+import { BackPressure } from '../../../../src/broker/replica/produce/back-pressure.ts'
+import { senderInProcess } from '../../../../src/broker/replica/produce/checked-batch.ts'
+import { MisplacedKeys } from '../../../../src/broker/replica/produce/misplaced-keys.ts'
+import {
+  appendChecked,
+  ProducerChecks,
+} from '../../../../src/broker/replica/produce/producer-checks.ts'
+import { SchemaChecks } from '../../../../src/broker/replica/produce/schema-checks.ts'
 import { ArrivalTime, MAX_BYTES_BEHIND } from '../../../../src/broker/server/arrival-time.ts'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'
 import { type Env, NetworkError } from '../../../../src/env/env.ts'

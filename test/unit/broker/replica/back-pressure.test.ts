@@ -6,7 +6,7 @@ import { producerCheckFamilies } from '../../../../src/broker/metrics/producer-c
 import {
   type GroupPosition,
   PartitionBacklog,
-} from '../../../../src/broker/replica/partition-backlog.ts'
+} from '../../../../src/broker/replica/backlog/partition-backlog.ts'
 import { commitOffsets } from '../../../../src/client/committed-offsets.ts'
 import { TransactionalProducer } from '../../../../src/client/transactional-producer.ts'
 import { ControllableClock } from '../../../../src/env/controllable/clock.ts'

@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, type FetchRequest, ZERO_UUID } from '#protocol'
-import type { PartitionFetched } from '../../../../src/broker/replica/fetch-response-builder.ts'
-import { FetchSession } from '../../../../src/broker/replica/fetch-session.ts'
-import { type FetchContext, FetchSessions } from '../../../../src/broker/replica/fetch-sessions.ts'
-import type { PartitionFetch } from '../../../../src/broker/replica/partition-fetch.ts'
+import type { PartitionFetched } from '../../../../src/broker/replica/fetch/fetch-response-builder.ts'
+import { FetchSession } from '../../../../src/broker/replica/fetch/fetch-session.ts'
+import {
+  type FetchContext,
+  FetchSessions,
+} from '../../../../src/broker/replica/fetch/fetch-sessions.ts'
+import type { PartitionFetch } from '../../../../src/broker/replica/fetch/partition-fetch.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
 import { SettlingClock } from '../../manual-clock.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode } from '#protocol'
 import { InternalTopicStore } from '../../../../src/broker/replica/internal-topic-store.ts'
-import { PendingAppend } from '../../../../src/broker/replica/pending-appends.ts'
+import { PendingAppend } from '../../../../src/broker/replica/produce/pending-appends.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { recompress } from '../../../../src/records/decompress.ts'
 import { codeOf } from '../../code-of.ts'

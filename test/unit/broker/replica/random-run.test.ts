@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { Log } from '../../../../src/broker/log/log.ts'
+import { RemoteReplicas } from '../../../../src/broker/replica/leader/remote-replicas.ts'
 import { Partition } from '../../../../src/broker/replica/partition.ts'
-import { RemoteReplicas } from '../../../../src/broker/replica/remote-replicas.ts'
 import { RandomRun } from './random-run.ts'
 
 const SEEDS = Array.from({ length: 12 }, (_, index) => index + 1)

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ErrorCode, KafkaError, type MetadataRecord } from '#protocol'
-import { AppendRequest } from '../../../../src/broker/replica/append-request.ts'
 import { ACKS_NONE, type Partition } from '../../../../src/broker/replica/partition.ts'
+import { AppendRequest } from '../../../../src/broker/replica/produce/append-request.ts'
 import { DiskError } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { codeOf } from '../../code-of.ts'

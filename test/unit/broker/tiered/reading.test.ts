@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 import { ErrorCode, type FetchResponsePartitionData } from '#protocol'
-import { Reading, UnreadTimes } from '../../../../src/broker/replica/unread-times.ts'
+import { Reading, UnreadTimes } from '../../../../src/broker/replica/backlog/unread-times.ts'
 import { readWhole } from '../../../../src/broker/tiered/reading/whole-log.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import type { Settings } from '../../../sim/broker.ts'

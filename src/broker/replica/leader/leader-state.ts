@@ -1,0 +1,265 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import type { TopicConfig } from '../../../config/topic-config.ts'
+import { DiskError } from '../../../env/env.ts'
+import { within } from '../../../env/pause.ts'
+import type { PartitionImage } from '../../metadata/image.ts'
+import { PendingAppends } from '../produce/pending-appends.ts'
+import type { FollowerIdentity, Replication } from '../replication.ts'
+import type { FollowerOffsets, FollowerState } from './follower-state.ts'
+import { type Completeness, type FetchedLog, LogComparison } from './log-comparison.ts'
+import type { LeaderPartition } from './remote-replicas.ts'
+import { RemoteReplicas } from './remote-replicas.ts'
+
+interface LedPartition extends LeaderPartition {
+  readonly config: TopicConfig
+  readonly isLeader: boolean
+  requireLeader(): void
+  followHighWatermark(offset: number): void
+}
+
+/** What a partition's leader knows of its replicas, and the deletions that wait for them. */
+export class LeaderState {
+  #replicas = 0
+  #inSyncReplicas = 0
+  /**
+   * The state of the followers. It exists only on a leader that has followers, so that partitions
+   * with one replica pay nothing for replication.
+   */
+  remote: RemoteReplicas | undefined
+  /**
+   * On a follower, the offset below which all replicas are compacted, as the leader last sent it.
+   */
+  toldCleanedOffset = -1
+  /** What this replica knows of its log, in any role. */
+  completeness: Completeness = 'complete'
+  /** Exists on a leader whose followers may have acknowledged records that it lacks. */
+  #comparison: LogComparison | undefined
+  #isTrimming = false
+  readonly awaitingDeletion = new PendingAppends()
+  readonly #replication: Replication
+  readonly #partition: LedPartition
+
+  constructor(replication: Replication, partition: LedPartition) {
+    this.#replication = replication
+    this.#partition = partition
+  }
+
+  /** Called at the start of a leader epoch. */
+  begin(image: PartitionImage): void {
+    this.end()
+    this.#replicas = countedReplicas(image)
+    this.#inSyncReplicas = image.inSyncReplicas.length
+    this.remote =
+      image.replicas.length === 1
+        ? undefined
+        : new RemoteReplicas(this.#replication, this.#partition, image)
+    if (this.remote === undefined || image.inSyncReplicas.length > 1) this.completeness = 'complete'
+    else if (image.recovering) this.completeness = 'unknown'
+    if (this.completeness === 'complete' && image.uncomparedReplicas.length === 0) return
+    this.#comparison = new LogComparison(
+      this.#replication,
+      this.#partition,
+      image,
+      this.completeness,
+    )
+    this.compare()
+  }
+
+  /** Called when this replica no longer leads in its epoch. */
+  end(): void {
+    this.remote = undefined
+    this.#comparison?.end()
+    this.#comparison = undefined
+  }
+
+  /** Called for new metadata in which this replica does not lead. */
+  follows({ inSyncReplicas, elr }: PartitionImage): void {
+    const { brokerId } = this.#replication
+    if (inSyncReplicas.includes(brokerId)) this.completeness = 'complete'
+    else if (!elr.includes(brokerId)) this.completeness = 'unknown'
+  }
+
+  /** Called for new metadata of the same epoch. */
+  update(image: PartitionImage): void {
+    this.#replicas = countedReplicas(image)
+    if (this.remote === undefined || image.replicas.length === 1) this.begin(image)
+    else this.remote.update(image)
+    if (this.#comparison !== undefined) this.#comparison.image = image
+  }
+
+  inSyncChanged(): void {
+    if (this.remote !== undefined) this.#inSyncReplicas = this.remote.inSync.length
+    this.#settleDeletions()
+  }
+  /** Followers in the committed ISR. Empty unless this replica leads. */
+  get inSyncFollowers(): readonly FollowerState[] {
+    const remote = this.remote
+    if (remote === undefined) return []
+    return remote.followers.filter(({ brokerId }) => remote.inSync.includes(brokerId))
+  }
+
+  /**
+   * True if the ISR has `min.insync.replicas` members, or all replicas if they are fewer (Kafka 4).
+   */
+  get hasEnoughInSync(): boolean {
+    if (this.remote?.hasEligibleOutsiders) return false
+    return (
+      this.#inSyncReplicas >=
+      Math.min(this.#partition.config['min.insync.replicas'], this.#replicas)
+    )
+  }
+
+  /**
+   * Reports whether no other broker can have become leader. While this broker is cut off from the
+   * controller, a new leader may exist whose records and commits are unknown here. As long as the
+   * followers keep fetching from this leader there is none, so the cluster serves clients without a
+   * controller, too.
+   */
+  get isSureToLead(): boolean {
+    const { isInTouch, hasYielded } = this.#replication
+    const remote = this.remote
+    if (remote === undefined) return true
+    if (remote.hasYielded || this.whenCompared !== undefined) return false
+    return isInTouch() || (!hasYielded() && remote.isFollowed)
+  }
+
+  /** Returns a promise to wait for if `isSureToLead` is false only until the lease is renewed. */
+  whenSure(): Promise<void> | undefined {
+    return this.isSureToLead ? undefined : this.#replication.whenLeaseRenewed()
+  }
+
+  /** True if this broker is sure to lead, or only waits for the renewal of its lease. */
+  get mayStillLead(): boolean {
+    return this.isSureToLead || this.#replication.whenLeaseRenewed() !== undefined
+  }
+
+  /**
+   * Returns UNKNOWN_LEADER_EPOCH for a broker that is not a replica, since newer metadata may make
+   * it one.
+   */
+  refusalOf(follower: FollowerIdentity): ErrorCode {
+    return this.remote?.find(follower.brokerId) === undefined
+      ? ErrorCode.UNKNOWN_LEADER_EPOCH
+      : ErrorCode.NONE
+  }
+
+  /** While this leader compares its log with the others, a promise that resolves afterwards. */
+  get whenCompared(): Promise<void> | undefined {
+    return this.#comparison?.pending
+  }
+
+  /**
+   * Compares a follower's log with this one, if there is a reason. Returns true if the fetch must be
+   * refused, so that the follower truncates nothing.
+   */
+  holdsBack({ brokerId, brokerEpoch }: FollowerIdentity, fetched: FetchedLog): boolean {
+    const follower = this.#comparison && this.remote?.find(brokerId)
+    if (follower === undefined) return false
+    const isHeld = this.#comparison?.report(brokerId, fetched) ?? false
+    if (isHeld) follower.heldBack(brokerEpoch)
+    this.compare()
+    return isHeld
+  }
+
+  /** Takes the next step of the comparison, if one is pending. */
+  compare(): void {
+    const [comparison, remote] = [this.#comparison, this.remote]
+    if (comparison?.pending === undefined || remote === undefined) return
+    if (remote.hasYielded || this.#isTrimming) return
+    const serve = () => {
+      if (comparison !== this.#comparison) return
+      comparison.end()
+      this.completeness = 'complete'
+      this.#partition.inSyncChanged()
+    }
+    const step = comparison.next()
+    if (step.type === 'serve') serve()
+    else if (step.type === 'record') remote.recordUncompared(step.uncompared, serve)
+    else if (step.type === 'trim') void this.#trim(step.logStartOffset)
+    else if (step.type === 'hand over') {
+      const follower = remote.find(step.brokerId)
+      const epoch = this.#replication.eligibleEpoch(step.brokerId, true) ?? -1
+      if (follower === undefined || epoch > follower.brokerEpoch) comparison.forget(step.brokerId)
+      else remote.handOver(follower)
+    }
+  }
+
+  /** Deletes what a follower has deleted. After a failure, the next fetch makes it try again. */
+  async #trim(offset: number): Promise<void> {
+    const partition = this.#partition
+    this.#isTrimming = true
+    try {
+      partition.followHighWatermark(offset)
+      await partition.log.advanceLogStart(offset)
+    } catch (error) {
+      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error
+    }
+    this.#isTrimming = false
+    if (partition.log.logStartOffset >= offset) this.compare()
+  }
+
+  /** Records a follower's fetch. Returns false if the broker is not a follower of the partition. */
+  fetchedBy(identity: FollowerIdentity, offsets: FollowerOffsets): boolean {
+    const remote = this.remote
+    const follower = remote?.find(identity.brokerId)
+    if (remote === undefined || follower === undefined) return false
+    follower.logStartOffset = offsets.logStartOffset
+    if (!this.awaitingDeletion.isEmpty) this.#settleDeletions()
+    remote.fetched(follower, identity, offsets)
+    return true
+  }
+
+  cleanedBy({ brokerId }: FollowerIdentity, offset: number): void {
+    const follower = this.remote?.find(brokerId)
+    if (follower !== undefined) follower.cleanedOffset = offset
+  }
+
+  /** The offset below which all replicas have compacted their logs. */
+  get cleanedByAll(): number {
+    if (!this.#partition.isLeader) return this.toldCleanedOffset
+    return this.remote?.cleanedOffset ?? Number.POSITIVE_INFINITY
+  }
+
+  /**
+   * Deletes the records before `offset`; -1 stands for the high watermark (KIP-107). Returns the
+   * new log start offset.
+   */
+  async deleteRecordsBefore(offset: number): Promise<number> {
+    const partition = this.#partition
+    partition.requireLeader()
+    const policy = partition.config['cleanup.policy']
+    if (policy.includes('compact') && !policy.includes('delete')) {
+      throw new KafkaError(ErrorCode.POLICY_VIOLATION, 'the topic is only compacted')
+    }
+    const before = offset === -1 ? partition.highWatermark : offset
+    if (before < 0 || before > partition.highWatermark) {
+      throw new KafkaError(ErrorCode.OFFSET_OUT_OF_RANGE)
+    }
+    // Repeats the call if the log has moved to another directory in the meantime.
+    while (before > partition.log.logStartOffset) await partition.log.advanceLogStart(before)
+    return partition.log.logStartOffset
+  }
+
+  /**
+   * Resolves when the records below `offset` are deleted on all in-sync replicas, since the next
+   * leader could otherwise bring them back. Rejects with REQUEST_TIMED_OUT after `timeoutMs`.
+   */
+  async whenDeletedBelow(offset: number, timeoutMs: number): Promise<void> {
+    this.#partition.requireLeader()
+    if (this.remote === undefined || this.remote.deletedUpTo >= offset) return
+    const deleted = this.awaitingDeletion.until(offset)
+    await within(this.#replication.clock, timeoutMs, deleted, () =>
+      Promise.reject(new KafkaError(ErrorCode.REQUEST_TIMED_OUT)),
+    )
+  }
+
+  #settleDeletions(): void {
+    const offset = this.remote?.deletedUpTo ?? Number.POSITIVE_INFINITY
+    this.awaitingDeletion.settleUpTo(offset, ErrorCode.NONE)
+  }
+}
+
+/** Counts the replicas without those being added, for which producers should not have to wait. */
+function countedReplicas({ replicas, addingReplicas }: PartitionImage): number {
+  return replicas.length - addingReplicas.length
+}

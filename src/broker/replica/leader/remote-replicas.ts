@@ -1,0 +1,442 @@
+import { ErrorCode, errorName } from '#protocol'
+import type { Log } from '../../log/log.ts'
+import type { PartitionImage } from '../../metadata/image.ts'
+import {
+  type PartitionAlteration,
+  type PartitionAltered,
+  RECOVERED,
+  RECOVERING,
+} from '../../metadata/partition-alteration.ts'
+import type { FollowerIdentity, Replication } from '../replication.ts'
+import { type FollowerOffsets, FollowerState } from './follower-state.ts'
+
+/** The partition as the state of its followers sees it. */
+export interface LeaderPartition {
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  readonly log: Log
+  readonly highWatermark: number
+  readonly leaderEpoch: number
+  readonly leaderEpochStartOffset: number
+  readonly hasEnoughInSync: boolean
+  readonly isComparing: boolean
+  inSyncChanged(): void
+}
+
+interface ProposalDetails extends Pick<PartitionAlteration, 'lacking' | 'uncompared'> {
+  /** Called if the controller accepts the proposal within this leader epoch. */
+  readonly onAccepted?: () => void
+}
+
+const SILENCE_MS = 500
+
+/**
+ * The followers of a partition that this broker leads, for one leader epoch: their progress, and
+ * which of them are in sync.
+ *
+ * | ISR         | meaning                                                                       |
+ * | ----------- | ----------------------------------------------------------------------------- |
+ * | `committed` | confirmed by the metadata or by a response of the controller                  |
+ * | `proposed`  | sent to the controller, one at a time; the high watermark waits for both ISRs |
+ *
+ * The controller may have applied a proposal whose response was lost. So a proposal is withdrawn
+ * only if the response says that it was not applied; after any other error it stands until the
+ * metadata settles it.
+ */
+export class RemoteReplicas {
+  #followers: FollowerState[] = []
+  #committed: readonly number[]
+  /**
+   * Eligible leader replicas: replicas outside the ISR that the controller may still elect
+   * (KIP-966).
+   */
+  #elr: readonly number[]
+  /**
+   * False between a response of the controller, which does not contain the ELR, and the metadata
+   * that follows it.
+   */
+  isElrKnown = true
+  #partitionEpoch: number
+  /** True after an unclean election: this leader may lack committed records. */
+  #isRecovering: boolean
+  #proposed: readonly number[] | undefined
+  /**
+   * True once another replica is to lead, or already does. It would never receive what clients
+   * write here from then on.
+   */
+  hasYielded = false
+  /**
+   * The time before which no ISR change is proposed. After a refusal, its cause may take a moment
+   * to reach this broker.
+   */
+  #silentUntilMs = Number.NEGATIVE_INFINITY
+  readonly #replication: Replication
+  readonly #partition: LeaderPartition
+
+  constructor(replication: Replication, partition: LeaderPartition, image: PartitionImage) {
+    this.#replication = replication
+    this.#partition = partition
+    this.#committed = image.inSyncReplicas
+    this.#elr = image.elr
+    this.#partitionEpoch = image.partitionEpoch
+    this.#isRecovering = image.recovering
+    this.#assign(image.replicas)
+  }
+
+  /** The committed ISR. A mere proposal does not affect producers. */
+  get inSync(): readonly number[] {
+    return this.#committed
+  }
+
+  /**
+   * True while the controller could elect replicas outside the ISR. It takes them for complete, so
+   * nothing may be acknowledged without them, even if the configuration of this broker has a lower
+   * `min.insync.replicas` than that of the controller.
+   */
+  get hasEligibleOutsiders(): boolean {
+    return this.#elr.length > 0
+  }
+
+  get followers(): readonly FollowerState[] {
+    return this.#followers
+  }
+
+  /**
+   * Applies metadata of the same leader epoch, which may be older than the controller's last
+   * response.
+   */
+  update(image: PartitionImage): void {
+    if (image.partitionEpoch < this.#partitionEpoch) return
+    // The controller's answer may have arrived first, but does not contain the ELR.
+    this.#elr = image.elr
+    this.isElrKnown = true
+    if (image.partitionEpoch === this.#partitionEpoch) return
+    this.#partitionEpoch = image.partitionEpoch
+    this.#isRecovering = image.recovering
+    this.#commit(image.inSyncReplicas)
+    this.hasYielded = false
+    this.#assign(image.replicas)
+  }
+
+  #commit(inSync: readonly number[]): void {
+    const nowMs = this.#replication.clock.monotonicMs()
+    for (const brokerId of inSync) {
+      if (!this.#committed.includes(brokerId)) this.find(brokerId)?.joined(nowMs)
+    }
+    this.#committed = inSync
+    this.#proposed = undefined
+  }
+
+  #assign(replicas: readonly number[]): void {
+    const nowMs = this.#replication.clock.monotonicMs()
+    this.#followers = replicas
+      .filter((brokerId) => brokerId !== this.#replication.brokerId)
+      .map(
+        (brokerId) =>
+          this.find(brokerId) ??
+          new FollowerState(brokerId, this.#committed.includes(brokerId), nowMs),
+      )
+  }
+
+  /**
+   * True if every replica that could be elected instead of this leader has fetched from it
+   * recently, so that none has been.
+   */
+  get isFollowed(): boolean {
+    const { clock, longestFetchPauseMs, wokeAtMs } = this.#replication
+    const sinceMs = Math.max(clock.monotonicMs() - longestFetchPauseMs(), wokeAtMs())
+    return this.#followers.every(
+      (follower) => !this.#isElectable(follower) || follower.hasFollowedSince(sinceMs),
+    )
+  }
+
+  #isElectable({ brokerId }: FollowerState): boolean {
+    return this.#committed.includes(brokerId) || this.#elr.includes(brokerId)
+  }
+
+  find(brokerId: number): FollowerState | undefined {
+    for (const follower of this.#followers) if (follower.brokerId === brokerId) return follower
+    return undefined
+  }
+
+  /**
+   * Returns the offset below which everything is durable on all replicas that count: the ISR, those
+   * about to join it, and those that could join. Otherwise the high watermark would keep moving
+   * away from a follower that has almost caught up.
+   */
+  committedUpTo(ownDurableOffset: number): number {
+    let offset = ownDurableOffset
+    for (const follower of this.#followers) {
+      if (follower.durableOffset < offset && this.#counts(follower)) offset = follower.durableOffset
+    }
+    return offset
+  }
+
+  /**
+   * Lowest log start offset of the followers that are in the ISR or about to join it. One of them
+   * will be the next leader.
+   */
+  get deletedUpTo(): number {
+    let offset = Number.POSITIVE_INFINITY
+    for (const { brokerId, logStartOffset } of this.#followers) {
+      const mayLead = this.#committed.includes(brokerId) || this.#proposed?.includes(brokerId)
+      if (mayLead) offset = Math.min(offset, logStartOffset)
+    }
+    return offset
+  }
+
+  /** The offset below which all replicas have compacted their logs, or -1. */
+  get cleanedOffset(): number {
+    let offset = this.#partition.log.compaction.cleanedOffset
+    for (const { cleanedOffset } of this.#followers) offset = Math.min(offset, cleanedOffset)
+    return offset
+  }
+
+  /** Reports whether the high watermark waits for this follower. */
+  waitsFor(brokerId: number): boolean {
+    const follower = this.find(brokerId)
+    return follower !== undefined && this.#counts(follower)
+  }
+
+  #counts(follower: FollowerState): boolean {
+    const { brokerId } = follower
+    if (this.#committed.includes(brokerId)) return true
+    if (this.#proposed?.includes(brokerId)) return true
+    const { clock, lagTimeMaxMs } = this.#replication
+    const { writtenOffset } = this.#partition.log
+    return (
+      this.#isEligible(follower) &&
+      follower.isCaughtUp(writtenOffset, clock.monotonicMs(), lagTimeMaxMs())
+    )
+  }
+
+  /**
+   * Reports whether the follower may join the ISR: the broker epoch that fetched is the registered
+   * one, and is neither fenced nor shutting down.
+   */
+  #isEligible({ brokerId, brokerEpoch }: FollowerState): boolean {
+    const isNeeded = !this.#partition.hasEnoughInSync
+    return brokerEpoch !== -1 && this.#replication.eligibleEpoch(brokerId, isNeeded) === brokerEpoch
+  }
+
+  /** Records a fetch, and proposes a change of the ISR if one is due. */
+  fetched(follower: FollowerState, identity: FollowerIdentity, offsets: FollowerOffsets): void {
+    const { log } = this.#partition
+    const nowMs = this.#replication.clock.monotonicMs()
+    follower.brokerEpoch = identity.brokerEpoch
+    follower.fetched(offsets, log.writtenOffset, nowMs)
+    // A follower that heals names no log start. The high watermark must not wait for it.
+    if (follower.logStartOffset === -1) follower.fellBack()
+    this.#reviewMembership(follower, nowMs)
+  }
+
+  /** Records that a follower has synced more of what it had at its last fetch. */
+  synced({ brokerId, brokerEpoch }: FollowerIdentity, durableOffset: number): void {
+    const follower = this.find(brokerId)
+    if (follower?.brokerEpoch !== brokerEpoch) return
+    if (durableOffset <= follower.durableOffset || durableOffset > follower.fetchOffset) return
+    follower.durableOffset = durableOffset
+    this.#reviewMembership(follower, this.#replication.clock.monotonicMs())
+  }
+
+  #reviewMembership(follower: FollowerState, nowMs: number): void {
+    if (this.#proposed !== undefined || nowMs < this.#silentUntilMs) return
+    const isMember = this.#committed.includes(follower.brokerId)
+    const mayLead = isMember || (this.isElrKnown && this.#isElectable(follower))
+    if (mayLead && follower.durableOffset < this.#partition.highWatermark) this.#expel(follower)
+    else if (!isMember && !this.#partition.isComparing && this.#mayJoin(follower)) {
+      this.#propose([...this.#committed, follower.brokerId])
+    }
+  }
+
+  get #mayPropose(): boolean {
+    const nowMs = this.#replication.clock.monotonicMs()
+    return this.#proposed === undefined && nowMs >= this.#silentUntilMs
+  }
+
+  /** Proposes that a follower with a longer log leads instead, if that is possible at the moment. */
+  handOver({ brokerId, brokerEpoch }: FollowerIdentity): void {
+    const { eligibleEpoch, events } = this.#replication
+    if (!this.#mayPropose || eligibleEpoch(brokerId, true) !== brokerEpoch) return
+    events.add('warn', this.#partition, { brokerId }, 'a replica has a longer log, and takes over')
+    this.hasYielded = true
+    this.#propose([brokerId], { lacking: this.#replication.brokerId })
+  }
+
+  /**
+   * Asks the controller to record the replicas without which this leader goes on. It answers with a
+   * new leader epoch. A controller of a release that records nothing leads to `onIgnored` instead.
+   */
+  recordUncompared(uncompared: readonly number[], onIgnored: () => void): void {
+    if (!this.#mayPropose) return
+    this.#replication.events.add(
+      'warn',
+      this.#partition,
+      { brokerIds: uncompared },
+      'this leader goes on without having compared its logs with all replicas',
+    )
+    this.#propose([...this.#committed], { uncompared, onAccepted: onIgnored })
+  }
+
+  /**
+   * Proposes to remove a replica that has lost records it had acknowledged. If it stayed while it
+   * catches up, it could be elected.
+   */
+  #expel(follower: FollowerState): void {
+    const { topic, index, highWatermark } = this.#partition
+    const { brokerId, durableOffset: logEndOffset } = follower
+    const fields = { topic, partition: index, brokerId, logEndOffset, highWatermark }
+    this.#replication.logger.error(fields, 'an eligible replica has lost committed records')
+    follower.fellBack()
+    const others = this.#committed.filter((member) => member !== brokerId)
+    this.#propose(others, { lacking: brokerId })
+  }
+
+  #mayJoin(follower: FollowerState): boolean {
+    const { highWatermark, leaderEpochStartOffset, log } = this.#partition
+    return (
+      follower.durableOffset >= highWatermark &&
+      follower.durableOffset >= leaderEpochStartOffset &&
+      follower.logStartOffset >= log.logStartOffset &&
+      this.#isEligible(follower)
+    )
+  }
+
+  /** Proposes to remove followers that have lagged too long from the ISR. */
+  expireLagging(): void {
+    if (this.#proposed !== undefined || this.#committed.length === 1) return
+    const { clock, lagTimeMaxMs } = this.#replication
+    const { writtenOffset } = this.#partition.log
+    const nowMs = clock.monotonicMs()
+    if (nowMs < this.#silentUntilMs) return
+    const maxMs = lagTimeMaxMs()
+    const staying = this.#committed.filter((brokerId) => {
+      const follower = this.find(brokerId)
+      return follower === undefined || follower.isCaughtUp(writtenOffset, nowMs, maxMs)
+    })
+    if (staying.length === this.#committed.length) return
+    const brokerIds = this.#committed.filter((brokerId) => !staying.includes(brokerId))
+    const fields = { brokerIds, lagTimeMaxMs: maxMs }
+    this.#replication.events.add('warn', this.#partition, fields, 'followers have fallen behind')
+    this.#propose(staying)
+  }
+
+  /** The other replicas that have all committed records, and that the controller would elect. */
+  get successors(): number[] {
+    const { brokerId, eligibleEpoch } = this.#replication
+    return [...this.#committed, ...this.#elr].filter(
+      (id) => id !== brokerId && eligibleEpoch(id) !== undefined,
+    )
+  }
+
+  /**
+   * Proposes that one of the successors leads, because the log of this leader has failed or is
+   * damaged, or they cannot reach it. Returns false if that is not possible at the moment.
+   */
+  leave(): boolean {
+    const { brokerId } = this.#replication
+    if (!this.#mayPropose || this.successors.length === 0) return false
+    const others = this.#committed.filter((member) => member !== brokerId)
+    this.#propose(others, { lacking: brokerId })
+    return true
+  }
+
+  #propose(inSync: readonly number[], details: ProposalDetails = {}): void {
+    const { topic, index } = this.#partition
+    this.#proposed = inSync
+    const fields = { topic, partition: index, from: this.#committed, to: inSync }
+    this.#replication.logger.debug(fields, 'ISR change proposed')
+    this.#submit(inSync, details)
+  }
+
+  #submit(inSync: readonly number[], details: ProposalDetails): void {
+    const { lacking, uncompared, onAccepted } = details
+    const { brokerId, isrChanges, eligibleEpoch } = this.#replication
+    const { topicId, index, leaderEpoch } = this.#partition
+    const isWanted = () => this.#proposed === inSync && this.#partition.leaderEpoch === leaderEpoch
+    isrChanges.submit({
+      alteration: {
+        topicId,
+        index,
+        leaderEpoch,
+        partitionEpoch: this.#partitionEpoch,
+        newIsr: inSync.map((member) => ({
+          brokerId: member,
+          brokerEpoch:
+            (member === brokerId ? eligibleEpoch(member) : this.find(member)?.brokerEpoch) ?? -1,
+        })),
+        recoveryState: this.#isRecovering && this.#partition.isComparing ? RECOVERING : RECOVERED,
+        lacking,
+        uncompared,
+      },
+      isWanted,
+      onResponse: (altered) => {
+        if (!isWanted()) return
+        this.#handleResponse(altered, () => this.#submit(inSync, details))
+        if (altered.errorCode === ErrorCode.NONE) onAccepted?.()
+      },
+    })
+  }
+
+  #handleResponse(altered: PartitionAltered, submitAgain: () => void): void {
+    const { errorCode, leaderEpoch, partitionEpoch, inSyncReplicas } = altered
+    const { topic, index } = this.#partition
+    if (errorCode === ErrorCode.NONE) {
+      if (leaderEpoch !== this.#partition.leaderEpoch || partitionEpoch < this.#partitionEpoch) {
+        return
+      }
+      this.isElrKnown &&= partitionEpoch === this.#partitionEpoch
+      this.#partitionEpoch = partitionEpoch
+      this.#isRecovering = false
+      this.#commit(inSyncReplicas)
+      this.#partition.inSyncChanged()
+      return
+    }
+    const { logger, events, brokerId } = this.#replication
+    if (errorCode === ErrorCode.NEW_LEADER_ELECTED) {
+      // The change was made, and has completed a reassignment, for instance. The metadata will
+      // follow.
+      this.hasYielded = altered.leaderId !== brokerId
+      const fields = { leaderId: altered.leaderId }
+      if (this.#partition.isComparing) return
+      events.add('info', this.#partition, fields, 'an ISR change has led to a new leader')
+      return
+    }
+    // The topic has been deleted. The metadata will follow.
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_ID) return
+    logger.debug({ topic, partition: index, errorCode }, 'the controller rejected an ISR change')
+    // It is normal that a proposal crosses a change by the controller, as when a broker stops.
+    const level = isDefinite(errorCode) || isToldByMetadata(errorCode) ? 'info' : 'warn'
+    const cause = { error: errorName(errorCode) }
+    events.add(level, this.#partition, cause, 'the controller rejected an ISR change')
+    if (isDefinite(errorCode)) {
+      this.#proposed = undefined
+      this.hasYielded = false
+      this.#silentUntilMs = this.#replication.clock.monotonicMs() + SILENCE_MS
+      this.#partition.inSyncChanged()
+    } else if (!isToldByMetadata(errorCode)) {
+      this.#replication.clock.after(SILENCE_MS, submitAgain)
+    }
+  }
+}
+
+/** Reports whether the error means that the proposal was certainly not applied. */
+function isDefinite(errorCode: ErrorCode): boolean {
+  return (
+    errorCode === ErrorCode.INELIGIBLE_REPLICA || errorCode === ErrorCode.OPERATION_NOT_ATTEMPTED
+  )
+}
+
+/**
+ * Reports whether the error means that the partition has changed, so that new metadata will follow.
+ * After any other error the proposal is sent again.
+ */
+function isToldByMetadata(errorCode: ErrorCode): boolean {
+  return (
+    errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ||
+    errorCode === ErrorCode.FENCED_LEADER_EPOCH ||
+    errorCode === ErrorCode.INVALID_UPDATE_VERSION ||
+    errorCode === ErrorCode.INVALID_REQUEST
+  )
+}
