@@ -1,5 +1,5 @@
 import type { TestProject } from 'vitest/node'
-import { startServer } from '../servers/server.ts'
+import { startServer } from '../servers/start-server.ts'
 
 declare module 'vitest' {
   export interface ProvidedContext {

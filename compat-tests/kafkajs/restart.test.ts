@@ -1,6 +1,7 @@
 import { ConfigResourceTypes, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { type Server, startServer } from '../servers/server.ts'
+import type { Server } from '../servers/server.ts'
+import { startServer } from '../servers/start-server.ts'
 import { until } from '../servers/until.ts'
 import { createTopic, fresh, newKafka, openAdmin, openConsumer, openProducer } from './clients.ts'
 import { Inbox, listen, numbered, readFromBeginning } from './inbox.ts'

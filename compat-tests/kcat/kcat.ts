@@ -9,7 +9,8 @@ import { check, print } from '../runner/check.ts'
 import { Command, type CommandOptions, run } from '../runner/command.ts'
 import { kcat, requireProgram } from '../runner/toolchains.ts'
 import { accessProfile } from '../servers/nodes.ts'
-import { canBeKilled, startServer } from '../servers/server.ts'
+import { canBeKilled } from '../servers/server.ts'
+import { startServer } from '../servers/start-server.ts'
 import { until } from '../servers/until.ts'
 
 /** kcat with the librdkafka of the distribution. */

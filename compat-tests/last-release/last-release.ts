@@ -10,7 +10,7 @@ import { pathToFileURL } from 'node:url'
 import { stepsOf } from '../../test/docs/steps.ts'
 import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
-import type { Suite } from '../runner/suites.ts'
+import type { Suite } from '../runner/suite.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { lastRelease, releaseWithTodaysPackage } from './checkout.ts'
 

@@ -9,7 +9,7 @@ import { check, print } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { clientJars, compatFolder, kafkaVersion, python } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
-import { startServer } from '../servers/server.ts'
+import { startServer } from '../servers/start-server.ts'
 
 print({ client: 'the programs of docs/clients.md', version: '' })
 const folder = mkdtempSync(join(tmpdir(), 'ottla-clients-'))

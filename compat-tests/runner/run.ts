@@ -11,7 +11,7 @@ import { readChoice, refuse } from './choice.ts'
 import { RESULT_FILES, record, type SuiteResult } from './results.ts'
 import { failure, runSuite } from './run-suite.ts'
 import { inLanes } from './schedule.ts'
-import type { Program, Suite } from './suites.ts'
+import type { Program, Suite } from './suite.ts'
 import { ToolchainMissing, toolsFolder } from './toolchains.ts'
 
 const say = (line: string) => process.stdout.write(`${line}\n`)

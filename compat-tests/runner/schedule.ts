@@ -1,6 +1,6 @@
 // Which suites run at the same time.
 import { readResults } from './results.ts'
-import type { Suite } from './suites.ts'
+import type { Suite } from './suite.ts'
 
 type Scheduled = Pick<Suite, 'name' | 'lane' | 'limitMs'>
 

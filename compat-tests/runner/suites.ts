@@ -3,6 +3,7 @@ import { dockerCompose } from '../compose-config/toolchain.ts'
 import { kafkaConnectPy } from '../connect-api/toolchain.ts'
 import { image, olderImage } from '../containers/images.ts'
 import { javaOptions } from '../containers/manual.ts'
+import { containerImage, containerJars, containerModules } from '../containers/toolchain.ts'
 import { eventHubsGo, eventHubsJava, eventHubsPython } from '../event-hubs/toolchain.ts'
 import { flinkClassPath } from '../flink/toolchain.ts'
 import { nodeSdks, pythonSdk } from '../iot-hub/toolchain.ts'
@@ -22,15 +23,13 @@ import { weed } from '../servers/seaweed.ts'
 import { target } from '../servers/server.ts'
 import { kafkaStoreJars } from '../servers/tiered-kafka.ts'
 import { springRepository } from '../spring/toolchain.ts'
-import { ownSuites } from './own-suites.ts'
+import type { Program, Suite } from './suite.ts'
+import { testSuites } from './test-suites.ts'
 import {
   avroJars,
   chromium,
   clientJars,
   compatFolder,
-  containerImage,
-  containerJars,
-  containerModules,
   goProgram,
   helm,
   iptables,
@@ -52,35 +51,6 @@ import {
   ToolchainMissing,
   zooKeeperJars,
 } from './toolchains.ts'
-
-export interface Program {
-  readonly command: string
-  readonly parameters: readonly string[]
-  /** A variable that is undefined here is not inherited. */
-  readonly environment?: Readonly<Record<string, string | undefined>>
-}
-
-export interface Suite {
-  readonly name: string
-  readonly what: string
-  /** The suite counts as hung if none of its checks passes for this long. */
-  readonly limitMs: number
-  /** True for suites that start their own brokers; the others get an address. */
-  readonly ownBroker: boolean
-  /** True for suites whose broker also has a Schema Registry. They get its URL. */
-  readonly schemaRegistry?: boolean
-  /**
-   * A suite that keeps the processors `busy` starts beside three that are mostly `waiting`. Only for
-   * suites with deadlines that hold on a loaded machine, and whose ports come from `freePort`. A
-   * suite without a lane runs alone.
-   */
-  readonly lane?: 'busy' | 'waiting'
-  /**
-   * Installs what the suite needs. Throws `ToolchainMissing` if that is not possible on this
-   * machine.
-   */
-  prepare(): Program
-}
 
 const minutes = (count: number) => count * 60_000
 const SHORT_LIVED = ['-Xmx512m', ...SHORT_LIVED_JVM]
@@ -1171,5 +1141,5 @@ export const suites: readonly Suite[] = [
     ownBroker: false,
     prepare: () => ({ command: rustProgram(), parameters: [] }),
   },
-  ...ownSuites,
+  ...testSuites,
 ]

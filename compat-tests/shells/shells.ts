@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { check, print } from '../runner/check.ts'
 import { requireProgram, shell } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
-import { startServer } from '../servers/server.ts'
+import { startServer } from '../servers/start-server.ts'
 import { until } from '../servers/until.ts'
 
 /** `ottla completion` in the real shells: keys go to a terminal, and the result is what runs. */

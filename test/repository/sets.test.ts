@@ -3,8 +3,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, expect, it } from 'vitest'
-import { ownSuites } from '../../compat-tests/runner/own-suites.ts'
 import { TEST_GROUPS } from '../../compat-tests/runner/test-groups.ts'
+import { testSuites } from '../../compat-tests/runner/test-suites.ts'
 import { SETS } from '../sets.ts'
 import { root, sourcesBelow } from './sources.ts'
 
@@ -53,7 +53,9 @@ it('CI runs all sets', () => {
   expect(script).toContain('npm run test:release')
   const loaded = /--mode '([\w,]+)'/.exec(script)![1]!
   expect(['release', ...loaded.split(',')].sort()).toEqual(Object.keys(SETS).sort())
-  const programs = ownSuites.filter(({ name }) => name in TEST_GROUPS).map((each) => each.prepare())
+  const programs = testSuites
+    .filter(({ name }) => name in TEST_GROUPS)
+    .map((each) => each.prepare())
   for (const { parameters } of programs) expect(parameters).toContain(`--mode=${loaded}`)
   const long = loaded.split(',').flatMap((name) => sets.get(name)!)
   const groups = programs.map(({ parameters }) => long.filter((path) => parameters.includes(path)))

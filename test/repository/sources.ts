@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs'
-import { join, relative, sep } from 'node:path'
+import { join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -12,15 +12,13 @@ export interface SourceFile {
 
 /** Returns all TypeScript files below `folder`, except generated and downloaded ones. */
 export function sourcesBelow(folder: string): SourceFile[] {
-  const sources: SourceFile[] = []
-  for (const entry of readdirSync(join(root, folder), { withFileTypes: true, recursive: true })) {
-    const path = join(entry.parentPath, entry.name)
-    if (!entry.isFile() || !/\.tsx?$/.test(path)) continue
-    const relativePath = relative(root, path).split(sep).join('/')
-    if (/(^|\/)(generated|node_modules|\.tools)\//.test(relativePath)) continue
-    sources.push({ path: relativePath, text: readFileSync(path, 'utf8') })
-  }
-  return sources
+  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
+    if (['generated', 'node_modules', '.tools'].includes(entry.name)) return []
+    const path = posix.join(folder, entry.name)
+    if (entry.isDirectory()) return sourcesBelow(path)
+    const isSource = entry.isFile() && /\.tsx?$/.test(path)
+    return isSource ? [{ path, text: readFileSync(join(root, path), 'utf8') }] : []
+  })
 }
 
 /**

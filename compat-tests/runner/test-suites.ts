@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { sourcesBelow } from '../../test/repository/sources.ts'
 import { headCommit } from './checkout.ts'
-import type { Suite } from './suites.ts'
+import type { Suite } from './suite.ts'
 import { TEST_GROUPS, testGroupOf } from './test-groups.ts'
 import { compatFolder } from './toolchains.ts'
 
@@ -62,7 +62,7 @@ const FROM_GIT = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT &&
   compat-tests/install git "$folder" &&
   OTTLA_MAIN=$folder/node_modules/ottla/dist/main.js compat-tests/run --strict confluent`
 
-export const ownSuites: readonly Suite[] = [
+export const testSuites: readonly Suite[] = [
   ...Object.entries(TEST_GROUPS).map(([name, starts]) => tests(name, starts)),
   simulation('broker', 'one broker', '--seeds 8 --duration 6000'),
   simulation('cluster', 'a cluster', '--cluster --seeds 8 --duration 6000'),
