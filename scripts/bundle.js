@@ -432,9 +432,10 @@ writeFileSync(
   index(['connectBroker', 'startBroker', 'startCluster'], buildId),
 )
 chmodSync(`${root}/dist/main.js`, 0o755)
-// The package is an ES module; without this file, Node would treat the bundles as ES modules too.
-writeFileSync(`${root}/dist/package.json`, '{ "type": "commonjs" }\n')
 requireAllModules()
+// The package is an ES module; without this file, Node would treat the bundles as ES modules too.
+// It comes last, since entries/prepare.js takes it for the mark of a complete build.
+writeFileSync(`${root}/dist/package.json`, '{ "type": "commonjs" }\n')
 
 /** The last line never runs: it declares the exported names for Node's ES module loader. */
 function index(names, build) {

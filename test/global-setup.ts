@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { TestProject } from 'vitest/node'
-import { buildIfOutdated } from './build.ts'
+import { buildIfOutdated } from '../scripts/entries/prepare.js'
 
 declare module 'vitest' {
   interface ProvidedContext {
@@ -12,6 +12,7 @@ declare module 'vitest' {
 }
 
 export default function setup(project: TestProject): () => void {
+  // Even the sources start their worker processes and threads from `dist/`.
   buildIfOutdated(project.config.root)
   const folder = mkdtempSync(join(tmpdir(), 'ottla-tests-'))
   project.provide('sharedFolder', folder)

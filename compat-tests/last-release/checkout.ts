@@ -32,6 +32,7 @@ export function releaseWithTodaysPackage(commit: string): string {
   const today = join(ottlaMain, '../..')
   const manifest = JSON.parse(readFileSync(join(today, 'package.json'), 'utf8'))
   // The suites of a release may pack with scripts, which would replace today's build.
+  manifest.scripts.prepare = undefined
   manifest.scripts.prepack = undefined
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest))
   // Other suites are writing to the cache.

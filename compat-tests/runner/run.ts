@@ -2,7 +2,7 @@ import '../../test/instance-list.ts'
 import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { buildIfOutdated } from '../../test/build.ts'
+import { buildIfOutdated } from '../../scripts/entries/prepare.js'
 import { isSecured, nodeCount } from '../servers/nodes.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { target } from '../servers/server.ts'
@@ -44,7 +44,7 @@ if (flags.list) {
   process.exit(0)
 }
 if (chosen.length === 0) {
-  say('no suite guards a file that has changed')
+  say(`no suite ${flags.own ? 'owns' : 'guards'} a file that has changed`)
   process.exit(0)
 }
 

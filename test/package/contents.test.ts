@@ -305,10 +305,11 @@ describe.each(INSTALLS)('the package, installed $how', { timeout: TIMEOUT_MS }, 
     expect(code.filter((name) => !used.includes(name) && !name.startsWith('part-'))).toEqual([])
   })
 
-  it('gets no warning from npm', () => {
+  it('gets no warning from npm, except for the script that builds it from git', () => {
+    const warnings = readFileSync(project.path('warnings.txt'), 'utf8')
     // Other warnings are about the settings of this machine.
-    expect(readFileSync(project.path('warnings.txt'), 'utf8')).not.toMatch(
-      /ottla@|install-scripts|deprecated|EBADENGINE|ERESOLVE/,
+    expect(warnings.replace(/ottla@\S+ \(prepare: [^;)]*\)/, '')).not.toMatch(
+      /ottla@|install-scripts +\S+@|deprecated|EBADENGINE|ERESOLVE/,
     )
   })
 

@@ -3,6 +3,7 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   realpathSync,
   rmSync,
   symlinkSync,
@@ -12,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { root } from '../repository/sources.ts'
+import { npm } from './pack.ts'
 
 /** Returns a copy of the package as an installer leaves it if it runs no script. */
 function unbuilt() {
@@ -28,11 +30,30 @@ function unbuilt() {
 it.each([
   ['the command', ['scripts/entries/main.js']],
   ['an import', ['--input-type=module', '-e', "import { startBroker } from 'ottla'"]],
-  ['the script postprepare', ['scripts/entries/not-built.js']],
+  ['the script prepare', ['scripts/entries/prepare.js']],
 ])('%s says what to do if the package is not built', (_what, words) => {
   const { status, stderr } = unbuilt().node(...words)
   expect(stderr).toMatch(/Ottla is not built.*install the \.tgz file/s)
   expect(status).toBe(1)
+})
+
+it('npm pack builds only if a source has changed, and prints only the name of its file', async () => {
+  const { folder } = unbuilt()
+  const inFolder = (path: string) => join(folder, path)
+  for (const name of ['src', 'protocol', 'dist', 'node_modules/tsx']) {
+    mkdirSync(inFolder(name), { recursive: true })
+  }
+  const manifest = JSON.parse(readFileSync(inFolder('package.json'), 'utf8'))
+  manifest.scripts.build = 'echo building && echo {} > dist/package.json'
+  writeFileSync(inFolder('package.json'), JSON.stringify(manifest))
+  const countBuilds = async () => {
+    const { stdout, stderr } = await npm(folder, 'pack', '--silent', '--foreground-scripts')
+    expect(stdout.trim()).toBe(`ottla-${manifest.version}.tgz`)
+    return stderr.split('building').length - 1
+  }
+  expect([await countBuilds(), await countBuilds()]).toEqual([1, 0])
+  writeFileSync(inFolder('src/new.ts'), '')
+  expect(await countBuilds()).toBe(1)
 })
 
 it.runIf(process.platform !== 'win32')(
