@@ -12,7 +12,9 @@ print({ client: 'container image', version: '' })
 await codecs()
 await ottlaContainer()
 await init()
-await sql()
-await contracts()
-await recipes()
-await severalNodes()
+if (!process.argv.includes('--part')) {
+  await sql()
+  await contracts()
+  await recipes()
+  await severalNodes()
+}

@@ -1,14 +1,14 @@
 // What git says about this checkout.
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
-import type { Changes, Committed } from './plan.ts'
+import type { Committed } from './plan.ts'
 import { RESULT_FILES } from './results.ts'
 import { compatFolder } from './toolchains.ts'
 
 export const root = join(compatFolder, '..')
 
 function gitIn(cwd: string, ...words: string[]): string {
-  return execFileSync('git', words, { cwd, encoding: 'utf8', stdio: 'pipe' })
+  return execFileSync('git', words, { cwd, encoding: 'utf8', stdio: 'pipe', maxBuffer: 1 << 28 })
 }
 
 const git = (...words: string[]) => gitIn(root, ...words)
@@ -39,19 +39,24 @@ export function changedSince(revision: string): string[] | undefined {
 /** Reads what a plan depends on. Files that are not committed do not count. */
 export function readCommitted(names: readonly string[], clone = root): Committed {
   const ask = (...words: string[]) => gitIn(clone, ...words).trim()
-  const changesAfter = (commit: string): Changes | undefined => {
+  const ageOf = (commit: string): number | undefined => {
     try {
       // A commit that was rebased away is still in one clone, but in no other.
       ask('merge-base', '--is-ancestor', commit, 'HEAD')
     } catch {
       return undefined
     }
-    const files = ask('diff', '--name-only', '--no-renames', '-z', commit, 'HEAD').split('\0')
-    const commits = Number(ask('rev-list', '--count', `${commit}..HEAD`))
-    return { commits, files: files.slice(0, -1) }
+    return Number(ask('rev-list', '--count', `${commit}..HEAD`))
   }
   const results: Committed['results'] = JSON.parse(ask('show', `HEAD:${RESULT_FILES[0]}`))
   const recorded = new Set(Object.values(results).map(({ commit }) => commit))
-  const changes = new Map([...recorded].map((commit) => [commit, changesAfter(commit)]))
-  return { head: ask('rev-parse', 'HEAD'), names, results, changes }
+  const ages = new Map([...recorded].map((commit) => [commit, ageOf(commit)]))
+  const count = Math.max(1, ...[...ages.values()].map((age) => age ?? 0))
+  // With this order, the commits of a merged branch come before those of main.
+  const log = ['log', '--topo-order', `-${count}`, '--format=%x00', '--name-only', '--no-renames']
+  const commits = ask(...log)
+    .split('\0')
+    .slice(1)
+  const history = commits.map((files) => files.split('\n').filter((path) => path !== ''))
+  return { head: ask('rev-parse', 'HEAD'), names, results, history, ages }
 }

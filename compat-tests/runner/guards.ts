@@ -1,7 +1,7 @@
 // The files that each suite guards. `.ci/run` and `compat-tests/run --changed REV` choose a suite if
 // one of them has changed. Each entry is the start of a path: a folder, a file, or the names of
-// several files. A suite of `test-groups.ts` also guards its own part of `test/`.
-import { testGroupOf } from './test-groups.ts'
+// several files. A suite also guards the files that it owns by `own-suites.ts`.
+import { ownSuitesOf } from './own-suites.ts'
 
 const below = (folder: string, ...entries: string[]) => entries.map((entry) => `${folder}/${entry}`)
 const broker = (...entries: string[]) => below('src/broker', ...entries)
@@ -52,11 +52,28 @@ const BUCKET = [...broker('tiered/'), 'src/env/node/stores/', ...own('servers/se
 const MIRROR = ['src/mirror/', ...broker('mirror/'), 'src/cli/tools/mirror/', ...own('mirror/')]
 const RELEASE = [...PACKAGE, 'test/releases/', ...own('last-release/')]
 const LOG = [...broker('log/'), 'src/records/']
-const CRASHES = [...LOG, ...REPLICATION, ...broker('tiered/'), 'test/sim/']
-const SIMULATED = ['src/broker/', 'test/sim/']
+const SIMULATION = ['src/env/scheduler.ts', 'test/sim/']
+const CRASHES = [...LOG, ...REPLICATION, ...broker('tiered/'), ...SIMULATION]
+const SIMULATED = ['src/broker/', ...SIMULATION]
 const SERVICES = below('src', 'services/', 'client/', 'launch/')
 const GATEWAYS = below('src', 'gateways/', 'http/', 'client/')
 const REAL_FILES = [...LOG, 'src/env/node/', 'test/disk/']
+const LIKE = [
+  ...below('src/config', 'keys/', 'like/'),
+  ...GROUPS,
+  ...broker('api/', 'txn/', 'controller/'),
+  ...own('like/'),
+]
+const SPRING = [
+  'docs/guides/spring.md',
+  'deploy/maven/',
+  'examples/spring/',
+  'src/cli/commands/',
+  'src/embed/admin-',
+  ...own('spring/'),
+]
+const RUNTIMES = [...PACKAGE, 'src/env/node/', 'src/embed/runners/', ...own('runtimes/')]
+const OPTIONS = below('src', 'cli/', 'config/', 'embed/', 'launch/')
 
 export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   kafkajs: [
@@ -65,6 +82,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
     ...own('runner/', 'servers/'),
   ],
   'kafkajs-node24': ['src/env/node/', ...PACKAGE, ...own('kafkajs/')],
+  'kafkajs-node26': ['src/env/node/', ...PACKAGE, ...own('kafkajs/')],
   kcat: [...CLIENT, ...own('kcat/')],
   confluent: PYTHON,
   aiokafka: PYTHON,
@@ -79,16 +97,15 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   share: [...broker('share/', 'group/share/', 'api/'), ...own('java/ShareChecks.java')],
   'streams-groups': [...broker('group/streams/', 'api/'), ...own('java/StreamsChecks.java')],
   'kafka-tests': KAFKA_TESTS,
+  'kafka-tests-part': KAFKA_TESTS,
+  'kafka-tests-tools-part': KAFKA_TESTS,
   'kafka-tests-tools': KAFKA_TESTS,
-  like: [
-    ...below('src/config', 'keys/', 'like/'),
-    ...GROUPS,
-    ...broker('api/', 'txn/', 'controller/'),
-    ...own('like/'),
-  ],
+  like: LIKE,
+  'like-part': LIKE,
   codecs: CODECS,
   'codecs-node22': CODECS,
   'codecs-node24': CODECS,
+  'codecs-node26': CODECS,
   security: ['src/security/', ...broker('server/', 'api/authorization/'), ...own('security/')],
   console: [...broker('api/'), ...own('java/console.ts', 'java/java-tool.ts', 'java/Tools.java')],
   tools: ['src/cli/tools/kafka/', ...own('java/same-output.ts', 'java/java-tool.ts')],
@@ -130,19 +147,15 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   chaos: [...CHAOS, ...own('chaos/', 'go/chaos/')],
   redelivery: [...CHAOS, ...own('chaos/', 'go/chaos/', 'rust/')],
   bugs: [...CHAOS, ...own('bugs/')],
-  runtimes: [...PACKAGE, 'src/env/node/', 'src/embed/runners/', ...own('runtimes/')],
+  runtimes: RUNTIMES,
+  'runtimes-part': RUNTIMES,
+  'runtimes-node26': [...RUNTIMES, 'README.md'],
   'node-apps': ['src/embed/', 'examples/nestjs/', 'docs/clients.md', ...own('node-apps/')],
   manual: ['docs/clients.md', ...own('manual/')],
   orders: ['examples/orders/', 'src/embed/', 'src/launch/', ...own('orders/')],
   'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/', ...own('replace-kafka/')],
-  spring: [
-    'docs/guides/spring.md',
-    'deploy/maven/',
-    'examples/spring/',
-    'src/cli/commands/',
-    'src/embed/admin-',
-    ...own('spring/'),
-  ],
+  spring: SPRING,
+  'spring-part': SPRING,
   ledger: ['examples/ledger/', ...broker('log/keys/'), 'src/gateways/http/', ...own('ledger/')],
   fraud: ['examples/fraud/', 'src/services/sql/', 'src/services/webhooks/', ...own('fraud/')],
   sensors: ['examples/sensors/', 'src/gateways/mqtt/', ...own('sensors/')],
@@ -153,6 +166,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'release-kafkajs': [...CLIENT, ...RELEASE],
   'release-examples': [...below('src', 'cli/', 'embed/', 'gateways/', 'services/'), ...RELEASE],
   containers: [...IMAGE, 'docs/containers.md'],
+  'containers-part': IMAGE,
   'containers-node': IMAGE,
   'containers-java': [...IMAGE, 'docs/containers.md'],
   'containers-python': IMAGE,
@@ -210,12 +224,15 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'tests-operator': [...REPLICATION, 'src/cli/', 'docs/operating/'],
   'tests-hostile': [...CLIENT, ...SERVICES, ...GATEWAYS, 'src/security/', 'src/embed/admin-'],
   'tests-cli': [...below('src', 'cli/', 'config/', 'embed/', 'launch/'), ...PACKAGE],
+  'tests-import-restore': [...LOG, ...broker('backup/')],
   'tests-tools': below('src', 'cli/tools/', 'cli/restore/', 'client/'),
-  'tests-options': below('src', 'cli/', 'config/', 'embed/', 'launch/'),
+  'tests-options': OPTIONS,
+  'tests-options-part': OPTIONS,
   'tests-embed': ['src/embed/', 'src/launch/', ...PACKAGE],
   'tests-docs': ['README.md', 'docs/', 'examples/', 'src/cli/', 'src/embed/', ...PACKAGE],
   'tests-mirror': ['src/mirror/', ...broker('mirror/'), 'src/client/'],
   'tests-services': SERVICES,
+  'tests-console': SERVICES,
   'tests-year': [...SERVICES, ...GATEWAYS],
   'tests-connect': [...WORKERS, 'src/services/connect/'],
   'tests-sql': below('src/services', 'sql/', 'tables/', 'jobs/', 'state/'),
@@ -239,6 +256,9 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'disk-kill': REAL_FILES,
   'disk-full': REAL_FILES,
   'from-git': [...PACKAGE, ...own('install')],
+  'from-git-global': [...PACKAGE, ...own('runtimes/')],
+  'from-git-node26': [...PACKAGE, ...own('runtimes/')],
+  'npm-test-node26': [...PACKAGE, 'src/env/node/', 'test/native/', 'test/vitest.config.ts'],
   'go-vet': [
     ...own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
     'bench/clients/franz-go/',
@@ -248,7 +268,8 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
 export function isGuarding(suite: string, path: string): boolean {
   if (path.endsWith('/README.md') && !path.startsWith('examples/')) return false
   return (
-    testGroupOf(path) === suite || (GUARDS[suite] ?? []).some((start) => path.startsWith(start))
+    ownSuitesOf(path).includes(suite) ||
+    (GUARDS[suite] ?? []).some((start) => path.startsWith(start))
   )
 }
 

@@ -1,12 +1,13 @@
 // Which suites a run of `.ci/run` has. The plan depends on nothing but what is committed.
 import { createHash } from 'node:crypto'
 import { isGuarding } from './guards.ts'
+import { ownSuitesOf } from './own-suites.ts'
 import type { Recorded } from './results.ts'
 
 /** kafkajs, librdkafka and Java. These also run if `compat-tests/run` is given no choice. */
 export const EVERY_RUN: readonly string[] = ['kafkajs', 'confluent', 'java-4.4.0']
 /** These run whenever a file that they guard has changed, whatever the budget says. */
-export const ON_EVERY_CHANGE: readonly string[] = ['tests-enumeration', 'sim-power-cuts']
+export const ON_EVERY_CHANGE = ['tests-enumeration', 'sim-power-cuts', 'tests-sim-bad-disk']
 
 /** For the sum of all suites but those of every run. */
 export const BUDGET_SECONDS = 600
@@ -20,33 +21,33 @@ const INSTALLATION_SECONDS: readonly (readonly [RegExp, number])[] = [
   [/^(tests|sim|disk)-/, 0],
   [/^containers-(go|rust)$/, 540],
   [/^containers/, 400],
-  [/^(go-vet|redelivery|confluent-rust|node-apps|spring)$/, 270],
+  [/^(go-vet|redelivery|confluent-rust|node-apps|spring.*)$/, 270],
   [/-go$|^(sarama|chaos|manual)$/, 150],
   [/^/, 45],
 ]
-
-/** What has been committed after some commit. */
-export interface Changes {
-  readonly commits: number
-  readonly files: readonly string[]
-}
 
 export interface Committed {
   readonly head: string
   readonly names: readonly string[]
   readonly results: Readonly<Record<string, Recorded>>
-  /** By recorded commit. One that is not in the history of `head` has none. */
-  readonly changes: ReadonlyMap<string, Changes | undefined>
+  /** The files that each commit has changed, from the newest commit to the oldest record. */
+  readonly history: readonly (readonly string[])[]
+  /** The number of commits after each recorded one, if that is in the history of `head`. */
+  readonly ages: ReadonlyMap<string, number | undefined>
 }
 
 interface Candidate {
   readonly name: string
   readonly seconds: number
-  /** Also true if nobody can tell. */
-  readonly hasChanged: boolean
+  /** The place in the history of the newest unrecorded change to a file that it owns, or NEVER. */
+  readonly owned: number
+  /** The same for a file that it guards. */
+  readonly guarded: number
   readonly age: number
   readonly reason: string
 }
+
+const NEVER = Number.MAX_SAFE_INTEGER
 
 export interface Plan {
   /** Without the suites of every run. */
@@ -56,50 +57,39 @@ export interface Plan {
   readonly tooLong: readonly Candidate[]
 }
 
-function candidateOf(name: string, { results, changes }: Committed): Candidate {
+function candidateOf(name: string, { results, history, ages }: Committed): Candidate {
   const result = results[name]
+  const hasPassed = result?.failed === 0
   const installation = INSTALLATION_SECONDS.find(([pattern]) => pattern.test(name))![1]
-  const unknown = { name, hasChanged: true, age: Number.MAX_SAFE_INTEGER }
-  if (result === undefined || result.failed > 0) {
-    const seconds = installation + Math.max(UNMEASURED_SECONDS, result?.seconds ?? 0)
-    return { ...unknown, seconds, reason: 'no pass is recorded' }
+  const seconds = installation + Math.max(hasPassed ? 0 : UNMEASURED_SECONDS, result?.seconds ?? 0)
+  const age = (hasPassed ? ages.get(result.commit) : undefined) ?? NEVER
+  const newest = (verb: string, matches: (path: string) => boolean): [number, string?] => {
+    const at = history.slice(0, age).findIndex((files) => files.some(matches))
+    return at === -1 ? [NEVER] : [at, `${verb} ${history[at]!.find(matches)}, ${at} commits ago`]
   }
-  const seconds = installation + result.seconds
-  const since = changes.get(result.commit)
-  if (since === undefined) {
-    return { ...unknown, seconds, reason: `${result.commit} is not in this clone's history` }
-  }
-  const changed = since.files.find((path) => isGuarding(name, path))
-  const reason = `${changed ?? 'no guarded file'} has changed in ${since.commits} commits`
-  return { name, seconds, hasChanged: changed !== undefined, age: since.commits, reason }
+  const [owned, asOwner] = newest('owns', (path) => ownSuitesOf(path).includes(name))
+  const [guarded, asGuard] = newest('guards', (path) => isGuarding(name, path))
+  const unchanged = age === NEVER ? 'has no pass in this history' : `passed ${age} commits ago`
+  return { name, seconds, owned, guarded, age, reason: asOwner ?? asGuard ?? unchanged }
 }
 
-/**
- * Takes the suites whose files have changed, then the others, and of each the oldest first. What has
- * changed since the newest record goes first, or suites that earlier runs left out would displace it.
- */
+/** Takes the own suites of changes, then their other guards, each newest first, then the oldest. */
 export function planOf(committed: Committed): Plan {
-  const known = [...committed.changes.values()].flatMap((changes) => changes ?? [])
-  const { files = [] } = known.sort((a, b) => a.commits - b.commits)[0] ?? {}
-  const ofNewest = new Set(
-    committed.names.filter((it) => files.some((path) => isGuarding(it, path))),
-  )
-  const isRequired = ({ name, hasChanged }: Candidate) =>
-    hasChanged && ON_EVERY_CHANGE.includes(name)
+  const all = committed.names
+    .filter((name) => !EVERY_RUN.includes(name))
+    .map((name) => candidateOf(name, committed))
+  const newestOwned = Math.min(committed.history.length, ...all.map(({ owned }) => owned))
+  const isRequired = ({ name, guarded, age }: Candidate) =>
+    ON_EVERY_CHANGE.includes(name) && (guarded !== NEVER || age === NEVER)
+  // Required suites run in any case, so they may displace all but the newest change's own.
+  const rankOf = (suite: Candidate) => (isRequired(suite) ? newestOwned + 0.5 : suite.owned)
   // Each commit has another order for suites of one age, so that none of them is always last.
   const hashOf = ({ name }: Candidate) =>
     createHash('sha256').update(`${committed.head} ${name}`).digest().readUInt32BE()
-  const ranked = committed.names
-    .filter((name) => !EVERY_RUN.includes(name))
-    .map((name) => candidateOf(name, committed))
-    .sort(
-      (a, b) =>
-        Number(isRequired(b)) - Number(isRequired(a)) ||
-        Number(ofNewest.has(b.name)) - Number(ofNewest.has(a.name)) ||
-        Number(b.hasChanged) - Number(a.hasChanged) ||
-        b.age - a.age ||
-        hashOf(a) - hashOf(b),
-    )
+  const ranked = all.sort(
+    (a, b) =>
+      rankOf(a) - rankOf(b) || a.guarded - b.guarded || b.age - a.age || hashOf(a) - hashOf(b),
+  )
   const plan: Record<keyof Plan, Candidate[]> = { chosen: [], leftOut: [], tooLong: [] }
   let leftSeconds = BUDGET_SECONDS
   for (const suite of ranked) {

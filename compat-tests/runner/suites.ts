@@ -15,7 +15,6 @@ import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { nodeAppModules } from '../node-apps/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
 import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
-import { tool } from '../runtimes/toolchain.ts'
 import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { postgresProgram } from '../servers/postgres.ts'
@@ -51,6 +50,7 @@ import {
   ToolchainMissing,
   zooKeeperJars,
 } from './toolchains.ts'
+import { variantsOf } from './variants.ts'
 
 const minutes = (count: number) => count * 60_000
 const SHORT_LIVED = ['-Xmx512m', ...SHORT_LIVED_JVM]
@@ -277,7 +277,7 @@ function goClient(name: string, what: string): Suite {
   }
 }
 
-export const suites: readonly Suite[] = [
+const whole: readonly Suite[] = [
   kafkajs('kafkajs', 'kafkajs 2.2.4, the main suite', () => process.execPath),
   kafkajs('kafkajs-node24', 'kafkajs and the broker on Node 24', () => node24().node),
   {
@@ -1115,14 +1115,12 @@ export const suites: readonly Suite[] = [
   },
   {
     name: 'runtimes',
-    what: "the packed package with Yarn's Plug'n'Play and in Bun",
+    what: 'the packed package with each installer, runtime and test runner',
     limitMs: minutes(25),
     lane: 'busy',
     ownBroker: true,
     prepare() {
       requireOttla()
-      tool('yarn')
-      tool('bun')
       return typescript('runtimes/runtimes.ts')
     },
   },
@@ -1143,3 +1141,5 @@ export const suites: readonly Suite[] = [
   },
   ...testSuites,
 ]
+
+export const suites: readonly Suite[] = [...whole, ...variantsOf(whole)]

@@ -5,10 +5,14 @@ import { headCommit } from './checkout.ts'
 import type { Suite } from './suite.ts'
 import { TEST_GROUPS, testGroupOf } from './test-groups.ts'
 import { compatFolder } from './toolchains.ts'
+import { onNode26 } from './variants.ts'
 
 const COMMON = { limitMs: 15 * 60_000, ownBroker: true }
 /** These checks use the checkout, and their brokers would read a variable that is meant for Kafka. */
 const UNSET = { OTTLA_MAIN: undefined, KAFKA_JVM_PERFORMANCE_OPTS: undefined }
+const REPORTERS = ['default', join(compatFolder, 'runner/tests-reporter.ts')].map(
+  (each) => `--reporter=${each}`,
+)
 
 const seedOfCommit = () => Number.parseInt(headCommit().slice(0, 7), 16)
 
@@ -22,12 +26,18 @@ function tests(name: string, starts: readonly string[]): Suite {
       const files = sourcesBelow('test')
         .map(({ path }) => path)
         .filter((path) => path.endsWith('.test.ts') && testGroupOf(path) === name)
-      const reporters = ['default', join(compatFolder, 'runner/tests-reporter.ts')]
-      const options = ['--mode=slow,system', ...reporters.map((each) => `--reporter=${each}`)]
       const seed = name === 'tests-enumeration' && { OTTLA_TEST_SEED: String(seedOfCommit()) }
       return {
         command: 'npm',
-        parameters: ['run', '--silent', 'test:any', '--', ...options, ...files],
+        parameters: [
+          'run',
+          '--silent',
+          'test:any',
+          '--',
+          '--mode=slow,system',
+          ...REPORTERS,
+          ...files,
+        ],
         environment: { ...UNSET, ...seed },
       }
     },
@@ -64,6 +74,13 @@ const FROM_GIT = `folder=$(mktemp -d) && trap 'rm -rf "$folder"' EXIT &&
 
 export const testSuites: readonly Suite[] = [
   ...Object.entries(TEST_GROUPS).map(([name, starts]) => tests(name, starts)),
+  {
+    name: 'npm-test-node26',
+    what: 'npm test with Node 26 and npm 12',
+    ...COMMON,
+    prepare: () =>
+      onNode26({ command: 'npm', parameters: ['test', '--', ...REPORTERS], environment: UNSET }),
+  },
   simulation('broker', 'one broker', '--seeds 8 --duration 6000'),
   simulation('cluster', 'a cluster', '--cluster --seeds 8 --duration 6000'),
   simulation('power-cuts', 'power cuts', '--cluster --crashes --seeds 3 --duration 4000'),

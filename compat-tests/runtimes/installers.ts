@@ -1,8 +1,7 @@
-import { execFileSync } from 'node:child_process'
 import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, type Finished } from '../runner/command.ts'
-import { compatFolder, toolsFolder } from '../runner/toolchains.ts'
+import { compatFolder, npmSetting, toolsFolder } from '../runner/toolchains.ts'
 import { tool } from './toolchain.ts'
 
 /** A program and its first arguments. */
@@ -19,8 +18,6 @@ export interface Installer {
   readonly files?: Readonly<Record<string, string>>
 }
 
-const npmSetting = (name: string) =>
-  execFileSync('npm', ['config', 'get', name], { encoding: 'utf8' }).trim()
 const registry = npmSetting('registry')
 const certificates = npmSetting('cafile')
 const caches = join(toolsFolder, 'installer-caches')

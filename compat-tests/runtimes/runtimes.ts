@@ -4,9 +4,10 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { stepsOf } from '../../test/docs/steps.ts'
 import { pack } from '../../test/package/pack.ts'
 import { check, print } from '../runner/check.ts'
-import { compatFolder } from '../runner/toolchains.ts'
+import { compatFolder, npmSetting } from '../runner/toolchains.ts'
 import * as commands from './commands.ts'
 import { fromGit } from './from-git.ts'
 import {
@@ -90,13 +91,24 @@ async function checkTestRunners(installer: Installer, pools: string[], environme
   }
 }
 
-print({ client: 'installers and runtimes', version: '' })
+async function runTestOfReadme(project: Project): Promise<void> {
+  const steps = stepsOf(readFileSync(join(compatFolder, '../README.md'), 'utf8'))
+  const test = steps.find((step) => 'file' in step)!
+  project.write(test.file, test.content)
+  project.write('defaults.config.mjs', 'export default {}')
+  const words = ['vitest', 'run', '--config=defaults.config.mjs', test.file]
+  assert.match(await project.run([...NPM.exec(), ...words]), /Tests +1 passed/)
+}
+
+const version = `npm ${npmSetting('npm-version')}, Vitest ${TEST_RUNNERS.vitest}`
+print({ client: `installers on Node ${process.versions.node},`, version })
 await checkNode(PLUG_N_PLAY)
 await checkBun()
 for (const installer of [NPM, PNPM, YARN_MODULES, YARN_CLASSIC, BUN]) await checkNode(installer)
 await checkDeno()
 const bunTest: Words = [tool('bun'), 'test', '--no-install', '--timeout=120000', './bun.test.mjs']
 await checkIn(BUN, 'bun test', (project) => project.run(bunTest))
+await checkIn(NPM, "the README's test", runTestOfReadme)
 await checkTestRunners(NPM, POOLS, ENVIRONMENTS)
 await checkTestRunners(PLUG_N_PLAY, ['forks'], ['node'])
 for (const [name, use] of Object.entries(fromGit)) {

@@ -12,7 +12,7 @@ const TOOLS = {
   deno: ['@deno/linux-x64-glibc', '2.9.6', 'deno'],
 } as const
 
-/** The test runners and their environments, in the last versions that run on Node 20. */
+/** The test runners and their environments, in the last versions that run on this Node. */
 export const TEST_RUNNERS = {
   jest: '30.5.2',
   'jest-environment-jsdom': '30.5.2',
@@ -21,6 +21,7 @@ export const TEST_RUNNERS = {
   jsdom: '26.1.0',
   'happy-dom': '21.0.4',
   '@edge-runtime/vm': '5.0.0',
+  ...(Number.parseInt(process.versions.node, 10) >= 22 && { vitest: '5.1.2', vite: '8.4.6' }),
 }
 
 /** Returns the path of a tool's program, which it installs on first use. */

@@ -83,6 +83,8 @@ await check('admin', "the guide's Maven build gives each kind of test its broker
   assertAllServed(printed)
 })
 
+if (process.argv.includes('--part')) process.exit(0)
+
 await check(
   'admin',
   'a plain dependency is served, and a fault fails its green suite',

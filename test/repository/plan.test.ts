@@ -1,12 +1,16 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { readCommitted } from '../../compat-tests/runner/checkout.ts'
+import { GUARDS } from '../../compat-tests/runner/guards.ts'
+import { OWN_SUITES, ownSuitesOf } from '../../compat-tests/runner/own-suites.ts'
 import { BUDGET_SECONDS, describePlan, planOf } from '../../compat-tests/runner/plan.ts'
-import type { Recorded } from '../../compat-tests/runner/results.ts'
+import { type Recorded, readResults } from '../../compat-tests/runner/results.ts'
+import { testGroupOf } from '../../compat-tests/runner/test-groups.ts'
+import { root, sourcesBelow } from './sources.ts'
 
 /** `share` is the part of the budget that the suite took. */
 function pass(commit: string, share: number): Recorded {
@@ -15,12 +19,12 @@ function pass(commit: string, share: number): Recorded {
 
 /** The history has the commits `old` and `new`, and `files` have changed after both. */
 function plan(suites: Record<string, Recorded | undefined>, files: string[] = [], head = 'a') {
-  const changes = new Map([
-    ['old', { commits: 9, files }],
-    ['new', { commits: 1, files }],
+  const ages = new Map([
+    ['old', 9],
+    ['new', 1],
   ])
   const results = JSON.parse(JSON.stringify(suites))
-  return planOf({ head, names: Object.keys(suites), results, changes })
+  return planOf({ head, names: Object.keys(suites), results, history: [files], ages })
 }
 
 const chosen = (...given: Parameters<typeof plan>) => plan(...given).chosen.map(({ name }) => name)
@@ -43,7 +47,7 @@ it.each(['log/wal', 'replica', 'quorum'])('a change in %s always meets crashes',
     'sim-power-cuts': pass('new', 2),
   }
   const changed = [`src/broker/${folder}/a.ts`]
-  expect(chosen(suites, changed)).toEqual(['tests-enumeration', 'sim-power-cuts'])
+  expect(chosen(suites, changed).slice(-2)).toEqual(['tests-enumeration', 'sim-power-cuts'])
   expect(chosen(suites, ['src/cli/a.ts'])).toEqual(['tests-log'])
 })
 
@@ -79,6 +83,66 @@ it('counts the installation, and says what it leaves out', () => {
   )
 })
 
+describe('with the recorded seconds of all suites', () => {
+  const results = readResults()
+  const ages = new Map(Object.values(results).map(({ commit }) => [commit, 3]))
+  const folders = [...new Set(sourcesBelow('src').map(({ path }) => dirname(path)))]
+  /** An older commit has left other suites waiting, the required ones among them. */
+  const OLDER = ['src/broker/replica/a.ts', 'src/services/sql/a.ts', 'package.json']
+  const planAfter = (...history: string[][]) =>
+    planOf({ head: history.join(), names: Object.keys(GUARDS), results, history, ages })
+  const chosenAfter = (path: string) =>
+    planAfter(['README.md'], [path], OLDER).chosen.map(({ name }) => name)
+
+  it('a change to each folder of src gets all its own suites before any other', () => {
+    for (const folder of folders) {
+      const own = ownSuitesOf(`${folder}/a.ts`)
+      expect(own, folder).not.toEqual([])
+      const first = chosenAfter(`${folder}/a.ts`).slice(0, own.length)
+      expect(first.sort(), folder).toEqual(own.toSorted())
+    }
+  })
+
+  it.each([
+    ['broker/log/recovery', 'tests-damage'],
+    ['broker/replica/leader', 'tests-sim-bad-disk'],
+    ['embed', 'tests-embed'],
+    ['gateways/mqtt/store', 'tests-mqtt'],
+    ['services/connect/postgres/sink', 'postgres-sink'],
+  ])('a change to %s gets %s', (folder, suite) => {
+    expect(chosenAfter(`src/${folder}/a.ts`)).toContain(suite)
+  })
+
+  it('each module names its own suites, and each row names a folder', () => {
+    const modules = folders.filter((it) => /^src(\/(broker|services|gateways))?\/[^/]+$/.test(it))
+    const named = Object.keys(OWN_SUITES).map((folder) => `src/${folder}`)
+    expect(modules.filter((folder) => !named.includes(folder))).toEqual([])
+    expect(named.filter((folder) => !existsSync(join(root, folder)))).toEqual([])
+  })
+
+  it("a folder's own suites run its unit tests", () => {
+    for (const folder of folders) {
+      const tests = `${folder.replace('src', 'test/unit')}/`
+      if (!existsSync(join(root, tests))) continue
+      expect(ownSuitesOf(`${folder}/a.ts`), folder).toContain(testGroupOf(tests))
+    }
+  })
+
+  it('each suite that is longer than the budget has a part that fits', () => {
+    const tooLong = planAfter().tooLong.map(({ name }) => name)
+    const parts = tooLong.map((name) => /(.*)-seeds$/.exec(name)?.[1] ?? `${name}-part`)
+    expect(parts.filter((name) => !(name in GUARDS) || tooLong.includes(name))).toEqual([])
+  })
+})
+
+it('a change that a suite has passed on does not count for it', () => {
+  const results = { 'tests-sql': pass('new', 1), 'tests-log': pass('old', 1) }
+  const history = [[], ['src/services/sql/a.ts'], ['src/broker/log/a.ts']]
+  const ages = new Map(Object.entries({ old: 3, new: 1 }))
+  const { chosen } = planOf({ head: 'a', names: Object.keys(results), results, history, ages })
+  expect(chosen).toMatchObject([{ reason: 'owns src/broker/log/a.ts, 2 commits ago' }])
+})
+
 it('reads only what is committed, and only commits in the history', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-plan-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -102,7 +166,9 @@ it('reads only what is committed, and only commits in the history', () => {
   for (const path of ['a', results]) writeFileSync(join(folder, path), '{}')
   git('clone', '--depth=1', pathToFileURL(folder).href, 'shallow')
 
-  const changesIn = (clone: string) => [...readCommitted([], clone).changes.values()]
-  expect(changesIn(folder)).toEqual([{ commits: 2, files: ['b', results] }, undefined])
-  expect(changesIn(join(folder, 'shallow'))).toEqual([undefined, undefined])
+  const { history, ages } = readCommitted([], folder)
+  expect(history).toEqual([[results], ['b']])
+  expect([...ages.values()]).toEqual([2, undefined])
+  const shallow = readCommitted([], join(folder, 'shallow'))
+  expect([...shallow.ages.values()]).toEqual([undefined, undefined])
 })
