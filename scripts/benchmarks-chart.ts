@@ -3,6 +3,7 @@ import {
   COMPARISONS,
   type Comparison,
   type KafkaResults,
+  type Latency,
   type LoadResult,
 } from '../bench/kafka-results.ts'
 
@@ -51,6 +52,26 @@ function rateLine(load: LoadResult): Line {
   return { title: load.title, bars }
 }
 
+/** The loads whose p99 is a broker's response time. That of three nodes is the client's queue. */
+const WITH_LATENCY = [
+  '16 KB, 12 partitions',
+  '1,000 partitions',
+  'round trips',
+  'large batches',
+  'records of 900 KB',
+]
+
+function latencyLine({ title, ratios }: LoadResult): Line {
+  return { title: `p99: ${title}`, bars: comparisons.map((name) => costBar(ratios[name]?.p99Ms)) }
+}
+
+/** A broker that cannot keep up with a fixed rate has a latency that grows with the run's length. */
+export const isSaturated = ({ p50Ms }: Latency): boolean => p50Ms > 1_000
+
+function costBar(ratio: number | undefined): Bar | undefined {
+  return ratio === undefined ? undefined : { ratio, text: ratio.toFixed(2), isBehind: ratio > 1 }
+}
+
 /** Compares a figure of which less is better. */
 function costLine<Result extends { readonly contender: string }>(
   title: string,
@@ -61,7 +82,7 @@ function costLine<Result extends { readonly contender: string }>(
   const bars = Object.values(COMPARISONS).map((pair) => {
     const [own, other] = pair.map((name) => figures.get(name))
     if (own === undefined || other === undefined) return undefined
-    return { ratio: own / other, text: (own / other).toFixed(2), isBehind: own > other }
+    return costBar(own / other)
   })
   return { title, bars }
 }
@@ -112,8 +133,9 @@ function block(top: number, heading: string, lines: readonly Line[]): string[] {
 /** Returns the SVG. It has a background of its own, so that it is readable on any page. */
 export function benchmarksChart({ loads, paced, footprints }: KafkaResults): string {
   const costs = [
+    ...loads.filter(({ title }) => WITH_LATENCY.includes(title)).map(latencyLine),
     ...paced.map(({ title, latencies }) =>
-      costLine(`p99: ${title}`, latencies, (one) => one.p99Ms),
+      costLine(`p99: ${title}`, latencies, (one) => (isSaturated(one) ? undefined : one.p99Ms)),
     ),
     costLine('start time', footprints, (one) => one.startMs),
     costLine('memory when idle', footprints, (one) => one.idleMegabytes),

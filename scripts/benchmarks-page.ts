@@ -1,5 +1,5 @@
-// Makes the chart of docs/benchmarks.md, and the parts of that page between marks, from the recorded
-// comparison with Kafka.
+// Makes the chart of docs/benchmarks.md, the parts of that page between marks, and the table for
+// sizing a cluster, from the recorded comparison with Kafka.
 import { readFileSync, writeFileSync } from 'node:fs'
 import {
   type KafkaResults,
@@ -7,9 +7,16 @@ import {
   type Medians,
   RESULTS_FILE,
 } from '../bench/kafka-results.ts'
-import { benchmarksChart, CHART_TITLE, comparisons, rateText } from './benchmarks-chart.ts'
+import {
+  benchmarksChart,
+  CHART_TITLE,
+  comparisons,
+  isSaturated,
+  rateText,
+} from './benchmarks-chart.ts'
 
 const PAGE = 'benchmarks.md'
+const SIZING = 'operating/deploying.md'
 const CHART = 'benchmarks.svg'
 const CONTENDERS: Readonly<Record<string, string>> = {
   sync: 'Ottla, `sync`',
@@ -45,7 +52,8 @@ function pacedTable(paced: KafkaResults['paced']): string {
     title,
     ...names.map((name) => {
       const found = latencies.find(({ contender }) => contender === name)
-      return found === undefined ? '' : `${found.p50Ms} / ${found.p99Ms}`
+      if (found === undefined) return ''
+      return isSaturated(found) ? 'saturated' : `${found.p50Ms} / ${found.p99Ms}`
     }),
   ])
   return table(['p50 / p99 ms', ...names.map((name) => CONTENDERS[name]!)], lines)
@@ -57,6 +65,40 @@ function footprintTable(footprints: KafkaResults['footprints']): string {
     ...[startMs, idleMegabytes, loadedMegabytes].map((value) => value?.toLocaleString('en') ?? ''),
   ])
   return table(['a node', 'start, ms', 'idle, MB', 'most after a load, MB'], lines)
+}
+
+/** docs/operating/deploying.md explains each row. */
+function sizingTable(loads: readonly LoadResult[]): string {
+  const [RATES, REPLICAS] = [[10, 100, 1_000], 3]
+  const text = (value: number) => value.toLocaleString('en', { maximumSignificantDigits: 2 })
+  const row = (title: string, cell: (megabytes: number) => string) => [title, ...RATES.map(cell)]
+  const cpuRows = (batches: string, title: string, copies: number) => {
+    const seconds = loads.find((load) => load.title === title)?.sync?.cpuSecondsPerGB
+    if (seconds === undefined) return []
+    const coresFor = (rate: number) => (rate * seconds * copies) / 1_000
+    return [
+      row(`busy CPU cores, with ${batches}`, (rate) => text(coresFor(rate))),
+      row(
+        `**nodes**, with ${batches}`,
+        (rate) => `${Math.max(REPLICAS, Math.ceil(2 * coresFor(rate)))}`,
+      ),
+    ]
+  }
+  return table(
+    row('producers write', (rate) => `${text(rate)} MB/s`),
+    [
+      ...cpuRows('batches of 16 KB', 'three nodes', 1),
+      ...cpuRows('large batches', 'large batches', REPLICAS),
+      row(
+        'disk writes, MB/s',
+        (rate) => `${text(rate * REPLICAS)} to ${text(2 * rate * REPLICAS)}`,
+      ),
+      row('network in each direction, with one consumer group, MB/s', (rate) =>
+        text(rate * REPLICAS),
+      ),
+      row('disk space for a day, TB', (rate) => text((rate * REPLICAS * 86_400) / 1e6)),
+    ],
+  )
 }
 
 function origin({ commit, kafkaVersion, loads, paced }: KafkaResults): string {
@@ -77,11 +119,11 @@ function withPart(page: string, [name, text]: [string, string]): string {
   const mark = `<!--generated:${name}-->`
   const start = page.indexOf(mark)
   const end = page.indexOf('<!--end-->', start)
-  if (start === -1 || end === -1) throw new Error(`docs/${PAGE} lacks the marks of "${name}"`)
+  if (start === -1 || end === -1) throw new Error(`a page lacks the marks of "${name}"`)
   return `${page.slice(0, start)}${mark}\n\n${text}\n\n${page.slice(end)}`
 }
 
-/** Returns the text of the page and of the chart, by their names in docs/. */
+/** Returns the text of the pages and of the chart, by their names in docs/. */
 export function benchmarkFiles(
   results: KafkaResults = JSON.parse(readFileSync(RESULTS_FILE, 'utf8')),
 ): Record<string, string> {
@@ -96,7 +138,8 @@ export function benchmarkFiles(
     processor: loadTable(loads, 'cpuSecondsPerGB', 's/GB'),
   }
   const page = Object.entries(parts).reduce(withPart, readFileSync(inDocs(PAGE), 'utf8'))
-  return { [PAGE]: page, [CHART]: benchmarksChart(results) }
+  const sizing = withPart(readFileSync(inDocs(SIZING), 'utf8'), ['sizing', sizingTable(loads)])
+  return { [PAGE]: page, [SIZING]: sizing, [CHART]: benchmarksChart(results) }
 }
 
 export function writeBenchmarks(): void {

@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import { benchmarkFiles } from '../../scripts/benchmarks-page.ts'
 import { root } from './sources.ts'
 
-it('docs/benchmarks.md and its chart match the recorded results (npm run docs)', () => {
+it('the benchmarks, their chart and the sizing table match the recorded results (npm run docs)', () => {
   for (const [name, text] of Object.entries(benchmarkFiles())) {
     expect(readFileSync(join(root, 'docs', name), 'utf8')).toBe(text)
   }

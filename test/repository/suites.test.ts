@@ -60,6 +60,11 @@ describe('results', () => {
     expect(Object.keys(readResults()).filter((name) => !names.includes(name))).toEqual([])
   })
 
+  it.each(['README.md', 'docs/compatibility.md'])("%s counts Kafka's own tests", (page) => {
+    const { 'kafka-tests': requests, 'kafka-tests-tools': tools } = readResults()
+    expect(read(page)).toContain(`${requests.passed + tools.passed} of Apache Kafka's own tests`)
+  })
+
   it('the README shows them', () => {
     const page = read('compat-tests/README.md')
     expect(page).toBe(withTable(page))

@@ -58,7 +58,15 @@ it('the page and the chart show what was recorded, and leave the rest empty', ()
   expect(page).toContain('| 16 KB, 12 partitions | 2,000 | 2.00 |  |  |')
   expect(page).toContain('| 16 KB, 12 partitions | 3 | 1.50 |  |  |')
   expect(page).toContain('| three nodes, 5,000 a second | 1 / 8.13 |')
-  expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<'])
+  expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<', '>1.50<'])
+})
+
+it('compares no latency with that of a broker which cannot keep up', () => {
+  const slow = { p50Ms: 3_800, p99Ms: 5_460 }
+  const turns = [...TURNS, turn(0, 'sync', {}, 'paced'), turn(0, 'flushed', slow, 'paced')]
+  const { 'benchmarks.md': page, 'benchmarks.svg': chart } = benchmarkFiles(resultsOf(turns, '9.9'))
+  expect(page).toContain('| 1 / 2 | 1 / 8.13 | saturated |')
+  expect(chart?.match(/>\d\.\d\d</g)).toEqual(['>2.00<', '>1.50<', '>0.25<'])
 })
 
 it('shows the latency of live traffic, and the rate of the load beside it', () => {
