@@ -35,7 +35,8 @@ const MAX_LOOKS = 50
 const LOOK_AGAIN_MS = 20
 /** The longest path of a unix socket on macOS, in bytes. Node 20 cuts off the rest. */
 const MAX_SOCKET_PATH = 103
-const isTooLong = (socketPath: string) => Buffer.byteLength(socketPath) > MAX_SOCKET_PATH
+export const isTooLong = (socketPath: string): boolean =>
+  Buffer.byteLength(socketPath) > MAX_SOCKET_PATH
 const hasPipes = () => process.platform === 'win32'
 
 export interface Identity {

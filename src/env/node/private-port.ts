@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NetworkError, type Socket } from '../env.ts'
 import { LOCAL_ADDRESSES } from '../memory/socket-pair.ts'
+import { isTooLong } from './directory-lock.ts'
 import { detachHandle, NodeSocket } from './network-socket.ts'
 
 const SECRET_BYTES = 32
@@ -86,7 +87,9 @@ export function connectPrivately({ path, secret }: PrivateAddress, label = ''): 
 function newPath(): string {
   const name = `ottla-${randomBytes(8).toString('hex')}`
   if (process.platform === 'linux') return `\0${name}`
-  return process.platform === 'win32' ? `\\\\.\\pipe\\${name}` : join(tmpdir(), name)
+  if (process.platform === 'win32') return `\\\\.\\pipe\\${name}`
+  const path = join(tmpdir(), name)
+  return isTooLong(path) ? join('/tmp', name) : path
 }
 
 function networkError(action: string, cause: NodeJS.ErrnoException): NetworkError {

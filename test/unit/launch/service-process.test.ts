@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { pino } from 'pino'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { NetworkError, type Socket } from '../../../src/env/env.ts'
 import { connectPrivately, openPrivatePort } from '../../../src/env/node/private-port.ts'
 import { fieldsOf, sendingLogger } from '../../../src/launch/service-process/log-lines.ts'
@@ -26,6 +26,18 @@ describe('the socket for the process of the services', () => {
     })
     return { ...port, accepted, text: () => received.join('') }
   }
+
+  it.runIf(process.platform !== 'win32')('opens twice on macOS with a long TMPDIR', async () => {
+    const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin')
+    vi.stubEnv('TMPDIR', `/tmp/${'x'.repeat(110)}`)
+    const opening = [open(), open()]
+    vi.unstubAllEnvs()
+    platform.mockRestore()
+    for (const { address, text } of await Promise.all(opening)) {
+      connect(address.path).end(Buffer.concat([address.secret, Buffer.from('hello')]))
+      await expect.poll(text).toBe('hello')
+    }
+  })
 
   it('passes on all that follows the secret, however the bytes arrive', async () => {
     const { address, text } = await open()
