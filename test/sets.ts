@@ -1,8 +1,16 @@
+import { sourcesBelow } from './repository/sources.ts'
+
 /**
  * The sets of tests that `npm test` leaves out. A file that none of them names is in the set
- * `quick`. Add it to `system` if it takes more than two seconds.
+ * `quick`. If it takes more than two seconds, give its slow tests `{ tags: 'system' }`, or add the
+ * whole file to `system`.
  */
 export const SETS = {
+  /** The rules for the code that Biome cannot check. `npm run lint` runs them. */
+  lint: [
+    'test/repository/{conventions,cycles,json-from-outside,layers,one-of-each,synchronous-calls}.test.ts',
+    'test/unit/config/readers.test.ts',
+  ],
   /** The packed package, and what earlier releases have promised and stored. */
   release: ['test/{package,releases}/**/*.test.ts', 'test/docs/library-page.test.ts'],
   /** Long simulations, models, clusters of processes and walks through the manual. */
@@ -34,14 +42,14 @@ export const SETS = {
       'broker/like': 'library',
       'broker/log': 'check-pool,cleaner-thread,compaction-model,damage-fuzz,inspection-wal',
       'broker/log/**':
-        'cut-crash,damaged-wal,log-manager,model,open-files,read,truncation,two-disks',
+        'cut-crash,damaged-wal,healing-crash,log-manager,model,open-files,read,truncation,two-disks',
       'broker/metrics': 'metrics,uncommitted-lag',
       'broker/quorum': 'sole-voter-log',
       'broker/replica': 'back-pressure,delivery-property,fetch-sessions,misplaced-keys,replication',
       'broker/server': 'forwarding,limits,sasl,secure-cluster,tls',
       'broker/share': 'acquirer,subscribed-records,waiting-dead-letters',
       'broker/tiered': 'local-faults,probe,reading',
-      cli: 'chaos-and-check,command-table,descriptors,detach,failover,first-port,growing-cluster,healthcheck,image-nodes,init,instances,main,registry-access,run,services',
+      cli: 'chaos-and-check,command-table,descriptors,detach,embedded-kafka,failover,first-port,growing-cluster,healthcheck,image-nodes,init,instances,main,registry-access,run,services',
       'cli/compose': 'commands',
       'cli/restore': 'restore-cluster,restore-command',
       'cli/tools':
@@ -54,7 +62,7 @@ export const SETS = {
       'embed/chaos': 'chaos',
       'embed/check': 'acls,consumers',
       'embed/init': 'acls,init-file,loading,yaml-file',
-      env: 'directory-lock,http-admission,http-server,network,object-stores,send-files,trust-anchors',
+      env: 'directory-lock,freed-memory,http-admission,http-server,network,object-stores,send-files,trust-anchors',
       gateways: 'ended-logins,openapi,owners,webhook-access,webhooks',
       'gateways/event-hubs': 'links,messages,owner-levels,tokens',
       'gateways/events': 'guards,streams',
@@ -66,7 +74,7 @@ export const SETS = {
       http: 'health',
       launch: 'access-rule,early-clients,services',
       like: 'own-clients',
-      mirror: 'copying,stopping',
+      mirror: 'copying,credentials,stopping',
       protocol: 'round-trip',
       records: 'codecs',
       'security/sasl': 'http-login,oauth-bearer',
@@ -78,9 +86,16 @@ export const SETS = {
       'services/sql': 'changing-json,other-dialects',
       'services/sql/adhoc': 'columns,pruning',
       'services/sql/continuous':
-        'change-events,check,clocks,csv,exact-results,guarantees,operators,records,stored-state',
+        'advice,change-events,check,clocks,csv,exact-results,guarantees,operators,quotients,records,stored-state,whole-tables,windows',
     }).flatMap(([folder, names]) =>
       names.split(',').map((name) => `test/unit/${folder}/${name}.test.ts`),
     ),
   ],
+}
+
+/** Returns the files whose slow tests `npm test` skips. The set `system` runs these files whole. */
+export function filesWithSystemTag(): string[] {
+  return sourcesBelow('test')
+    .filter(({ path, text }) => path.endsWith('.test.ts') && /\btags: \[?'system'/.test(text))
+    .map(({ path }) => path)
 }

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { defaultExclude, defineConfig } from 'vitest/config'
-import { SETS } from './sets.ts'
+import { filesWithSystemTag, SETS } from './sets.ts'
 
 const NAMES = ['quick', ...Object.keys(SETS)]
 
@@ -25,6 +25,7 @@ export default defineConfig(({ mode }) => {
       include,
       exclude: [...defaultExclude, ...exclude],
       setupFiles: ['test/setup.ts', ...setup],
+      tags: [{ name: 'system', ...(mode === 'quick' && { skip: true }) }],
       testTimeout: 60_000,
       hookTimeout: 60_000,
       // Shorter than the test timeout, so that a failure reports the condition.
@@ -46,7 +47,10 @@ export default defineConfig(({ mode }) => {
       )
     : project(
         'all',
-        patternsOf((name) => chosen.includes(name)),
+        [
+          ...patternsOf((name) => chosen.includes(name)),
+          ...(chosen.includes('system') ? filesWithSystemTag() : []),
+        ],
         [],
       )
   // `native/register.ts` says why Node loads the sources.
@@ -62,7 +66,8 @@ export default defineConfig(({ mode }) => {
     test: {
       // More workers than processors, because some tests wait for other processes or timers.
       maxWorkers: Math.ceil(availableParallelism() * 1.5),
-      globalSetup: ['test/global-setup.ts'],
+      globalSetup: mode === 'lint' ? [] : ['test/global-setup.ts'],
+      ...(mode === 'quick' && { reporters: ['default', './test/quick-reporter.ts'] }),
       projects: mode.includes('slow') ? [all, apart] : [all],
     },
   }

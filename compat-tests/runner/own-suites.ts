@@ -91,8 +91,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
 /** A file of `test/` has the suite that runs it. Pages and all other files have none. */
 export function ownSuitesOf(path: string): readonly string[] {
   if (path.endsWith('.md')) return []
-  const group = testGroupOf(path)
-  if (group !== undefined) return [group]
+  if (path.startsWith('test/')) return [testGroupOf(path)!]
   const [top, ...folders] = path.split('/').slice(0, -1)
   for (; top === 'src' && folders.length > 0; folders.pop()) {
     const suites = OWN_SUITES[folders.join('/')]

@@ -44,6 +44,8 @@ interface Candidate {
   /** The same for a file that it guards. */
   readonly guarded: number
   readonly age: number
+  /** Each commit has another order for suites of one age, so that none of them is always last. */
+  readonly hash: number
   readonly reason: string
 }
 
@@ -57,7 +59,7 @@ export interface Plan {
   readonly tooLong: readonly Candidate[]
 }
 
-function candidateOf(name: string, { results, history, ages }: Committed): Candidate {
+function candidateOf(name: string, { head, results, history, ages }: Committed): Candidate {
   const result = results[name]
   const hasPassed = result?.failed === 0
   const installation = INSTALLATION_SECONDS.find(([pattern]) => pattern.test(name))![1]
@@ -70,7 +72,8 @@ function candidateOf(name: string, { results, history, ages }: Committed): Candi
   const [owned, asOwner] = newest('owns', (path) => ownSuitesOf(path).includes(name))
   const [guarded, asGuard] = newest('guards', (path) => isGuarding(name, path))
   const unchanged = age === NEVER ? 'has no pass in this history' : `passed ${age} commits ago`
-  return { name, seconds, owned, guarded, age, reason: asOwner ?? asGuard ?? unchanged }
+  const hash = createHash('sha256').update(`${head} ${name}`).digest().readUInt32BE()
+  return { name, seconds, owned, guarded, age, hash, reason: asOwner ?? asGuard ?? unchanged }
 }
 
 /** Takes the own suites of changes, then their other guards, each newest first, then the oldest. */
@@ -83,12 +86,8 @@ export function planOf(committed: Committed): Plan {
     ON_EVERY_CHANGE.includes(name) && (guarded !== NEVER || age === NEVER)
   // Required suites run in any case, so they may displace all but the newest change's own.
   const rankOf = (suite: Candidate) => (isRequired(suite) ? newestOwned + 0.5 : suite.owned)
-  // Each commit has another order for suites of one age, so that none of them is always last.
-  const hashOf = ({ name }: Candidate) =>
-    createHash('sha256').update(`${committed.head} ${name}`).digest().readUInt32BE()
   const ranked = all.sort(
-    (a, b) =>
-      rankOf(a) - rankOf(b) || a.guarded - b.guarded || b.age - a.age || hashOf(a) - hashOf(b),
+    (a, b) => rankOf(a) - rankOf(b) || a.guarded - b.guarded || b.age - a.age || a.hash - b.hash,
   )
   const plan: Record<keyof Plan, Candidate[]> = { chosen: [], leftOut: [], tooLong: [] }
   let leftSeconds = BUDGET_SECONDS

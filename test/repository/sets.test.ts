@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { beforeAll, expect, it } from 'vitest'
 import { TEST_GROUPS } from '../../compat-tests/runner/test-groups.ts'
 import { testSuites } from '../../compat-tests/runner/test-suites.ts'
-import { SETS } from '../sets.ts'
+import { filesWithSystemTag, SETS } from '../sets.ts'
 import { root, sourcesBelow } from './sources.ts'
 
 /** Asks Vitest which files it would run. */
@@ -32,11 +32,11 @@ beforeAll(async () => {
   for (const name of NAMES) sets.set(name, await filesOf(name))
 })
 
-it('each file of tests is in exactly one set', () => {
+it('each file of tests is in one set, and also in `system` if it has that tag', () => {
   const files = sourcesBelow('test')
     .map(({ path }) => path)
     .filter((path) => /\.test\.tsx?$/.test(path))
-  expect([...sets.values()].flat().sort()).toEqual(files.sort())
+  expect([...sets.values()].flat().sort()).toEqual([...files, ...filesWithSystemTag()].sort())
 })
 
 it('each file that a set names exists', () => {
@@ -51,8 +51,10 @@ it('CI runs all sets', () => {
   const script = readFileSync(join(root, '.ci/run'), 'utf8')
   expect(script).toContain("tests 'npm test' npm test")
   expect(script).toContain('npm run test:release')
+  expect(script).toContain("step 'lint' npm run --silent lint")
+  expect(readFileSync(join(root, 'package.json'), 'utf8')).toMatch(/"lint": .*--mode lint/)
   const loaded = /--mode '([\w,]+)'/.exec(script)![1]!
-  expect(['release', ...loaded.split(',')].sort()).toEqual(Object.keys(SETS).sort())
+  expect(['lint', 'release', ...loaded.split(',')].sort()).toEqual(Object.keys(SETS).sort())
   const programs = testSuites
     .filter(({ name }) => name in TEST_GROUPS)
     .map((each) => each.prepare())

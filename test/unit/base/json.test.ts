@@ -69,13 +69,17 @@ const READERS: Record<string, (text: string) => string | undefined> = {
   },
 }
 
-it.each(Object.entries(READERS))('%s reads what JSON.parse does, and nothing else', (_, read) => {
-  const check = (text: string) => {
-    const json = read(text)
-    expect(json && JSON.parse(json)).toEqual(unless(SyntaxError, () => JSON.parse(text)))
-  }
-  fc.assert(fc.property(fc.oneof(valid, mutated, mutated), check), { numRuns: 1_000 })
-})
+it.each(Object.entries(READERS))(
+  '%s reads what JSON.parse does, and nothing else',
+  { tags: 'system' },
+  (_, read) => {
+    const check = (text: string) => {
+      const json = read(text)
+      expect(json && JSON.parse(json)).toEqual(unless(SyntaxError, () => JSON.parse(text)))
+    }
+    fc.assert(fc.property(fc.oneof(valid, mutated, mutated), check), { numRuns: 1_000 })
+  },
+)
 
 it('membersOf and elementsOf find the parts that JSON.parse does', () => {
   const check = (text: string) => {

@@ -208,7 +208,9 @@ it.each([
   expect(await advertisedBy(renamed)).toContain(HOST)
 })
 
-it('a single broker refuses to start without its metadata if other directories have partitions', async () => {
+it('a single broker refuses to start without its metadata if other directories have partitions', {
+  tags: 'system',
+}, async () => {
   const port = await freePort()
   const listeners = `PLAINTEXT://${HOST}:0,CONTROLLER://${HOST}:${port}`
   const asInKafka = { 'node.id': '1', listeners, 'controller.quorum.voters': `1@${HOST}:${port}` }

@@ -46,7 +46,12 @@ function run(
   return { status, lines: stdout.split('\n'), stdout, stderr }
 }
 
-describe('launch', () => {
+/** The scripts run only in the image, whose bash and sed are those of GNU. */
+const HAS_GNU_TOOLS =
+  process.platform === 'linux' &&
+  /^sed \(GNU sed\)/.test(String(spawnSync('sed', ['--version']).stdout))
+
+describe.runIf(HAS_GNU_TOOLS)('launch', () => {
   it('runs the commands in variables', () => {
     const { lines, stdout } = run('kafka/launch', [], {
       HOSTNAME_COMMAND: 'echo a',
@@ -82,7 +87,7 @@ describe('launch', () => {
   })
 })
 
-it.each([
+it.runIf(HAS_GNU_TOOLS).each([
   [
     'topic create a -p 3 --topic-config k=v -X brokers=b:1',
     {},
@@ -99,7 +104,7 @@ it.each([
   expect(run('bin/rpk', line.split(' '), variables).lines[0]).toBe(`ottla ${translated}`)
 })
 
-describe('rpk redpanda start', () => {
+describe.runIf(HAS_GNU_TOOLS)('rpk redpanda start', () => {
   const start = (flags: string, variables = {}, yaml = '') =>
     run('bin/rpk', ['redpanda', 'start', ...flags.split(' ')], variables, yaml)
 

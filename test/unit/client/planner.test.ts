@@ -157,7 +157,7 @@ describe('a rebalance', () => {
     expect(replicasOf(planned({ nodes, partitions: striped(12, 2, 2) }))).toEqual([12, 4, 4, 4, 0])
   })
 
-  it('plans 10,000 partitions', () => {
+  it('plans 10,000 partitions', { tags: 'system' }, () => {
     const nodes = nodesIn([...'xyzxyzxyz'])
     const result = planned({ nodes, partitions: striped(10_000, 6, 3, (at) => (at % 97) * MB) })
     expect(spreadOf(replicasOf(result))).toBe(1)

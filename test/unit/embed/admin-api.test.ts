@@ -81,7 +81,7 @@ describe('the admin API', () => {
     expect((await add(inline)).status).toBe(201)
   })
 
-  it('stores records, with a schema too, and resets the clock', async () => {
+  it('stores records, with a schema too, and resets the clock', { tags: 'system' }, async () => {
     const path = '/v1/test/topics/orders/records'
     const valueSchema = { schema: { type: 'map', values: 'int' } }
     const records = [{ key: 'k', value: { n: 1 } }]

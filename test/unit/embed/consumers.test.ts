@@ -15,7 +15,7 @@ describe('a consumer with its defaults', () => {
     await expect.poll(() => handled.toSorted()).toEqual(['rum', 'tea'])
   })
 
-  it('gets what a client sends after the wait for a stable group', async () => {
+  it('gets what a client sends after the wait for a stable group', { tags: 'system' }, async () => {
     const broker = await started()
     const producer = await connected(clientOf(broker).producer())
     broker.faults.add({ api: 'ListOffsets', action: { delayMs: 300 } })
@@ -63,7 +63,7 @@ describe('a wait that fails', () => {
     await expect(broker.waitForRecords('invoices', AT_ONCE)).rejects.toThrow(/it is empty$/)
   })
 
-  it('names the groups that there are, also before it has ended', async () => {
+  it('names the groups that there are, also before it has ended', { tags: 'system' }, async () => {
     const broker = await started()
     await billing(broker, { groupId: 'billing-server' })
     const waiting = broker.waitForGroup('billing', 'Stable', PATIENT)

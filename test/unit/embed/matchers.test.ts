@@ -99,7 +99,9 @@ describe('toReceiveRecord', () => {
     await finishMatchers(broker)
   })
 
-  it('shows how the nearest of 10,000 records differs, on one screen', async () => {
+  it('shows how the nearest of 10,000 records differs, on one screen', {
+    tags: 'system',
+  }, async () => {
     const records = Array.from({ length: 10_000 }, (_, id) => ({ value: { ...ORDER, id } }))
     await broker.produce('many', [...records, 'not JSON \u001b[2J'])
     expect(await broker.records('many')).toHaveLength(10_001)
@@ -128,7 +130,7 @@ describe('toReceiveRecord', () => {
     await expect(checking).rejects.toThrow('needs what startBroker or startCluster resolves to')
   })
 
-  it('decodes keys and values by their schemas', async () => {
+  it('decodes keys and values by their schemas', { tags: 'system' }, async () => {
     await broker.produce('typed', [{ key: 'ann', value: { sku: 'tea', n: 2 } }], {
       keySchema: { schema: '"string"' },
       valueSchema: {

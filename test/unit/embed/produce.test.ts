@@ -84,7 +84,9 @@ describe('produce', () => {
     expect(await broker.records('refused')).toEqual([])
   })
 
-  it('needs no login, meets no fault, is not recorded, and works while time stands still', async () => {
+  it('needs no login, meets no fault, is not recorded, and works while time stands still', {
+    tags: 'system',
+  }, async () => {
     const users = [{ username: 'ann', password: 'secret' }]
     const properties = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -106,7 +108,7 @@ describe('schemas', () => {
     return (await (await fetch(url, { method: 'POST', body: JSON.stringify(body) })).json()).id
   }
 
-  it('of Avro are registered once, where the registry finds them', async () => {
+  it('of Avro are registered once, where the registry finds them', { tags: 'system' }, async () => {
     const value = { id: 3n, note: Buffer.of(255) }
     for (const _ of [1, 2]) {
       await broker.produce('avro', [{ value }], { valueSchema: { schema: ORDER } })
@@ -121,7 +123,9 @@ describe('schemas', () => {
     await expect(unfit).rejects.toThrow(/records\[0\]\.value: field id/)
   })
 
-  it('of Protobuf encode as another library does, and are used for keys too', async () => {
+  it('of Protobuf encode as another library does, and are used for keys too', {
+    tags: 'system',
+  }, async () => {
     const id = await registered('items', { schemaType: 'PROTOBUF', schema: PROTO })
     const item = { sku: 'tea', n: 2 }
     const data = protobuf.parse(PROTO).root.lookupType('B').encode(item).finish()

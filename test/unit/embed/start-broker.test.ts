@@ -159,7 +159,9 @@ describe('startBroker', () => {
 })
 
 describe('memory', () => {
-  it('has a limit, at which producers are refused until a topic is deleted', async () => {
+  it('has a limit, at which producers are refused until a topic is deleted', {
+    tags: 'system',
+  }, async () => {
     const broker = await started({
       topics: ['orders', 'invoices'],
       properties: { 'ottla.storage.memory.max.bytes': String(4 * 1024 * 1024) },
@@ -225,7 +227,7 @@ describe('records', () => {
     )
   })
 
-  it('are found after any number of others', async () => {
+  it('are found after any number of others', { tags: 'system' }, async () => {
     const broker = await started({ topics: ['orders'] })
     const values = Array.from({ length: 10_001 }, (_, index) => String(index))
     await send(broker, 'orders', values)
@@ -431,7 +433,7 @@ describe('tls and users', () => {
     return sent?.baseOffset
   }
 
-  it('encrypt with a generated certificate', async () => {
+  it('encrypt with a generated certificate', { tags: 'system' }, async () => {
     const broker = await started({ tls: true, topics: ['orders'] })
     expect(await offsetsOf(broker, { ssl: { ca: broker.ca! } })).toBe('0')
     await expect(offsetsOf(broker, { ssl: true })).rejects.toThrow(/self-signed|certificate/)
@@ -439,17 +441,21 @@ describe('tls and users', () => {
     expect((await started()).ca).toBeUndefined()
   })
 
-  it.each([{}, { tls: true }])('lets in its users alone, with %o', async (options) => {
-    const broker = await started({ ...options, users, topics: ['orders'] })
-    const ssl = broker.ca === undefined ? {} : { ssl: { ca: broker.ca } }
-    const as = (sasl: SASLOptions) => offsetsOf(broker, { ...ssl, sasl })
-    expect(await as({ mechanism: 'plain', ...users[0]! })).toBe('0')
-    expect(await as({ mechanism: 'scram-sha-256', ...users[1]! })).toBe('1')
-    expect(await as({ mechanism: 'scram-sha-512', ...users[0]! })).toBe('2')
-    const wrong = as({ mechanism: 'plain', username: 'ann', password: 'bob-secret' })
-    await expect(wrong).rejects.toThrow(/Authentication failed/)
-    await expect(offsetsOf(broker, ssl)).rejects.toThrow()
-  })
+  it.each([{}, { tls: true }])(
+    'lets in its users alone, with %o',
+    { tags: 'system' },
+    async (options) => {
+      const broker = await started({ ...options, users, topics: ['orders'] })
+      const ssl = broker.ca === undefined ? {} : { ssl: { ca: broker.ca } }
+      const as = (sasl: SASLOptions) => offsetsOf(broker, { ...ssl, sasl })
+      expect(await as({ mechanism: 'plain', ...users[0]! })).toBe('0')
+      expect(await as({ mechanism: 'scram-sha-256', ...users[1]! })).toBe('1')
+      expect(await as({ mechanism: 'scram-sha-512', ...users[0]! })).toBe('2')
+      const wrong = as({ mechanism: 'plain', username: 'ann', password: 'bob-secret' })
+      await expect(wrong).rejects.toThrow(/Authentication failed/)
+      await expect(offsetsOf(broker, ssl)).rejects.toThrow()
+    },
+  )
 
   it('refuse usernames and passwords that a list cannot hold, without printing passwords', async () => {
     for (const user of [

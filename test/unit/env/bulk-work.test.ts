@@ -67,7 +67,7 @@ async function connected(hasTls: boolean) {
   return { server, client, got }
 }
 
-it('TLS encrypts a large response in many turns', async () => {
+it('TLS encrypts a large response in many turns', { tags: 'system' }, async () => {
   const { server, client } = await connected(true)
   const reading = buffer(client)
   server.write([content])
@@ -77,21 +77,25 @@ it('TLS encrypts a large response in many turns', async () => {
   expect((await reading).equals(content)).toBe(true)
 })
 
-it.runIf(systemCalls())('only a large part of a file waits for its turn', async () => {
-  const { server, client } = await connected(false)
-  const file = new NodeDisk().open(join(folder, 'file'), 'create')
-  onTestFinished(() => file.close())
-  file.writeSync(content, 0)
-  const part = { open: () => file, reload: async () => {} }
-  void scheduler.turn(100 * MIB)
-  server.write([{ ...part, position: 0, length: 100 }])
-  server.write([{ ...part, position: 100, length: content.length - 100 }])
-  expect(server.queuedBytes).toBe(content.length - 100)
-  server.end()
-  expect((await buffer(client)).equals(content)).toBe(true)
-})
+it.runIf(systemCalls())(
+  'only a large part of a file waits for its turn',
+  { tags: 'system' },
+  async () => {
+    const { server, client } = await connected(false)
+    const file = new NodeDisk().open(join(folder, 'file'), 'create')
+    onTestFinished(() => file.close())
+    file.writeSync(content, 0)
+    const part = { open: () => file, reload: async () => {} }
+    void scheduler.turn(100 * MIB)
+    server.write([{ ...part, position: 0, length: 100 }])
+    server.write([{ ...part, position: 100, length: content.length - 100 }])
+    expect(server.queuedBytes).toBe(content.length - 100)
+    server.end()
+    expect((await buffer(client)).equals(content)).toBe(true)
+  },
+)
 
-it('a large request is read a step at a time', async () => {
+it('a large request is read a step at a time', { tags: 'system' }, async () => {
   const { client, got } = await connected(false)
   client.end(content.subarray(1))
   const turns = await countInTurns(buffer(client), () => got.length)

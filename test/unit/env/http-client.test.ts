@@ -108,7 +108,7 @@ describe('outgoing HTTP', () => {
     await expect(post(closing.url)).rejects.toMatchObject({ code: 'ECANCELED' })
   })
 
-  it('verifies certificates and names, also of a private CA', async () => {
+  it('verifies certificates and names, also of a private CA', { tags: 'system' }, async () => {
     const { privateKey: key, certificate: cert } = await selfSigned(['127.0.0.1'], Date.now())
     const secure = await startReceiver({ key, cert })
     try {

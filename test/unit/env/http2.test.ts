@@ -47,7 +47,7 @@ describe('a port with HTTP/2', () => {
     expect(request?.certificate).toEqual(new X509Certificate(ann.certificate).raw)
   })
 
-  it('carries large bodies, many at a time', async () => {
+  it('carries large bodies, many at a time', { tags: 'system' }, async () => {
     const { post } = await open({ respond: echo })
     const body = randomBytes(3_000_000)
     const answers = await Promise.all(Array.from({ length: 6 }, () => buffer(post().end(body))))

@@ -147,25 +147,33 @@ describe.runIf(hasIpv6)('on a machine with ::1', () => {
     expect(second.address()).not.toMatchObject({ port: taken })
   })
 
-  it.each<PortOptions>([{}, { http2: true }])('HTTPS with %j is one port on both', async (kind) => {
-    const peers: string[] = []
-    const { listener, port } = await openPort({
-      tls: TLS,
-      limits: { maxConnectionsPerAddress: 1 },
-      respond: ({ remoteAddress }) => new Promise(() => peers.push(remoteAddress)),
-      ...kind,
-    })
-    const { privateKey, certificate: ca } = selfSigned(['localhost'], Date.now())
-    listener.renewTls({ ...TLS, identity: { privateKey, certificateChain: ca } })
-    const ask = async (host: string) => {
-      const socket = tls.connect({ socket: await connect(port, host), ca, servername: 'localhost' })
-      socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')
-      return socket.on('error', () => undefined)
-    }
-    await ask('::1')
-    await expect.poll(() => peers).toEqual(['127.0.0.1'])
-    expect(String(await once(await ask('127.0.0.1'), 'data'))).toContain('HTTP/1.1 503')
-  })
+  it.each<PortOptions>([{}, { http2: true }])(
+    'HTTPS with %j is one port on both',
+    { tags: 'system' },
+    async (kind) => {
+      const peers: string[] = []
+      const { listener, port } = await openPort({
+        tls: TLS,
+        limits: { maxConnectionsPerAddress: 1 },
+        respond: ({ remoteAddress }) => new Promise(() => peers.push(remoteAddress)),
+        ...kind,
+      })
+      const { privateKey, certificate: ca } = selfSigned(['localhost'], Date.now())
+      listener.renewTls({ ...TLS, identity: { privateKey, certificateChain: ca } })
+      const ask = async (host: string) => {
+        const socket = tls.connect({
+          socket: await connect(port, host),
+          ca,
+          servername: 'localhost',
+        })
+        socket.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')
+        return socket.on('error', () => undefined)
+      }
+      await ask('::1')
+      await expect.poll(() => peers).toEqual(['127.0.0.1'])
+      expect(String(await once(await ask('127.0.0.1'), 'data'))).toContain('HTTP/1.1 503')
+    },
+  )
 
   it('brokers and their services answer there, and advertise 127.0.0.1', async () => {
     await using broker = await startBroker({ schemaRegistry: true })

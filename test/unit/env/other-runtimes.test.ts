@@ -143,7 +143,9 @@ it.runIf(process.platform !== 'win32')(
   },
 )
 
-it('notices the end of children whose channel never closes, as in Deno', async () => {
+it('notices the end of children whose channel never closes, as in Deno', {
+  tags: 'system',
+}, async () => {
   const { emit } = ChildProcess.prototype
   vi.spyOn(ChildProcess.prototype, 'emit').mockImplementation(function (
     this: ChildProcess,

@@ -87,7 +87,9 @@ describe('publishing with users', () => {
   })
 })
 
-it('the gateway has the TLS of its listener, and creates no topic if the broker does not', async () => {
+it('the gateway has the TLS of its listener, and creates no topic if the broker does not', {
+  tags: 'system',
+}, async () => {
   const properties = { 'auto.create.topics.enable': false }
   const broker = await startBroker({ http: true, tls: true, topics: ['orders'], properties })
   onTestFinished(() => broker.close())

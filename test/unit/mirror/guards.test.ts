@@ -67,7 +67,9 @@ describe('creating a mirror', () => {
     expect(await refusalOf(`n ${from}`)).toContain('ottla.mirrors.max')
   })
 
-  it('needs permissions on both sides, copies ACLs, and tells no secret', async () => {
+  it('needs permissions on both sides, copies ACLs, and tells no secret', {
+    tags: 'system',
+  }, async () => {
     const lines: LogLine[] = []
     const login = loginOf('root')
     const [source, copy] = await Promise.all([

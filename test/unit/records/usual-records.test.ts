@@ -49,7 +49,9 @@ describe('walkUsualRecords', () => {
     expect(quickly(half, true)).toBeUndefined()
   })
 
-  it('never accepts records that the cursor refuses, whatever the bytes are', () => {
+  it('never accepts records that the cursor refuses, whatever the bytes are', {
+    tags: 'system',
+  }, () => {
     const small = fc.array(
       fc.record({
         key: fc.option(bytes(3)),

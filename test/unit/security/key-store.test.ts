@@ -60,7 +60,9 @@ describe('key stores in common formats', () => {
     await expect(reading).rejects.not.toThrow(/wrong$/)
   })
 
-  test('a truncated or modified file is either read or rejected with a StoreError', async () => {
+  test('a truncated or modified file is either read or rejected with a StoreError', {
+    tags: 'system',
+  }, async () => {
     for (const name of ['server.jks', 'trust.jks', 'certificate-only.p12']) {
       const whole = stored(name)
       for (let step = 0; step < 60; step++) {

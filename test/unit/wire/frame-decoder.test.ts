@@ -51,7 +51,9 @@ function takeAll(decoder: FrameDecoder, into: Buffer[]): void {
   }
 }
 
-test('frames are returned unchanged, however the bytes are split and whenever they are taken', () => {
+test('frames are returned unchanged, however the bytes are split and whenever they are taken', {
+  tags: 'system',
+}, () => {
   const sizes = fc.oneof(
     { weight: 6, arbitrary: fc.integer({ min: 1, max: 300 }) },
     { weight: 2, arbitrary: fc.integer({ min: 4000, max: 5000 }) },

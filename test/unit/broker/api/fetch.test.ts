@@ -640,7 +640,7 @@ describe('Fetch', () => {
       expect(partitionsOf(response.value!)).toHaveLength(1)
     })
 
-    it('ends for ten thousand fetches in one turn, and cleans up', async () => {
+    it('ends for ten thousand fetches in one turn, and cleans up', { tags: 'system' }, async () => {
       const world = await World.with({ a: 1 })
       // The first record of a partition waits for its topic id.
       await world.append('a', 0, batchOf(['w']))

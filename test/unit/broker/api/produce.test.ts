@@ -686,7 +686,9 @@ describe('Produce', () => {
     })
   })
 
-  it('a request whose batches become large when they are read takes turns with others', async () => {
+  it('a request whose batches become large when they are read takes turns with others', {
+    tags: 'system',
+  }, async () => {
     const world = await World.with({})
     await world.create('a', 3, { 'compression.type': 'lz4' })
     const large = batchOf(['x'.repeat(20_000_000)])
@@ -728,7 +730,9 @@ describe('Produce', () => {
     }
   })
 
-  it('two such requests at the same time get the results of all their partitions', async () => {
+  it('two such requests at the same time get the results of all their partitions', {
+    tags: 'system',
+  }, async () => {
     const world = await World.with({}, { clock: new SharedTurns() })
     await world.create('a', 4, { 'compression.type': 'lz4' })
     const large = batchOf(['x'.repeat(20_000_000)])

@@ -405,7 +405,7 @@ describe('BrokerLifecycle', () => {
     expect(world.clock.monotonicMs() - startMs).toBeLessThan(1_000)
   })
 
-  it('waits for a controller at startup, up to a time limit', async () => {
+  it('waits for a controller at startup, up to a time limit', { tags: 'system' }, async () => {
     const node = await startNode()
     const { lifecycle, world } = lifecycleOf(node)
     world.unreachable = true

@@ -262,7 +262,9 @@ class RandomCluster extends DecidedCluster {
 }
 
 describe('a cluster with random events', () => {
-  it('keeps partition states valid, and elects only complete replicas, in every decision', () => {
+  it('keeps partition states valid, and elects only complete replicas, in every decision', {
+    tags: 'system',
+  }, () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const cluster = new RandomCluster(seed)
       try {

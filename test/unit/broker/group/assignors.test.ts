@@ -124,7 +124,9 @@ describe('uniform', () => {
     expect(sizes(targets)).toEqual([0, 0, 1])
   })
 
-  it('handles a thousand members that join one by one, without needless moves', () => {
+  it('handles a thousand members that join one by one, without needless moves', {
+    tags: 'system',
+  }, () => {
     const counts = topics({ t: 1_000 })
     const names: string[] = []
     let targets: Targets = new Map()

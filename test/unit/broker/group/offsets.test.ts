@@ -231,7 +231,7 @@ describe('OffsetCommit', () => {
     expect(Object.keys(await world.offsets())).toHaveLength(500)
   })
 
-  it('serves others between the batches of a long commit', async () => {
+  it('serves others between the batches of a long commit', { tags: 'system' }, async () => {
     const world = await groupWorld()
     const offsets = Array.from({ length: 20_000 }, (_, partition) => ({ ...offset, partition }))
     const committing = world.commit({}, { offsets })
@@ -516,7 +516,9 @@ describe('retention (KIP-211)', () => {
     expect(await world.state()).toBe('Stable')
   })
 
-  it('does not parse all subscriptions again for each topic, which would take minutes here', async () => {
+  it('does not parse all subscriptions again for each topic, which would take minutes here', {
+    tags: 'system',
+  }, async () => {
     const topics = Array.from({ length: 1_000 }, (_, index) => `topic-of-many-${index}`)
     const world = await worldWith(...topics)
     const consumer = { protocols: subscription(...topics), sessionTimeoutMs: 1_800_000 }
@@ -583,7 +585,7 @@ describe('retention (KIP-211)', () => {
     expect(await world.offsets()).toEqual({ 't-0': 2 })
   })
 
-  it('is checked in slices if there are thousands of groups', async () => {
+  it('is checked in slices if there are thousands of groups', { tags: 'system' }, async () => {
     const world = await worldWith('t')
     for (let index = 0; index < 3_000; index++) {
       await world.commit({ 't-0': index }, { groupId: `group-${index}` })

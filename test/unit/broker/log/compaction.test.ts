@@ -537,7 +537,7 @@ describe('compaction', () => {
     })
   })
 
-  it('does not disturb consumers', async () => {
+  it('does not disturb consumers', { tags: 'system' }, async () => {
     const { compacted, put, seal } = await compactedLog({}, new SimulatedDisk({}))
     for (let count = 0; count < 30; count++) await put(['a', FILLER], [`b${count}`, '1'])
     await seal()
@@ -608,7 +608,9 @@ describe('compaction', () => {
     expect(await log.read(0, 100, log.logEndOffset, false)).toMatchObject({ sizeBytes: 0 })
   })
 
-  it('leaves records readable after tens of thousands of empty batches', async () => {
+  it('leaves records readable after tens of thousands of empty batches', {
+    tags: 'system',
+  }, async () => {
     const log = await memoryLog()
     for (let offset = 0; offset < 50_000; offset++) {
       const header = stripRecords(batchOf(['a'], { baseOffset: offset, leaderEpoch: 0 }), 0)

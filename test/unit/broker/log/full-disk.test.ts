@@ -98,6 +98,7 @@ describe('batches that wait for space', () => {
 
   it.each(['1000000', '450000'])(
     'outlast the deletion of their segment of %s bytes',
+    { tags: 'system' },
     async (size) => {
       const disk = diskOf()
       const { log, fill, pass } = await open(disk, { 'segment.bytes': size })

@@ -38,7 +38,9 @@ async function written() {
 }
 
 describe('the scrub of a segment', () => {
-  it('finds a flipped bit anywhere, and the right batch replaces the damaged one', async () => {
+  it('finds a flipped bit anywhere, and the right batch replaces the damaged one', {
+    tags: 'system',
+  }, async () => {
     const { disk, log, stored, replace } = await written()
     for (let at = 0; at < stored.length; at++) {
       // Reads correct the leader epoch.

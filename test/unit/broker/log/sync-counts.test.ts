@@ -8,6 +8,7 @@ const PRODUCER = { producerId: 7, producerEpoch: 0 }
 
 it.each(['sync', 'os'] as const)(
   '200 partitions take no more syncs than 20, with flush policy %s',
+  { tags: 'system' },
   async (policy) => {
     async function syncsOfLife(partitions: number) {
       const machine = new Machine(partitions, policy)

@@ -39,7 +39,9 @@ describe('a read', () => {
     expect(env.lines).toHaveLength(1)
   })
 
-  it('serves no changed byte among small batches, also outside their checksums', async () => {
+  it('serves no changed byte among small batches, also outside their checksums', {
+    tags: 'system',
+  }, async () => {
     for (let at = 0; at < 8 * 27; at++) {
       const { disk, stored, batchBytes, read } = await written(10)
       disk.flipBit(SEGMENT, 3 * batchBytes + (at >> 3), at % 8)

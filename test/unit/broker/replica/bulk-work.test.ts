@@ -86,33 +86,37 @@ it('large writes are appended one in a turn and in order, and a small one passes
 it.each([
   [2, true],
   [6, false],
-])('a follower catches up with %i MB in a response (live traffic: %s)', async (most, hasLive) => {
-  const cluster = await ReplicaCluster.start(1, 2)
-  const leader = cluster.node(1)
-  cluster.controller.create('live', [[1, 2]], {})
-  cluster.controller.create(
-    'bulk',
-    PARTITIONS.map(() => [1]),
-    {},
-  )
-  const isInSync = () =>
-    cluster.isInSync('live') && PARTITIONS.every((at) => cluster.isInSync('bulk', at))
-  await cluster.until(isInSync, 'the topics are there')
-  for (let round = 0; round < 5; round++) {
-    await cluster.finish(
-      Promise.all(PARTITIONS.map((at) => leader.produce('bulk', [VALUE], at))),
-      'appends',
+])(
+  'a follower catches up with %i MB in a response (live traffic: %s)',
+  { tags: 'system' },
+  async (most, hasLive) => {
+    const cluster = await ReplicaCluster.start(1, 2)
+    const leader = cluster.node(1)
+    cluster.controller.create('live', [[1, 2]], {})
+    cluster.controller.create(
+      'bulk',
+      PARTITIONS.map(() => [1]),
+      {},
     )
-  }
-  await cluster.pass(2_000)
-  if (hasLive) await cluster.finish(leader.produce('live', ['now']), 'append')
-  // All partitions are being fetched before the first has caught up.
-  cluster.latencyMs = 30
-  const turn = vi.spyOn(cluster.node(2).clock.scheduler, 'turn')
-  for (const at of PARTITIONS) cluster.controller.change('bulk', at, { replicas: [1, 2] })
-  await cluster.until(isInSync, 'the follower has caught up')
-  expect(Math.max(...leader.largeResponses.map(({ length }) => Math.round(length / 1e6)))).toBe(
-    most,
-  )
-  expect(turn).toHaveBeenCalledTimes(30)
-})
+    const isInSync = () =>
+      cluster.isInSync('live') && PARTITIONS.every((at) => cluster.isInSync('bulk', at))
+    await cluster.until(isInSync, 'the topics are there')
+    for (let round = 0; round < 5; round++) {
+      await cluster.finish(
+        Promise.all(PARTITIONS.map((at) => leader.produce('bulk', [VALUE], at))),
+        'appends',
+      )
+    }
+    await cluster.pass(2_000)
+    if (hasLive) await cluster.finish(leader.produce('live', ['now']), 'append')
+    // All partitions are being fetched before the first has caught up.
+    cluster.latencyMs = 30
+    const turn = vi.spyOn(cluster.node(2).clock.scheduler, 'turn')
+    for (const at of PARTITIONS) cluster.controller.change('bulk', at, { replicas: [1, 2] })
+    await cluster.until(isInSync, 'the follower has caught up')
+    expect(Math.max(...leader.largeResponses.map(({ length }) => Math.round(length / 1e6)))).toBe(
+      most,
+    )
+    expect(turn).toHaveBeenCalledTimes(30)
+  },
+)

@@ -55,7 +55,9 @@ it('tells a follower the high watermark as of the check that this broker leads',
   expect(responses?.map(({ highWatermark }) => highWatermark)).toEqual([0, 6])
 })
 
-it('reads the records of hundreds of partitions in several turns of the event loop', async () => {
+it('reads the records of hundreds of partitions in several turns of the event loop', {
+  tags: 'system',
+}, async () => {
   const world = await World.with({})
   await world.create('t', 600)
   const indexes = Array.from({ length: 600 }, (_, index) => index)
@@ -128,7 +130,7 @@ it('lets the response to a producer leave before waiting fetches read its record
   expect(order).toEqual(['acknowledged', 'fetched'])
 })
 
-it('counts the memory of reads that wait for a slow disk', async () => {
+it('counts the memory of reads that wait for a slow disk', { tags: 'system' }, async () => {
   const disk = Object.assign(new HeldDisk(), { isSlow: () => true })
   const world = await World.with({ t: 1 }, { disk })
   for (let count = 0; count < 40; count++) append(world, 't', 'x'.repeat(20_000))

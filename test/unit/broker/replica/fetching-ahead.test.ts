@@ -55,7 +55,7 @@ it('a follower names only durable offsets to a leader of an earlier release', as
   expect(report).not.toHaveBeenCalled()
 })
 
-it('a follower whose syncs are always behind stays in sync', async () => {
+it('a follower whose syncs are always behind stays in sync', { tags: 'system' }, async () => {
   const { cluster, send } = await withSlowFollower(100, { 'replica.lag.time.max.ms': '1000' })
   const { partitionEpoch } = cluster.controller.partition('t', 0)
   await send(300)
@@ -93,7 +93,9 @@ it('a follower does not blame its disk for a truncation that its stop interrupts
   expect(warn).not.toHaveBeenCalled()
 })
 
-it('a follower sends no reports while a quick disk is busy, but again once it stays slow', async () => {
+it('a follower sends no reports while a quick disk is busy, but again once it stays slow', {
+  tags: 'system',
+}, async () => {
   const { cluster, leader, send } = await withSlowFollower(0)
   await send(1)
   cluster.node(2).pace = { syncMaxMs: 0, otherMaxMs: 0, syncExtraMs: 8 }

@@ -60,7 +60,9 @@ describe('the scrub', () => {
     expect(logged(1, 'were replaced')).toHaveLength(1)
   })
 
-  it('reports a batch that is damaged everywhere, and keeps all others', async () => {
+  it('reports a batch that is damaged everywhere, and keeps all others', {
+    tags: 'system',
+  }, async () => {
     const { cluster, flip, isWhole, scrubberOf, stored } = await written(3)
     for (const { id } of cluster.nodes) flip(id, 2)
     await cluster.pass(60_000)

@@ -95,7 +95,7 @@ describe.each<[string, string, number[]]>([
   ['one', 'running', [1]],
   ['both', 'stopped', [1, 2]],
 ])('two replicas, %s of them compacted, and damaged while %s,', (_, state, compacting) => {
-  it.each(BOTH_WAYS)('heal each other: %j and %j', async (...damages) => {
+  it.each(BOTH_WAYS)('heal each other: %j and %j', { tags: 'system' }, async (...damages) => {
     const cluster = await written(compacting)
     for (const node of cluster.nodes.toReversed()) {
       if (state === 'stopped') await cluster.finish(node.stop(), 'stop')

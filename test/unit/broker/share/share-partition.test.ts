@@ -209,7 +209,9 @@ it('writes nothing more once another object has replaced it', async () => {
   expect(writes).toHaveLength(1)
 })
 
-it('is read in pieces with thousands of others, and other requests are served in between', async () => {
+it('is read in pieces with thousands of others, and other requests are served in between', {
+  tags: 'system',
+}, async () => {
   const { partition, clock } = partitionWith({ highWatermark: () => 3 })
   let others = 0
   let othersBefore = 0

@@ -78,7 +78,9 @@ const steps = fc.array(
   { minLength: 20, maxLength: 120 },
 )
 
-it('leases each record in the order of its key, never early, and all in the end', () => {
+it('leases each record in the order of its key, never early, and all in the end', {
+  tags: 'system',
+}, () => {
   const property = fc.property(logs, steps, fc.constantFrom(3, 100), (log, steps, limit) => {
     const partition = new Partition(log, ({ openCount }) => limit - openCount)
     const model = log.map(({ key, dueMs }) => ({
@@ -136,7 +138,7 @@ it('leases each record in the order of its key, never early, and all in the end'
   fc.assert(property, { numRuns: 150 })
 })
 
-it('the longest state fits into a batch, and is read back', () => {
+it('the longest state fits into a batch, and is read back', { tags: 'system' }, () => {
   const locks = groupKeyRows.get('share.partition.max.record.locks')!.max!
   const batches = Array.from(
     { length: 2 * (locks + MAX_WAITING + MAX_PARKED_KEYS + 1) },

@@ -67,7 +67,9 @@ describe('at the limit on transactional ids', () => {
     expect(await world.end(producer, true)).toEqual(producer)
   })
 
-  it('a busy job takes no id from a quiet producer, nor the last ids of a stopped job', async () => {
+  it('a busy job takes no id from a quiet producer, nor the last ids of a stopped job', {
+    tags: 'system',
+  }, async () => {
     const world = await TransactionWorld.open({ [KEY]: '1000' }, 3)
     const quiet = await world.producer()
     for (let round = 0; round < 10; round++) await take(world, `stopped-${round}`, 50)
@@ -92,7 +94,7 @@ describe('at the limit on transactional ids', () => {
     expect(counts).toEqual([21, 11, 6, 5, 5, 5])
   })
 
-  it('old ids that are still in use do not hide an idle one', async () => {
+  it('old ids that are still in use do not hide an idle one', { tags: 'system' }, async () => {
     const world = await TransactionWorld.open({ [KEY]: `${EVICTION_CANDIDATES + 1}` })
     await take(world, 'used', EVICTION_CANDIDATES)
     await take(world, 'used0', 1)

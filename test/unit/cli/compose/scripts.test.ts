@@ -64,7 +64,7 @@ describe('a script', () => {
     expect((await planned(kafka() + init, { files })).topics).toMatchObject([{ name: 'a' }])
   })
 
-  it('may keep its container alive', async () => {
+  it('may keep its container alive', { tags: 'system' }, async () => {
     const { notes } = await withScript(`${CREATE} a\nwhile true; do sleep 60; done`)
     expect(notes).not.toContain('warning')
   })

@@ -72,7 +72,7 @@ describe('kafka-storage', () => {
     expect((await tool(['kafka-storage', 'info', '-c', config])).stdout).toContain(CLUSTER)
   })
 
-  it('--add-scram: the first start creates the users', async () => {
+  it('--add-scram: the first start creates the users', { tags: 'system' }, async () => {
     writeFileSync(config, `node.id=1\nlog.dirs=${directory}/one\n`)
     await format('--add-scram', 'SCRAM-SHA-512=[name=ada,password=first]')
     const start = () =>
@@ -135,15 +135,21 @@ describe('kafka-storage', () => {
       return JSON.parse(voters).map(({ id }: { id: number }) => id)
     }
 
-    it('--standalone: one begins, and others follow it', async () => {
+    it('--standalone: one begins, and others follow it', {
+      tags: 'system',
+      timeout: 30_000,
+    }, async () => {
       const [first, second] = await nodes()
       await first?.format('--standalone')
       await second?.format('--no-initial-controllers')
       const [, follower] = await Promise.all([first?.start(), second?.start()])
       expect(follower && (await votersSeenBy(follower))).toEqual([1])
-    }, 30_000)
+    })
 
-    it('--no-initial-controllers: a node follows even a server that may be itself', async () => {
+    it('--no-initial-controllers: a node follows even a server that may be itself', {
+      tags: 'system',
+      timeout: 30_000,
+    }, async () => {
       const [first, second] = await nodes()
       // Like one that listens on all interfaces, and on the same port of another machine.
       second?.set({
@@ -154,15 +160,18 @@ describe('kafka-storage', () => {
       await second?.format('--no-initial-controllers')
       const [, follower] = await Promise.all([first?.start(), second?.start()])
       expect(follower && (await votersSeenBy(follower))).toEqual([1])
-    }, 30_000)
+    })
 
-    it('--initial-controllers: all of them begin together', async () => {
+    it('--initial-controllers: all of them begin together', {
+      tags: 'system',
+      timeout: 30_000,
+    }, async () => {
       const both = await nodes()
       const listed = both.map(({ port }, index) => `${index + 1}@${HOST}:${port}:${IDS[index]}`)
       for (const node of both) await node.format('--initial-controllers', listed.join())
       const brokers = await Promise.all(both.map((node) => node.start()))
       for (const broker of brokers) expect(await votersSeenBy(broker)).toEqual([1, 2])
-    }, 30_000)
+    })
   })
 
   it('the first controllers must be those of controller.quorum.voters, if that names any', async () => {

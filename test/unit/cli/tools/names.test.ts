@@ -24,7 +24,7 @@ describe('the built program', () => {
     expect(await run(main, name, '--help')).toMatch(/Usage: kafka-topics /)
   })
 
-  it('works as kafka-dump-log, which reads files', async () => {
+  it('works as kafka-dump-log, which reads files', { tags: 'system' }, async () => {
     const link = join(directory, 'kafka-dump-log.sh')
     symlinkSync(main, link)
     await expect(run(link)).rejects.toThrow('This command needs --files.')
@@ -41,7 +41,7 @@ describe('the built program', () => {
     },
   )
 
-  it('works as kafka-server-start under that name', async () => {
+  it('works as kafka-server-start under that name', { tags: 'system' }, async () => {
     const link = join(directory, 'kafka-server-start')
     symlinkSync(main, link)
     await expect(run(link)).rejects.toThrow('expected kafka-server-start FILE [--override')

@@ -43,13 +43,17 @@ describe('no-redelivery', { timeout: 60_000 }, () => {
   it.each([
     ['broker', startBroker],
     ['cluster', startCluster],
-  ])('says nothing of a %s that has repeated all, also after a reset', async (_, start) => {
-    const kafka = await started({}, start)
-    await readToEnd(kafka)
-    expect([await kafka.findings(), kafka.chaos()?.warnings]).toEqual([[], []])
-    await kafka.reset()
-    expect([await kafka.findings(), kafka.chaos()?.warnings]).toEqual([[], []])
-  })
+  ])(
+    'says nothing of a %s that has repeated all, also after a reset',
+    { tags: 'system' },
+    async (_, start) => {
+      const kafka = await started({}, start)
+      await readToEnd(kafka)
+      expect([await kafka.findings(), kafka.chaos()?.warnings]).toEqual([[], []])
+      await kafka.reset()
+      expect([await kafka.findings(), kafka.chaos()?.warnings]).toEqual([[], []])
+    },
+  )
 
   it('finds a group that owes a repeat, also after a reset', async () => {
     const kafka = await started()

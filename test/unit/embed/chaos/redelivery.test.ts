@@ -120,22 +120,31 @@ describe('redelivery', { timeout: 60_000 }, () => {
         await admin.createTopics({ topics: [{ topic: 't' }] })
       },
     ],
-  ])('repeats the records of a successor that comes after %s', async (_, values, change) => {
-    const kafka = await started(['redelivery'], 1)
-    await kafka.createTopics(['t'])
-    await kafka.produce('t', ['a'])
-    const { consumer } = await consuming(kafka, ['t'])
-    await kafka.caughtUp('g')
-    await consumer.disconnect()
-    await change(await connected(clientOf(kafka).admin()))
-    await kafka.produce('t', ['b'])
-    const { batches } = await consuming(kafka, ['t'])
-    await kafka.caughtUp('g')
-    expect(batches.flat().join('')).toBe(values)
-    expect(kafka.chaos()).toMatchObject({ deliveries: [{ records: 2, repeated: 2 }], warnings: [] })
-  })
+  ])(
+    'repeats the records of a successor that comes after %s',
+    { tags: 'system' },
+    async (_, values, change) => {
+      const kafka = await started(['redelivery'], 1)
+      await kafka.createTopics(['t'])
+      await kafka.produce('t', ['a'])
+      const { consumer } = await consuming(kafka, ['t'])
+      await kafka.caughtUp('g')
+      await consumer.disconnect()
+      await change(await connected(clientOf(kafka).admin()))
+      await kafka.produce('t', ['b'])
+      const { batches } = await consuming(kafka, ['t'])
+      await kafka.caughtUp('g')
+      expect(batches.flat().join('')).toBe(values)
+      expect(kafka.chaos()).toMatchObject({
+        deliveries: [{ records: 2, repeated: 2 }],
+        warnings: [],
+      })
+    },
+  )
 
-  it('keeps a pipeline with transactions exact, and says that it has spared it', async () => {
+  it('keeps a pipeline with transactions exact, and says that it has spared it', {
+    tags: 'system',
+  }, async () => {
     const kafka = await started(['redelivery', 'member-join'], 1)
     await copyNumbers(kafka.brokers, 'transaction')
     await kafka.waitForRecords('out', { count: COUNT })
@@ -267,7 +276,10 @@ describe('redelivery to a member that learns of rebalances from heartbeats', {
   })
 })
 
-it('waits for a partition whose connection comes back late, and gives up one that is read past its records', async () => {
+it('waits for a partition whose connection comes back late, and gives up one that is read past its records', {
+  tags: 'system',
+  timeout: 60_000,
+}, async () => {
   const kafka = await started(['redelivery'], 1)
   const own = ['orders', 'skipped']
   await kafka.createTopics(own)
@@ -296,7 +308,7 @@ it('waits for a partition whose connection comes back late, and gives up one tha
   const request = { groupId: 'billing', topics: [{ name: 'orders', partitionIndexes: [0] }] }
   const { topics } = await member.send('OffsetFetch', 5, request)
   expect(topics[0].partitions[0].committedOffset).toBe(0)
-}, 60_000)
+})
 
 it('lets only the last record wait for a member that may rejoin between two records', async () => {
   const kafka = await started(['redelivery'], 1)
@@ -319,7 +331,9 @@ it('lets only the last record wait for a member that may rejoin between two reco
 }, 60_000)
 
 describe('member-join', { timeout: 60_000 }, () => {
-  it('takes half of the partitions for a moment, and skips no record of them', async () => {
+  it('takes half of the partitions for a moment, and skips no record of them', {
+    tags: 'system',
+  }, async () => {
     const kafka = await started(['member-join'], 1)
     await kafka.createTopics([{ name: 't', partitions: 4 }])
     const { batches, shares } = await consuming(kafka, ['t'], { fromBeginning: false })
@@ -338,7 +352,9 @@ describe('member-join', { timeout: 60_000 }, () => {
 })
 
 describe('backlog', { timeout: 60_000 }, () => {
-  it('holds records, and then sends them as one batch that small-fetch does not cut', async () => {
+  it('holds records, and then sends them as one batch that small-fetch does not cut', {
+    tags: 'system',
+  }, async () => {
     const kafka = await started(['backlog', 'small-fetch'], 1)
     await kafka.createTopics(['t'])
     const { batches } = await consuming(kafka, ['t'])

@@ -85,7 +85,7 @@ describe('split-key', () => {
     expect(await faultsOf(broker)).toEqual(['split-key app orders'])
   })
 
-  it('says when it remembers no more keys', async () => {
+  it('says when it remembers no more keys', { tags: 'system' }, async () => {
     const broker = await checked()
     const records = Array.from({ length: 100_001 }, (_, key) => ({
       key: Buffer.from(`${key}`),
@@ -100,7 +100,7 @@ describe('split-key', () => {
   })
 })
 
-it('acks=0 is a fault, and weaker settings are advice', async () => {
+it('acks=0 is a fault, and weaker settings are advice', { tags: 'system' }, async () => {
   const broker = await checked()
   const admin = await connected(kafkajs(broker, 'admin').admin())
   await admin.createTopics({ topics: [{ topic: 'lone', replicationFactor: 1 }] })
@@ -196,7 +196,9 @@ it('a producer for each record is advice, which tells one test from several', as
   ])
 })
 
-it('finds topics made on demand that have only one side, and suggests the near name', async () => {
+it('finds topics made on demand that have only one side, and suggests the near name', {
+  tags: 'system',
+}, async () => {
   const broker = await checked({ http: true })
   const reader = await Consumer.of(broker, 'reader')
   for (const topic of ['paymnets', 'both', 'by-library', 'orders', 'receipts', 'order'])

@@ -68,7 +68,7 @@ describe('the Kafka endpoint of Event Hubs', () => {
     expect(await broker.records('hub')).toHaveLength(2)
   })
 
-  it('has the TLS, the users and the ACLs of its listener', async () => {
+  it('has the TLS, the users and the ACLs of its listener', { tags: 'system' }, async () => {
     const bob = { username: 'bob', password: 'other' }
     const broker = await started({
       topics: ['hub'],

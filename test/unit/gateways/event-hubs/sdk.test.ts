@@ -76,7 +76,9 @@ it('stores an event as a plain record, and delivers it with its types', async ()
   ])
 })
 
-it('stores a batch that the SDK has filled, although its records are larger', async () => {
+it('stores a batch that the SDK has filled, although its records are larger', {
+  tags: 'system',
+}, async () => {
   const hub = await gateway.topic()
   const producer = producerOf(hub)
   const batch = await producer.createBatch()
@@ -87,7 +89,9 @@ it('stores a batch that the SDK has filled, although its records are larger', as
   expect(events.map(({ properties }) => properties.number)).toEqual([...Array(batch.count).keys()])
 })
 
-it('puts a key where the buffered producer does, and takes turns without one', async () => {
+it('puts a key where the buffered producer does, and takes turns without one', {
+  tags: 'system',
+}, async () => {
   const hub = await gateway.topic(7)
   const producer = producerOf(hub)
   const buffered = new EventHubBufferedProducerClient(
@@ -110,7 +114,7 @@ it('puts a key where the buffered producer does, and takes turns without one', a
   expect(places.size).toBe(keys.length + 7)
 })
 
-it('starts at an offset, a sequence number or a time', async () => {
+it('starts at an offset, a sequence number or a time', { tags: 'system' }, async () => {
   const hub = await gateway.topic()
   const start = Date.now() - 100
   await gateway.broker.produce(
@@ -149,7 +153,7 @@ it('describes a partition by its last event, and not by what a transaction has l
   expect(await producer.getPartitionProperties('1')).toMatchObject(empty)
 })
 
-it('refuses with errors after which the SDK does not try again', async () => {
+it('refuses with errors after which the SDK does not try again', { tags: 'system' }, async () => {
   const hub = await gateway.topic(1, { 'cleanup.policy': 'compact' })
   const codeOf = (call: Promise<unknown>) => call.catch(({ code, retryable }) => retryable || code)
   const send = (name: string, options = {}, body: unknown = 'x') =>
@@ -165,7 +169,7 @@ it('refuses with errors after which the SDK does not try again', async () => {
   expect(await gateway.broker.records(hub)).toEqual([])
 })
 
-it('serves a user over TLS and WebSocket', async () => {
+it('serves a user over TLS and WebSocket', { tags: 'system' }, async () => {
   const users = [{ username: 'ann', password: 'c2VjcmV0+/==' }]
   const broker = await startBroker({ eventHubs: true, tls: true, users, topics: ['hub'] })
   onTestFinished(() => broker.close())

@@ -21,7 +21,9 @@ const story = fc.record({
   attachesAt: fc.nat(10),
 })
 
-it('a receiver gets what is stored from its starting time on, whenever it attaches', async () => {
+it('a receiver gets what is stored from its starting time on, whenever it attaches', {
+  tags: 'system',
+}, async () => {
   const { broker } = gateway
   const client = await loggedIn(broker)
   const property = fc.asyncProperty(story, async ({ punctual, after, attachesAt }) => {

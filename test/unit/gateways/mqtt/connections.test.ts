@@ -129,7 +129,9 @@ describe('on one broker', () => {
     await client.ping()
   })
 
-  it('stops reading while the log does not keep up, and then answers all in order', async () => {
+  it('stops reading while the log does not keep up, and then answers all in order', {
+    tags: 'system',
+  }, async () => {
     const [sender, other] = [await stage.client(), await stage.client()]
     const fault = broker.faults.add({ api: 'Produce', topic: 'mqtt', action: { hang: true } })
     onTestFinished(() => broker.faults.clear())
@@ -161,7 +163,7 @@ describe('on one broker', () => {
     expect(await outcome('/mqtt', 'http://localhost:1')).toContain('403')
   })
 
-  it('survives damaged packets, and others notice nothing', async () => {
+  it('survives damaged packets, and others notice nothing', { tags: 'system' }, async () => {
     const bystander = await stage.watcher()
     const property = fc.asyncProperty(mutated, async ({ version, stream }) => {
       const client = await stage.open(version)
@@ -174,7 +176,7 @@ describe('on one broker', () => {
   })
 })
 
-it('refuses clients beyond the limit until one leaves', async () => {
+it('refuses clients beyond the limit until one leaves', { tags: 'system' }, async () => {
   const stage = await ownStage({ 'ottla.mqtt.max.connections.per.ip': 1 })
   const first = await stage.client()
   expect(await (await stage.open(5)).connect({})).toBe(0x97)

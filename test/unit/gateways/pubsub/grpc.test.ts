@@ -131,7 +131,9 @@ describe('a unary call', () => {
     await expect.poll(() => begun?.isAborted).toBe(true)
   })
 
-  it('waits, or if packed is refused, while the requests of its client fill their share', async () => {
+  it('waits, or if packed is refused, while the requests of its client fill their share', {
+    tags: 'system',
+  }, async () => {
     const { promise, resolve } = withResolver()
     unary.mockImplementation(async (name) => (name === 'Publish' ? promise.then(() => ({})) : {}))
     const large = encode('PublishRequest', { messages: [{ data: Buffer.alloc(11_000_000) }] })

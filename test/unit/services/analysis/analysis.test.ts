@@ -76,17 +76,21 @@ describe('ottla topic analyze', () => {
     ['consecutive', 2, (index: number) => Math.floor(index / 5)],
     ['scattered', 50, (index: number) => mixed(index) % 2_000],
     ['consecutive', 50, (index: number) => Math.floor(index / 2)],
-  ])('estimates compaction for %s keys in %i partitions', async (name, partitions, keyOf) => {
-    const topic = name + partitions
-    await create(`${topic} -p ${partitions}`)
-    const records = range(20_000, (index) => ({ key: `${10_000 + keyOf(index)}`, value: 'v' }))
-    await broker.produce(topic, records)
-    const { sample, compaction } = await analysisOf(`${topic} --sample 3000`)
-    expect(sample).toMatchObject({ records: 3_000, estimatedRecordsOfTopic: 20_000 })
-    const truth = 1 - new Set(records.map(({ key }) => key)).size / records.length
-    expect(Math.abs(compaction.estimatedSaving - truth)).toBeLessThan(0.06)
-    expect(compaction.measuredSaving).toBeLessThanOrEqual(compaction.estimatedSaving)
-  })
+  ])(
+    'estimates compaction for %s keys in %i partitions',
+    { tags: 'system' },
+    async (name, partitions, keyOf) => {
+      const topic = name + partitions
+      await create(`${topic} -p ${partitions}`)
+      const records = range(20_000, (index) => ({ key: `${10_000 + keyOf(index)}`, value: 'v' }))
+      await broker.produce(topic, records)
+      const { sample, compaction } = await analysisOf(`${topic} --sample 3000`)
+      expect(sample).toMatchObject({ records: 3_000, estimatedRecordsOfTopic: 20_000 })
+      const truth = 1 - new Set(records.map(({ key }) => key)).size / records.length
+      expect(Math.abs(compaction.estimatedSaving - truth)).toBeLessThan(0.06)
+      expect(compaction.measuredSaving).toBeLessThanOrEqual(compaction.estimatedSaving)
+    },
+  )
 
   it('foretells zstd for a large record that repeats itself from afar', async () => {
     await create('large')
@@ -139,7 +143,9 @@ describe('ottla topic analyze', () => {
     expect((await analysisOf('careless')).findings.join()).toContain('always null: undefined.note')
   })
 
-  it('does not take enums, bytes and long integers of Protobuf for text', async () => {
+  it('does not take enums, bytes and long integers of Protobuf for text', {
+    tags: 'system',
+  }, async () => {
     await create('proto')
     const schema = `syntax = "proto3"; enum State { NONE = 0; PAYMENT_HAS_BEEN_RECEIVED = 1; }
       message Order { int64 id = 1; State state = 2; string zip = 3; bytes token = 4; }`
@@ -152,7 +158,7 @@ describe('ottla topic analyze', () => {
     }
   })
 
-  it('shares out the bytes of Avro among its fields', async () => {
+  it('shares out the bytes of Avro among its fields', { tags: 'system' }, async () => {
     await create('typed')
     const fields = [
       { name: 'id', type: 'long' },
@@ -186,7 +192,7 @@ describe('ottla topic analyze', () => {
     await producer.disconnect()
   })
 
-  it('takes any value, and shows names and keys as text', async () => {
+  it('takes any value, and shows names and keys as text', { tags: 'system' }, async () => {
     await create('odd')
     const wide = Object.fromEntries(range(5_000, (index) => [`name${index}`, { index }]))
     const values = [

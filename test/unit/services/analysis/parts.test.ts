@@ -21,7 +21,7 @@ it('strata have every offset once, in order', () => {
   )
 })
 
-it('a field has the bytes of its name and value, in any JSON', () => {
+it('a field has the bytes of its name and value, in any JSON', { tags: 'system' }, () => {
   fc.assert(
     fc.property(fc.jsonValue({ stringUnit: 'binary' }), fc.nat(2), (value, indent) => {
       const json = Buffer.from(JSON.stringify({ first: value, last: 1 }, null, indent))

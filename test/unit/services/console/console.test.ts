@@ -292,7 +292,7 @@ describe('the records of a topic', () => {
 })
 
 describe('the console', () => {
-  it('decodes records by the schemas in the cluster', async () => {
+  it('decodes records by the schemas in the cluster', { tags: 'system' }, async () => {
     const register = async (subject: string, schema: object) => {
       const response = await fetch(`${broker.schemaRegistryUrl}/subjects/${subject}/versions`, {
         method: 'POST',

@@ -9,7 +9,7 @@ import { clusterClient } from '../../../cluster-client.ts'
 import { connected } from '../../../connected.ts'
 import { visitorOf } from './visitor.ts'
 
-it('sums up rates and lag, of what a user may see', async () => {
+it('sums up rates and lag, of what a user may see', { tags: 'system' }, async () => {
   const broker = await startBroker({
     console: true,
     topics: ['a', 'b'],

@@ -34,7 +34,7 @@ describe('contexts', () => {
     expect(await send('POST', '/subjects/b', { schema: '"long"' })).toMatchObject({ id: 1 })
   })
 
-  it('are found for records by their topic', async () => {
+  it('are found for records by their topic', { tags: 'system' }, async () => {
     await register('a-value', 'boolean')
     await register(':.team:b-value', 'int')
     const client = await clusterClient(bootstrapServers())

@@ -136,7 +136,7 @@ describe('Avro data that stands for too much', () => {
     )
   })
 
-  it('is not encoded', () => {
+  it('is not encoded', { tags: 'system' }, () => {
     expect(() => parse(doubling).fromJson('{}')).toThrow(/more than \d+ steps/)
   })
 

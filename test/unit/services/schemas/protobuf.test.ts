@@ -361,7 +361,9 @@ describe('the limits of Protobuf', () => {
     expect(() => parse(text)).toThrow(message)
   })
 
-  it('let a message have 10,000 fields, and a file a chain of 5,000 messages', () => {
+  it('let a message have 10,000 fields, and a file a chain of 5,000 messages', {
+    tags: 'system',
+  }, () => {
     const wide = parse(proto3(`message M { ${many(10_000, (at) => `bool f${at} = ${at + 1};`)} }`))
     expect(wide.toJson(Buffer.of(0, 16, 1))).toBe('{"f1":true}')
     const chain = (last: string) => {

@@ -172,7 +172,7 @@ describe('warnings', () => {
     expect(printed(`${TABLE} ${query}`).text).toContain('CREATE TABLE t')
   })
 
-  it('are limited', () => {
+  it('are limited', { tags: 'system' }, () => {
     expect(warnings(`SELECT ${Array(1_000).fill('chr(v)')} FROM t`)).toHaveLength(MAX_WARNINGS)
   })
 })

@@ -41,7 +41,7 @@ describe('reading a key', () => {
 })
 
 describe('the files of a key index', () => {
-  it('hold many keys and a long history in little memory', () =>
+  it('hold many keys and a long history in little memory', { tags: 'system' }, () =>
     Indexed.run({ 'segment.bytes': '100000' }, async (t) => {
       for (let from = 0; from < 90_000; from += 3_000) {
         const keyAt = (offset: number) => (offset % 3 === 0 ? 'busy' : `k${offset}`)
@@ -59,7 +59,8 @@ describe('the files of a key index', () => {
       expect(await t.offsets('busy', page)).toEqual([59_997, 59_994])
       expect(await t.offsets('busy', { oldestFirst: true, ...page })).toEqual([30_003, 30_006])
       expect(await t.offsets('busy')).toHaveLength(30_000)
-    }))
+    }),
+  )
 
   it('spare a start and a move from reading the log again', () =>
     Indexed.run(SMALL, async (t) => {
@@ -96,23 +97,27 @@ describe('the files of a key index', () => {
       expect(t.linesWith('it has version 3, and this release reads 1 to 2')).toHaveLength(1)
     }))
 
-  it('shrink with compaction and retention, and go when the index is switched off', () =>
-    Indexed.run({ 'cleanup.policy': 'compact', ...SMALL }, async (t) => {
-      await t.fill(600, 3)
-      const size = () => t.log.keyIndex!.sizeBytes
-      expect(size()).toBeGreaterThan(500 * 32)
-      await t.logs.cleanOne()
-      await t.settle()
-      expect(size()).toBeLessThan(150 * 32)
-      await t.log.advanceLogStart(t.log.logEndOffset)
-      await t.settle()
-      expect(t.files).toEqual([])
-      await t.fill(50, 3)
-      expect(t.files).not.toEqual([])
-      t.configure({ 'ottla.key.index': 'false' })
-      await t.settle()
-      expect(t.files).toEqual([])
-    }))
+  it(
+    'shrink with compaction and retention, and go when the index is switched off',
+    { tags: 'system' },
+    () =>
+      Indexed.run({ 'cleanup.policy': 'compact', ...SMALL }, async (t) => {
+        await t.fill(600, 3)
+        const size = () => t.log.keyIndex!.sizeBytes
+        expect(size()).toBeGreaterThan(500 * 32)
+        await t.logs.cleanOne()
+        await t.settle()
+        expect(size()).toBeLessThan(150 * 32)
+        await t.log.advanceLogStart(t.log.logEndOffset)
+        await t.settle()
+        expect(t.files).toEqual([])
+        await t.fill(50, 3)
+        expect(t.files).not.toEqual([])
+        t.configure({ 'ottla.key.index': 'false' })
+        await t.settle()
+        expect(t.files).toEqual([])
+      }),
+  )
 
   it('are rebuilt if a release without the index has compacted a tombstone away', () => {
     return Indexed.run({ ...EAGER_COMPACTION, ...SMALL }, async (t) => {

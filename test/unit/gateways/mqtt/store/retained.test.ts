@@ -57,7 +57,9 @@ async function retained(): Promise<string[]> {
 }
 
 describe("a producer's record with mqtt.retain", () => {
-  it('is retained before any client has come, and cleared by an empty one', async () => {
+  it('is retained before any client has come, and cleared by an empty one', {
+    tags: 'system',
+  }, async () => {
     for (const name of ['a', 'b', 'c']) await produce(name, name)
     await crash()
     await soon(() => valuesOf(STATE_TOPIC, 'r/c')).toEqual(['c'])
@@ -166,7 +168,9 @@ describe('a will from before a crash', () => {
     },
   )
 
-  it('replaces what was retained before the crash, and nothing later', async () => {
+  it('replaces what was retained before the crash, and nothing later', {
+    tags: 'system',
+  }, async () => {
     for (const topic of ['before', 'cleared', 'client', 'producer']) await leave(topic, 300)
     await (await join()).publish('before', 'on', RETAIN)
     await crash()

@@ -156,7 +156,9 @@ describe('a source', () => {
         Object.entries(configs).map(([name, value]) => ({ operation: 'set', name, value })),
       )
 
-    it('says when retention removes their rows, until the topics are altered', async () => {
+    it('says when retention removes their rows, until the topics are altered', {
+      tags: 'system',
+    }, async () => {
       const topics = ['r.a', 'r.b', 'r.c', 'r.d', 'r.e']
       await send(
         'retained',
@@ -184,7 +186,10 @@ describe('a source', () => {
       expect(compacted).toEqual({ 'r.a': true, 'r.b': true, 'r.c': false, 'r.d': false })
     })
 
-    it('drops the warning of a topic that is altered while it runs', async () => {
+    it('drops the warning of a topic that is altered while it runs', {
+      tags: 'system',
+      timeout: 80_000,
+    }, async () => {
       await send('mended', [rowOf('m.a', '1')])
       const [reports, wait] = [[] as unknown[], { timeout: 70_000 }]
       const source: StartSource = async () => ({
@@ -198,7 +203,7 @@ describe('a source', () => {
       })
       const config = { name: 'mended', 'connector.class': 'Numbers' }
       await run(config, { source }, undefined, { reports })
-    }, 80_000)
+    })
 
     it('creates the topics of empty tables, as far as its user may', async () => {
       const source: StartSource = async () => ({
@@ -557,7 +562,9 @@ describe('a sink of a table', () => {
       .join('\n')
   }
 
-  it('warns of a lost start, also after a restart, until a new snapshot covers it', async () => {
+  it('warns of a lost start, also after a restart, until a new snapshot covers it', {
+    tags: 'system',
+  }, async () => {
     await broker.produce('cut_events', [EVENT, EVENT])
     await expire('cut_events', 1)
     expect(await warningsOf('cut_events')).toMatch(LOST)
@@ -567,7 +574,9 @@ describe('a sink of a table', () => {
     expect(await warningsOf('cut_events')).toBe('')
   })
 
-  it('has no warning for records that expire after it has stored them', async () => {
+  it('has no warning for records that expire after it has stored them', {
+    tags: 'system',
+  }, async () => {
     await broker.produce('followed', [EVENT, EVENT])
     expect(await warningsOf('followed')).toBe('')
     await expire('followed', 2)
@@ -580,13 +589,19 @@ describe('a sink of a table', () => {
     ['plain', false, {}, /^$/],
     ['upserted', true, {}, LOST],
     ['latest', true, { 'consumer.override.auto.offset.reset': 'latest' }, /^$/],
-  ])('tells a table from a stream: %s', async (name, readsTables, config, expected) => {
-    await broker.produce(name, ['{"id":1}', '{"id":2}'])
-    await expire(name, 1)
-    expect(await warningsOf(name, readsTables, config)).toMatch(expected)
-  })
+  ])(
+    'tells a table from a stream: %s',
+    { tags: 'system' },
+    async (name, readsTables, config, expected) => {
+      await broker.produce(name, ['{"id":1}', '{"id":2}'])
+      await expire(name, 1)
+      expect(await warningsOf(name, readsTables, config)).toMatch(expected)
+    },
+  )
 
-  it('warns if compaction has passed it while it was stopped for too long', async () => {
+  it('warns if compaction has passed it while it was stopped for too long', {
+    tags: 'system',
+  }, async () => {
     const configs = { 'cleanup.policy': 'compact', 'delete.retention.ms': '1' }
     const eager = { 'max.compaction.lag.ms': '1000', 'min.cleanable.dirty.ratio': '0' }
     await broker.createTopics([{ name: 'passed', configs: { ...configs, ...eager } }])

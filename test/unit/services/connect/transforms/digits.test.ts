@@ -104,7 +104,7 @@ it.each<[Config, (record: ConnectRecord) => Data | undefined]>([
     { type: 'HeaderFrom$Value', fields: 'a', headers: 'h', operation: 'move' },
     ({ headers }) => headers[0]?.data,
   ],
-])('%j changes no digit without a word', (config, read) =>
+])('%j changes no digit without a word', { tags: 'system' }, (config, read) =>
   checkAll((text) =>
     formsOf(text).map(
       (data) => (logger) => read(chainOf(configOf(config), logger)(recordOf(inRow(data)))!),
@@ -138,7 +138,9 @@ it('EventRouter keeps every number of the JSON that it expands, and drops its nu
   }
 })
 
-it('EventRouter takes a partition and a topic from a column of any type', async () => {
+it('EventRouter takes a partition and a topic from a column of any type', {
+  tags: 'system',
+}, async () => {
   const placement = { 'table.fields.additional.placement': 'a:partition' }
   const byColumn = { 'route.by.field': 'a', 'route.topic.replacement': '$1' }
   await checkAll((text) =>

@@ -89,6 +89,7 @@ const CLASSES = TRANSFORMS.map((it) => [simpleName(it.className), it.keys] as co
 
 it.each(CLASSES.filter(([name]) => !name.endsWith('$Key')))(
   '%s ignores no key without a word',
+  { tags: 'system' },
   (type, keys) => {
     const required = keys.filter(({ defaultValue }) => defaultValue === undefined)
     const base = Object.fromEntries(required.map((key) => [key.name, valuesOf(key)[0]!]))

@@ -50,7 +50,9 @@ describe('on this machine', () => {
     expect(await sql.rows(statement)).toEqual(rows)
   })
 
-  it('says that decimals are divided as a DOUBLE, and how to be exact', async () => {
+  it('says that decimals are divided as a DOUBLE, and how to be exact', {
+    tags: 'system',
+  }, async () => {
     const from =
       'FROM (SELECT (range / 100)::DECIMAL(4, 2) AS x, 2 AS y, range AS n FROM range(2001))'
     for (const [written, cents] of [
@@ -76,7 +78,7 @@ describe('on this machine', () => {
     expect(columns).toEqual(['name', 'key', 'partition', 'offset', 'timestamp', 'headers'])
   })
 
-  it('a table keeps its rows, and a view sees all that comes', async () => {
+  it('a table keeps its rows, and a view sees all that comes', { tags: 'system' }, async () => {
     await sql.broker.produce('live', ['{"n":1}', '{"n":2}'])
     await sql.ask(
       'create table kept as from live where offset > 0; create view seen as select n from live',
@@ -104,7 +106,9 @@ describe('on this machine', () => {
     expect(await sql.rows('rollback; select count(*) from orders')).toEqual([[3]])
   })
 
-  it('sees no record that comes while it reads, in any of its topics', async () => {
+  it('sees no record that comes while it reads, in any of its topics', {
+    tags: 'system',
+  }, async () => {
     const produce = async () => {
       for (const topic of ['first', 'second']) await sql.broker.produce(topic, ['{}'])
     }

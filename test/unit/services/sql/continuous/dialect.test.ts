@@ -23,7 +23,9 @@ async function clusterWithBids() {
   return client
 }
 
-it('runs windows in GROUP BY: after filters, joins and each other', async () => {
+it('runs windows in GROUP BY: after filters, joins and each other', {
+  tags: 'system',
+}, async () => {
   const { rows } = await printed(
     await clusterWithBids(),
     `${BIDS} CREATE TABLE people (who STRING PRIMARY KEY NOT ENFORCED, city STRING);
