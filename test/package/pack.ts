@@ -17,7 +17,7 @@ export function npm(folder: string, ...args: string[]) {
 }
 
 /**
- * Packs the build that is there, and returns the path of the archive. The script `prepack` would
+ * Packs the build that is there, and returns the path of the archive. The script `prepare` could
  * replace dist/ while other tests use it.
  */
 export async function pack(destination: string): Promise<string> {
