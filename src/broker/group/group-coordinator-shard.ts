@@ -3,7 +3,8 @@ import { keyOfPartition } from '../../base/partition-key.ts'
 import { pushAll } from '../../base/push-all.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { GroupRules } from '../../config/like/rules/groups.ts'
-import type { Clock, Random } from '../../env/env.ts'
+import { retentionDelayMs } from '../../config/retention-delay.ts'
+import type { Clock, Logger, Random } from '../../env/env.ts'
 import type { CoordinatorShard, Decision, ShardHost } from '../coordinator/coordinator-shard.ts'
 import { Deadline } from '../coordinator/deadlines.ts'
 import type { TransactionalProducer, TransactionMarker } from '../coordinator/partition-store.ts'
@@ -100,6 +101,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   readonly streams: StreamsOperations
   readonly #host: ShardHost<GroupRecord>
   readonly #clock: Clock
+  readonly #logger: Logger
   readonly #config: BrokerConfig
   readonly #rules: GroupRules
   readonly #metadata: MetadataView
@@ -116,11 +118,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
   })
   /** The groups that the running check for expired offsets has yet to visit. */
   #sweepRest: Iterator<Group> | undefined
+  /** The groups that have lost offsets in that check. */
+  readonly #sweptIds: string[] = []
   #isLoading = true
 
   constructor(options: GroupCoordinatorShardOptions) {
     this.#host = options.host
     this.#clock = options.clock
+    this.#logger = options.logger
     this.#config = options.config
     this.#rules = options.rules
     this.#metadata = options.metadata
@@ -245,7 +250,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
       else if (group.type === 'streams') this.#streams.startSessions(group)
       else this.#classic.startSessions(group)
     }
-    this.#scheduleSweep()
+    this.#scheduleSweep(retentionDelayMs(this.#config))
   }
 
   dropped(): void {
@@ -518,8 +523,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
 
   // Expiry
 
-  #scheduleSweep(): void {
-    const delayMs = this.#config.get('offsets.retention.check.interval.ms')
+  #scheduleSweep(leastMs = 0): void {
+    const delayMs = Math.max(leastMs, this.#config.get('offsets.retention.check.interval.ms'))
     this.#host.deadlines.set(this.#sweepDeadline, this.#clock.monotonicMs() + delayMs)
   }
 
@@ -532,6 +537,7 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
       const next = this.#sweepRest.next()
       if (next.done) {
         this.#sweepRest = undefined
+        this.#reportSweep()
         this.#scheduleSweep()
         return records
       }
@@ -541,6 +547,14 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     return records
   }
 
+  #reportSweep(): void {
+    const ids = this.#sweptIds.splice(0)
+    if (ids.length === 0) return
+    const reason = `offsets.retention.minutes=${this.#config.get('offsets.retention.minutes')}`
+    const fields = { groups: ids.length, examples: ids.slice(0, 3), reason }
+    this.#logger.info(fields, 'retention deleted offsets of groups')
+  }
+
   /** Returns tombstones for expired offsets, and for an empty group that loses its last ones. */
   #expired(group: Group, nowMs: number): readonly GroupRecord[] {
     // A share group never expires, as in Kafka, because it would lose its positions.
@@ -548,6 +562,8 @@ export class GroupCoordinatorShard implements CoordinatorShard<GroupRecord> {
     const topics = this.#metadata.current.topicsByName
     const expiry = { config: this.#config, topics, nowMs }
     const { records, areAll } = this.offsets.expired(group, expiry)
+    const hasExpired = records.some((each) => each.type === 'offset' && topics.has(each.topic))
+    if (hasExpired) this.#sweptIds.push(group.groupId)
     const isAwaited = group.type === 'classic' && group.pendingCount > 0
     const isUnused = group.state === 'Empty' && !isAwaited
     if (areAll && isUnused) pushAll(records, this.#tombstones(group))

@@ -4,6 +4,7 @@ import {
   DEFAULT_DECOMPRESSION_LIMITS,
   type DecompressionLimits,
 } from '../../records/codecs/codec.ts'
+import { RetentionReport } from './deletion/retention-report.ts'
 import { DiskPace } from './disk-pace.ts'
 import { KeyIndexResources } from './keys/shared.ts'
 import { ProducerIds } from './producers/producer-ids.ts'
@@ -35,6 +36,7 @@ export interface LogContext {
   /** Whether logs have `StoreTimes`, which only the gateway for Event Hubs asks for. */
   readonly keepsStoreTimes: boolean
   readonly producerIds: ProducerIds
+  readonly retentionReport: RetentionReport
   readonly keyIndexes: KeyIndexResources
   /**
    * Called during recovery with the number of bytes checked since the last call. After a crash
@@ -78,6 +80,7 @@ export function makeContext(env: LogEnv, limits: ContextLimits = {}): LogContext
       limits.maxProducerIdsPerLog ?? DEFAULT_MAX_PRODUCER_IDS_PER_LOG,
       limits.maxProducerIds ?? DEFAULT_MAX_PRODUCER_IDS,
     ),
+    retentionReport: new RetentionReport(env),
     keyIndexes: new KeyIndexResources(env.disk, env.clock),
     onChecked: limits.onChecked ?? (() => undefined),
   }

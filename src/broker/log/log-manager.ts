@@ -368,6 +368,7 @@ export class LogManager {
       const isClean = foreignClean && (wasInService || directory.wasClean)
       await stopDirectory(this.disk, directory, isClean ? brokerEpoch : undefined, onClosed)
     }
+    this.#context.retentionReport.flush()
   }
 }
 

@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { LogTrimmer } from './deletion/log-trimmer.ts'
+import type { RetentionKey } from './deletion/retention-report.ts'
 import type { LogParts } from './log-parts.ts'
 import type { LogState } from './log-state.ts'
 import { encodeProducers } from './producers/producer-snapshot.ts'
@@ -65,6 +66,11 @@ export class LogTiering {
       return Promise.reject(new KafkaError(ErrorCode.CORRUPT_MESSAGE, reason))
     }
     return this.#parts.reader.translated(sealedRange(this.#parts, offset))
+  }
+
+  /** Logs that retention in the bucket has moved the log start, which was at `from`. */
+  reportExpired(from: number, key: RetentionKey): void {
+    this.#parts.context.retentionReport.add(this.#log, from, this.#trimmer.totalStartOffset, [key])
   }
 
   exceedsLocalRetention(nowMs: number): Promise<boolean> {

@@ -1,6 +1,7 @@
 import { inChunks } from '../../base/in-chunks.ts'
 import { Slots } from '../../base/slots.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { retentionDelayMs } from '../../config/retention-delay.ts'
 import type { Logger, Random } from '../../env/env.ts'
 import { Throttler } from '../log/throttler.ts'
 import type { Fence } from './fence.ts'
@@ -44,6 +45,7 @@ export class BucketWriter {
   isStopping = false
   readonly #config: BrokerConfig
   readonly #throttler: Throttler
+  readonly #retentionFromMs: number
   #ownedMs = Number.NEGATIVE_INFINITY
   /** The test that the store obeys conditional writes, while it runs and once it has passed. */
   #probe: Promise<void> | undefined
@@ -60,6 +62,11 @@ export class BucketWriter {
       return this.isStopping ? Math.max(count, COPIES_AT_STOP) : count
     })
     this.#throttler = new Throttler(bucket.clock, () => this.#bytesPerSecond)
+    this.#retentionFromMs = bucket.clock.monotonicMs() + retentionDelayMs(config)
+  }
+
+  get isRetentionDelayed(): boolean {
+    return this.bucket.clock.monotonicMs() < this.#retentionFromMs
   }
 
   get #bytesPerSecond(): number {

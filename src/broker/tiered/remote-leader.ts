@@ -292,6 +292,7 @@ export class RemoteLeader {
   /** Moves the log start past the segments that exceed the topic's retention. */
   async #expire(entries: readonly ManifestEntry[]): Promise<void> {
     const { log, config } = this.#remote.partition
+    if (this.#writer.isRetentionDelayed) return
     const [ms, bytes] = [config['retention.ms'], config['retention.bytes']]
     const endOffset = entries.at(-1)?.endOffset
     if (endOffset === undefined || !config['cleanup.policy'].includes('delete')) return
@@ -308,7 +309,10 @@ export class RemoteLeader {
     if (oldest === undefined || !isExpired(oldest, retention)) return
     const offset = await expiredUpTo(entries, retention, this.#readPage)
     this.#requireCurrent()
+    const { logStartOffset } = log
     await log.advanceLogStart(Math.min(offset, log.highWatermark))
+    const isTooOld = oldest.newestMs < retention.beforeMs
+    log.tiering.reportExpired(logStartOffset, isTooOld ? 'retention.ms' : 'retention.bytes')
   }
 
   async #oldestOf(entries: readonly ManifestEntry[]): Promise<ManifestEntry | undefined> {

@@ -322,7 +322,7 @@ export const logKeys = {
     scope: 'node',
     default: 30_000,
     min: 0,
-    doc: 'How long after the start retention and other periodic tasks begin.',
+    doc: 'How long after the start retention and other periodic tasks begin. If it is set, no records or group offsets expire before that, even in the bucket or on a full disk.',
   },
   'log.dir.failure.timeout.ms': {
     type: 'long',

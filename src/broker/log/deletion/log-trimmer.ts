@@ -14,7 +14,8 @@ import {
   UNKNOWN_REMOTE_PART,
 } from '../remote-part.ts'
 import type { Segment } from '../segments/segment.ts'
-import { localRetentionOf, segmentsToDelete } from './retention.ts'
+import { isTooOld, localRetentionOf, segmentsToDelete } from './retention.ts'
+import type { RetentionKey } from './retention-report.ts'
 
 /**
  * A fully deleted active segment is rolled only from this size on, unless space is short. A new
@@ -221,12 +222,29 @@ export class LogTrimmer {
     return segments.at(segments.floorIndex(startOffset))?.baseOffset ?? startOffset
   }
 
-  applyRetention(nowMs: number): Promise<number> {
-    return this.#deleteOldest(
+  async applyRetention(nowMs: number): Promise<number> {
+    let [from, to] = [0, 0]
+    let keys: RetentionKey[] = []
+    const sizeBytes = await this.#deleteOldest(
       () => this.#surplus(nowMs, this.#totalRetention(nowMs)),
-      (start) => this.#moveStart(start),
+      (start, surplus) => {
+        const limits = { nowMs, config: this.#totalRetention(nowMs) }
+        from = this.totalStartOffset
+        to = start
+        keys = surplus
+          .slice(this.#parts.segments.floorIndex(this.startOffset))
+          .map((segment) => (isTooOld(segment, limits) ? 'retention.ms' : 'retention.bytes'))
+        return this.#moveStart(start)
+      },
       (start) => this.remotePart === undefined || this.remotePart.startOffset >= start,
     )
+    this.#parts.context.retentionReport.add(
+      this.#log,
+      from,
+      Math.min(to, this.totalStartOffset),
+      keys,
+    )
+    return sizeBytes
   }
 
   /**

@@ -45,7 +45,10 @@ export function localRetentionOf(config: TopicConfig): TopicConfig {
   return { ...config, 'cleanup.policy': ['delete'], 'retention.ms': ms, 'retention.bytes': bytes }
 }
 
-function isTooOld(segment: Segment, { config, nowMs }: RetentionInput): boolean {
+export function isTooOld(
+  segment: Segment,
+  { config, nowMs }: Pick<RetentionInput, 'config' | 'nowMs'>,
+): boolean {
   const retentionMs = config['retention.ms']
   return retentionMs >= 0 && nowMs - segment.newestMs > retentionMs
 }

@@ -1,4 +1,5 @@
 import { BrokenInvariant } from '../../../base/assert.ts'
+import { retentionDelayMs } from '../../../config/retention-delay.ts'
 import { coalescedMs } from '../../../env/coalescing.ts'
 import type { Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
@@ -26,6 +27,7 @@ export class LogTasks {
   readonly #timers = new Set<Timer>()
   /** The run of retention that a lack of space has started. */
   #freeing: Promise<unknown> | undefined
+  #retentionFromMs = 0
   #closed = false
   #unsubscribe: (() => void) | undefined
 
@@ -50,6 +52,8 @@ export class LogTasks {
 
   async start(): Promise<void> {
     const { config, env } = this.#options
+    const delayMs = retentionDelayMs(config)
+    this.#retentionFromMs = env.clock.monotonicMs() + delayMs
     await Promise.all(this.#directories.map((directory) => this.#checkSpace(directory)))
     // Each directory has its own timers, so that a disk that hangs does not keep the others
     // waiting.
@@ -64,7 +68,10 @@ export class LogTasks {
     }
     const retentionMs = () => config.get('log.retention.check.interval.ms')
     const firstMs = Math.min(config.get('log.initial.task.delay.ms'), retentionMs())
-    this.#every(retentionMs, () => this.#applyRetention(), firstMs)
+    this.#every(retentionMs, () => this.#applyRetention(), Math.max(delayMs, firstMs))
+    if (delayMs > retentionMs()) {
+      env.logger.info({ delayMs }, 'nothing expires until log.initial.task.delay.ms has passed')
+    }
     const expiryMs = () => config.get('producer.id.expiration.check.interval.ms')
     this.#every(expiryMs, () => this.#expireProducers())
     for (const scrubber of this.scrubbers.values()) scrubber.start()
@@ -101,7 +108,7 @@ export class LogTasks {
     // No other program shares a disk in memory.
     const isShared = this.#options.config.get('ottla.storage') !== 'memory'
     if (isShared) directory.ballast.refill(measured, directory.logs.size)
-    if (!isShort) return
+    if (!isShort || this.#options.env.clock.monotonicMs() < this.#retentionFromMs) return
     // Retention runs after each check: it may have been lowered, and its next run be minutes away.
     this.#freeing ??= this.#attempt(this.#applyRetention).finally(() => {
       this.#freeing = undefined

@@ -21,6 +21,7 @@ import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeDisk } from '../../../../src/env/node/disk.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { ManualClock, SettlingClock } from '../../manual-clock.ts'
+import { type LogLine, recordingLogger } from '../../recording-logger.ts'
 import {
   append,
   batchOf,
@@ -826,6 +827,52 @@ describe('periodic tasks', () => {
     await until(() => claimed.logStartOffset === 1)
     expect(again.get('long', 0)?.logStartOffset).toBe(0)
     await again.close()
+  })
+
+  it('retention waits for a delay that is set, whatever its interval', async () => {
+    const env = testEnv(new MemoryDisk())
+    const logs = await openLogs(env, { keys: { 'log.initial.task.delay.ms': '3600000' } })
+    const log = await logs.create('t', 0, TOPIC_ID, owner({ 'retention.ms': '100' }))
+    append(log, 'a')
+    await log.flush()
+    for (let minute = 1; minute < 60; minute++) {
+      env.clock.advance(60_000)
+      await turn()
+    }
+    expect(log.logStartOffset).toBe(0)
+    env.clock.advance(60_000)
+    await until(() => log.logStartOffset === 1)
+    await logs.close()
+  })
+
+  it('retention logs what it deletes and why, in few lines', async () => {
+    const lines: LogLine[] = []
+    const env = { ...testEnv(new MemoryDisk()), logger: recordingLogger(lines, ['info']) }
+    const logs = await openLogs(env)
+    const all = [
+      await logs.create(
+        'large',
+        0,
+        TOPIC_ID,
+        owner({ 'retention.ms': '-1', 'retention.bytes': '0' }),
+      ),
+    ]
+    for (let at = 0; at < 30; at++)
+      all.push(await logs.create(`t${at}`, 0, TOPIC_ID, owner({ 'retention.ms': '100' })))
+    for (let run = 0; run < 10; run++) {
+      for (const log of all) append(log, 'a')
+      await Promise.all(all.map((log) => log.flush()))
+      env.clock.advance(1_000)
+      await logs.applyRetention()
+    }
+    await logs.close()
+    const told = lines
+      .map((line) => JSON.stringify(line))
+      .filter((line) => line.includes('retention deleted'))
+    expect(told).toHaveLength(2 * 21)
+    expect(told.join('\n')).toMatch(/"large","reason":"retention.bytes=0".*"0: 1 to 9"/)
+    expect(told.join('\n')).toMatch(/"t0","reason":"retention.ms=100".*"0: 0 to 0"/)
+    expect(told.at(-1)).toContain('"topics":11,"offsets":99')
   })
 
   it('inactive producers expire', async () => {
