@@ -26,6 +26,9 @@ import { RESTORED_SETTINGS } from '../config/stored-settings.ts'
 import type { DirectoryEntry, Disk, Random } from '../env/env.ts'
 import { hideFromGit } from './git-ignore.ts'
 
+/** More producer ids than a cluster can have given out in the metadata that it has lost. */
+export const PRODUCER_ID_JUMP = 1_000_000_000
+
 export interface NewNode {
   readonly nodeId: number
   readonly directoryId: string

@@ -9,7 +9,7 @@ const NATIVE_FROM_BYTES = 300
 const NATIVE_WORTH_BYTES = 64 * 1024
 
 /** CRC-32C with the Castagnoli polynomial 0x1EDC6F41, reflected. */
-const POLYNOMIAL = 0x82f63b78
+export const POLYNOMIAL = 0x82f63b78
 const SLICES = 8
 
 type NativeCrc = (bytes: Uint8Array) => number

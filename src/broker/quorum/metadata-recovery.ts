@@ -1,4 +1,5 @@
 import { randomUuid } from '#protocol'
+import { shellWord } from '../../base/shell-word.ts'
 import type { Env } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import { notController } from './metadata-log.ts'
@@ -11,6 +12,8 @@ import type { ReplicaKey } from './voter-set.ts'
 
 export interface MetadataRecoveryOptions {
   readonly env: Env
+  /** The log directory with the metadata log. */
+  readonly directory: string
   readonly storage: MetadataStorage
   readonly discovery: QuorumDiscovery
   readonly place: QuorumPlace
@@ -33,14 +36,14 @@ export async function recoverMetadata(options: MetadataRecoveryOptions): Promise
   try {
     return await storage.read(self.id, isAlone)
   } catch (error) {
-    if (
-      !(error instanceof DamagedMetadataLog) ||
-      (isAlone && !(options.guard && place.endpoint?.port))
-    )
-      throw error
+    if (!(error instanceof DamagedMetadataLog)) throw error
     const reason = error.message
+    const refusal = new DamagedMetadataLog(
+      `${reason}. See docs/operating/recovery.md. To repair what can be repaired without a loss: ottla logs repair ${shellWord(options.directory)}`,
+    )
+    if (isAlone && !(options.guard && place.endpoint?.port)) throw refusal
     env.logger.error({ reason }, 'the metadata log is damaged: looking for a leader that has it')
-    if (!(await hasOtherLeader(options))) throw error
+    if (!(await hasOtherLeader(options))) throw refusal
     // The node takes a new directory id: its votes and acknowledgements were for the lost log.
     const folder = await storage.setAside(randomUuid(env.random))
     env.logger.warn({ folder }, 'the damaged metadata log is set aside, and copied from the leader')

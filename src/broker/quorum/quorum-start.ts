@@ -8,7 +8,6 @@ import { type NodeEndpoint, type ReplicaKey, VoterHistory, VoterSet } from './vo
 
 interface QuorumStartOptions extends MetadataRecoveryOptions {
   readonly config: BrokerConfig
-  readonly directory: string
 }
 
 export interface QuorumStart extends StoredMetadata {

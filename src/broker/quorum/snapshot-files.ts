@@ -16,7 +16,7 @@ const KEPT = 2
  * Records are encoded in slices of this many, so that a large snapshot does not block the event
  * loop.
  */
-const SLICE_RECORDS = 500
+export const SLICE_RECORDS = 500
 
 export interface SnapshotContent {
   readonly records: readonly MetadataRecord[]

@@ -3,6 +3,7 @@ import { escapeControlsInLines } from '../../base/escape-controls.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import { pushAll } from '../../base/push-all.ts'
+import { shellWord } from '../../base/shell-word.ts'
 import { Checkpoints } from '../../broker/log/checkpoints/checkpoints.ts'
 import { foreignEntryIn } from '../../broker/log/directories/meta-properties.ts'
 import { type Finding, offsetsText } from '../../broker/log/inspection/finding.ts'
@@ -23,10 +24,15 @@ import { type FoundWalFile, walFileAt } from '../../broker/log/wal/reader.ts'
 import { checkSnapshots } from '../../broker/quorum/snapshot-files.ts'
 import { CLUSTER_METADATA_FOLDER } from '../../config/internal-topics.ts'
 import type { Disk } from '../../env/env.ts'
+import { NodeClock } from '../../env/node/clock.ts'
+import { NodeRandom } from '../../env/node/random.ts'
+import { quietLogger } from '../../env/quiet-logger.ts'
 import type { Style } from '../style.ts'
 import { UsageError } from '../usage-error.ts'
 import type { Detail } from './batch-lines.ts'
 import { KafkaDump } from './kafka-dump.ts'
+import { readIntactBatches } from './metadata/intact-batches.ts'
+import { isOwnMetadata, MetadataRepair } from './metadata/metadata-repair.ts'
 import type { LogsCommand } from './options.ts'
 import { Output, type Write } from './output.ts'
 import { PartitionPage } from './partition-page.ts'
@@ -180,8 +186,15 @@ async function verify(
   }
   await out.line(sum.toString())
   if (sum.hasBucket)
-    await out.line('The bucket was not read. ottla restore URL --dry-run finds missing objects.')
-  if (sum.rebuildable > 0) await out.line('ottla logs repair rebuilds the damaged files')
+    await out.line(
+      'The bucket was not read. A dry run of a restore finds missing objects; see docs/operating/backup.md.',
+    )
+  if (sum.rebuildable > 0) {
+    const words = paths.map((path) => shellWord(resolve(path))).join(' ')
+    await out.line(
+      `To rebuild the damaged files, stop the broker and run: ottla logs repair ${words}`,
+    )
+  }
   return sum.isGood ? 0 : 1
 }
 
@@ -224,6 +237,20 @@ async function repair(
   const locks = []
   const repairs: Repair[] = []
   let partitions = 0
+  let heading: string | undefined
+  const tellOf =
+    (folder: string) =>
+    async (done: readonly Repair[], warnings: readonly string[] = []) => {
+      for (const { file, text, isDone } of done) {
+        if (heading !== folder) await out.line(style.bold(folder))
+        heading = folder
+        await out.line(`  ${isDone ? 'done' : 'LEFT'}  ${file}: ${text}`)
+      }
+      for (const warning of warnings) await out.line(style.bold(warning))
+      await out.flush()
+      pushAll(repairs, done)
+    }
+  const ofMetadata: string[] = []
   try {
     for (const directory of directories.keys()) locks.push(await disk.lockDirectory(directory))
     for (const [directory, inside] of directories) {
@@ -232,15 +259,21 @@ async function repair(
       partitions += folders.length
       const restored = await restoreFromWal(wal, folders, options)
       for (const folder of folders) {
+        if (isOwnMetadata(disk, folder)) {
+          ofMetadata.push(folder)
+          continue
+        }
         const { repairs: done = [], gapsUpTo } = restored.get(folder) ?? {}
         const report = await reportPartition(disk, folder, false)
         pushAll(done, await repairPartition(report, options, gapsUpTo))
-        if (done.length > 0) await out.line(style.bold(folder))
-        for (const { file, text, isDone } of done) {
-          await out.line(`  ${isDone ? 'done' : 'LEFT'}  ${file}: ${text}`)
-        }
-        pushAll(repairs, done)
+        await tellOf(folder)(done)
       }
+    }
+    // The metadata comes last, since it may be rebuilt from the partitions.
+    const env = { disk, clock: new NodeClock(), random: new NodeRandom(), logger: quietLogger }
+    for (const folder of ofMetadata) {
+      const own = { env, directories: [...directories.keys()], tell: tellOf(folder) }
+      await new MetadataRepair(folder, { ...options, ...own }).run()
     }
   } finally {
     for (const lock of locks) lock.release()
@@ -288,6 +321,13 @@ function withSnapshots(disk: Disk, report: PartitionReport): PartitionReport {
     const text = `${offsetsText(endOffset, logStartOffset)} cannot be read: ${why}`
     findings.push({ kind: 'lost', file: snapshots[0]?.file ?? fileName(endOffset, '.log'), text })
   }
-  const lostOffsets = report.lostOffsets + missing
+  let lostOffsets = report.lostOffsets + missing
+  // A gap between batches is normal in other logs.
+  if (lostOffsets === 0 && report.segments.some(({ missingOffsets }) => missingOffsets > 0)) {
+    const { losses, lostCount } = readIntactBatches(disk, report)
+    for (const what of losses)
+      findings.push({ kind: 'lost', file: 'metadata', text: `${what} cannot be read` })
+    lostOffsets = lostCount
+  }
   return { ...report, lostOffsets, findings: [...report.findings, ...findings] }
 }

@@ -1,6 +1,7 @@
 import { basename } from 'node:path'
 import { decodeMetadataRecord, UnreadableMetadataRecord } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
+import { shellWord } from '../../base/shell-word.ts'
 import { SegmentWalk } from '../../broker/log/inspection/segment-walk.ts'
 import { decodeProducers } from '../../broker/log/producers/producer-snapshot.ts'
 import type { ProducerEntry } from '../../broker/log/producers/producer-state.ts'
@@ -74,7 +75,7 @@ export class KafkaDump {
     const name = basename(path)
     if (name.endsWith('.checkpoint')) return this.#dumpLog(path)
     if (name.endsWith('.wal')) {
-      const hint = `ottla logs dump --records ${path}`
+      const hint = `ottla logs dump --records ${shellWord(path)}`
       throw new UsageError(`${name} is a write-ahead log, not a file of Kafka's; try ${hint}`)
     }
     const kind = (['.log', '.index', '.timeindex', '.txnindex', '.snapshot'] as const).find(

@@ -2,11 +2,8 @@ import type { MetadataRecord } from '#protocol'
 import { imageRecords } from '../../broker/metadata/image-records.ts'
 import { ConfigResourceType } from '../../broker/metadata/metadata-image.ts'
 import { firstOffsetOf } from '../../broker/tiered/owner.ts'
-import { featureRecords } from '../new-directory.ts'
+import { featureRecords, PRODUCER_ID_JUMP } from '../new-directory.ts'
 import type { Plan, PlannedTopic } from './plan.ts'
-
-/** More producer ids than the old cluster can have given out since its last backup. */
-const PRODUCER_ID_JUMP = 1_000_000_000
 
 /** Places the replicas on the brokers in turn. */
 export class Placement {

@@ -374,7 +374,13 @@ describe.each([...new Set(cases.map(({ state }) => state))])('a node that was $n
       for (const [name, bytes] of [...before].filter(([name]) => isKept(name) && name !== path)) {
         expect(after.get(name)?.subarray(0, bytes.length).equals(bytes), name).toBe(true)
       }
-      if (lost === undefined || path.includes(CLUSTER_METADATA_FOLDER)) return
+      if (lost === undefined || path.includes(CLUSTER_METADATA_FOLDER)) {
+        const command = { name: 'logs repair', paths: ['/data'], giveUpDamaged: true } as const
+        // Only the operator knows whose directory it is.
+        if (path.endsWith('meta.properties')) expect((await logs(disk, command)).code).toBe(1)
+        else await expectRepaired(state, path, lost === undefined ? disk : new MemoryDisk(before))
+        return
+      }
 
       // It reads no bucket. A record before a wrong offset may be refused in place of that one.
       const named = namedIn(report.text)

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path'
 import { assert } from '../../../base/assert.ts'
+import type { Disk } from '../../../env/env.ts'
 import { formatProperties, parseProperties } from '../checkpoints/checkpoint-files.ts'
 import { storeIfRoom } from '../checkpoints/store-later.ts'
 import type { LogDirectory } from '../directories/log-directory.ts'
@@ -68,6 +69,11 @@ export class MissingLogs {
 
 /** The file, in the first log directory, that lists all log directories. Kafka ignores it. */
 const KNOWN_DIRECTORIES = 'known-directories.properties'
+
+/** Returns the paths of a broker's log directories by their ids, if it has had several. */
+export function readKnownDirectories(disk: Disk, first: string): Map<string, string> {
+  return parseProperties(disk.readWhole(`${first}/${KNOWN_DIRECTORIES}`) ?? Buffer.alloc(0))
+}
 
 interface KnownDirectory {
   readonly path: string
