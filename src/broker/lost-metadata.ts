@@ -14,7 +14,7 @@ export async function setMetadataAside(
   const folder = await truncated.setAside(log, offset)
   logger.error(
     { offset, types: [...types], folder },
-    'the controller lacks metadata that may have been committed; it is set aside, and ottla logs dump shows it',
+    'the controller lacks metadata that may have been committed; it is set aside; see docs/operating/recovery.md',
   )
 }
 

@@ -120,7 +120,7 @@ export class ReplicaReview {
     if (names.length === 0) return
     logger.warn(
       { count: names.length, topics: names.sort().slice(0, MAX_NAMED_TOPICS) },
-      'topics have only one copy; ottla cluster rebalance --replicas N adds more',
+      'topics have only one copy; to add replicas, see docs/operating/cluster.md',
     )
   }
 }

@@ -18,7 +18,7 @@ import { requestToWire, responseFromWire } from './raft-wire.ts'
 const LAST_REQUESTS_MS = 500
 const REPORT_INTERVAL_MS = 60_000
 export const OTHER_HISTORY =
-  'a node with another history answers at the address of a voter; what clients write to it does not reach this cluster. Restart it with its former data directory, or with an empty one and --join'
+  'a node with another history answers at the address of a voter; what clients write to it does not reach this cluster. Restart it with its former data directory, or with a new one and --join. Keep its present one, which alone has those records. See docs/operating/recovery.md'
 const BEGUN_ANEW =
   'the controller has begun a new metadata log, which this node does not follow; restart it with its former data directory'
 

@@ -29,7 +29,7 @@ export const CONTROLLER_NAME = 'CONTROLLER'
 const NOWHERE: NodeEndpoint = { name: CONTROLLER_NAME, host: 'localhost', port: 0 }
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 export const ONE_OF_SEVERAL =
-  'belongs to a cluster of several nodes. Start it with its former settings, or once with ottla serve --join HOST:PORT, and with --voter if it had that'
+  'belongs to a cluster of several nodes. Start it with its former settings, or once with ottla serve --join and the address of a running node, and with --voter if it had that'
 
 /** Throws `MetadataLogError` if a node that others cannot reach has a log with other voters. */
 export function requireVotersToFit(

@@ -33,7 +33,7 @@ export class VoterOfOtherCluster extends MetadataLogError {
 
   constructor(clusterId: string, leader: NodeEndpoint) {
     super(
-      `this node is a voter of the running cluster ${clusterId} at ${hostPort(leader.host, leader.port)}, so it begins no other. Start it with empty data directories and that cluster id, or give its controller another port`,
+      `this node is a voter of the running cluster ${clusterId} at ${hostPort(leader.host, leader.port)}, so it begins no other. Start it with new data directories and that cluster id, and keep the present ones, whose records that cluster may lack. Or give its controller another port. See docs/operating/recovery.md`,
     )
     this.clusterId = clusterId
     this.leader = leader

@@ -86,7 +86,7 @@ export class PartitionTruncation {
       if (folder === undefined) return
       this.#replication.logger.error(
         { topic, partition, offset, logEndOffset: log.logEndOffset, leaderId, folder },
-        'the leader lacks records that may have been acknowledged; they are set aside, and ottla logs dump shows them',
+        'the leader lacks records that may have been acknowledged; they are set aside; see docs/operating/recovery.md',
       )
     })
     await this.#partition.untilDone(copying)

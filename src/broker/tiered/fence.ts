@@ -35,7 +35,7 @@ export interface FenceOptions {
 }
 
 const ADVICE =
-  'If its disks are lost, use ottla restore; for a new cluster, use another prefix or cluster id'
+  'If its disks are lost, use ottla restore, which fences it for good (docs/operating/backup.md); for a new cluster, use another prefix or cluster id'
 
 /**
  * Keeps a cluster from changing a bucket that belongs to another one with its id: to the cluster
@@ -109,7 +109,7 @@ export class Fence {
       return undefined
     }
     if ((last ?? owner?.generation ?? generation) < generation) {
-      return 'the bucket has no trace of the restore that made this cluster, which was a rehearsal or used another bucket. Use ottla restore again'
+      return 'the bucket has no trace of the restore that made this cluster, which was a rehearsal or used another bucket. Use ottla restore again, which fences the original and lacks what was written here (docs/operating/backup.md)'
     }
     const lease = await store.read(leaseKey(clusterId, generation))
     if (!this.#isOwn((lease && decodeLease(lease.body))?.origin ?? null)) {

@@ -323,7 +323,7 @@ export class Lease {
     }
     logger.error(
       { ...fields, file: this.#keepOutPath },
-      `this node is locked out of the bucket, and changes nothing there: it is a copy of a cluster that has used the bucket at the same time, or was replaced by one. Stop it. To try a copy, start it with --rehearse. If the other one is gone for good, delete ${KEEP_OUT} in the data directory, and start again`,
+      `this node is locked out of the bucket, and changes nothing there: it is a copy of a cluster that has used the bucket at the same time, or was replaced by one. Stop it. To try a copy, start it with --rehearse. If the other one is gone for good, delete ${KEEP_OUT} in the data directory, and start again. The retention and deletions of this node then apply to the bucket; see docs/operating/backup.md`,
     )
   }
 }

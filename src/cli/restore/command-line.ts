@@ -45,6 +45,8 @@ export const restoreOptions = {
 
 /** The node.id of `ottla serve`, unless it is set. */
 const SERVED_NODE_ID = 1
+/** Gives the operator a day to save the records and group offsets of an old backup. */
+const DELAYED_RETENTION = '--set log.initial.task.delay.ms=86400000'
 const STORE = 'ottla.remote.storage.'
 
 /** Reads files, variables and --set as `ottla serve` does. Throws `UsageError` or `ConfigError`. */
@@ -125,13 +127,16 @@ export function startCommands(options: ParsedOptions, to: string, layout: Layout
     const key = text.slice(0, text.indexOf('=')).trim()
     const isSecret = (brokerKeyRows.get(key)?.type ?? 'password') === 'password'
     if (key === 'node.id' || (key.startsWith(STORE) && !isSecret)) return []
-    return ['--set', isSecret ? `${key}=...` : withoutPasswords(text)]
+    if (!isSecret && withoutPasswords(text) === text) return `--set ${shellWord(text)}`
+    // The shell refuses the command until the variable is set. A placeholder would become the secret.
+    return `--set ${shellWord(key)}="\${${key.toUpperCase().replace(/\W/g, '_')}:?}"`
   })
   const files = options.all('config').flatMap((path) => ['--config', path])
-  const command = (...words: string[]) => ['ottla', ...words, ...given].map(shellWord).join(' ')
+  const command = (...words: string[]) =>
+    ['ottla', ...words.map(shellWord), DELAYED_RETENTION, ...given].join(' ')
   const { brokerIds, controllerIds, isCluster } = layout
   if (options.has('nodes')) {
-    return [command('cluster', '--data-dir', to, '--nodes', String(brokerIds.length))]
+    return [command('cluster', '--data-dir', to, '--nodes', String(brokerIds.length), ...files)]
   }
   const own = isCluster && files.length === 0 ? ['--config', 'server.properties'] : files
   return [...brokerIds, ...controllerIds].map((id) => {

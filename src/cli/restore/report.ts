@@ -73,7 +73,7 @@ function notesOf(outcome: Outcome, { brokers }: ReportOptions): string[] {
   if (brokers > 1 && unreplicatedTopics.length > 0) {
     notes.push(
       `Topics that keep their single replica, and fail with its node: ${some(unreplicatedTopics)}`,
-      '  Add replicas with ottla kafka-reassign-partitions.',
+      '  To add replicas, see docs/operating/cluster.md.',
     )
   }
   if (newerTopics.length > 0) {
@@ -91,8 +91,8 @@ function notesOf(outcome: Outcome, { brokers }: ReportOptions): string[] {
   )
   if (expired.length > 0) {
     notes.push(
-      `Topics with records past retention.ms, which the start deletes from the bucket: ${some(expired)}`,
-      '  To keep them, first start with --set remote.log.storage.system.enable=false, and raise it.',
+      `Topics with records past retention.ms, which retention will delete from the bucket: ${some(expired)}`,
+      '  To keep them, raise it before retention begins; see docs/operating/backup.md.',
     )
   }
   return notes
@@ -110,6 +110,7 @@ function nextSteps({ isRehearsal, start, advice }: ReportOptions): string[] {
       ? 'This is a rehearsal: nothing is fenced, and its nodes only read the bucket.'
       : 'The old cluster is fenced: if it still runs, it changes nothing in the bucket. Stop it.',
     ...advice,
+    'log.initial.task.delay.ms holds back retention. Leave it out once you have checked the data.',
     ...(start.length === 1
       ? [`Start it with: ${start[0]}`]
       : [

@@ -1,5 +1,6 @@
 import { errorText } from '../../base/error-text.ts'
 import { escapeControls, escapeControlsInLines } from '../../base/escape-controls.ts'
+import { shellWord } from '../../base/shell-word.ts'
 import { clientSettings } from '../../client/client-settings.ts'
 import type { ClientWorld } from '../../client/dial.ts'
 import { KafkaClient } from '../../client/kafka-client.ts'
@@ -36,6 +37,8 @@ export class ToolContext {
   readonly #clientId: string
   readonly #timeoutMs: number
   #hasLookedAtProject = false
+  /** The options with which another command reaches the same cluster. */
+  #clusterWords: readonly string[] = []
   #client: KafkaClient | undefined
 
   constructor(world: ToolWorld, clientId: string, timeoutMs: number) {
@@ -140,7 +143,7 @@ export class ToolContext {
   async connect(
     servers: string | undefined,
     properties: ReadonlyMap<string, string> = new Map(),
-    { findsCluster = false } = {},
+    { findsCluster = false, file }: { findsCluster?: boolean; file?: string | undefined } = {},
   ): Promise<KafkaClient> {
     const { variables } = this.terminal
     const named = this.serversFor(servers, properties)
@@ -155,6 +158,10 @@ export class ToolContext {
       },
     )
     const isDefault = this.#namedServers(servers, properties) === undefined
+    this.#clusterWords = [
+      ...(isDefault ? [] : ['--bootstrap-server', named]),
+      ...(file === undefined ? [] : ['--command-config', file]),
+    ]
     const seeksNeighbours = findsCluster && isDefault
     const { clock } = this.world
     const startMs = clock.monotonicMs()
@@ -173,6 +180,13 @@ export class ToolContext {
     })
     return this.#client
   }
+
+  /**
+   * Completes a command for the user to paste, so that it goes to this cluster and not to the
+   * default one. It lacks the properties of -X, which may be secret. Works without `this`.
+   */
+  readonly forCluster = (command: string): string =>
+    [command, ...this.#clusterWords.map(shellWord)].join(' ')
 
   /** Warns once if `servers` is the default address, and the project's brokers are elsewhere. */
   #hintAtProject(servers: string): void {

@@ -23,7 +23,7 @@ import { checkRecords } from './topics.ts'
 const BATCH_BYTES = 256 * 1024
 /** A node takes part in the load of another if no record has arrived for this long. */
 const STALL_MS = 3_000
-const AGAIN = 'to load them anew, delete the topic or the data of the broker'
+const AGAIN = 'to load them anew, delete the topic, which loses all its other records too'
 
 /** A topic whose records are not all stored yet. */
 export interface Load {

@@ -117,7 +117,7 @@ describe('ottla cluster rebalance and drain', () => {
     await writesMore()
 
     expect(await told('cluster drain 0 --yes')).toMatch(
-      /remove-controller -i 0.*unregister --id 0/s,
+      /remove-controller -i 0 \S+ --bootstrap-server .*unregister --id 0 --bootstrap-server /s,
     )
     await expect.poll(() => layoutOf('orders')).toMatchObject({ replicas: [0, 8, 8, 8] })
     expect(await told('cluster rebalance')).toContain('Nothing has to move. Node 0 is cordoned')

@@ -35,7 +35,7 @@ describe('a copy', () => {
     await expect(copy.write('orders', ['x'])).rejects.toMatchObject({
       code: ErrorCode.POLICY_VIOLATION,
       isRetriable: false,
-      message: expect.stringContaining('ottla mirror stop m'),
+      message: expect.stringContaining('until its mirror m is stopped'),
     })
     const [deletion] = await deleteRecords(copy.client, [
       { topic: 'orders', partition: 0, offset: 3 },

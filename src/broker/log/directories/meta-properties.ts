@@ -48,7 +48,7 @@ export function readMetaProperties(disk: Disk, directory: string): MetaPropertie
     const ofOttla = `${directory}/${CLUSTER_METADATA_FOLDER}/${OWN_CHECKPOINT}`
     if (disk.readWhole(ofOttla) !== undefined) return undefined
     const reason =
-      'has a meta.properties that Ottla cannot read. If another program wrote it, choose another --data-dir. If it is damaged, delete it. If it is from an Apache Kafka before 3.7, use ottla import'
+      'has a meta.properties that Ottla cannot read. If another program wrote it, choose another --data-dir. If it is damaged, move it away. If it is from an Apache Kafka before 3.7, use ottla import'
     throw new ForeignDirectory(directory, reason)
   }
   return { clusterId, nodeId: Number(nodeId), directoryId }

@@ -171,7 +171,7 @@ class PartitionRepair {
     if (!this.#options.giveUpDamaged) {
       this.#left(
         file,
-        'damaged batches were not changed; --give-up-damaged moves them out of the log',
+        'damaged batches were not changed; --give-up-damaged moves them out of the log, and their records are lost (docs/operating/recovery.md)',
       )
       return
     }
@@ -236,7 +236,11 @@ class PartitionRepair {
     if (missing.length === 0) return
     const what = rangesText(missing)
     if (this.#options.giveUpDamaged) this.#done(basename(path), `${what} given up`)
-    else this.#left(basename(path), `${what} missing; --give-up-damaged lets consumers go on`)
+    else
+      this.#left(
+        basename(path),
+        `${what} missing; --give-up-damaged lets consumers go on without them, even if a replica has them (docs/operating/recovery.md)`,
+      )
   }
 
   /** Records the recovery point, the gaps that are given up, and which indexes must be rebuilt. */

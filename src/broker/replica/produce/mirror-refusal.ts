@@ -17,7 +17,7 @@ export function refusalOfMirror({ index, mirrored }: MaybeMirrored): AppendResul
   const { state, mirrorName, confirmedPartitions } = topic
   if (state === 'checking') return notYet
   if (state === 'stopping') return confirmedPartitions.includes(index) ? undefined : notYet
-  const reason = `the topic is a read-only copy until its mirror is stopped: ottla mirror stop ${mirrorName}`
+  const reason = `the topic is a read-only copy until its mirror ${mirrorName} is stopped, which ends the copying for good; see docs/operating/mirror.md`
   return refuseAppend(ErrorCode.POLICY_VIOLATION, reason)
 }
 

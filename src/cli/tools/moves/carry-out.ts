@@ -45,7 +45,9 @@ export async function carryOut(
   } catch (error) {
     const state = await undo(context, mover, throttle, cordon)
     for (const id of [...plan.cordoned, ...cordon.nodeIds]) {
-      context.complain(`Node ${id} stays cordoned. To end that: ${unsetting(id, [CORDON_KEY])}`)
+      context.complain(
+        `Node ${id} stays cordoned. To end that: ${context.forCluster(unsetting(id, [CORDON_KEY]))}`,
+      )
     }
     const done = `${mover.doneCount} of ${countWithNoun(moves.length, 'partition')} done`
     throw new ToolFailure(`${explained(error)}: ${done}; ${state}`)
@@ -59,7 +61,7 @@ export async function carryOut(
   const unelected = await mover.elect([...elections, ...moves])
   if (unelected > 0) {
     context.complain(
-      `The preferred leader of ${countWithNoun(unelected, 'partition')} does not lead yet; ottla kafka-leader-election elects it once it is in sync.`,
+      `The preferred leader of ${countWithNoun(unelected, 'partition')} does not lead yet; a rebalance elects it once it is in sync.`,
     )
   }
   const done = `Done: ${countWithNoun(moves.length, 'partition')} changed, ${bytesText(bytesOf(moves))} copied.`
@@ -82,10 +84,15 @@ async function undo(context: ToolContext, mover: Mover, throttle: Throttle, cord
   }
 }
 
-async function removeThrottle({ complain }: ToolContext, throttle: Throttle): Promise<void> {
+async function removeThrottle(
+  { complain, forCluster }: ToolContext,
+  throttle: Throttle,
+): Promise<void> {
   for (const [id, rates] of groupBy(await throttle.remove(), ({ node }) => node)) {
     const keys = rates.map(({ key }) => key)
-    complain(`Node ${id} is down, and keeps its throttle. If it returns: ${unsetting(id, keys)}`)
+    complain(
+      `Node ${id} is down, and keeps its throttle. If it returns: ${forCluster(unsetting(id, keys))}`,
+    )
   }
 }
 

@@ -116,7 +116,7 @@ function withMoreReplicas(
   const open = nodes.filter(({ isCordoned }) => !isCordoned).length
   if (open < count) {
     throw new ToolFailure(
-      `${count} replicas need ${count} nodes, and only ${open} can take any: add nodes with ottla serve --join`,
+      `${count} replicas need ${count} nodes, and only ${open} can take any: add nodes, as docs/operating/cluster.md says`,
     )
   }
   const missing = Array.from({ length: count }, (_, at) => -1 - at)
@@ -176,9 +176,9 @@ function requireNodes({ nodes, partitions }: Survey, drained: readonly number[])
   const down = [...used].filter((id) => !live.includes(id))
   if (down.some((id) => !drained.includes(id))) {
     const missing = down.filter((id) => !drained.includes(id)).join(', ')
-    const all = [...new Set([...drained, ...down])].join(' ')
+    const all = [...new Set([...drained, ...down])].join(' and ')
     throw new ToolFailure(
-      `node ${missing} is down: start it, or if it is gone for good, run ottla cluster drain ${all}`,
+      `node ${missing} is down: start it, or if it is gone for good, drain ${all}`,
     )
   }
   const leaderless = partitions.find(({ leader }) => leader < 0)

@@ -5,6 +5,7 @@ import { BrokerError } from '../../../client/broker-error.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { describeQuorum, type QuorumReplica } from '../../../client/quorum.ts'
 import { partitionKey } from '../../../client/topic-partition.ts'
+import type { ToolContext } from '../context.ts'
 import type { Output } from '../ottla/output.ts'
 import { ToolFailure } from '../tool-failure.ts'
 
@@ -16,6 +17,7 @@ interface Step {
 /** Says what is left to do with drained nodes. Throws `ToolFailure` if one is not empty. */
 export async function retirementOf(
   client: KafkaClient,
+  { forCluster }: ToolContext,
   drained: readonly number[],
 ): Promise<Output & { readonly json: object }> {
   if (drained.length === 0) return { json: {}, text: () => '' }
@@ -30,7 +32,7 @@ export async function retirementOf(
     return {
       node: id,
       isCordoned: node?.isCordoned,
-      steps: stepsFor(id, node !== undefined, voters),
+      steps: stepsFor(id, node !== undefined, voters, forCluster),
     }
   })
   const linesOf = ({ node, isCordoned, steps }: (typeof retired)[number]) => [
@@ -41,7 +43,7 @@ export async function retirementOf(
       ...(command === undefined ? [] : [`     ${command}`]),
     ]),
     ...(isCordoned === true
-      ? [`To use it again: ottla config unset --broker ${node} ${CORDON_KEY}`]
+      ? [`To use it again: ${forCluster(`ottla config unset --broker ${node} ${CORDON_KEY}`)}`]
       : []),
     ...(isCordoned === false ? ['While it runs, new topics may put replicas on it.'] : []),
   ]
@@ -61,11 +63,16 @@ export async function votersOf(client: KafkaClient): Promise<readonly QuorumRepl
   }
 }
 
-function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica[]): Step[] {
+function stepsFor(
+  id: number,
+  isRunning: boolean,
+  voters: readonly QuorumReplica[],
+  forCluster: ToolContext['forCluster'],
+): Step[] {
   const voter = voters.find((each) => each.id === id)
   const unregister = {
     what: 'Remove its registration:',
-    command: `ottla kafka-cluster unregister --id ${id}`,
+    command: forCluster(`ottla kafka-cluster unregister --id ${id}`),
   }
   // A voter without a directory id belongs to a static quorum of Kafka, which cannot change.
   if (voter?.directoryId === ZERO_UUID) {
@@ -77,13 +84,15 @@ function stepsFor(id: number, isRunning: boolean, voters: readonly QuorumReplica
   const steps: Step[] = []
   if (voter !== undefined && voters.length === 1) {
     steps.push({
-      what: 'It is the only controller: add another first (ottla serve --join … --voter).',
+      what: 'It is the only controller: add another first, as docs/operating/cluster.md says.',
     })
   }
   if (voter !== undefined) {
     steps.push({
       what: 'It is a controller. Take its vote, and take it out of controller.quorum.voters:',
-      command: `ottla kafka-metadata-quorum remove-controller -i ${id} -d=${voter.directoryId}`,
+      command: forCluster(
+        `ottla kafka-metadata-quorum remove-controller -i ${id} -d=${voter.directoryId}`,
+      ),
     })
     // A node whose list has only itself would begin a new cluster if it got an empty disk.
     steps.push({ what: 'Add the voters that have joined to that key, wherever it is set.' })

@@ -67,7 +67,7 @@ export async function runMoves(
   const risk = `would delete more of a partition or guard it less: ${risks.join('; ')}`
   if (risks.length > 0 && !options.has('force') && !options.has('dry-run')) {
     throw new ToolFailure(
-      `nothing was changed, because a node ${risk}. Give the nodes the same values, or add --force`,
+      `nothing was changed, because a node ${risk}. Give the nodes the same values, or accept that loss with --force`,
     )
   }
   const notes = [
@@ -91,7 +91,7 @@ export async function runMoves(
   const results = await carryOut(client, context, { plan, throttle, bytesPerSecond })
   await setDefaults(client, defaults)
   if (replicas > 1) await warnOfWhatIsLeft(client, context, replicas)
-  const retirement = await retirementOf(client, drained)
+  const retirement = await retirementOf(client, context, drained)
   return {
     json: { ...planJson(plan), risks, settings, ...retirement.json },
     text: (style) =>
@@ -108,7 +108,7 @@ async function warnOfWhatIsLeft(client: KafkaClient, { complain }: ToolContext, 
   const { length } = await votersOf(client)
   if (length === 0 || length >= VOTERS) return
   complain(
-    `The cluster has only ${countWithNoun(length, 'voter')}, and needs ${VOTERS} to survive the loss of any node. Start or restart nodes with ottla serve --join HOST:PORT --voter.`,
+    `The cluster has only ${countWithNoun(length, 'voter')}, and needs ${VOTERS} to survive the loss of any node. Start or restart nodes with the options --join and --voter; see docs/operating/cluster.md.`,
   )
 }
 
@@ -138,7 +138,7 @@ async function notesOn(
   const single = topicsOf(partitions.filter(({ replicas }) => replicas.length === 1))
   if (single.length > 0 && nodes.length > 1 && goal.replicas === 1) {
     notes.push(
-      `There is only one copy of ${countWithNoun(single.length, 'topic')}; ottla cluster rebalance --replicas N adds more.`,
+      `There is only one copy of ${countWithNoun(single.length, 'topic')}; a rebalance with --replicas adds more.`,
     )
   }
   if (hiddenTopicCount > 0) {

@@ -38,7 +38,7 @@ export async function planDefaults(
     if (all.some(({ readOnly }) => readOnly)) {
       notes.push(`${stays} restart each node with ${key}=${value}.`)
     } else if (hiddenTopicCount > 0 || all.some((it) => it.configSource !== ConfigSource.default)) {
-      notes.push(`${stays} run ottla config set ${key}=${value}.`)
+      notes.push(`${stays} set the cluster's config ${key}=${value}.`)
     } else {
       values[key] = value
       notes.push(`The cluster will get ${key}=${value}.`)

@@ -49,7 +49,7 @@ export const command: ClientCommand = {
             'no brokers',
           ),
           differingSettings: await differingSettings(client, brokerIds),
-          singleCopyTopics: await singleCopies(client, brokerIds),
+          singleCopyTopics: await singleCopies(client, context, brokerIds),
         })
       },
     },

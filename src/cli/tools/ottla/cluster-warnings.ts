@@ -1,10 +1,12 @@
 // The parts of `ottla cluster info` that appear only if something needs the operator's attention.
+
 import { countWithNoun, nounFor } from '../../../base/plural.ts'
 import { ledPartitions } from '../../../client/balance/survey.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { describeDifferences } from '../../../client/node-settings.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
 import { paragraph } from '../../columns.ts'
+import type { ToolContext } from '../context.ts'
 import { done, type Output, table } from './output.ts'
 import { reasonOf } from './run-command.ts'
 
@@ -37,6 +39,7 @@ export async function differingSettings(
 /** Names the topics that have only one copy although there are several brokers, with the remedy. */
 export async function singleCopies(
   client: KafkaClient,
+  { forCluster }: ToolContext,
   brokerIds: readonly number[],
 ): Promise<Output> {
   if (brokerIds.length < 2) return NOTHING
@@ -52,7 +55,7 @@ export async function singleCopies(
       [
         style.bold(`${count} only one copy, which is lost with its disk:`),
         paragraph(style, style.shown(topics.slice(0, MAX_NAMED_TOPICS).join(', ') + more), '  '),
-        `To add replicas: ottla cluster rebalance --replicas ${Math.min(REPLICAS, brokerIds.length)}\n`,
+        `To add replicas: ${forCluster(`ottla cluster rebalance --replicas ${Math.min(REPLICAS, brokerIds.length)}`)}\n`,
       ].join('\n'),
   }
 }

@@ -75,8 +75,9 @@ export function optionsOf(command: Command): OptionTable {
 }
 
 export function connect(options: ParsedOptions, context: ToolContext): Promise<KafkaClient> {
-  const properties = context.properties(options.one('command-config'), options.all('property'))
-  return context.connect(options.one('brokers'), properties, { findsCluster: true })
+  const file = options.one('command-config')
+  const properties = context.properties(file, options.all('property'))
+  return context.connect(options.one('brokers'), properties, { findsCluster: true, file })
 }
 
 export function pairsOf(words: readonly string[]): ReadonlyMap<string, string> {

@@ -38,7 +38,7 @@ const create: Run = async (api, options, context) => {
   const authentication = { symmetricKey: { primaryKey: options.one('key') } }
   const device = await api.call<DeviceData>('PUT', path, { authentication })
   if (hub.ca !== null && context.terminal.isInteractive) {
-    context.complain('The device must trust the gateway: ottla device ca > ca.pem')
+    context.complain('The device must trust the certificate that ottla device ca prints.')
   }
   checkCertified(host, hub, context)
   return connectionOutput(device, host, hub, 'primaryKey')

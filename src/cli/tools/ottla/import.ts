@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { shellWord } from '../../../base/shell-word.ts'
 import type { Clock } from '../../../env/env.ts'
 import { copyFile } from '../../../env/node/copy-file.ts'
 import { NodeDisk } from '../../../env/node/disk.ts'
@@ -71,12 +72,13 @@ function copyAndTell(clock: Clock, tell: (text: string) => void) {
 function report(imported: Imported, to: string): Output {
   const { clusterId, nodeId, topics, partitions, leftOut } = imported
   const settings = nodeId === SERVED_NODE_ID ? '' : ` --set node.id=${nodeId}`
-  const directory = to.includes(' ') ? `"${to}"` : to
+  // The import does not know Kafka's server.properties, which may keep data longer than a week.
+  const keeping = `--set log.retention.ms=-1 --set offsets.retention.minutes=${2 ** 31 - 1}`
   const lines = [
     `Cluster ${clusterId} is in ${to}: ${topics} topics, ${partitions} partitions.`,
     ...leftOut.map((what) => `Left out: ${what}`),
-    `Start it with: ottla serve --data-dir ${directory}${settings}`,
-    "Add -c server.properties, or it starts without Kafka's listeners, retention and security.",
+    `Start it with: ottla serve --data-dir ${shellWord(to)}${settings} ${keeping}`,
+    "The last two options turn the default retention off. Put -c with your server.properties in their place, to get Kafka's listeners, retention and security.",
   ]
   return { json: imported, text: ({ shown }) => `${lines.map(shown).join('\n')}\n` }
 }

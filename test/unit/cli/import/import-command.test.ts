@@ -42,7 +42,7 @@ it.each(['stopped', 'killed'])(
     const ended = await importData()
     expect(ended).toEqual({
       code: 0,
-      stdout: `Cluster T3R0bGFDb21wYXRUZXN0cw is in ${directory}/ottla: 5 topics, 7 partitions.\nStart it with: ottla serve --data-dir ${directory}/ottla\nAdd -c server.properties, or it starts without Kafka's listeners, retention and security.\n`,
+      stdout: `Cluster T3R0bGFDb21wYXRUZXN0cw is in ${directory}/ottla: 5 topics, 7 partitions.\nStart it with: ottla serve --data-dir ${directory}/ottla --set log.retention.ms=-1 --set offsets.retention.minutes=2147483647\nThe last two options turn the default retention off. Put -c with your server.properties in their place, to get Kafka's listeners, retention and security.\n`,
       stderr: '',
     })
     const broker = await startBroker({
@@ -89,7 +89,7 @@ it('the files of Kafka do not change', async () => {
 
 it('a node can have another id', async () => {
   const { stdout } = await importData('--node-id', '7')
-  expect(stdout).toContain(`ottla serve --data-dir ${directory}/ottla --set node.id=7\n`)
+  expect(stdout).toContain(`ottla serve --data-dir ${directory}/ottla --set node.id=7 `)
   const dir = `${directory}/ottla`
   const broker = await startBroker({ storage: { dir }, properties: { 'node.id': 7 } })
   const records = await broker.records('codecs')
@@ -99,7 +99,7 @@ it('a node can have another id', async () => {
 
 it('the command for the new directory can be pasted', async () => {
   const { stdout } = await importData('--data-dir', `${directory}/new data`)
-  expect(stdout).toContain(`ottla serve --data-dir "${directory}/new data"`)
+  expect(stdout).toContain(`ottla serve --data-dir '${directory}/new data'`)
 })
 
 it('copies of read-only files can be written', async () => {

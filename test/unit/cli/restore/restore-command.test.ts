@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -50,7 +51,8 @@ it('restores the format 1, and says what there is and how to start it', async ()
     Groups that had read further, and go on at the end: billing
     The old cluster is fenced: if it still runs, it changes nothing in the bucket. Stop it.
     Users and ACLs protect it only with the listeners and the authorizer that it had.
-    Start it with: ottla serve --data-dir 'DIR'
+    log.initial.task.delay.ms holds back retention. Leave it out once you have checked the data.
+    Start it with: ottla serve --data-dir 'DIR' --set log.initial.task.delay.ms=86400000
     "
   `)
 })
@@ -72,6 +74,19 @@ it('serve remembers the bucket and the old retention, unless it is told otherwis
   expect(told.get('ottla.remote.storage.region')).toBe(null)
 })
 
+it('prints a start with the given file, which a shell refuses until it has the secret', async () => {
+  const file = `${data} it's.properties`
+  writeFileSync(file, 'num.partitions=2')
+  const { stdout } = await restore('--nodes=3', '-c', file, '--set=ottla.sasl.users=ada:hush')
+  const script = `ottla() { printf '%s\\n' "$@"; }; ${stdout.split('Start it with: ')[1]}`
+  const paste = (env: Record<string, string>) =>
+    spawnSync('/bin/sh', ['-c', script], { env, encoding: 'utf8' }).stdout
+  expect(paste({})).toBe('')
+  expect(paste({ OTTLA_SASL_USERS: 'ada:a b' }).split('\n')).toEqual(
+    expect.arrayContaining([data, file, 'ottla.sasl.users=ada:a b']),
+  )
+})
+
 it('startBroker remembers them too', async () => {
   await restore()
   const broker = await startBroker({ storage: { dir: data } })
@@ -88,7 +103,7 @@ it('prints a command for each machine', async () => {
   expect(JSON.parse(stdout).start).toEqual(
     [1, 2, 9].map(
       (id) =>
-        `ottla serve --data-dir '${data}/node-${id}/data' --config server.properties --set node.id=${id}`,
+        `ottla serve --data-dir '${data}/node-${id}/data' --config server.properties --set node.id=${id} --set log.initial.task.delay.ms=86400000`,
     ),
   )
 })
