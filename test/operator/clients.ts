@@ -113,6 +113,15 @@ export class Clients {
     assert.deepEqual(this.#faults.slice(0, 5), [])
   }
 
+  /** Runs work whose pauses do not count. */
+  async unmeasured(work: () => Promise<void>): Promise<void> {
+    await this.checkProgress()
+    const pauseMs = this.#longestPauseMs
+    await work()
+    await this.checkProgress()
+    this.#longestPauseMs = pauseMs
+  }
+
   /** Returns the longest wait for an acknowledgement since the last call. */
   takeLongestPauseMs(): number {
     const pauseMs = this.#longestPauseMs

@@ -7,6 +7,7 @@ import { promisify } from 'node:util'
 import { propertiesText } from '../../compat-tests/servers/kafka-process.ts'
 import { freePort } from '../../compat-tests/servers/readiness.ts'
 import { CONTROLLER_PORT_DISTANCE } from '../../src/config/cluster-nodes.ts'
+import { advanceClock } from './clock.ts'
 import { commandOf } from './guides.ts'
 import { Node, PASSWORD } from './node.ts'
 
@@ -17,8 +18,6 @@ const OF_FIRST_NODES = {
   'super.users': 'User:admin',
   'offsets.topic.num.partitions': '3',
   'group.initial.rebalance.delay.ms': '0',
-  'log.initial.task.delay.ms': '0',
-  'log.retention.check.interval.ms': '1000',
 }
 
 /** Repeats a check until it passes. After the limit, rejects with its last error. */
@@ -87,6 +86,11 @@ export class Cluster {
     const node = new Node(this.#folder, port)
     this.#everyNode.push(node)
     return node
+  }
+
+  /** Lets an hour pass on each node's clock, so that retention and expiry run. */
+  async waitAnHour(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => advanceClock(node.log(), 3_600_000)))
   }
 
   get addresses(): string[] {

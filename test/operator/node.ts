@@ -68,7 +68,7 @@ export class Node {
     this.process = new BrokerProcess({
       kind: 'ottla',
       command: process.execPath,
-      arguments: [main, ...this.command.split(' ').slice(1)],
+      arguments: [main, ...this.command.split(' ').slice(1), '--admin-port=0'],
       isReady: () => this.log().includes('"msg":"ready"', logged),
       port,
       folder,

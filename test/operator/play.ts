@@ -22,11 +22,14 @@ export async function play(seed: number, report: (done: StepReport) => void): Pr
   const cluster = new Cluster(formerMain ?? ottlaMain)
   const clients = new Clients(cluster)
   const begun: Step[] = []
+  // A leap of their clocks makes nodes take each other for dead, which is no pause of the step.
+  const wait = () => clients.unmeasured(() => cluster.waitAnHour())
   const carryOut = async (step: Step): Promise<void> => {
     const needed = neededBefore(step, cluster)
     if (needed !== undefined) return carryOut(needed).then(() => carryOut(step))
     begun.push(step)
-    const note = await PROCEDURES[step](cluster, random.fork())
+    const note = await PROCEDURES[step](cluster, random.fork(), wait)
+    await wait()
     await checkAll(cluster, clients)
     report({ step, note, pauseMs: clients.takeLongestPauseMs() })
   }

@@ -10,8 +10,10 @@ import { type Cluster, eventually, OF_THREE } from './cluster.ts'
 import { commandOf } from './guides.ts'
 import type { Node } from './node.ts'
 
+/** Lets an hour pass on the nodes' clocks. */
+type Wait = () => Promise<void>
 /** Carries out a procedure, and resolves to a note on what it has done. */
-type Procedure = (cluster: Cluster, random: SeededRandom) => Promise<string>
+type Procedure = (cluster: Cluster, random: SeededRandom, wait: Wait) => Promise<string>
 
 export const PROCEDURES = {
   grow,
@@ -51,7 +53,7 @@ function joinCommand(node: Node, { address }: Node): string {
 }
 
 /** Makes three nodes of a plain one. The restart is also its upgrade. */
-async function grow(cluster: Cluster, random: SeededRandom): Promise<string> {
+async function grow(cluster: Cluster, random: SeededRandom, wait: Wait): Promise<string> {
   const first = cluster.nodes[0]!
   await first.process?.stop()
   cluster.main = ottlaMain
@@ -66,6 +68,7 @@ async function grow(cluster: Cluster, random: SeededRandom): Promise<string> {
     cluster.nodes.push(node)
     mayDropOptions(node, random)
   }
+  await wait()
   Object.assign(cluster.settings, OF_THREE)
   return move(cluster, commandOf('cluster', 'ottla cluster rebalance --replicas'))
 }
@@ -107,11 +110,11 @@ async function drain(cluster: Cluster, random: SeededRandom): Promise<string> {
 }
 
 /** Follows the steps that a drain prints. */
-async function remove(cluster: Cluster, random: SeededRandom): Promise<string> {
+async function remove(cluster: Cluster, random: SeededRandom, wait: Wait): Promise<string> {
   const node = random.pick(cluster.nodes.filter(({ isDrained }) => isDrained))
   const [, steps = ''] = (await cluster.type(`${drainCommand(node)} --yes`)).split('To retire it:')
   for (const line of steps.split('\n').map((each) => each.trim())) {
-    if (line.startsWith('ottla ')) await cluster.type(line)
+    if (line.startsWith('ottla ')) await wait().then(() => cluster.type(line))
     else if (line.includes('stop it')) {
       cluster.nodes = cluster.nodes.filter((other) => other !== node)
       await node.process?.stop()
@@ -192,7 +195,7 @@ async function fillDisk(cluster: Cluster, random: SeededRandom): Promise<string>
 }
 
 /** Changes one setting while the nodes run, and another in their files. */
-async function changeSetting(cluster: Cluster, random: SeededRandom): Promise<string> {
+async function changeSetting(cluster: Cluster, random: SeededRandom, wait: Wait): Promise<string> {
   const command = commandOf('recovery', 'ottla config set')
   await cluster.type(command)
   const [liveKey = '', liveValue = ''] = command.split(' ').at(-1)!.split('=')
@@ -205,20 +208,21 @@ async function changeSetting(cluster: Cluster, random: SeededRandom): Promise<st
   ] as const)
   cluster.settings[key] = value
   for (const node of cluster.nodes) node.properties[key] = value
-  await restartEach(cluster, random)
+  await restartEach(cluster, random, wait)
   return `${key}=${value}`
 }
 
-async function upgrade(cluster: Cluster, random: SeededRandom): Promise<string> {
+async function upgrade(cluster: Cluster, random: SeededRandom, wait: Wait): Promise<string> {
   const former = cluster.main
   cluster.main = ottlaMain
-  await restartEach(cluster, random)
+  await restartEach(cluster, random, wait)
   return former === ottlaMain ? 'ONLY RESTARTS, with the same build' : `from ${former}`
 }
 
-async function restartEach(cluster: Cluster, random: SeededRandom): Promise<void> {
+async function restartEach(cluster: Cluster, random: SeededRandom, wait: Wait): Promise<void> {
   const underReplicated = commandOf('upgrading', 'ottla kafka-topics --describe')
-  for (const node of shuffled(cluster.nodes, random)) {
+  for (const [at, node] of shuffled(cluster.nodes, random).entries()) {
+    if (at === 1) await wait().then(() => whenInSync(cluster))
     await node.process?.stop()
     await node.start(cluster.main)
     await eventually(async () => assert.equal(await cluster.type(underReplicated), ''))

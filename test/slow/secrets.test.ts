@@ -27,6 +27,7 @@ it('secrets get a new key in a cluster, node by node, while all nodes can read t
     lines.length = 0
     await node.start()
     await expect.poll(() => [...told(DONE), ...told('restart it too')]).not.toEqual([])
+    await cluster.clock.advance('1h')
     for (const each of cluster.nodes) await expectAll(each)
   }
   writeFileSync(file, `${TWO}\n${ONE}\n`)
