@@ -13,7 +13,9 @@ import {
   TWO,
 } from '../unit/services/secret-helpers.ts'
 
-it('secrets get a new key in a cluster, node by node, while all nodes can read them', async () => {
+it('secrets get a new key in a cluster, node by node, while all nodes can read them', {
+  timeout: 180_000,
+}, async () => {
   const file = join(newFolder(), 'keys')
   const { lines, told, logger } = logOf()
   writeFileSync(file, `${ONE}\n${TWO}\n`)

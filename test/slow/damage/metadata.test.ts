@@ -299,7 +299,7 @@ it('gives up no metadata on a node of a cluster', async () => {
   const dir = join(root, 'cluster')
   await (await startCluster({ brokers: 3, topics: ['orders'], storage: { dir } })).close()
   const disks = new Disks()
-  cpSync(join(dir, 'node-1', 'data'), disks.paths[0]!, { recursive: true })
+  cpSync(join(dir, 'node-1'), disks.paths[0]!, { recursive: true })
   disks.change(FIRST_SEGMENT, wiped(disks.batches('.log')[2]!))
   const read = () => readFileSync(join(disks.metadata, FIRST_SEGMENT))
   const bytes = read()

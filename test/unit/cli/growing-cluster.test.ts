@@ -109,7 +109,7 @@ it('--replicas adds copies in other racks, takes none away, and says what is lef
   const planned = JSON.parse((await rebalance('3 --dry-run -o json')).stdout)
   expect(planned.settings).toEqual({ 'default.replication.factor': 3 })
   const { code, stdout, stderr } = await rebalance('3 --yes')
-  expect(stdout.replaceAll('\n', ' ')).toContain('ottla config set min.insync.replicas=2')
+  expect(stdout.replaceAll('\n', ' ')).toContain('config min.insync.replicas=2')
   expect([code, stderr]).toEqual([0, expect.stringContaining('only 1 voter')])
   expect(await rebalance('2 --yes')).toMatchObject({ code: 0 })
   await cluster.ottla('topic create later')

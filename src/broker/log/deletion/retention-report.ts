@@ -1,6 +1,5 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import type { Env, Timer } from '../../../env/env.ts'
-import type { LogState } from '../log-state.ts'
 
 /** The wait for the other partitions of the same run of retention. */
 const GATHER_MS = 1_000
@@ -9,6 +8,12 @@ const MAX_LINES = 20
 const MAX_NAMED = 10
 
 export type RetentionKey = 'retention.ms' | 'retention.bytes'
+
+interface TrimmedLog {
+  readonly topic: string
+  readonly partition: number
+  readonly config: Readonly<Record<RetentionKey, number>>
+}
 
 interface Deleted {
   readonly reasons: Set<string>
@@ -28,7 +33,7 @@ export class RetentionReport {
   }
 
   /** Notes that these configs have moved the start of a log. */
-  add(log: LogState, from: number, to: number, keys: Iterable<RetentionKey>): void {
+  add(log: TrimmedLog, from: number, to: number, keys: Iterable<RetentionKey>): void {
     if (to <= from) return
     const { clock } = this.#env
     const { reasons, ranges } = getOrMake(this.#topics, log.topic, () => {
