@@ -6,6 +6,7 @@ export interface MirrorActions {
   /** The name '' stands for all mirrors. */
   readonly describe: { request: null; response: readonly MirrorDescription[] }
   readonly stop: { request: MirrorStop; response: StopProgress }
+  readonly accept: { request: null; response: null }
   readonly delete: { request: null; response: null }
   /** Nodes send this action to each other, to get one broker's view of a mirror. */
   readonly status: { request: null; response: MirrorStatus }
@@ -175,6 +176,8 @@ export type MirrorChange =
         readonly endOffset: number
       })[]
     }
+  /** A user has accepted the missed offsets, so they are counted from 0 again. */
+  | { readonly type: 'accept'; readonly topicIds: readonly string[] }
   /** The leaders of these partitions have done what the topic's state asks of them. */
   | {
       readonly type: 'confirm'

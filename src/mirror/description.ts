@@ -12,7 +12,6 @@ import type { Cluster, MirroredTopic } from './cluster.ts'
 import { NEVER_SYNCED } from './coordinator.ts'
 import { gapTexts, missedIn } from './gaps.ts'
 import { mirrorNotices } from './notices.ts'
-import { failureText } from './topic-plan.ts'
 
 /** Describes a mirror from the metadata and the brokers' statuses. The result has no secrets. */
 export function describeMirror(
@@ -29,7 +28,7 @@ export function describeMirror(
   const sync = statuses.find((status) => status.sync !== null)?.sync ?? NEVER_SYNCED
   const problems = distinct([
     ...statuses.flatMap((status) => status.sync?.problems ?? []),
-    ...mirrored.flatMap((topic) => problemsOf(name, topic)),
+    ...mirrored.flatMap((topic) => problemsOf(topic)),
     ...copies.flatMap(({ topic, problem }) =>
       problem === null ? [] : { topic, message: problem },
     ),
@@ -97,10 +96,10 @@ function stoppedTopics({ image }: Cluster, mirror: MirrorImage): MirroredTopicDe
   })
 }
 
-function problemsOf(mirrorName: string, topic: MirroredTopic): MirrorProblem[] {
+function problemsOf(topic: MirroredTopic): MirrorProblem[] {
   const { name, mirrored, partitions } = topic
   if (mirrored.state === 'failed') {
-    return [{ topic: name, message: failureText(mirrorName, mirrored.failure) }]
+    return [{ topic: name, message: mirrored.failure }]
   }
   const isOffline = partitions.some(({ leaderId }) => leaderId < 0)
   return isOffline ? [{ topic: name, message: 'a partition has no leader here' }] : []

@@ -11,7 +11,7 @@ export function missedIn({ mirrored }: Pick<MirroredTopic, 'mirrored'>): number 
 export function gapTexts(topics: readonly MirroredTopic[]): string[] {
   const texts = topics.flatMap((topic) => {
     const latest = topic.mirrored.gaps.at(-1)
-    if (latest === undefined) return []
+    if (latest === undefined || missedIn(topic) === 0) return []
     const { partition, startOffset, endOffset } = latest
     const range = `offsets ${startOffset} to ${endOffset - 1} of partition ${partition}`
     return `${topic.name}: the source deleted records before they were copied: ${missedIn(topic)} in all, last the ${range}`

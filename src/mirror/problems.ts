@@ -45,3 +45,6 @@ export function someOf(names: readonly string[]): string {
   const more = names.length > 5 ? ` and ${names.length - 5} more` : ''
   return names.slice(0, 5).join(', ') + more
 }
+
+export const STOP_OR_DELETE =
+  'Stopping the topic with --force keeps the copy, which gets no more records. Deleting it here copies it anew, and loses what the source no longer has.'

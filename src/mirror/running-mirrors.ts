@@ -21,6 +21,7 @@ import { reencryptMirrors } from './credentials.ts'
 import { describeMirror } from './description.ts'
 import { newMirrorIn, stopIn } from './details.ts'
 import type { AllFetchers } from './fetchers.ts'
+import { missedIn } from './gaps.ts'
 import { problemOf, refusal } from './problems.ts'
 import { definitionOf, RunningMirror } from './running-mirror.ts'
 import { isStopped, stopAsPlanned, stopAtOnce } from './stopping.ts'
@@ -147,6 +148,11 @@ export class RunningMirrors implements Mirroring {
         return this.#running.get(name)?.status ?? NO_STATUS
       case 'stop':
         return this.#stop(name, stopIn(details))
+      case 'accept': {
+        const lacking = cluster.topicsOf(name).filter((topic) => missedIn(topic) > 0)
+        await cluster.alter(name, { type: 'accept', topicIds: lacking.map((it) => it.topicId) })
+        return null
+      }
       case 'delete':
         await cluster.alter(name, { type: 'delete' })
         cluster.logger.info({ mirror: name }, 'mirror deleted')

@@ -8,9 +8,15 @@ import { type Coordinator, leftAlone } from './coordinator.ts'
 import { gapTexts } from './gaps.ts'
 import type { SyncedGroup } from './offset-sync.ts'
 import { slowestPace } from './pace.ts'
-import { GONE_FROM_SOURCE, problemOf, refusal, someOf, whileDoing } from './problems.ts'
+import {
+  GONE_FROM_SOURCE,
+  problemOf,
+  refusal,
+  STOP_OR_DELETE,
+  someOf,
+  whileDoing,
+} from './problems.ts'
 import { readingGroups } from './reading-groups.ts'
-import { failureText } from './topic-plan.ts'
 
 const FORCE_ADVICE = '--force stops without the source, and gives up what has not been copied'
 
@@ -74,7 +80,7 @@ export async function stopAsPlanned(
   if ((pace?.pauseMs ?? 0) > (request.maxPauseMs ?? Infinity)) return { ...first.progress, pace }
   return coordinator.inTurn(async () => {
     const round = await coordinator.round(true)
-    requireNoProblem(name, round.problems, request)
+    requireNoProblem(round.problems, request)
     const { isComplete, progress, topics, ends } = await compare()
     if (!isComplete) return progress
     const names = new Set(progress.topics)
@@ -110,18 +116,14 @@ function sourceTrouble(message: string): BrokerError {
 }
 
 /** Throws if a problem of the whole mirror, or of one of the chosen topics, blocks the stop. */
-function requireNoProblem(
-  name: string,
-  problems: readonly MirrorProblem[],
-  { topics }: MirrorStop,
-): void {
+function requireNoProblem(problems: readonly MirrorProblem[], { topics }: MirrorStop): void {
   const found = problems.find(
     ({ topic }) => topic === null || topics.length === 0 || topics.includes(topic),
   )
   if (found === undefined) return
   const { topic, message } = found
   if (topic === null) throw sourceTrouble(message)
-  const advice = `; delete it here, or keep it with: ottla mirror stop ${name} ${topic} --force`
+  const advice = `. ${STOP_OR_DELETE}`
   throw refusal(`not stopped: ${topic}: ${message}${message === GONE_FROM_SOURCE ? advice : ''}`)
 }
 
@@ -135,12 +137,12 @@ async function compareEnds(
   const topics = chosenTopics(cluster, name, request.topics)
   const failed = topics.find(({ mirrored }) => mirrored.state === 'failed')
   if (failed !== undefined) {
-    throw refusal(`not stopped: ${failed.name}: ${failureText(name, failed.mirrored.failure)}`)
+    throw refusal(`not stopped: ${failed.name}: ${failed.mirrored.failure}. ${STOP_OR_DELETE}`)
   }
   const asking = Promise.all([endsOf(source, topics), endsOf(source, topics, 'read_committed')])
   const [ends, stable] = await asking.catch((error: unknown) => {
     const ofTopics = coordinator.status.problems.filter(({ topic }) => topic !== null)
-    requireNoProblem(name, ofTopics, request)
+    requireNoProblem(ofTopics, request)
     throw sourceTrouble(`the source: ${problemOf(error)}`)
   })
   const here = await whileDoing('not stopped: this cluster', endsOf(cluster.client, topics))

@@ -146,7 +146,7 @@ class TopicCheck {
     if (mirrored !== undefined && mirrored.mirrorName !== this.#mirror.name) {
       return `the mirror ${mirrored.mirrorName} already copies it`
     }
-    if (mirrored?.state === 'failed') return failureText(this.#mirror.name, mirrored.failure)
+    if (mirrored?.state === 'failed') return mirrored.failure
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
       return mirrored === undefined ? 'the source has no such topic' : GONE_FROM_SOURCE
     }
@@ -154,7 +154,7 @@ class TopicCheck {
     if (errorCode !== ErrorCode.NONE) return `the source answers ${errorName(errorCode)}`
     if (this.#here !== undefined && mirrored !== undefined && mirrored.sourceTopicId !== topicId) {
       this.#plan.recreatedIds.push(this.#here.topicId)
-      return failureText(this.#mirror.name, RECREATED)
+      return RECREATED
     }
     if (partitions.length === 0) return 'it has no partitions at the source'
     const code = described?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -166,7 +166,7 @@ class TopicCheck {
   async #problemOfExisting(): Promise<string | undefined> {
     const here = this.#here
     if (here === undefined || here.mirrored !== undefined) return undefined
-    const advice = 'delete it, or leave it out with --exclude'
+    const advice = 'leave it out with --exclude, or delete it, which loses its records'
     if (here.partitions.length > this.#listed.partitions.length) {
       return `it already exists here, with more partitions than at the source: ${advice}`
     }
@@ -223,8 +223,4 @@ function isUpToDate(here: TopicImage | undefined, { leaderEpochs, configs }: Sou
     configs.length === sourceConfigs.size &&
     configs.every(([key, value]) => sourceConfigs.get(key) === value)
   )
-}
-
-export function failureText(mirrorName: string, failure: string): string {
-  return `${failure}. Delete the topic here to copy it anew, or keep it with: ottla mirror stop ${mirrorName} TOPIC --force`
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import type { JsonObject } from '../../src/base/json/json.ts'
 import type { HistoryEntry } from '../../src/services/connect/plugins/task.ts'
 import { isFeed } from '../../src/services/connect/postgres/source/gaps/feed.ts'
 import { warningsOfGaps } from '../../src/services/connect/postgres/source/gaps/warnings.ts'
@@ -9,6 +10,11 @@ import { isKnownTable } from '../../src/services/connect/postgres/source/history
 import { warningsOfHistory } from '../../src/services/connect/postgres/source/history/warnings.ts'
 import { storedOffsetOf } from '../../src/services/connect/postgres/source/offset.ts'
 import { settingsOf } from '../../src/services/connect/postgres/source/settings.ts'
+import {
+  tableNameOf,
+  withoutHarm,
+  withSnapshot,
+} from '../../src/services/connect/postgres/source/stored-changes.ts'
 import { built } from '../unit/cli/process.ts'
 import { staleRowsOf } from '../unit/services/connect/postgres/stale-rows.ts'
 import { extract, recorded } from './archives.ts'
@@ -64,4 +70,24 @@ it.each([
     expect.stringContaining('its former name in public.steps.step'),
     ...more,
   ])
+})
+
+it('format 12 takes a snapshot of one table and an acceptance, which format 13 stores', () => {
+  const entries = recorded<HistoryEntry[]>('format-12', 'postgres-history')
+  const tables = entries.filter((entry) => tableNameOf(entry) === 'public.t')
+  const { offset, history } = recorded<{ offset: JsonObject; history: HistoryEntry[] }>(
+    'format-13',
+    'postgres-source',
+  )
+  expect([withSnapshot({ version: 1, lsn: 7 }, tables), withoutHarm(tables)]).toEqual([
+    offset,
+    history,
+  ])
+  expect(storedOffsetOf('a', [{ partition: { server: 'a' }, offset }])).toMatchObject({
+    lsn: 7,
+    snapshot: { all_changes: true, only: [tables[0]?.value?.['oid']] },
+  })
+  const feeds = history.map(({ value }) => value).filter(isFeed)
+  expect(feeds).toHaveLength(1)
+  expect(warningsOfGaps(staleRowsOf(settingsOf({})), feeds, Infinity, () => true)).toEqual([])
 })

@@ -16,6 +16,7 @@ import { Operation, PatternType, Permission, ResourceType } from '../../src/secu
 import { Rights } from '../../src/services/jobs/rights.ts'
 import { Worker } from '../../src/services/jobs/worker.ts'
 import { OwnerRights } from '../../src/services/owners.ts'
+import { RESET_CHOICES } from '../../src/services/sql/query-notices.ts'
 import { clusterClient } from '../cluster-client.ts'
 import { HOST } from '../host.ts'
 import { OttlaProcess } from '../unit/cli/process.ts'
@@ -250,8 +251,9 @@ describe('the SQL service of a broker with users', () => {
     await expect.poll(described).toMatchObject({ counts: { written: 1, unreadable: 0 } })
     await deleteTopics(admin, ['typed'])
     await createTopic(admin, { name: 'typed' })
-    const message = expect.stringMatching(/created again.*delete it and create it again$/)
-    await expect.poll(described).toMatchObject({ lastError: { message } })
+    const message = expect.stringMatching(/created again.*A reset forgets all totals/)
+    const notices = [{ remedy: [], choices: RESET_CHOICES }]
+    await expect.poll(described).toMatchObject({ lastError: { message }, notices })
     await as('ann').call('DELETE', '/queries/typed')
   })
 

@@ -68,6 +68,13 @@ function recordsOf(
         const topic = copied(id)
         return topic?.mirrored.state === 'copying' ? miss(topic, own) : []
       })
+    case 'accept':
+      return change.topicIds
+        .flatMap((id) => copied(id) ?? [])
+        .map((topic) => {
+          const gaps = topic.mirrored.gaps.map((gap) => ({ ...gap, missedCount: 0 }))
+          return mirroredTopicRecord(topic, { gaps })
+        })
     case 'confirm':
       return [...groupBy(change.partitions, ({ topicId }) => topicId)].flatMap(([id, own]) => {
         const topic = copied(id)

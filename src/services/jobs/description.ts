@@ -30,6 +30,7 @@ export function descriptionOf(job: Job, status: Status | undefined, nowMs: numbe
     pid: isAssigned ? status.pid : null,
     restarts: status?.restarts ?? 0,
     lastError: status?.lastError ?? null,
+    choices: status?.choices ?? [],
     owner,
     editors,
     creator: owner,

@@ -11,6 +11,10 @@ export interface Job extends Resources, Pick<Ownership, 'editors'> {
   readonly wanted: (typeof WANTED)[number]
   /** Grows with each change of `wanted`, and with each restart by a user. */
   readonly generation: number
+  /** The first generation whose notices are handed on. The default is the present one. */
+  readonly noticesFrom?: number
+  /** The generation with which a user has last accepted the notices that each worker finds again. */
+  readonly acceptedIn?: number
   /** The job's owner, or null for a job of standalone workers, which uses their login. */
   readonly creator: StoredUser | null
   readonly createdAt: number
@@ -30,6 +34,8 @@ export interface Status {
   /** How often the job's worker was started again after a failure. */
   readonly restarts: number
   readonly lastError: { readonly message: string; readonly time: number } | null
+  /** The `choices` of that error. */
+  readonly choices?: readonly string[]
   /** The last report of a worker. */
   readonly progress: JsonObject
   readonly time: number
@@ -62,6 +68,8 @@ const JOB: Checks<Job> = {
   name: isText,
   wanted: (value) => WANTED.some((each) => each === value),
   generation: isNumber,
+  noticesFrom: (value) => value === undefined || isNumber(value),
+  acceptedIn: (value) => value === undefined || isNumber(value),
   creator: (value) => value === null || isUser(value),
   editors: (value) => value === undefined || (Array.isArray(value) && value.every(isUser)),
   createdAt: isNumber,
@@ -82,6 +90,7 @@ const STATUS: Checks<Status> = {
   restarts: isNumber,
   lastError: (value) =>
     value === null || (isObject(value) && isText(value['message']) && isNumber(value['time'])),
+  choices: (value) => value === undefined || isTexts(value),
   progress: isObject,
   time: isNumber,
 }

@@ -25,9 +25,11 @@ export interface NewJob {
   readonly isStopped?: boolean
 }
 
-export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition'>> {
+export interface JobChange extends Partial<Pick<Job, 'wanted' | 'definition' | 'acceptedIn'>> {
   /** True if the job's worker is stopped, and a new one started if the job should run. */
   readonly restarts: boolean
+  /** True if the notices about past records outlast that restart. */
+  readonly keepsNotices?: boolean
   /** The resources of the new definition, and the address of the user, who becomes an editor. */
   readonly uses?: { readonly resources: Resources; readonly address: string }
   /** With `uses`, this makes the user the job's owner instead of an editor. */
@@ -151,7 +153,7 @@ export class Jobs {
       const job = this.#changeable(user, name)
       const change = decide(job, this.#described(job))
       if (change === undefined) return job
-      const { restarts, uses, adopts, ...fields } = change
+      const { restarts, keepsNotices, uses, adopts, ...fields } = change
       const owners = uses && this.#ownersAfter(job, user, uses, adopts)
       return {
         ...job,
@@ -160,6 +162,8 @@ export class Jobs {
         ...owners,
         changedAt: this.#client.world.clock.now(),
         generation: job.generation + Number(restarts),
+        noticesFrom:
+          restarts && !keepsNotices ? job.generation + 1 : (job.noticesFrom ?? job.generation),
       }
     })
     if (changed.wanted === 'stopped') {
@@ -185,11 +189,16 @@ export class Jobs {
 
   /** Starts a stopped job, or retries a failed one without waiting for its pause to end. */
   async start(user: EndUser, name: string): Promise<JobDescription> {
-    return this.change(user, name, (_, { state }) =>
+    return this.change(user, name, ({ wanted }, { state }) =>
       state === 'starting' || state === 'running'
         ? undefined
-        : { wanted: 'running', restarts: true },
+        : { wanted: 'running', restarts: true, keepsNotices: wanted === 'running' },
     )
+  }
+
+  /** Restarts a job, and ends the alerts about the harm that it has reported so far. */
+  async accept(user: EndUser, name: string): Promise<JobDescription> {
+    return this.change(user, name, (job) => ({ restarts: true, acceptedIn: job.generation + 1 }))
   }
 
   /** Resolves when the worker has ended, or after a timeout with the state `stopping`. */
@@ -294,7 +303,7 @@ export class Jobs {
     if (JSON.stringify(job.definition) === JSON.stringify(definition)) return job
     throw new HttpError(
       409,
-      `there is a different ${noun} ${name}; delete it, or take another name`,
+      `there is a different ${noun} ${name}; take another name, or delete it, which loses its state`,
     )
   }
 

@@ -6,26 +6,33 @@ import type { Job } from './job.ts'
 /** Limits the notices of a status, which is stored every second. The first of each kind is free. */
 const MAX_CHARACTERS = 16 * 1024
 const MAX_TEXT_CHARACTERS = 4_000
+const MAX_ACCEPTED = 50
 const MORE = noticeOf('advice', {
   subject: 'this status',
   text: 'The log has more warnings.',
-  remedy: [],
   until: 'the other notices are fewer',
   isRechecked: true,
 })
 
 /**
  * Hands a job's notices from one worker to the next, since their cause may not occur again. A user
- * who stops, changes or restarts the job ends them.
+ * who stops, changes or restarts the job ends them. Accepted ones that are found again are advice.
  */
 export class KeptNotices {
   readonly #lead: string
   readonly #fields: JsonObject
   #earlier: readonly Notice[]
+  /** The accepted notices, each with whether this worker has reported it. */
+  readonly #accepted: Map<string, boolean>
 
   /** `last` is the previous worker's progress. `lead` begins the text of each of its `notices`. */
-  constructor({ generation }: Job, last: JsonObject, notices: readonly Notice[], lead: string) {
-    const isSame = last['generation'] === generation
+  constructor(job: Job, last: JsonObject, notices: readonly Notice[], lead: string) {
+    const { generation, noticesFrom = generation, acceptedIn = 0 } = job
+    const isSame = Number(last['generation']) >= noticesFrom
+    const before = Array.isArray(last['accepted']) ? last['accepted'].map(String) : []
+    const added = acceptedIn > Number(last['generation']) ? notices : []
+    const accepted = [...before, ...added.filter((it) => it.isRechecked && isHarm(it)).map(idOf)]
+    this.#accepted = new Map(accepted.slice(-MAX_ACCEPTED).map((id) => [id, false]))
     this.#lead = lead
     this.#earlier = notices
       .filter(({ isRechecked }) => isSame && !isRechecked)
@@ -41,8 +48,26 @@ export class KeptNotices {
     // A notice that this worker gives too is its own, and ends when its cause does.
     this.#earlier = this.#earlier.filter(({ text }) => !texts.has(text))
     const earlier = this.#earlier.map((each) => ({ ...each, text: this.#lead + each.text }))
-    return { ...this.#fields, notices: limited([...present, ...earlier]) }
+    const notices = limited([...this.#withAccepted(present), ...earlier])
+    return { ...this.#fields, accepted: [...this.#accepted.keys()], notices }
   }
+
+  /** Turns accepted notices into advice. One that has ended alerts again when it returns. */
+  #withAccepted(present: readonly Notice[]): Notice[] {
+    for (const [id, wasReported] of this.#accepted) {
+      if (present.some((notice) => idOf(notice) === id)) this.#accepted.set(id, true)
+      else if (wasReported) this.#accepted.delete(id)
+    }
+    return present.map((notice) =>
+      this.#accepted.has(idOf(notice))
+        ? { ...notice, kind: 'advice', severity: 'info', choices: [], until: 'its cause is gone' }
+        : notice,
+    )
+  }
+}
+
+function idOf({ text, occurrence = '' }: Notice): string {
+  return text + occurrence
 }
 
 /** Keeps one notice of each kind, so that none hides another's alert, and then harms first. */

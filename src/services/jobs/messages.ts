@@ -18,6 +18,8 @@ export interface Failure {
    */
   readonly kind: 'invalid' | 'denied' | 'limit' | 'unavailable'
   readonly message: string
+  /** What a user can do where a restart does not help, and what each choice loses. */
+  readonly choices?: readonly string[] | undefined
   /** The place of the mistake in the user's text, counted from 1. */
   readonly line?: number | undefined
   readonly column?: number | undefined

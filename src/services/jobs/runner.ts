@@ -163,6 +163,7 @@ export class Runner {
     const fields = { [kind.noun]: this.#job.name, reason: message }
     const cause = error instanceof JobError ? error.failure.kind : 'unavailable'
     const lastError = { message, time: clock.now() }
+    this.#set({ choices: (error instanceof JobError && error.failure.choices) || [] })
     if (kind.permanentFailures?.includes(cause)) {
       if (cause === 'denied') this.#lacking = rights
       const awaited = cause === 'denied' ? 'the right' : 'a restart'

@@ -10,29 +10,44 @@ export type Notice = {
   readonly subject: string
   /** What has happened. It names the subject. */
   readonly text: string
-  /** The shell commands that mend it, in their order. Only advice may have none. */
+  /** A command line that is safe to paste, also twice, or none if there is no such command. */
   readonly remedy: readonly string[]
+  /** What else a user can do, each with what it loses. */
+  readonly choices: readonly string[]
+  /** The page of the manual that explains the choices. */
+  readonly page: string
   /** The condition that ends it. It completes "It ends when …". */
   readonly until: string
   /** Whether each new worker of a job finds it again while its cause lasts. Others are handed on. */
   readonly isRechecked?: boolean
+  /** Tells this harm from an earlier one with the same text, which a user may have accepted. */
+  readonly occurrence?: string
 }
+
+export type Parts = Pick<Notice, 'subject' | 'text' | 'until'> &
+  Partial<Omit<Notice, 'kind' | 'severity'>>
 
 /** A notice from code that does not know which work it is part of. That work completes it. */
-export type Finding = Pick<Notice, 'kind' | 'subject' | 'text'> &
-  Partial<Pick<Notice, 'remedy' | 'until' | 'isRechecked'>>
+export type Finding = Pick<Notice, 'kind' | 'subject' | 'text'> & Partial<Parts>
 
-export function noticeOf(kind: NoticeKind, parts: Omit<Notice, 'kind' | 'severity'>): Notice {
-  return { kind, severity: KINDS[kind], ...parts }
+const PAGE = 'docs/reference/notices.md'
+
+/** Joins the steps of `remedy`, so that none runs after one has failed. */
+export function noticeOf(kind: NoticeKind, { remedy: steps = [], ...parts }: Parts): Notice {
+  const line = steps.join(' && ')
+  // A terminal neither shows nor takes a control character as it is.
+  const remedy = line === '' || /\p{Cc}/u.test(line) ? [] : [line]
+  return { kind, severity: KINDS[kind], remedy, choices: [], page: PAGE, ...parts }
 }
 
-/** Returns a step of a remedy that calls `ottla`. Words in capitals are for the user to fill in. */
-export function ottla(...words: string[]): string {
-  return ['ottla', ...words].map(shellWord).join(' ')
+/** Returns a command line. `command` has our own words and options, and `names` are the user's. */
+export function ottla(command: string, ...names: string[]): string {
+  const endOfOptions = names.some((name) => name.startsWith('-')) ? ['--'] : []
+  return ['ottla', command, ...endOfOptions, ...names.map(shellWord)].join(' ')
 }
 
-export function keepLonger(topic: string): string {
-  return ottla('topic', 'alter', topic, '-c', 'retention.ms=TIME')
+export function keepAllRecords(topic: string): string {
+  return ottla('topic alter -c retention.ms=-1 -c retention.bytes=-1', topic)
 }
 
 export function isHarm({ severity }: Notice): boolean {
@@ -41,7 +56,10 @@ export function isHarm({ severity }: Notice): boolean {
 
 /** Reads the notices of a stored status. A later release may have stored kinds of its own. */
 export function noticesIn(json: unknown): Notice[] {
-  return Array.isArray(json) ? json.filter(isNotice) : []
+  // Those of format 12 have no page, and their commands may destroy data.
+  return (Array.isArray(json) ? json.filter(isNotice) : []).map((notice) =>
+    notice.page ? notice : { ...notice, remedy: [], choices: [], page: PAGE },
+  )
 }
 
 function isNotice(json: Json): json is Notice {

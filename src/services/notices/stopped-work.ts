@@ -1,23 +1,33 @@
 // The notices of work that has stopped. They follow from its state, so nothing stores them.
-import { type Notice, noticeOf, ottla } from './notice.ts'
+import { type Notice, noticeOf } from './notice.ts'
 
-export function failed(subject: string, text: string, remedy: readonly string[]): Notice {
+/** A failure that has `choices` is one that `retry` cannot mend. */
+export function failed(
+  subject: string,
+  text: string,
+  retry: string,
+  choices: readonly string[] = [],
+): Notice {
   const until = 'the cause is removed, and the work runs again'
-  return noticeOf('failed', { subject, text, remedy, until })
-}
-
-/** `remedy` is for any other cause than a missing topic. */
-export function heldUp(subject: string, text: string, remedy: readonly string[]): Notice {
-  const [, topic] = /^there is no topic ([\w.-]+)/.exec(text) ?? []
-  return noticeOf('held-up', {
-    subject: topic ?? subject,
+  return noticeOf('failed', {
+    subject,
     text,
-    remedy: topic === undefined ? remedy : [ottla('topic', 'create', topic)],
-    until: topic === undefined ? 'the cause is removed' : 'the topic exists, or is no longer read',
+    remedy: choices.length > 0 ? [] : [retry],
+    choices,
+    until,
   })
 }
 
-/** `command` starts a node or a worker that can run the work. */
-export function unassigned(subject: string, text: string, command: string): Notice {
-  return noticeOf('unassigned', { subject, text, remedy: [command], until: 'a node has taken it' })
+/** The work goes on by itself, so it needs no command. */
+export function heldUp(subject: string, text: string): Notice {
+  const choices = ['Remove the cause. Waiting loses only what retention removes meanwhile.']
+  return noticeOf('held-up', { subject, text, choices, until: 'the cause is removed' })
+}
+
+/** `worker` starts a standalone worker, if the work is for one. */
+export function unassigned(subject: string, text: string, worker: string | undefined): Notice {
+  const how = worker
+    ? { remedy: [worker] }
+    : { choices: ['Restart a node with this service in --with.'] }
+  return noticeOf('unassigned', { subject, text, until: 'a node has taken it', ...how })
 }

@@ -39,7 +39,7 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
       return response
     })
   const describing =
-    (verb: 'describe' | 'stop' | 'start'): Handle =>
+    (verb: 'describe' | 'stop' | 'start' | 'accept'): Handle =>
     async ({ user }, name) =>
       jsonResponse(200, queryDataFor(user, await queries[verb](user, name)))
 
@@ -70,6 +70,7 @@ export function sqlApi({ client, security, tasks, queries, logger }: SqlApiOptio
       ['PUT', '/queries/:name', change('create', create)],
       ['POST', '/queries/:name/stop', change('stop', describing('stop'))],
       ['POST', '/queries/:name/start', change('start', describing('start'))],
+      ['POST', '/queries/:name/accept', change('accept the notices of', describing('accept'))],
       ['POST', '/queries/:name/adopt', change('adopt', adopt)],
       ['DELETE', '/queries/:name', change('delete', remove)],
     ],

@@ -3,23 +3,16 @@ import { countWithNoun } from '../../base/plural.ts'
 import type { JobDescription } from '../jobs/description.ts'
 import type { Job } from '../jobs/job.ts'
 import { countSince } from '../jobs/kept-notices.ts'
-import {
-  type Finding,
-  keepLonger,
-  type Notice,
-  noticeOf,
-  noticesIn,
-  ottla,
-} from '../notices/notice.ts'
+import { accepting, RESET_QUERY } from '../notices/choices.ts'
+import { type Finding, type Notice, noticeOf, noticesIn, ottla } from '../notices/notice.ts'
 import { failed, heldUp, unassigned } from '../notices/stopped-work.ts'
-import { NEW_SNAPSHOT, SNAPSHOT_COMMAND } from '../tables/table-reading.ts'
 
 type Query = Pick<Job, 'name'>
 
-export const HOW_TO_RESET = 'To reset a query in the cluster, delete it and create it again'
-const ANEW =
-  'the query is created anew from a corrected script. Give it a new output topic, unless it ' +
-  'writes each key again'
+export const RESET_CHOICES = [
+  `To reset a query in the cluster, delete it and create it again. ${RESET_QUERY}`,
+  'A second query with its own output topic leaves the totals of this one as they are.',
+]
 const RESTARTED = 'a user stops and starts the query'
 
 /** Returns all notices of a query. */
@@ -27,25 +20,19 @@ export function queryNotices(job: JobDescription): Notice[] {
   const { name, state, progress, owner } = job
   if (state === 'stopped') return []
   if (state === 'unassigned') {
-    const command = owner === null ? ottla('query', 'worker') : ottla('serve', '--with', 'sql')
+    const command = owner === null ? ottla('query worker') : undefined
     return [unassigned(name, 'no node with the SQL service and DuckDB has taken it', command)]
   }
   const findings = ofCounts(job).map((finding) => noticeFor(job, finding))
   return [...ofState(job), ...findings, ...storedNotices(job, progress)]
 }
 
-/** Completes a finding. Unless it has a remedy of its own, only a reset mends its harm. */
-export function noticeFor(query: Query, { kind, ...finding }: Finding): Notice {
-  if (kind === 'lost-records') {
-    // A reset would lose more, since the topic no longer has what the query has counted.
-    const restart = ['stop', 'start'].map((verb) => ottla('query', verb, query.name))
-    const remedy = [keepLonger(finding.subject), ...restart]
-    return noticeOf(kind, { remedy, until: RESTARTED, ...finding })
-  }
-  const emptying = kind === 'stale-rows' ? [ottla('topic', 'delete', 'OUTPUT_TOPIC')] : []
-  const remedy = kind === 'advice' ? [] : reset(query, ...emptying)
-  const until = finding.isRechecked ? ANEW : `${RESTARTED}, which mends nothing, or when ${ANEW}`
-  return noticeOf(kind, { remedy, until, ...finding })
+/** Completes a finding. Unless it has choices of its own, only a reset mends its harm. */
+export function noticeFor({ name }: Query, { kind, ...finding }: Finding): Notice {
+  const { choices: own = RESET_CHOICES, isRechecked } = finding
+  const choices = kind === 'advice' ? [] : [...own, accepting('query', name)]
+  const until = isRechecked ? 'the query is created anew from a corrected script' : RESTARTED
+  return noticeOf(kind, { until, ...finding, choices })
 }
 
 /** Reads the notices of a progress. Before format 12 it has only a text about records. */
@@ -57,23 +44,12 @@ export function storedNotices(
   return [noticeFor(query, { kind: 'wrong-values', subject: query.name, text })]
 }
 
-function reset({ name }: Query, ...between: string[]): string[] {
-  return [ottla('query', 'delete', name), ...between, ottla('query', 'create', name, '-f', 'FILE')]
-}
-
 function ofState(job: JobDescription): Notice[] {
   const { name, state, lastError, progress } = job
   const { problem } = progress
-  if (state === 'running' && typeof problem === 'string') {
-    return [heldUp(name, problem, [ottla('cluster', 'info')])]
-  }
+  if (state === 'running' && typeof problem === 'string') return [heldUp(name, problem)]
   if (state !== 'retrying' && state !== 'failed') return []
-  const cause = lastError?.message ?? ''
-  const first = cause.includes(NEW_SNAPSHOT) ? [SNAPSHOT_COMMAND] : []
-  const remedy = cause.includes(HOW_TO_RESET)
-    ? reset(job)
-    : [...first, ottla('query', 'start', name)]
-  return [failed(name, cause, remedy)]
+  return [failed(name, lastError?.message ?? '', ottla('query start', name), job.choices)]
 }
 
 function ofCounts({ reads, progress }: JobDescription): Finding[] {

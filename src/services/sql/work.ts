@@ -3,12 +3,17 @@ import { BrokerError } from '../../client/broker-error.ts'
 import { JobError } from '../jobs/messages.ts'
 import type { WorkerContext } from '../jobs/serve-parent.ts'
 import { runAdHoc } from './adhoc/run-ad-hoc.ts'
-import { QueryError, QueryFencedError, type QueryStatus } from './continuous/contract.ts'
+import {
+  QueryError,
+  QueryFencedError,
+  type QueryStatus,
+  StateError,
+} from './continuous/contract.ts'
 import { checkScript } from './continuous/runtime/check.ts'
 import { runScript } from './continuous/runtime/run.ts'
 import type { Column } from './data.ts'
 import { SqlError } from './engine/sql-error.ts'
-import { HOW_TO_RESET } from './query-notices.ts'
+import { RESET_CHOICES } from './query-notices.ts'
 import type { Task, Tasks, TypesOf } from './tasks.ts'
 import { type SchemaFinder, schemasInCluster } from './topics/schema-finder.ts'
 
@@ -152,7 +157,6 @@ function jobErrorOf(error: unknown): JobError | undefined {
     return new JobError({ kind: 'denied', message: error.message })
   }
   if (!(error instanceof QueryError) || error instanceof QueryFencedError) return undefined
-  const { message } = error
-  const how = /\breset (it|the query)\b/i.test(message) ? `. ${HOW_TO_RESET}` : ''
-  return new JobError({ kind: 'invalid', message: message + how })
+  const choices = error instanceof StateError ? RESET_CHOICES : undefined
+  return new JobError({ kind: 'invalid', message: error.message, choices })
 }

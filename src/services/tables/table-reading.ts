@@ -1,6 +1,7 @@
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import type { Position } from '../../client/topic-partition.ts'
-import { type Finding, ottla } from '../notices/notice.ts'
+import { SNAPSHOT } from '../notices/choices.ts'
+import type { Finding } from '../notices/notice.ts'
 import { type Cleanup, isCompactedAfter } from './cleanup.ts'
 
 /** What a reader stores with its position. Lists have an entry for each partition. */
@@ -20,13 +21,10 @@ export interface PartitionProgress {
   readonly end: number
 }
 
-export const NEW_SNAPSHOT = 'take a new snapshot at the source: ottla connector snapshot SOURCE'
-export const SNAPSHOT_COMMAND = ottla('connector', 'snapshot', 'SOURCE')
+export const KEEP_WHOLE =
+  'Give the topic retention.ms=-1, or cleanup.policy=compact, which loses the history of each key'
+export const NEW_SNAPSHOT = `${KEEP_WHOLE}. Then take a new snapshot at the source`
 export const SNAPSHOT_IS_READ = 'a new snapshot is read'
-
-export function howToCompact(topic: string): string {
-  return `ottla topic alter ${topic} -c cleanup.policy=compact`
-}
 
 /** Tracks whether one reader has the whole table of one topic. */
 export class TableReading {
@@ -99,23 +97,19 @@ export class TableReading {
       this.#mayLackDeletes ||= await isCompactedAfter(client, position)
   }
 
-  /**
-   * `startOver` says how this reader gets rid of its rows, and reads the topic again. Without
-   * `isTable`, no record is left that could show whether the topic holds a table.
-   */
-  findings(startOver: string, isTable = true): Finding[] {
+  /** Without `isTable`, no record is left that could show whether the topic holds a table. */
+  findings(isTable = true): Finding[] {
     const { topic } = this
-    const remedy = `"${howToCompact(topic)}", and ${NEW_SNAPSHOT}`
     const lostStart = isTable
-      ? `retention has removed the first records of ${topic}, so rows that have not changed since are missing. Run ${remedy}`
-      : `retention has removed all records of ${topic}. If it holds a table, run ${remedy}`
-    const lostDeletes = `${topic} went unread for longer than it keeps deletes (delete.retention.ms, if it is compacted), so deleted rows may remain. ${startOver}`
-    const about = { subject: topic, isRechecked: true }
+      ? `retention has removed the first records of ${topic}, so rows that have not changed since are missing`
+      : `retention has removed all records of ${topic}. If it holds a table, rows are missing`
+    const lostDeletes = `${topic} went unread for longer than it keeps deletes (delete.retention.ms, if it is compacted), so deleted rows may remain`
+    const about = { subject: topic, isRechecked: true, occurrence: `${this.#lostBefore ?? ''}` }
     const missing: Finding = {
       // A topic of events is empty after a quiet week, and then nothing is missing.
       kind: isTable ? 'missing-rows' : 'advice',
-      text: lostStart,
-      remedy: [howToCompact(topic), SNAPSHOT_COMMAND],
+      text: `${lostStart}. ${NEW_SNAPSHOT}`,
+      choices: [SNAPSHOT],
       until: SNAPSHOT_IS_READ,
       ...about,
     }

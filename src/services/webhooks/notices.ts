@@ -1,5 +1,6 @@
 import { countWithNoun } from '../../base/plural.ts'
-import { keepLonger, type Notice, noticeOf, ottla } from '../notices/notice.ts'
+import { KEEP_LONGER } from '../notices/choices.ts'
+import { type Notice, noticeOf, ottla } from '../notices/notice.ts'
 import { failed, heldUp } from '../notices/stopped-work.ts'
 import { hasOpenFailure } from './metrics.ts'
 import type { Subscription } from './subscription.ts'
@@ -14,6 +15,9 @@ export interface Figures {
 
 const STALLED =
   'too many records of a partition wait for a retry or their key; later ones are not sent'
+const ADOPT = 'If you adopt the webhook, its receiver gets records with your permissions.'
+const RESUME_ONCE = 'Resume it once. Resuming it again accepts the records that it has lost.'
+const LEAVE = 'To accept that they are never sent, give the webhook another dead-letter topic.'
 const ACCEPTED = 'a user resumes the active webhook, which accepts the loss'
 
 /** Says what holds a subscription up. `refusal` is that of `WebhookContext.refusalOf`. */
@@ -31,39 +35,35 @@ export function webhookNotices(
   nowMs: number,
 ): Notice[] {
   const { name, state, lastFailure, isFailing, deadLetterTopic: subject } = subscription
-  const command = (verb: string) => [ottla('subscription', verb, name)]
+  const command = (verb: string) => ottla(`subscription ${verb}`, name)
   const losses = lossesOf(subscription, figures)
   if (state === 'paused') return losses
   const notices: Notice[] = []
   const problem = problemOf(subscription, figures, refusal)
   if (problem !== null) {
-    notices.push(heldUp(name, problem, refusal ? command('adopt') : [ottla('cluster', 'info')]))
+    const notice = heldUp(figures.hasTopic === false ? subscription.topic : name, problem)
+    notices.push(refusal ? { ...notice, choices: [...notice.choices, ADOPT] } : notice)
   }
   if (state === 'disabled') {
-    notices.push(
-      failed(name, 'its receiver has disabled it with the status 410', command('resume')),
-    )
+    const text = 'its receiver has disabled it with the status 410'
+    notices.push(failed(name, text, command('resume'), losses.length > 0 ? [RESUME_ONCE] : []))
   } else if (isFailing && hasOpenFailure(subscription, nowMs)) {
     notices.push(failed(name, `it cannot deliver: ${lastFailure?.reason}`, command('redrive')))
   }
   if (figures.deadLetters) {
     const text = `it has given up ${countWithNoun(figures.deadLetters, 'record')}, now in ${subject}`
-    const [remedy, until] = [command('redrive'), 'the receiver has taken them']
-    notices.push(noticeOf('dead-letters', { subject, text, remedy, until }))
+    const [remedy, until] = [[command('redrive')], 'the receiver has taken them']
+    notices.push(noticeOf('dead-letters', { subject, text, remedy, choices: [LEAVE], until }))
   }
   return [...notices, ...losses]
 }
 
 function lossesOf(subscription: Subscription, { lostRecords }: Figures): Notice[] {
   const { name, topic: subject, loss, acceptedLostRecords } = subscription
-  const lost = (text: string, ...first: string[]) => {
-    const remedy = [...first, ottla('subscription', 'resume', name)]
-    return noticeOf('lost-records', { subject, text, remedy, until: ACCEPTED })
-  }
+  const choices = [KEEP_LONGER, `To accept the loss: ${ottla('subscription resume', name)}`]
+  const lost = (text: string) =>
+    noticeOf('lost-records', { subject, text, choices, until: ACCEPTED })
   const count = (lostRecords ?? 0) - acceptedLostRecords
   const removed = `it has lost ${countWithNoun(count, 'record')} that ${subject} no longer has`
-  return [
-    ...(count > 0 ? [lost(removed, keepLonger(subject))] : []),
-    ...(loss === null ? [] : [lost(loss)]),
-  ]
+  return [...(count > 0 ? [lost(removed)] : []), ...(loss === null ? [] : [lost(loss)])]
 }

@@ -103,6 +103,7 @@ export const sql: Door = {
       { at: '/queries/$id-$user/stop' },
     ],
     ['GET /queries', 'list'],
+    ['POST /queries/:name/accept', 'cluster'],
     ['POST /queries/:name/adopt', 'cluster'],
     ['DELETE /queries/:name', 'cluster'],
   ]),
@@ -171,6 +172,9 @@ export const connect: Door = {
     ['POST /connectors/:name/restart', 'cluster'],
     ['PUT /connectors/:name/resume', 'cluster'],
     ['PUT /connectors/:name/stop', 'cluster'],
+    ['POST /connectors/:name/accept', 'cluster'],
+    // The connector is a sink.
+    ['POST /connectors/:name/snapshot', 'cluster', undefined, { served: 400 }],
     ['POST /connectors/:name/adopt', 'cluster'],
     ['DELETE /connectors/:name', 'cluster'],
   ]),

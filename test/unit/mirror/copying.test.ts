@@ -179,8 +179,10 @@ it.each([
   source.faults.clear()
   await eventually(() => copy.clock.advance('1s').then(() => keys())).toBe('ada,bob')
   expect((await side.mirror()).topics[0]?.missedRecords).toBe(missed)
-  const remedy = /lost-records.*\n +remedy +ottla topic delete users\n/
-  await eventually(async () => remedy.test(await side.must('mirror describe m'))).toBe(missed > 0)
+  const isTold = async () => (await side.must('mirror describe m')).includes('mirror accept m\n')
+  await eventually(isTold).toBe(missed > 0)
+  await side.must('mirror accept m')
+  await eventually(isTold).toBe(false)
 })
 
 describe('group offsets', () => {

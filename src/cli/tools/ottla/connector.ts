@@ -6,6 +6,7 @@ import type {
   PluginData,
   StatusData,
 } from '../../../services/connect/rest/data.ts'
+import { ottla } from '../../../services/notices/notice.ts'
 import type { OptionTable } from '../../parse-options.ts'
 import { UsageError } from '../../usage-error.ts'
 import { ToolFailure } from '../tool-failure.ts'
@@ -72,7 +73,7 @@ const offsets: Run = async (api, options, context) => {
   const change = (method: string, json?: JsonObject) =>
     api.about(name, method, '/offsets', json).catch((error: unknown) => {
       if (!(error instanceof Refused && error.message.includes('STOPPED state'))) throw error
-      throw new ToolFailure(`only a stopped connector can change: ottla connector stop ${name}`)
+      throw new ToolFailure(`only a stopped connector can change: ${ottla('connector stop', name)}`)
     })
   if (options.has('reset')) return done(`reset the offsets of ${name}`, await change('DELETE'))
   if (path === undefined) return offsetsOutput(await api.about(name, 'GET', '/offsets'))
@@ -81,24 +82,46 @@ const offsets: Run = async (api, options, context) => {
   return done(`changed the offsets of ${name}`, await change('PATCH', json))
 }
 
+const ONLY_BY_RESET =
+  'this worker takes a snapshot only of all tables, after a reset of the offsets. That loses the ' +
+  'changes that it has not sent, such as the events of an outbox; see docs/guides/postgres-snapshots.md'
+
+/** A worker stops the connector for some requests, and may crash before it has resumed it. */
+function mayBeStopped(error: unknown): never {
+  if (!(error instanceof ToolFailure) || (error instanceof Refused && error.status < 500))
+    throw error
+  throw new ToolFailure(
+    `${error.message}\n  the connector may be stopped; resume it, and try again`,
+  )
+}
+
 const snapshot: Run = async (api, options, context) => {
-  const [name = ''] = options.words
+  const [name = '', ...tables] = options.words
   const { type, config } = await api.about<InfoData>(name, 'GET')
   if (type !== 'source') {
     throw new ToolFailure(`${name} is not a source; name the connector that writes its topics`)
   }
   if (/^(no_data|never)$/i.test(config['snapshot.mode']?.trim() ?? '')) {
-    const update = `ottla connector update ${name} snapshot.mode=initial`
+    const update = ottla('connector update', name, 'snapshot.mode=initial')
     throw new ToolFailure(`the snapshot.mode of ${name} allows no snapshot: ${update}`)
   }
-  await api.about(name, 'PUT', '/stop')
-  await api.about(name, 'DELETE', '/offsets').catch((error: unknown) => {
-    if (!(error instanceof ToolFailure)) throw error
-    throw new ToolFailure(`${error.message}\n  ${name} is stopped; try again, or resume it`)
-  })
-  await api.about(name, 'PUT', '/resume')
+  const viaReset = async (error: unknown) => {
+    if (!(error instanceof Refused && [404, 405].includes(error.status))) throw error
+    if (tables.length > 0 || /debezium|postgres/i.test(config['connector.class'] ?? '')) {
+      throw new Refused(error.status, ONLY_BY_RESET)
+    }
+    await api.about(name, 'PUT', '/stop')
+    await api.about(name, 'DELETE', '/offsets').finally(() => api.about(name, 'PUT', '/resume'))
+  }
+  await api.about(name, 'POST', '/snapshot', { tables }).catch(viaReset).catch(mayBeStopped)
   const change = { name, what: `began a snapshot of ${name}`, isResumed: true }
   return outcomeOf(api, { ...change, waitsForSnapshot: options.has('wait') }, context)
+}
+
+const accept: Run = async (api, { words: [name = '', ...subjects] }, context) => {
+  await api.about(name, 'POST', '/accept', { subjects }).catch(mayBeStopped)
+  const what = `accepted the past harm to ${subjects.join(', ') || name}`
+  return outcomeOf(api, { name, what, waitsForSnapshot: false }, context)
 }
 
 const plugins: Run = async (api, { words: [name] }) =>
@@ -131,8 +154,17 @@ export const command: ClientCommand = {
     pause: halting('PUT', '/pause', 'paused', 'suspend a connector'),
     resume: starting('PUT', '/resume', 'resumed', 'go on after pause or stop'),
     stop: halting('PUT', '/stop', 'stopped', 'end its task, so that its offsets can be changed'),
-    restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'restart its task'),
-    snapshot: verb('CONNECTOR', [1, 1], 'let a source send all rows again', snapshot, waitOption),
+    restart: starting('POST', '/restart?includeTasks=true', 'restarted', 'restart its task', {
+      'only-failed': { doc: 'only if it has failed, and without ending its other notices' },
+    }),
+    snapshot: verb(
+      'CONNECTOR [TABLE…]',
+      [1, MANY],
+      'let a source send these tables again, or all',
+      snapshot,
+      waitOption,
+    ),
+    accept: verb('CONNECTOR [TABLE|TOPIC…]', [1, MANY], 'end notices about past harm', accept),
     adopt: starting('POST', '/adopt', 'adopted', 'become its owner, whose permissions it has'),
     delete: halting('DELETE', '', 'deleted', 'delete a connector, but not what it has written'),
     offsets: verb('CONNECTOR', [1, 1], "show or change a connector's offsets", offsets, {
@@ -168,12 +200,18 @@ function halting(method: string, part: string, past: string, summary: string): C
   })
 }
 
-function starting(method: string, part: string, past: string, summary: string): Command {
+function starting(
+  method: string,
+  part: string,
+  past: string,
+  summary: string,
+  own: OptionTable = {},
+): Command {
   const run: Run = async (api, options, context) => {
     const [name = ''] = options.words
-    await api.about(name, method, part)
+    await api.about(name, method, options.has('only-failed') ? `${part}&onlyFailed=true` : part)
     const change = { name, what: `${past} ${name}`, waitsForSnapshot: options.has('wait') }
     return outcomeOf(api, { ...change, isResumed: part === '/resume' }, context)
   }
-  return verb('CONNECTOR', [1, 1], summary, run, waitOption)
+  return verb('CONNECTOR', [1, 1], summary, run, { ...own, ...waitOption })
 }

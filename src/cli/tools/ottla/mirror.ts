@@ -107,6 +107,16 @@ export const command: ClientCommand = {
         })
       },
     },
+    accept: {
+      words: 'NAME',
+      wordCount: [1, 1],
+      summary: 'end the notice about the records that it has missed so far',
+      options: {},
+      async run(client, { words: [name = ''] }) {
+        await ask(client, 'accept', name, null)
+        return done(`accepted the missed records of ${name}`, { name })
+      },
+    },
     delete: {
       words: 'NAME',
       wordCount: [1, 1],

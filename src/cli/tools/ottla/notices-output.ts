@@ -1,15 +1,19 @@
-import type { Notice } from '../../../services/notices/notice.ts'
+import type { Parts } from '../../../services/notices/notice.ts'
 import { facts, type Output } from './output.ts'
 
 /** Returns the text of a paragraph for each notice, after an empty line. */
 export function noticesText(
-  notices: readonly (Omit<Notice, 'kind'> & { readonly kind: string })[] = [],
+  notices: readonly (Parts & { readonly kind: string; readonly severity: string })[] = [],
 ): Output['text'] {
-  const paragraphs = notices.map(({ severity, kind, text, remedy, until }) =>
-    facts(`${severity} (${kind}): ${text.replace(/\s+/g, ' ')}`, [
-      ...remedy.map((command, at) => [at === 0 ? 'remedy' : '', command] as const),
-      ['ends when', until],
-    ]),
+  const paragraphs = notices.map(
+    ({ severity, kind, text, remedy = [], choices = [], page, until }) =>
+      facts(`${severity} (${kind}): ${text.replace(/\s+/g, ' ')}`, [
+        // A server that names no page has commands that may destroy data.
+        ...(page ? remedy : []).map((command) => ['remedy', command] as const),
+        ...choices.map((choice, at) => [at === 0 ? 'choices' : '', choice] as const),
+        ['ends when', until],
+        ...(page && severity !== 'info' ? [['see', page] as const] : []),
+      ]),
   )
   return (style) => paragraphs.map(({ text }) => `\n${text(style)}`).join('')
 }

@@ -67,6 +67,9 @@ export const command: ClientCommand = {
     start: verb('NAME', 'go on where it has stopped, or retry at once', async (call, name) =>
       done(`started ${name}`, await call('POST', '/start')),
     ),
+    accept: verb('NAME', 'end its notices about past harm', async (call, name) =>
+      done(`accepted the past harm to ${name}`, await call('POST', '/accept')),
+    ),
     adopt: verb('NAME', 'become its owner, whose permissions it has', async (call, name) =>
       done(`adopted ${name}`, await call('POST', '/adopt')),
     ),

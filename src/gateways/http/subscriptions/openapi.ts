@@ -172,6 +172,8 @@ const shown = {
       subject: text('The topic or the subscription that it concerns.'),
       text: text('What has happened.'),
       remedy: listOf(text('A command that mends it.')),
+      choices: listOf(text('What else a user can do, and what that loses.')),
+      page: text('The page of the manual that explains the choices.'),
       until: text('The condition that ends it.'),
     }),
   ),

@@ -1,5 +1,6 @@
 /** Divides the records of one partition into files. All its open files are closed together. */
 import type { Position, TopicPartition } from '../../../client/topic-partition.ts'
+import { NEW_FOLDER } from '../../notices/choices.ts'
 import type { SinkRecord } from '../data/record.ts'
 import { ConnectError } from '../errors.ts'
 import type { Partitioner } from './partitioner.ts'
@@ -198,6 +199,7 @@ export class PartitionFiles {
     const { topic, partition } = this.#place
     return new ConnectError(
       `${topic}-${partition} has gone back from the offset ${this.#next} to ${offset}: its log was cut. Its files would be overwritten, so choose another topics.dir, and reset the connector's offsets.`,
+      { choices: [NEW_FOLDER] },
     )
   }
 }

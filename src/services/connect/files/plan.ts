@@ -2,6 +2,7 @@
 
 import { isObject, type Json, type JsonObject } from '../../../base/json/json.ts'
 import type { ObjectStore } from '../../../env/object-store.ts'
+import { RESET_OFFSETS } from '../../notices/choices.ts'
 import { ConnectError } from '../errors.ts'
 
 const PARTS = ['values', 'keys', 'headers'] as const
@@ -46,6 +47,7 @@ export function plansIn(state: JsonObject | undefined): Plan[] {
 export function unknownVersion(): ConnectError {
   return new ConnectError(
     "the stored state of this sink is of an unknown version. Run the release that wrote it, or reset the connector's offsets.",
+    { choices: [RESET_OFFSETS] },
   )
 }
 

@@ -41,7 +41,6 @@ export class SharedState {
       noticeOf('advice', {
         subject: /" of ([\w./-]+) /.exec(text)?.[1] ?? this.#context.name,
         text,
-        remedy: [],
         until: 'you choose another topics.dir, or reset the offsets',
         isRechecked: true,
       }),

@@ -14,6 +14,7 @@ import {
   type TopicPartition,
 } from '../../../client/topic-partition.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../env/object-store.ts'
+import { NEW_FOLDER } from '../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../notices/notice.ts'
 import { DAY_MS, localTime } from '../data/local-time.ts'
 import type { SinkRecord } from '../data/record.ts'
@@ -134,7 +135,9 @@ class FileSink implements SinkTask {
       await this.#storeEnded()
       const waitingRecords = all.reduce((sum, { count }) => sum + count, 0)
       const scheduledOffsets = all.reduce((sum, files) => sum + files.scheduledOffsets, 0)
-      const harms = this.#unchanged.notices.filter(({ subject }) => this.#topics.has(subject))
+      const harms = this.#unchanged
+        .noticesOf(this.#context.name)
+        .filter(({ subject }) => this.#topics.has(subject))
       const notices = [...harms, ...this.#shared.notices, ...this.#untagged]
       this.#context.report({ ...this.#written, waitingRecords, scheduledOffsets, notices })
       return all.flatMap(({ position }) => position ?? [])
@@ -246,7 +249,6 @@ class FileSink implements SinkTask {
         noticeOf('advice', {
           subject: this.#context.name,
           text: `the store takes files only without s3.object.tagging: ${error.message}`,
-          remedy: [],
           until: 'you restart, stop or change the connector',
         }),
       ]
@@ -277,7 +279,8 @@ class FileSink implements SinkTask {
         [place, earlier.has(place) ? (earlier.get(place) ?? null) : (state.read(place) ?? null)],
       ])
       throw new ConnectError(
-        `${this.#store.url} has another ${key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector or program. Nothing was overwritten. Move or delete the old files and restart the task, or choose another topics.dir.`,
+        `${this.#store.url} has another ${key} already: from before the offsets were reset, from an earlier topic of this name, or from another connector or program. Nothing was overwritten. Move the old files and restart the task, or choose another topics.dir.`,
+        { choices: [NEW_FOLDER] },
       )
     }
     return objects.filter((_, at) => found[at] === undefined)

@@ -1,11 +1,8 @@
 import { isObject } from '../../../base/json/json.ts'
+import { accepting, SNAPSHOT } from '../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../notices/notice.ts'
 import { SNAPSHOT_HEADER, snapshotStartsOf } from '../../tables/snapshot-header.ts'
-import { SNAPSHOT_COMMAND } from '../../tables/table-reading.ts'
-import { memberOf } from '../data/members.ts'
 import type { SinkRecord } from '../data/record.ts'
-import { fullIdentityOf } from '../postgres/full-identity.ts'
-import { isEnvelope } from './added-columns.ts'
 import type { SharedState } from './shared-state.ts'
 
 /** No topic can have this name. */
@@ -15,24 +12,25 @@ const MAX_TOPICS = 1_000
 /** Tracks the topics in whose files the latest version of a row may lack a large (TOAST) value. */
 export class UnchangedValues {
   readonly #state: SharedState
-  /** Those topics, each with the command that makes its source send whole rows. */
-  readonly #topics: Map<string, string>
+  readonly #topics: Set<string>
   /** The offsets at which the last snapshot of a topic began. It replaces the rows before them. */
   readonly #snapshots = new Map<string, readonly number[]>()
 
   constructor(state: SharedState) {
     this.#state = state
     const topics = state.read(ENTRY)?.['topics']
-    const stored = isObject(topics) ? Object.entries(topics) : []
-    this.#topics = new Map(stored.map(([topic, command]) => [topic, String(command)]))
+    this.#topics = new Set(isObject(topics) ? Object.keys(topics) : [])
   }
 
-  get notices(): Notice[] {
-    return Array.from(this.#topics, ([topic, command]) =>
+  noticesOf(sink: string): Notice[] {
+    return Array.from(this.#topics, (topic) =>
       noticeOf('wrong-values', {
         subject: topic,
         text: `In the files of ${topic}, updated rows lack the large values that have not changed.`,
-        remedy: [command, SNAPSHOT_COMMAND],
+        choices: [
+          `Set REPLICA IDENTITY FULL on the table. ${SNAPSHOT}`,
+          accepting('connector', sink, topic),
+        ],
         until: 'the sink reads a new snapshot of the table, or no longer reads the topic',
         isRechecked: true,
       }),
@@ -40,11 +38,10 @@ export class UnchangedValues {
   }
 
   /** Notes a record that lacks such a value. */
-  readonly add = ({ origin: { topic, partition, offset }, value }: SinkRecord): void => {
+  readonly add = ({ origin: { topic, partition, offset } }: SinkRecord): void => {
     if (this.#topics.has(topic) || this.#topics.size === MAX_TOPICS) return
     if (offset < (this.#snapshots.get(topic)?.[partition] ?? 0)) return
-    const hasSource = isEnvelope((name) => memberOf(value, name))
-    this.#topics.set(topic, fullIdentityOf(hasSource ? memberOf(value, 'source') : undefined))
+    this.#topics.add(topic)
     this.#store()
   }
 
@@ -61,6 +58,6 @@ export class UnchangedValues {
   }
 
   #store(): void {
-    this.#state.set(ENTRY, { topics: Object.fromEntries(this.#topics) })
+    this.#state.set(ENTRY, { topics: Object.fromEntries([...this.#topics].map((it) => [it, ''])) })
   }
 }

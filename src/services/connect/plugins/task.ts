@@ -14,6 +14,8 @@ export interface TaskContext {
   readonly clusterId: string
   /** The validated config, with defaults and with `${env:…}` and `${file:…}` resolved. */
   readonly config: Config
+  /** The keys whose values come from such references. No command may have those values. */
+  readonly referredKeys?: readonly string[]
   readonly clock: Clock
   readonly logger: Logger
   /**
@@ -80,10 +82,18 @@ export interface SourceTask {
  *     denied       the connector's owner may not read the topic
  *     foreign      another producer has written to it
  *     mixed        it has rows of another table
- *     rekeyed      a key is missing or unreadable, or would now get other bytes or another partition
+ *     rekeyed      a key is missing or unreadable, or would now get other bytes
+ *     moved        a key would now get another partition
  *     cut          it has lost its start, so its readers may have rows that it lacks
  */
-export type TopicObstacle = 'transformed' | 'denied' | 'foreign' | 'mixed' | 'rekeyed' | 'cut'
+export type TopicObstacle =
+  | 'transformed'
+  | 'denied'
+  | 'foreign'
+  | 'mixed'
+  | 'rekeyed'
+  | 'moved'
+  | 'cut'
 
 /** A table whose topic is searched for stale keys: those of rows that the table no longer has. */
 export interface KeySearch {

@@ -5,6 +5,4 @@ export interface WarningFields {
   /** Without a kind, the warning is advice. */
   readonly kind?: NoticeKind | undefined
   readonly topic?: string
-  /** The change of the config that removes the cause, as `KEY=VALUE`. */
-  readonly setting?: string
 }

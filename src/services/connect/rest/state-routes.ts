@@ -8,6 +8,8 @@ import type { StateData } from '../runtime/states.ts'
 import { statusData } from './connector-data.ts'
 import { isSet, jsonIn, ok, type Request, type Route, type RouteHandler } from './request.ts'
 
+const MAX_NAMES = 1_000
+
 const status: RouteHandler = async ({ connectors, caller, name }) =>
   ok(statusData(await connectors.describe(caller, name)))
 
@@ -63,6 +65,24 @@ const resetOffsets: RouteHandler = async ({ connectors, caller, name }) => {
   return ok({ message: 'The offsets for this connector have been reset successfully' })
 }
 
+/** The body is empty, or has only `field`. Any other must not be taken for a request about all. */
+const aboutNames =
+  (verb: 'snapshot' | 'accept', field: string): RouteHandler =>
+  async ({ connectors, caller, name, body }) => {
+    const json = parsedJson(body.trim() || '{}')
+    const { [field]: names = [], ...rest } = isObject(json) ? json : { [field]: null }
+    const isList = Array.isArray(names) && names.length <= MAX_NAMES
+    if (!isList || Object.keys(rest).length > 0) {
+      throw new HttpError(400, `The body is {"${field}": […]}, with at most ${MAX_NAMES} names`)
+    }
+    await connectors[verb](
+      caller,
+      name,
+      names.map((one) => (typeof one === 'string' ? one : JSON.stringify(one))),
+    )
+    return { status: 204 }
+  }
+
 export const STATE_ROUTES: readonly Route[] = [
   ['GET', '/connectors/:name/status', status],
   ['GET', '/connectors/:name/tasks/:task/status', async (request) => ok(await taskOf(request))],
@@ -72,6 +92,8 @@ export const STATE_ROUTES: readonly Route[] = [
   ['PUT', '/connectors/:name/resume', action('resume', 202), 'resume a connector'],
   ['PUT', '/connectors/:name/stop', action('stop', 204), 'stop a connector'],
   ['POST', '/connectors/:name/adopt', adopt, 'adopt a connector'],
+  ['POST', '/connectors/:name/snapshot', aboutNames('snapshot', 'tables'), 'take a snapshot'],
+  ['POST', '/connectors/:name/accept', aboutNames('accept', 'subjects'), 'accept notices'],
   ['GET', '/connectors/:name/topics', topics],
   ['PUT', '/connectors/:name/topics/reset', action('resetTopics', 202), 'reset active topics'],
   ['GET', '/connectors/:name/offsets', offsets],

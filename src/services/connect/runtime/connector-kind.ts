@@ -84,7 +84,7 @@ export class ConnectorKind implements JobKind {
     const { env, config } = this.#context
     let current = job
     // This node may have other limits, variables and files than the one that accepted the config.
-    const { settings, problems, secrets } = this.#prepare(job)
+    const { settings, problems, secrets, referredKeys } = this.#prepare(job)
     if (settings === undefined) {
       const message = [...problems.map((problem) => problem.message), NO_WORKER].join('\n')
       throw new JobError({ kind: 'invalid', message })
@@ -98,7 +98,15 @@ export class ConnectorKind implements JobKind {
     const worker = new Worker<ConnectorTypes>({
       script,
       title: `connector ${job.name}`,
-      task: { jobId: job.id, plan, limits, secrets, counts: countsIn(last), ...notice() },
+      task: {
+        jobId: job.id,
+        plan,
+        limits,
+        secrets,
+        referredKeys,
+        counts: countsIn(last),
+        ...notice(),
+      },
       client,
       rights,
       logger: env.logger,

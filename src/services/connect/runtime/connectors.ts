@@ -16,6 +16,8 @@ import { PLUGINS, type Plugins } from '../validation/table.ts'
 import type { Validation } from '../validation/validate.ts'
 import { ConnectorKind } from './connector-kind.ts'
 import { type ConnectorDescription, describeConnector } from './description.ts'
+import type { Entries, OffsetTopicEntry } from './entries.ts'
+import { acceptingChanges, snapshotChanges } from './entry-changes.ts'
 import { limitsOf } from './limits/limits.ts'
 import { type LoggerLevel, Loggers } from './loggers.ts'
 import { metricsOf } from './metrics.ts'
@@ -24,6 +26,7 @@ import { alterOffsets, type OffsetChange, offsetsOf, resetOffsets, topicsIn } fr
 import { defaultsOf, type PrepareContext, prepare, resourcesOf } from './prepare.ts'
 import { readEntriesIfAny } from './read-entries.ts'
 import { type StoredConnector, storedConnector } from './stored-connector.ts'
+import { Writer } from './writer.ts'
 
 export interface ConnectorsOptions {
   /** The address of the REST API. On loopback, connectors may reach more by default. */
@@ -176,7 +179,9 @@ export class Connectors {
     { onlyFailed = false } = {},
   ): Promise<ConnectorDescription> {
     return this.#change(caller, name, ({ wanted }, { state }) =>
-      wanted === 'running' && (!onlyFailed || state === 'failed') ? { restarts: true } : undefined,
+      wanted === 'running' && (!onlyFailed || state === 'failed')
+        ? { restarts: true, keepsNotices: onlyFailed }
+        : undefined,
     )
   }
 
@@ -214,6 +219,24 @@ export class Connectors {
 
   async resetOffsets(caller: Caller, name: string): Promise<void> {
     await resetOffsets(this.#client, await this.#stopped(caller, name))
+  }
+
+  /** Lets a source send the changes that are due, and then the rows of these tables, or of all. */
+  async snapshot(caller: Caller, name: string, tables: readonly string[]): Promise<void> {
+    const { type, config } = await this.own(caller, name)
+    if (type !== 'source') throw new HttpError(400, `${name} is not a source`)
+    if (/^(no_data|never)$/i.test(config['snapshot.mode']?.trim() ?? '')) {
+      throw new HttpError(400, `The snapshot.mode of ${name} allows no snapshot`)
+    }
+    const changesOf = (entries: Entries) => snapshotChanges(entries, tables, config['topic.prefix'])
+    await this.#changeEntries(caller, name, changesOf, true)
+    await this.#want(caller, name, 'running', false, true)
+  }
+
+  /** Ends the notices about past harm to these tables or topics, or without any all of them. */
+  async accept(caller: Caller, name: string, names: readonly string[]): Promise<void> {
+    const changesOf = (entries: Entries) => acceptingChanges(entries, names)
+    await this.#changeEntries(caller, name, changesOf, names.length > 0)
   }
 
   loggers(): Readonly<Record<string, LoggerLevel>> {
@@ -271,11 +294,40 @@ export class Connectors {
     })
   }
 
-  #want(caller: Caller, name: string, wanted: Job['wanted'], isPaused: boolean) {
+  /** Stops a running connector for as long as it takes to change its entries. */
+  async #changeEntries(
+    caller: Caller,
+    name: string,
+    changesOf: (entries: Entries) => OffsetTopicEntry[],
+    keepsNotices: boolean,
+  ): Promise<void> {
+    await this.own(caller, name)
+    // This refuses a wrong request before it can disturb the task.
+    changesOf(await readEntriesIfAny(this.#client, name))
+    let wasRunning = false
+    await this.#change(caller, name, ({ wanted }) => {
+      wasRunning ||= wanted === 'running'
+      return { wanted: 'stopped', restarts: true, keepsNotices }
+    })
+    try {
+      const writer = await Writer.takeOver(this.#client, name)
+      await writer.commit({ entries: changesOf(writer.entries) })
+    } finally {
+      if (wasRunning) await this.#want(caller, name, 'running', false, true)
+    }
+  }
+
+  #want(
+    caller: Caller,
+    name: string,
+    wanted: Job['wanted'],
+    isPaused: boolean,
+    keepsNotices = false,
+  ) {
     return this.#change(caller, name, (job) => {
       const restarts = job.wanted !== wanted
       if (!restarts && storedConnector(job.definition).isPaused === isPaused) return undefined
-      return { wanted, definition: { ...job.definition, isPaused }, restarts }
+      return { wanted, definition: { ...job.definition, isPaused }, restarts, keepsNotices }
     })
   }
 

@@ -58,7 +58,10 @@ export function describeConnector(job: JobDescription, mayChange: boolean): Conn
     tasks: state === 'STOPPED' ? [] : [task],
     state,
     progress: progressOf(job),
-    notices: connectorNotices(job, lastError?.message),
+    notices: connectorNotices(job, lastError?.message).map((notice) =>
+      // A command may name the database server, which only the config shows.
+      mayChange ? notice : { ...notice, remedy: [] },
+    ),
     pid,
     restarts,
     lastError,

@@ -2,6 +2,7 @@
 
 import { isObject, type Json, type JsonObject, parsedJson } from '../../../base/json/json.ts'
 import type { RecordToSend } from '../../../client/producer.ts'
+import { RESET_OFFSETS } from '../../notices/choices.ts'
 import { ConnectError } from '../errors.ts'
 import { OFFSETS_TOPIC } from './names.ts'
 
@@ -12,8 +13,9 @@ import { OFFSETS_TOPIC } from './names.ts'
  *     state    of a sink's plugin, by the same
  *     table    whether a sink has all of a topic's table, by `{topic}`
  *     topic    that a topic is in use, by the same
+ *     partitions  how many a topic had when a source first wrote to it, by the same
  */
-export type Kind = 'offset' | 'history' | 'input' | 'state' | 'table' | 'topic'
+export type Kind = 'offset' | 'history' | 'input' | 'state' | 'table' | 'topic' | 'partitions'
 
 export interface OffsetTopicEntry {
   readonly kind: Kind
@@ -23,7 +25,15 @@ export interface OffsetTopicEntry {
 }
 
 const VERSION = 1
-const KINDS: readonly Kind[] = ['offset', 'history', 'input', 'state', 'table', 'topic']
+const KINDS: readonly Kind[] = [
+  'offset',
+  'history',
+  'input',
+  'state',
+  'table',
+  'topic',
+  'partitions',
+]
 
 export class Entries {
   /** The keys of this connector's records, and no others, begin with this prefix. */
@@ -86,7 +96,9 @@ export class Entries {
       typeof version === 'number' && version > VERSION
         ? `have version ${version}, from a later release of Ottla. Run that release`
         : 'are damaged. Stop the connector, and reset its offsets'
-    throw new ConnectError(`The offsets of ${this.#connector} in ${OFFSETS_TOPIC} ${reason}`)
+    throw new ConnectError(`The offsets of ${this.#connector} in ${OFFSETS_TOPIC} ${reason}`, {
+      choices: [RESET_OFFSETS],
+    })
   }
 }
 

@@ -2,6 +2,7 @@ import { isObject, type JsonObject } from '../../../base/json/json.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import type { JobDescription } from '../../jobs/description.ts'
 import { countSince } from '../../jobs/kept-notices.ts'
+import { RESET_OFFSETS, RESTART, SNAPSHOT } from '../../notices/choices.ts'
 import { type Notice, noticeOf, noticesIn, ottla } from '../../notices/notice.ts'
 import { failed, heldUp, unassigned } from '../../notices/stopped-work.ts'
 import { storedConnector } from './stored-connector.ts'
@@ -15,14 +16,14 @@ export function connectorNotices(job: JobDescription, cause: string | undefined)
   const { name, state, progress, owner } = job
   if (state === 'stopped') return []
   if (state === 'unassigned') {
-    const command = owner === null ? ottla('connect') : ottla('serve', '--with', 'connect')
-    return [unassigned(name, awaitedWorker(owner), command)]
+    return [unassigned(name, awaitedWorker(owner), owner === null ? ottla('connect') : undefined)]
   }
-  const restart = [ottla('connector', 'restart', name)]
+  const restart = ottla('connector restart --only-failed', name)
+  const hasFailed = state === 'failed' || state === 'retrying'
   const { waiting } = progress
   return [
-    ...(state === 'failed' || state === 'retrying' ? [ofFailure(job, cause ?? HIDDEN)] : []),
-    ...(state === 'running' && typeof waiting === 'string' ? [heldUp(name, waiting, restart)] : []),
+    ...(hasFailed ? [failed(name, cause ?? HIDDEN, restart, job.choices)] : []),
+    ...(state === 'running' && typeof waiting === 'string' ? [heldUp(name, waiting)] : []),
     ...ofBadRecords(job),
     ...storedNotices(name, progress),
   ]
@@ -41,37 +42,17 @@ export function storedNotices(name: string, { notices, task, rechecked }: JsonOb
     noticeOf('wrong-values', {
       subject: name,
       text: String(text),
-      remedy: [ottla('connector', 'restart', name)],
+      choices: [RESTART],
       until: RESTARTED,
       isRechecked: at < Number(rechecked ?? 0),
     }),
   )
 }
 
-/** Returns the commands after which a connector copies everything again. */
-export function startOver(name: string, type: 'source' | 'sink'): string[] {
-  if (type === 'source') return [ottla('connector', 'snapshot', name)]
-  return whileStopped(name, ottla('connector', 'offsets', name, '--reset'))
-}
-
-export function whileStopped(name: string, ...commands: string[]): string[] {
-  return [ottla('connector', 'stop', name), ...commands, ottla('connector', 'resume', name)]
-}
-
-/** A failure is stored only as text, which says whether a restart can help. */
-function ofFailure({ name, definition }: JobDescription, cause: string): Notice {
-  if (cause.includes('change or reset its offsets')) {
-    // After a reset, the sink would not know that its copy may have missed deletes.
-    return failed(
-      name,
-      cause,
-      whileStopped(name, ottla('connector', 'offsets', name, '--set', 'FILE')),
-    )
-  }
-  const remedy = /reset (its|the connector's) offsets/.test(cause)
-    ? startOver(name, storedConnector(definition).type)
-    : [ottla('connector', 'restart', name)]
-  return failed(name, cause, remedy)
+/** Returns the choices after a connector has left out or spoilt records. */
+export function choicesForRecords(type: 'source' | 'sink'): string[] {
+  const again = type === 'source' ? SNAPSHOT : RESET_OFFSETS
+  return [`Remove the cause first. ${again}`, RESTART]
 }
 
 function ofBadRecords({ name, progress, definition }: JobDescription): Notice[] {
@@ -80,14 +61,14 @@ function ofBadRecords({ name, progress, definition }: JobDescription): Notice[] 
   const { type, config } = storedConnector(definition)
   const records = countWithNoun(count, 'bad record')
   const topic = type === 'sink' ? config[DEAD_LETTERS]?.trim() : undefined
-  const fact = topic
+  const text = topic
     ? `it has put ${records} into ${topic}`
     : `it has skipped ${records}, and errors.log.enable=true logs why`
   return [
     noticeOf(topic ? 'dead-letters' : 'skipped-records', {
       subject: topic || name,
-      text: `${fact}. Before you copy everything again, remove the cause, and empty a copy that has no key`,
-      remedy: startOver(name, type),
+      text,
+      choices: choicesForRecords(type),
       until: RESTARTED,
     }),
   ]

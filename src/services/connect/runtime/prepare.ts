@@ -25,6 +25,8 @@ export interface PrepareContext {
 
 export interface Prepared extends Validation {
   readonly secrets: Secrets
+  /** The keys that have a reference to a variable or a file. */
+  readonly referredKeys: readonly string[]
 }
 
 const REGISTRY_KEY = 'schema.registry.url'
@@ -52,7 +54,13 @@ export function prepare(
   const { config: values, secrets: referred, problems: unresolved } = resolve(config, limits)
   const resolved = unresolved.length === 0 ? values : undefined
   const validation = validate(config, { defaults, plugins, resolved, budget })
-  const secrets = [...writtenSecrets(config, validation), ...referred]
+  // The names of the connector and its topics are shown to all who may see its status.
+  const isShown = (value: string) => value === config['name'] || value === config['topic.prefix']
+  const secrets = [
+    ...writtenSecrets(config, validation),
+    ...referred.filter(([, it]) => !isShown(it)),
+  ]
+  const referredKeys = Object.keys(config).filter((key) => config[key] !== values[key])
   const redact = makeRedactor(secrets)
   const locations = resolved && validation.settings ? locationsOf(validation.settings) : []
   const refusals = locations.flatMap((location): Problem[] => {
@@ -65,7 +73,7 @@ export function prepare(
   })
   const problems = [...unresolved, ...validation.problems, ...refusals]
   const settings = problems.length === 0 ? validation.settings : undefined
-  return { ...validation, problems, settings, secrets }
+  return { ...validation, problems, settings, secrets, referredKeys }
 }
 
 /**

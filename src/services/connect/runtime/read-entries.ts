@@ -1,5 +1,6 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { topicExists } from '../../../client/topic-existence.ts'
+import { RESET_OFFSETS, SET_OFFSETS } from '../../notices/choices.ts'
 import { rangeOf, readOwnKeys } from '../../state/read-state.ts'
 import { ConnectError } from '../errors.ts'
 import { Entries } from './entries.ts'
@@ -30,5 +31,7 @@ export async function readEntries(
   if (!hasRun || range.start === 0 || count > 0) return entries
   const reason = `the records of ${OFFSETS_TOPIC} before offset ${range.start} were deleted`
   const advice = 'Stop the connector and set its offsets, or delete it and create it again'
-  throw new ConnectError(`The offsets of ${connector} are lost: ${reason}. ${advice}`)
+  throw new ConnectError(`The offsets of ${connector} are lost: ${reason}. ${advice}`, {
+    choices: [SET_OFFSETS, RESET_OFFSETS],
+  })
 }

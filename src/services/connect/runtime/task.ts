@@ -38,6 +38,7 @@ export interface Task extends LiveSettings {
   readonly plan: TaskSettings
   readonly limits: Limits
   readonly secrets: Secrets
+  readonly referredKeys: readonly string[]
   /** The counts that the previous process reported last. */
   readonly counts: Readonly<Counts>
 }

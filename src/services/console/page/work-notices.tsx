@@ -23,11 +23,16 @@ export function WorkNotices({
   )
 }
 
-export function Remedy({ of: { remedy, until } }: { readonly of: Notice }) {
+export function Remedy({ of: { remedy, choices, until, page } }: { readonly of: Notice }) {
   return (
     <div class="remedy">
       {remedy.length > 0 && <pre>{remedy.join('\n')}</pre>}
-      <span>It ends when {until}.</span>
+      {choices.map((choice) => (
+        <span>{choice}</span>
+      ))}
+      <span>
+        It ends when {until}.{choices.length > 0 && ` See ${page}.`}
+      </span>
     </div>
   )
 }

@@ -54,7 +54,7 @@ export class TableNotices {
     reading.hasCaughtUp = true
     const isTable = this.#isTable || (await cleanupOf(client, reading.topic))?.isCompacted
     if (!isTable && this.#oldest.size > 0) return []
-    return reading.findings('', isTable === true).map(({ text }) => text)
+    return reading.findings(isTable === true).map(({ text }) => text)
   }
 
   addedColumns({ names, needsAll }: ColumnNeeds): string[] {

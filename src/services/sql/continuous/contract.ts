@@ -1,6 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import type { TopicPartition } from '../../../client/topic-partition.ts'
 import { QUERY_STATE_PREFIX } from '../../../config/own-topics.ts'
+import { RESET_QUERY } from '../../notices/choices.ts'
 import type { Finding } from '../../notices/notice.ts'
 import type { SchemaFinder } from '../topics/schema-finder.ts'
 
@@ -86,6 +87,13 @@ export interface QueryStatus extends Readonly<Counts> {
 /** A query cannot go on, and running it again will not help until the cause is removed. */
 export class QueryError extends Error {
   override readonly name: string = 'QueryError'
+}
+
+/** A query cannot go on from its stored state. The message offers a reset, and says what it loses. */
+export class StateError extends QueryError {
+  constructor(message: string) {
+    super(`${message}. ${RESET_QUERY}`)
+  }
 }
 
 /** Another run of the same name has taken over, or the state was removed. */

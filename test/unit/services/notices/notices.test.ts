@@ -1,11 +1,14 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
+import { fullIdentitySteps } from '../../../../src/services/connect/postgres/source/remedies.ts'
 import { gapError } from '../../../../src/services/connect/postgres/source/server-state.ts'
+import { settingsOf } from '../../../../src/services/connect/postgres/source/settings.ts'
 import { describeConnector } from '../../../../src/services/connect/runtime/description.ts'
 import { metricsOf } from '../../../../src/services/connect/runtime/metrics.ts'
-import { HOW_TO_MOVE } from '../../../../src/services/connect/runtime/worker/sink-positions.ts'
+import { failureOf } from '../../../../src/services/connect/runtime/worker/failures.ts'
 import { KeptNotices } from '../../../../src/services/jobs/kept-notices.ts'
+import { ALL_TABLES_AGAIN } from '../../../../src/services/notices/choices.ts'
 import { KINDS } from '../../../../src/services/notices/kinds.ts'
 import { noticeOf, ottla } from '../../../../src/services/notices/notice.ts'
 import { queryData, queryDataFor } from '../../../../src/services/sql/query-data.ts'
@@ -33,6 +36,21 @@ it.skipIf(process.platform === 'win32')('a name in a remedy stays one word of th
   const name = `it's $HOME; "a" *`
   const script = `ottla() { printf %s "$2"; }; ${ottla('restart', name)}`
   expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(name)
+})
+
+it('a remedy stops at a failure, takes no name for an option, and has no control character', () => {
+  const remedyOf = (...names) =>
+    noticeOf('advice', { remedy: names.map((name) => ottla('start', name)) }).remedy
+  expect(remedyOf('a', '--all')).toEqual(['ottla start a && ottla start -- --all'])
+  expect(remedyOf('a', 'b\tc')).toEqual([])
+})
+
+it('a remedy names no server that a variable or a file has given', () => {
+  const config = { 'database.hostname': 'db', 'database.port': '1', 'database.dbname': 'shop' }
+  const table = { schema: 's', name: 't', unpublishedColumns: [] }
+  const stepsWith = (key) => fullIdentitySteps(settingsOf(config, [key]), [table])
+  expect(stepsWith('database.user')[0]).toMatch(/^psql -h db -p 1 -d shop /)
+  expect(Object.keys(config).flatMap(stepsWith)).toEqual([])
 })
 
 describe('the notices of a job', () => {
@@ -91,13 +109,40 @@ describe('the notices of a job', () => {
     expect(samplesOf('stopped')).toEqual([])
   })
 
-  it.each([
-    ['source', 'snapshot a', gapError('The slot is gone').message],
-    ['sink', 'offsets a --set FILE', HOW_TO_MOVE],
-    ['sink', 'restart a', 'The table refuses a row.'],
-  ])('lead a failed %s to %s', (type, words, message) => {
-    const failing = { ...job('failed', {}), lastError: { message }, definition: { type } }
-    expect(describeConnector(failing, true).notices[0].remedy).toContain(`ottla connector ${words}`)
+  it('take the choices of a failure from where it is thrown, and not from its words', () => {
+    const noticeFor = (error) => {
+      const { message, choices } = failureOf(error)
+      return describeConnector({ ...job('failed', {}), lastError: { message }, choices }, true)
+        .notices[0]
+    }
+    const lost = gapError('The slot is gone')
+    expect(noticeFor(lost)).toMatchObject({ remedy: [], choices: [ALL_TABLES_AGAIN] })
+    expect(noticeFor(new Error(lost.message)).remedy).toEqual([
+      'ottla connector restart --only-failed a',
+    ])
+  })
+
+  it('lose the commands that format 12 has stored', () => {
+    const { page, choices, ...old } = {
+      ...notice('stale-rows', 'x'),
+      remedy: ['ottla topic delete t'],
+    }
+    const running = job('running', { notices: [old] })
+    for (const { notices } of [describeConnector(running, true), queryData(running)])
+      expect(notices).toEqual([{ ...old, remedy: [], choices, page }])
+  })
+
+  it('are advice once accepted, until the harm happens again', () => {
+    const harm = first.notices[1]
+    const accepting = (last) =>
+      new KeptNotices({ generation: 2, acceptedIn: 2 }, last, last.notices, '')
+    const kept = accepting(accepting(first).fieldsFor([]))
+    expect(kindsOf(kept.fieldsFor([harm, { ...harm, occurrence: '9' }]))).toEqual([
+      'advice',
+      'stale-rows',
+    ])
+    kept.fieldsFor([])
+    expect(kindsOf(kept.fieldsFor([harm]))).toEqual(['stale-rows'])
   })
 
   it('quote an error only to those who may see it', () => {

@@ -79,11 +79,7 @@ function plainReader(setting: string, logger?: Logger): (topic: string, bytes: B
     if (!hasWarned && isEnvelope(value)) {
       hasWarned = true
       logger?.warn(
-        {
-          kind: 'wrong-values',
-          topic,
-          setting: `${setting}.schemas.enable=true`,
-        } satisfies WarningFields,
+        { kind: 'wrong-values', topic } satisfies WarningFields,
         `Records have a schema and a payload, but are read as plain JSON, so their decimals, times and nulls are not decoded. Set ${setting}.schemas.enable=true.`,
       )
     }

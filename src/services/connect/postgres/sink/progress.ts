@@ -1,12 +1,13 @@
 /** The task's status: counts of the records that the config has it skip, and its notices. */
 
 import { getOrMake } from '../../../../base/get-or-make.ts'
+import { RESTART } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { TaskContext } from '../../plugins/task.ts'
 import type { Ready } from './draft.ts'
 import { shown } from './names.ts'
 import { isChange } from './translator.ts'
-import { type Place, WARNINGS, type Warn, type Warning } from './warnings.ts'
+import { WARNINGS, type Warn, type Warning } from './warnings.ts'
 
 /** The limit for the column names in one warning. */
 const MAX_CHARACTERS = 1_500
@@ -22,18 +23,16 @@ export class Progress {
   /** The topics with several partitions, as far as the task has opened them. */
   readonly partitionedTopics = new Set<string>()
   readonly #context: TaskContext
-  readonly #database: string
   readonly #counts = {
     skippedDeletes: 0,
     skippedTruncates: 0,
     updatesWithoutRow: 0,
   }
-  readonly #warned = new Map<Warning, Map<string, Place>>()
+  readonly #warned = new Map<Warning, Set<string>>()
   #notices: Notice[] = []
 
-  constructor(context: TaskContext, database: string) {
+  constructor(context: TaskContext) {
     this.#context = context
-    this.#database = database
   }
 
   add(done: Ready['entries'], unmatched: number): void {
@@ -47,42 +46,33 @@ export class Progress {
     this.#report()
   }
 
-  readonly warn: Warn = ({ sql }, column, warning, source) => {
-    if (warning === 'skippedTombstone' && this.#warned.get('skippedDelete')?.has(sql)) return
-    this.#warn(column === null ? sql : `${sql}.${shown(column)}`, warning, { table: sql, source })
-  }
+  readonly warn: Warn = ({ sql }, column, warning) =>
+    this.#warn(column === null ? sql : `${sql}.${shown(column)}`, warning)
 
   warnOfTables(warning: Warning): void {
-    this.#warn('its tables', warning, {})
+    this.#warn('its tables', warning)
   }
 
   warnOfTopic(topic: string, warning: Warning): void {
-    this.#warn(`the topic ${topic}`, warning, {})
+    this.#warn(`the topic ${topic}`, warning)
   }
 
-  #warn(column: string, warning: Warning, place: Place): void {
-    const places = getOrMake(this.#warned, warning, () => new Map())
+  #warn(column: string, warning: Warning): void {
+    const places = getOrMake(this.#warned, warning, () => new Set())
     if (places.has(column) || places.has(MORE)) return
-    if (JSON.stringify([...places.keys(), column]).length > MAX_CHARACTERS) places.set(MORE, {})
-    else places.set(column, place)
+    places.add(JSON.stringify([...places, column]).length > MAX_CHARACTERS ? MORE : column)
     this.#context.logger.warn({ column }, WARNINGS[warning][1])
     this.#notices = Array.from(this.#warned, (entry) => this.#noticeOf(...entry))
     this.#report()
   }
 
-  #noticeOf(warning: Warning, places: ReadonlyMap<string, Place>): Notice {
-    const [kind, text, remedy] = WARNINGS[warning]
-    const subject = [...places.keys()].join(', ')
-    const copy = {
-      sink: this.#context.name,
-      database: this.#database,
-      hasAvro: /avro/i.test(this.#context.config['value.converter'] ?? ''),
-      places: [...places.values()],
-    }
+  #noticeOf(warning: Warning, places: ReadonlySet<string>): Notice {
+    const [kind, text, choice] = WARNINGS[warning]
+    const subject = [...places].join(', ')
     return noticeOf(kind, {
       subject,
       text: `In ${subject}: ${text}`,
-      remedy: remedy?.(copy) ?? [],
+      choices: choice ? [choice, RESTART] : [],
       until: 'you restart, stop or change the connector',
     })
   }

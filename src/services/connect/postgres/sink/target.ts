@@ -144,7 +144,7 @@ export class TargetTable {
     if (!isChange || notes !== undefined) return field
     if (op === 'u' && mayBeUnchanged(field)) {
       const warning = event.lacksOldRow ? 'nullArray' : 'nullArrayOfWholeRow'
-      this.#warn(this.table, field.name, warning, event.source)
+      this.#warn(this.table, field.name, warning)
     }
     if (op === 'd' && !field.value) this.#warn(this.table, field.name, 'emptyDelete')
     if (this.#options.hasRealNulls || !mayBeNull(field)) return field

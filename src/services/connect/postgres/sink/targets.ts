@@ -98,7 +98,7 @@ export class TargetTables {
     const warning = this.#options.warningsOfSkipped[skipped]
     if (warning === undefined) return true
     const target = this.known(topic, { source: memberOf(value, 'source') })
-    if (target) this.#warn(target.table, null, value.value === null ? 'skippedTombstone' : warning)
+    if (target) this.#warn(target.table, null, warning)
     return target !== undefined
   }
 

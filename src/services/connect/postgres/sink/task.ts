@@ -1,4 +1,5 @@
 import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
+import { SNAPSHOT_HEADER } from '../../../tables/snapshot-header.ts'
 import type { SinkRecord } from '../../data/record.ts'
 import type {
   OpenedPartition,
@@ -20,7 +21,7 @@ import { type Prepared, Writer, type Written } from './writer.ts'
 export const startPostgresSink: StartSink = async (context) => {
   const options = optionsOf(context.config)
   const connection = await openSession(context)
-  const progress = new Progress(context, connection.server.database)
+  const progress = new Progress(context)
   if (options.insertMode === 'upsert' && (await storeFieldLists(context, options)))
     progress.warnOfTables('moreFields')
   return new PostgresSink(context, connection, options, progress)
@@ -32,6 +33,8 @@ class PostgresSink implements SinkTask {
   readonly #connection: Connection
   readonly #offsets: Offsets
   readonly #writer: Writer
+  readonly #progress: Progress
+  readonly #appends: boolean
   readonly #partitionedTopics: Set<string>
   /** The write in progress. This promise never rejects. */
   #writing: Promise<void> = Promise.resolve()
@@ -41,6 +44,8 @@ class PostgresSink implements SinkTask {
 
   constructor(context: SinkContext, connection: Connection, options: Options, progress: Progress) {
     this.#partitionedTopics = progress.partitionedTopics
+    this.#progress = progress
+    this.#appends = options.insertMode === 'insert'
     this.readsTables = options.insertMode !== 'insert' && options.keyMode === 'record_key'
     this.#connection = connection
     this.#offsets = new Offsets(context, connection)
@@ -60,6 +65,7 @@ class PostgresSink implements SinkTask {
   }
 
   async put({ records, positions }: SinkBatch): Promise<readonly Position[]> {
+    for (const record of records) this.#noteSnapshot(record)
     return this.#write(this.#writer.prepare(this.#ordered(records), positions))
   }
 
@@ -67,13 +73,21 @@ class PostgresSink implements SinkTask {
     const draft = this.#writer.draft()
     return (
       draft && {
-        add: (record) => draft.add(record),
+        add: (record) => {
+          this.#noteSnapshot(record)
+          return draft.add(record)
+        },
         put: async (positions, records) => {
           const ordered = async () => this.#ordered(await records())
           return this.#write({ ordered, positions, ready: draft.finish() })
         },
       }
     )
+  }
+
+  #noteSnapshot({ headers, origin }: SinkRecord): void {
+    if (this.#appends && headers.some(({ key }) => key === SNAPSHOT_HEADER))
+      this.#progress.warnOfTopic(origin.topic, 'repeatedRows')
   }
 
   #ordered(records: readonly SinkRecord[]): Ordered {

@@ -1,27 +1,10 @@
 /** What the status says of a column or a table that may differ from the source's. */
+
+import { REFILL, RESET_OFFSETS, SNAPSHOT } from '../../../notices/choices.ts'
 import type { NoticeKind } from '../../../notices/kinds.ts'
-import { ottla } from '../../../notices/notice.ts'
-import { SNAPSHOT_COMMAND } from '../../../tables/table-reading.ts'
-import type { Data } from '../../data/schema.ts'
-import { fullIdentityOf } from '../full-identity.ts'
-import { psql } from '../remedies.ts'
 import type { Table } from './table.ts'
 
-/** What a warning is about, as far as that is known. `source` is the field of the envelope. */
-export interface Place {
-  readonly table?: string | undefined
-  readonly source?: Data | undefined
-}
-
-interface Copy {
-  readonly sink: string
-  readonly database: string
-  readonly hasAvro: boolean
-  readonly places: readonly Place[]
-}
-
-type Remedy = (copy: Copy) => string[]
-type Row = readonly [kind: NoticeKind, text: string, remedy?: Remedy]
+type Row = readonly [kind: NoticeKind, text: string, choice?: string]
 
 const KEEP_NULL =
   "Set replace.null.with.default=false in this sink and in the source's converter (for Avro, ignore.default.for.nullables=true)"
@@ -37,51 +20,20 @@ const SKIPPED_DELETE =
   'deletes are skipped, so the copy keeps deleted rows. If you want that, set delete.enabled=false.'
 const SKIPPED_TRUNCATE = 'a truncate was skipped, so the copy keeps its rows.'
 
-const connector = (...words: string[]) => ottla('connector', ...words)
-
-const resend: Remedy = ({ sink }) => [SNAPSHOT_COMMAND, connector('restart', sink)]
-
-const keepNull: Remedy = ({ sink, hasAvro }) => {
-  const own = 'replace.null.with.default=false'
-  const ofSource = `value.converter.${hasAvro ? 'ignore.default.for.nullables=true' : own}`
-  return [connector('update', 'SOURCE', ofSource), connector('update', sink, own), SNAPSHOT_COMMAND]
-}
-
-const sendWholeRows: Remedy = (copy) => [
-  ...new Set(copy.places.map(({ source }) => fullIdentityOf(source))),
-  ...resend(copy),
-]
-
-/** The snapshot is asked for first, so that the copy stays if the source refuses it. */
-const refill: Remedy = ({ sink, database, places }) => [
-  connector('stop', sink),
-  SNAPSHOT_COMMAND,
-  psql(database, `TRUNCATE ${[...new Set(places.map(({ table }) => table ?? 'COPIED_TABLES'))]}`),
-  connector('resume', sink),
-]
-
-const readAgain: Remedy = ({ sink }) => [
-  connector('stop', sink),
-  connector('offsets', sink, '--reset'),
-  connector('resume', sink),
-]
-
-function enabling(key: string, remedy: Remedy): Remedy {
-  return (copy) => [connector('update', copy.sink, `${key}=true`), ...remedy(copy)]
-}
+const DELETES = `With delete.enabled=true, later deletes apply to all tables of this sink. ${REFILL}`
 
 export const WARNINGS = {
   nullStored: [
     'wrong-values',
     `NULL was stored in place of 1970 or the nil UUID, which Debezium sends for NULL if the default is a function. ${KEEP_NULL}.`,
-    keepNull,
+    SNAPSHOT,
   ],
   defaultStored: [
     'wrong-values',
     `a default was stored, which Debezium also sends for NULL. ${KEEP_NULL}.`,
-    keepNull,
+    SNAPSHOT,
   ],
-  nullArray: ['wrong-values', NULL_ARRAY, sendWholeRows],
+  nullArray: ['wrong-values', NULL_ARRAY, SNAPSHOT],
   /** The table may have its full identity already, so an alert could never end. */
   nullArrayOfWholeRow: ['advice', NULL_ARRAY],
   emptyDelete: [
@@ -91,48 +43,48 @@ export const WARNINGS = {
   /** Records from before the column was added cause this too, so no command drops it. */
   notSent: [
     'advice',
-    'changes have no such field, so the values are missing or stale. Drop the column if the source has dropped it, or make it a generated one if it is that in the source.',
+    'changes have no such field, so the values are missing or stale. Drop the column if the source has dropped it and you need no old value, or make it a generated one if it is that in the source.',
   ],
-  added: ['wrong-values', ADDED, resend],
+  added: ['wrong-values', ADDED, SNAPSHOT],
   /** Ottla's source knows whether the column was renamed or filled, and alerts if so. */
   addedAndWatched: ['advice', ADDED],
   untyped: [
     'advice',
     "the column was made from Debezium's envelope without a schema, so decimals and bytes are text in base64, and times are numbers. Send schemas, or create columns yourself.",
   ],
-  transformedNull: ['wrong-values', TRANSFORMED, keepNull],
-  transformedUnchanged: ['wrong-values', TRANSFORMED, sendWholeRows],
+  transformedNull: ['wrong-values', TRANSFORMED, `${KEEP_NULL}. ${SNAPSHOT}`],
+  transformedUnchanged: ['wrong-values', TRANSFORMED, `${FULL_IDENTITY}. ${SNAPSHOT}`],
   lostDelete: [
     'stale-rows',
     'compaction has removed a delete event, and its tombstone does not tell the table or the row, so the copy may keep deleted rows. Set primary.key.mode=record_key, and name the tables by their topics.',
-    refill,
+    REFILL,
   ],
-  skippedDelete: ['stale-rows', SKIPPED_DELETE, enabling('delete.enabled', refill)],
-  skippedTombstone: [
-    'stale-rows',
-    `${SKIPPED_DELETE} If the topic no longer has the tombstones, empty the copy before the reset.`,
-    enabling('delete.enabled', readAgain),
-  ],
+  skippedDelete: ['stale-rows', SKIPPED_DELETE, DELETES],
   skippedTruncate: [
     'stale-rows',
     `${SKIPPED_TRUNCATE} If you want that, set truncate.enabled=false.`,
-    enabling('truncate.enabled', refill),
+    `With truncate.enabled=true, a later one also removes the rows of other sources. ${REFILL}`,
   ],
   unorderedTruncate: [
     'missing-rows',
     'a truncate came from a topic with several partitions, so it may have removed later rows, or left earlier ones.',
-    refill,
+    REFILL,
   ],
   moreFields: [
     'wrong-values',
     'older rows lack the fields that the config has left out until now.',
-    readAgain,
+    RESET_OFFSETS,
+  ],
+  repeatedRows: [
+    'wrong-values',
+    'a new snapshot has sent the rows again, and insert.mode=insert appends them to the earlier ones.',
+    REFILL,
   ],
   /** Confluent's class has no key for truncates. */
-  unsupportedTruncate: ['stale-rows', SKIPPED_TRUNCATE, refill],
+  unsupportedTruncate: ['stale-rows', SKIPPED_TRUNCATE, REFILL],
 } as const satisfies Record<string, Row>
 
 export type Warning = keyof typeof WARNINGS
 
 /** Warns of a column, or without one of the whole table. */
-export type Warn = (table: Table, column: string | null, warning: Warning, source?: Data) => void
+export type Warn = (table: Table, column: string | null, warning: Warning) => void

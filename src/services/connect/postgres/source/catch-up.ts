@@ -1,9 +1,10 @@
 import pg from 'pg'
 import { type Catalog, type Column, nameOf } from './catalog.ts'
+import type { SourceContext } from './context.ts'
 import { type Change, hasNewKey } from './events.ts'
 import type { PartOfTable, Snapshot } from './offset.ts'
 import { columnsOf, fromText, isAfter, sortKeysOf } from './row-order.ts'
-import type { Settings } from './settings.ts'
+import { topicOf } from './settings.ts'
 import type { Row, Table } from './table.ts'
 import { fromOf, orChanged } from './table-rows.ts'
 import type { ListedTable } from './tables.ts'
@@ -12,19 +13,21 @@ import type { ListedTable } from './tables.ts'
  * An interrupted snapshot continues at a later point in the log. Before it does, the rows that were
  * sent already must get their changes up to that point. This class removes the changes of all other
  * rows, since the snapshot will read those rows with the changes applied. No snapshot shows a
- * deleted row, so deletes stay if the topics may have their rows from an earlier one.
+ * deleted row, so deletes stay if the topics may have their rows from an earlier one. A repeated
+ * snapshot keeps all changes, since its readers may need each one.
  */
 export class CatchUp {
   /** The position in the log at which the snapshot continues. */
   readonly lsn: number
   readonly sent: Snapshot
   readonly #catalog: Catalog
-  readonly #settings: Settings
+  /** The OIDs of the unfinished tables that keep all their changes. */
+  readonly #needed: ReadonlySet<number>
   readonly #unfinished: ReadonlyMap<number, ListedTable>
 
   constructor(
     catalog: Catalog,
-    settings: Settings,
+    { settings, topics }: SourceContext,
     lsn: number,
     sent: Snapshot,
     unfinished: readonly ListedTable[],
@@ -32,7 +35,12 @@ export class CatchUp {
     this.lsn = lsn
     this.sent = sent
     this.#catalog = catalog
-    this.#settings = settings
+    // A custom SELECT may never read a row, and those of an outbox are gone by then.
+    const isNeeded = (table: ListedTable) =>
+      sent.all_changes ||
+      settings.overrides.has(nameOf(table)) ||
+      !topics.holdsTable(topicOf(settings, table))
+    this.#needed = new Set(unfinished.filter(isNeeded).map(({ oid }) => oid))
     this.#unfinished = new Map(unfinished.map((table) => [table.oid, table]))
   }
 
@@ -43,8 +51,7 @@ export class CatchUp {
     for (const change of changes) {
       const { table, before, after } = change
       const listed = this.#unfinished.get(table.description.oid)
-      // A custom SELECT for the snapshot may never read the row, so its changes are needed.
-      const isNeeded = listed === undefined || this.#settings.overrides.has(nameOf(listed))
+      const isNeeded = listed === undefined || this.#needed.has(listed.oid)
       if (!isSent || listed?.oid !== part.table) {
         kept.push(...(isNeeded ? [change] : this.#deletesOf(change)))
         continue

@@ -1,6 +1,5 @@
 import { noticeOf } from '../../../notices/notice.ts'
 import { type Catalog, namesOfColumn } from './catalog.ts'
-import { updateStep } from './remedies.ts'
 import { captures } from './settings.ts'
 import { Table, type TableContext } from './table.ts'
 import type { ListedTable } from './tables.ts'
@@ -23,7 +22,7 @@ export async function checkMasks(
     const notice = noticeOf('missing-column', {
       subject,
       text: `No column matches the mask for ${subject}, as SCHEMA.TABLE.COLUMN.`,
-      remedy: [updateStep(settings, 'MASK_KEY=SCHEMA.TABLE.COLUMN')],
+      choices: ['Correct the mask. Records that are in the topic already stay unmasked.'],
       until: 'the connector starts with a mask that matches a column',
       isRechecked: true,
     })

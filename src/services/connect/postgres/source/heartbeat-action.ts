@@ -2,7 +2,7 @@ import { errorText } from '../../../../base/error-text.ts'
 import { pause } from '../../../../env/pause.ts'
 import { sqlStateOf } from '../failures.ts'
 import type { SourceContext } from './context.ts'
-import { adviceOf, updateStep } from './remedies.ts'
+import { adviceOf } from './remedies.ts'
 
 const KEY = 'heartbeat.action.query'
 
@@ -23,8 +23,7 @@ export async function runHeartbeatAction({
       await connection.query(heartbeatQuery)
     } catch (error) {
       if (sqlStateOf(error) === undefined) throw error
-      const remedy = [updateStep(settings, `${KEY}=STATEMENT`)]
-      if (!hasFailed) warn(adviceOf(KEY, `${KEY} has failed. ${errorText(error)}`, remedy))
+      if (!hasFailed) warn(adviceOf(KEY, `${KEY} has failed. ${errorText(error)}`))
       hasFailed = true
       await connection.query('rollback')
     }

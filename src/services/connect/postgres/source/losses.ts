@@ -1,14 +1,9 @@
-/** The history stores what the events of a table have lost only as text, which tells the remedy. */
-import { type Notice, noticeOf } from '../../../notices/notice.ts'
-import { excluding, snapshotSteps, UNTIL_SNAPSHOT } from './remedies.ts'
-import type { Settings } from './settings.ts'
+/** The history stores what the events of a table have lost only as text. */
 
-/** Words of a loss, and the key that prevents it. */
-const KEYS = [
-  ['decimal.handling.mode', 'decimal.handling.mode=string'],
-  ['interval.handling.mode', 'interval.handling.mode=string'],
-  ['time.precision.mode', 'time.precision.mode=adaptive'],
-] as const
+import { accepting, SNAPSHOT } from '../../../notices/choices.ts'
+import { type Notice, noticeOf } from '../../../notices/notice.ts'
+import { CHANGE_CONFIG, UNTIL_SNAPSHOT } from './remedies.ts'
+import type { Settings } from './settings.ts'
 
 export function skippedTruncateText(topic: string): string {
   return (
@@ -22,15 +17,19 @@ export function isSkippedTruncate(doubt: number | string): boolean {
 }
 
 /** Returns the notice for the text of a loss in `column`, which is `schema.table.column`. */
-export function noticeOfLoss(settings: Settings, column: string, text: string): Notice {
-  const pair = KEYS.find(([words]) => text.includes(words))?.[1] ?? excluding(settings, [column])
+export function noticeOfLoss(
+  settings: Settings,
+  table: string,
+  column: string,
+  text: string,
+): Notice {
   const isAskedFor =
-    (settings.decimalMode === 'double' && pair.startsWith('decimal')) ||
-    (settings.timeMode === 'connect' && pair.startsWith('time'))
+    (settings.decimalMode === 'double' && text.includes('decimal.handling.mode')) ||
+    (settings.timeMode === 'connect' && text.includes('time.precision.mode'))
   return noticeOf(isAskedFor ? 'advice' : 'wrong-values', {
     subject: column,
     text,
-    remedy: snapshotSteps(settings, pair),
-    until: `${UNTIL_SNAPSHOT}, without this loss`,
+    choices: [`${CHANGE_CONFIG} ${SNAPSHOT}`, accepting('connector', settings.name, table)],
+    until: UNTIL_SNAPSHOT,
   })
 }

@@ -52,7 +52,7 @@ export async function monitor(source: SourceContext): Promise<never> {
       const tables = await listTables(connection, settings)
       progress.warnOf('catalog', warningsOf(tables, publication, settings))
       await history.checkAll(tables, slot.confirmedLsn ?? 0)
-      await history.gaps.check()
+      await history.checkGaps()
       dueMs = Math.min(dueMs, startMs + TABLES_PAUSE_FACTOR * (clock.monotonicMs() - startMs))
     } catch (error) {
       if (sqlStateOf(error) === LOCKED) continue

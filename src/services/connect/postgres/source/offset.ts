@@ -1,5 +1,6 @@
 /** The offset of the Postgres source. docs/formats/postgres-source-offsets.md has its format. */
 import { isObject, type Json } from '../../../../base/json/json.ts'
+import { ALL_TABLES_AGAIN } from '../../../notices/choices.ts'
 import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
 
@@ -7,7 +8,7 @@ export type Offset = {
   /** All transactions that have committed before this position are sent. */
   readonly lsn: number
   readonly transaction?: PartOfTransaction
-  /** The progress of an unfinished snapshot. Changes have been sent only for the rows it covers. */
+  /** The progress of an unfinished snapshot. A first one sends changes only for those rows. */
   readonly snapshot?: Snapshot
   /** The incremental snapshots that signals have asked for, until all are read. */
   readonly incremental?: Incremental
@@ -30,6 +31,10 @@ export type Snapshot = {
   readonly rows: number
   /** Set if the topics may have rows from before this snapshot, so that every delete is sent. */
   readonly all_deletes?: true
+  /** Set if earlier changes have been sent, so that all later ones are sent too. */
+  readonly all_changes?: true
+  /** The OIDs of the tables to read. Without it, all are read. */
+  readonly only?: readonly number[]
 }
 
 export type Order = {
@@ -59,6 +64,8 @@ export type KeyRange = Omit<Order, 'by'> & {
 }
 
 export const NOTHING_SENT: Snapshot = { rows: 0, tables: [] }
+/** The start of a snapshot of all tables that follows earlier events. */
+export const ALL_AGAIN: Snapshot = { all_changes: true, ...NOTHING_SENT }
 
 const VERSION = 1
 
@@ -78,6 +85,7 @@ export function storedOffsetOf(prefix: string, all: readonly SourceOffset[]): Of
   throw new ConnectError(
     'The stored offset is not one of this connector. Stop it, and either reset its offsets or ' +
       'set one such as {"lsn": 24023128}, with the position as a number and no other field.',
+    { choices: [ALL_TABLES_AGAIN, 'A later position loses the changes before it.'] },
   )
 }
 
@@ -124,7 +132,7 @@ const isRequestedTable = objectOf({
   moved: orMissing(listOf(listOf(isText))),
 })
 
-function isOffset(value: Json): value is Offset {
+export function isOffset(value: Json): value is Offset {
   return objectOf({
     lsn: isCount,
     transaction: orMissing(
@@ -141,6 +149,8 @@ function isOffset(value: Json): value is Offset {
         tables: listOf(isCount),
         part: orMissing(isPartOfTable),
         all_deletes: orMissing(isTrue),
+        all_changes: orMissing(isTrue),
+        only: orMissing(listOf(isCount)),
       }),
     ),
     incremental: orMissing(

@@ -1,12 +1,13 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '../../../../env/env.ts'
 import { pause } from '../../../../env/pause.ts'
 import { ConnectError } from '../../errors.ts'
 import type { SourceOffset } from '../../plugins/task.ts'
 import type { Connection } from '../connection.ts'
 import { sqlStateOf } from '../failures.ts'
-import { NOTHING_SENT, type Offset, storedOffsetOf } from './offset.ts'
+import { ALL_AGAIN, NOTHING_SENT, type Offset, type Snapshot, storedOffsetOf } from './offset.ts'
 import type { Progress } from './progress.ts'
-import { isNewerThanSlot, preparePublication } from './publication.ts'
+import { findPublication, isNewerThanSlot, preparePublication } from './publication.ts'
 import { adviceOf } from './remedies.ts'
 import { setReplicaIdentities } from './replica-identity.ts'
 import { checkServer, gapError, gapOf, type ServerState, stateOf } from './server-state.ts'
@@ -39,7 +40,7 @@ export async function prepare(
   settings: Settings,
   progress: Progress,
   clock: Clock,
-  offsets: readonly SourceOffset[],
+  { offsets, hasRun }: { readonly offsets: readonly SourceOffset[]; readonly hasRun: boolean },
 ): Promise<StartPlan> {
   const { snapshotMode: mode } = settings
   let stored = storedOffsetOf(settings.prefix, offsets)
@@ -58,6 +59,9 @@ export async function prepare(
   const replication = await openReplication(sessions, settings)
   const reached = gapOf(state, stored, settings) === undefined ? stored : undefined
   if (mode === 'always' && !stored?.snapshot) stored = undefined
+  // A user who asks for all tables again needs no reset after the loss of the slot or publication.
+  const isAskedFor = isDeepStrictEqual(stored?.snapshot, ALL_AGAIN)
+  if (isAskedFor && !(reached && (await findPublication(connection, settings)))) stored = undefined
   let slotLsn = state.slot?.confirmedLsn ?? undefined
   const gap = gapOf(state, stored, settings)
   if (gap !== undefined) {
@@ -76,8 +80,9 @@ export async function prepare(
   const isNew = stored === undefined && (willRead || slotLsn === undefined)
   await setReplicaIdentities(connection, settings)
   const tables = await preparePublication(connection, settings, { isNew, willRead })
-  if (willRead) checkReadable(snapshotTablesOf(tables, settings), settings)
-  let skipsChanges = !settings.dropsSlot && (gap !== undefined || slotLsn === undefined)
+  if (willRead) checkReadable(snapshotTablesOf(tables, settings, stored?.snapshot?.only), settings)
+  let skipsChanges =
+    !settings.dropsSlot && (gap !== undefined || slotLsn === undefined || (isAskedFor && !reached))
   if (willRead && stored === undefined && slotLsn !== undefined) {
     const isUnsure = await isNewerThanSlot(connection, settings)
     if (isUnsure) {
@@ -88,7 +93,8 @@ export async function prepare(
     }
     // Servers before version 18 fail at a change from before the publication.
     if (!isUnsure || state.version >= 180_000) {
-      stored = { lsn: slotLsn, ...reached, snapshot: { all_deletes: true, ...NOTHING_SENT } }
+      const snapshot: Snapshot = hasRun ? ALL_AGAIN : { all_deletes: true, ...NOTHING_SENT }
+      stored = { lsn: slotLsn, ...reached, snapshot }
     } else skipsChanges = true
   }
   return { connection, replication, state, stored, willRead, slotLsn, skipsChanges }
@@ -100,7 +106,7 @@ async function openReplication(sessions: Sessions, { server }: Settings): Promis
   } catch (error) {
     if (sqlStateOf(error) !== '42501') throw error
     throw new ConnectError(
-      `${server.user} may not read changes. Run ALTER ROLE … REPLICATION for it, or grant it ` +
+      `${server.user} may not read changes. Give it the attribute REPLICATION, or grant it ` +
         "your provider's role for replication.",
     )
   }

@@ -1,4 +1,5 @@
 import pg from 'pg'
+import { ALL_TABLES_AGAIN } from '../../../notices/choices.ts'
 import { ConnectError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import { serverErrorOf } from '../failures.ts'
@@ -33,6 +34,7 @@ export function missingPublication({ publication }: Settings): ConnectError {
   return new ConnectError(
     `The publication ${publication} does not exist, and the server does not send changes from a ` +
       'time without it. Correct publication.name, or stop the connector and reset its offsets.',
+    { choices: [ALL_TABLES_AGAIN] },
   )
 }
 
@@ -64,8 +66,8 @@ export async function preparePublication(
     if (!isNew) throw missingPublication(settings)
     if (mode === 'disabled') {
       throw new ConnectError(
-        `The publication ${settings.publication} does not exist. Create it with CREATE ` +
-          `PUBLICATION ${name} FOR TABLE …, or change publication.autocreate.mode.`,
+        `The publication ${settings.publication} does not exist. Create it for your tables, or ` +
+          'change publication.autocreate.mode.',
       )
     }
     const create = (scope: string) =>
@@ -114,9 +116,9 @@ async function runAsOwner(connection: Connection, statement: string): Promise<vo
     // Another connector has just created or extended the publication.
     if (code === '42710' || code === '23505') return
     if (code !== '42501') throw error
-    const shortened = statement.length > 500 ? `${statement.slice(0, 500)}…` : statement
+    const task = statement.length > 500 ? 'publish the tables' : `run ${statement}`
     throw new ConnectError(
-      `The publication cannot be set up: ${message}. Let a superuser run ${shortened}; or set ` +
+      `The publication cannot be set up: ${message}. Let a superuser ${task}; or set ` +
         'publication.autocreate.mode=filtered, for which the role must own the tables and have ' +
         'CREATE on the database.',
     )
@@ -133,8 +135,8 @@ function checkIncluded(all: readonly ListedTable[], settings: Settings): void {
     throw new ConnectError(
       `The publication ${settings.publication} lacks ${namesOf(found)}. ` +
         (found.some((table) => table.isLogged)
-          ? 'Use ALTER PUBLICATION … ADD TABLE, or publication.autocreate.mode=filtered.'
-          : 'An unlogged table cannot be published: use ALTER TABLE … SET LOGGED.'),
+          ? 'Add them to it, or set publication.autocreate.mode=filtered.'
+          : 'An unlogged table cannot be published, so make it a logged one.'),
     )
   }
 }

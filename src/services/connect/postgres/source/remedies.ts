@@ -1,48 +1,34 @@
 /** The parts that the notices of the source share. */
-import { type Notice, noticeOf, ottla } from '../../../notices/notice.ts'
-import { psql } from '../remedies.ts'
-import { sqlNameOf, type TableName } from './catalog.ts'
+import { shellWord } from '../../../../base/shell-word.ts'
+import { type Notice, noticeOf } from '../../../notices/notice.ts'
+import { sqlNameOf } from './catalog.ts'
 import type { Settings } from './settings.ts'
+import type { ListedTable } from './tables.ts'
 
-export const UNTIL_SNAPSHOT = 'a snapshot without a filter has sent the table again'
+export const UNTIL_SNAPSHOT =
+  'a snapshot without a filter has mended the table, or a user accepts it'
 export const UNTIL_RESTART = 'the connector is restarted'
+export const CHANGE_CONFIG =
+  'A key for types changes the events of all tables. A column in column.exclude.list is no longer sent.'
 
-/** A remedy has statements for this many tables. The notice then stays for the others. */
-const MAX_TABLES = 20
+/** A command names this many tables. The notice then stays for the others. */
+export const MAX_TABLES = 20
 
-export function adviceOf(subject: string, text: string, remedy: string[] = []): Notice {
-  return noticeOf('advice', { subject, text, remedy, until: UNTIL_RESTART })
+export function adviceOf(subject: string, text: string): Notice {
+  return noticeOf('advice', { subject, text, until: UNTIL_RESTART })
 }
 
-export function updateStep({ name }: Settings, ...pairs: string[]): string {
-  return ottla('connector', 'update', name, ...pairs)
-}
-
-/** Returns the commands that set these keys and take a snapshot. */
-export function snapshotSteps(settings: Settings, ...pairs: string[]): string[] {
-  const all = settings.snapshotMode === 'no_data' ? [...pairs, 'snapshot.mode=initial'] : pairs
-  const snapshot = ottla('connector', 'snapshot', settings.name)
-  return all.length === 0 ? [snapshot] : [updateStep(settings, ...all), snapshot]
-}
-
-/** Returns the command that runs a statement for each table, given its name in SQL. */
-export function sqlStep<Table extends TableName>(
-  { server }: Settings,
-  tables: readonly Table[],
-  statementOf: (name: string, table: Table) => string,
-): string {
-  const statements = tables.slice(0, MAX_TABLES).map((one) => statementOf(sqlNameOf(one), one))
-  return psql(server.database, statements.join('; '))
-}
-
-export const fullIdentity = (table: string) => `ALTER TABLE ${table} REPLICA IDENTITY FULL`
-
-/** Returns the `KEY=VALUE` that also leaves out these columns, each as `schema.table.column`. */
-export function excluding(
-  { columns, excludedColumns }: Settings,
-  names: readonly string[],
-): string {
-  if (columns.included.length > 0) return 'column.include.list=OTHER_COLUMNS'
-  const patterns = names.map((name) => name.replace(/[\\^$*+?()[\]{}|,]/g, '.'))
-  return `column.exclude.list=${[excludedColumns, ...patterns].filter(Boolean)}`
+/** Returns the command that gives these tables the replica identity FULL, if one is safe. */
+export function fullIdentitySteps(
+  { server: { host, port, database }, isServerSecret }: Settings,
+  tables: readonly ListedTable[],
+): string[] {
+  // The server refuses updates of such a table unless all its columns are published.
+  const isPartial = tables.some((one) => one.isNarrowed || one.unpublishedColumns.length > 0)
+  // psql takes a database with `=` or `:` for a whole connection.
+  if (isPartial || isServerSecret || tables.length > MAX_TABLES || /[=:]/.test(database)) return []
+  const statements = tables.map((one) => `ALTER TABLE ${sqlNameOf(one)} REPLICA IDENTITY FULL`)
+  // All users of a table wait behind a statement that waits for its lock.
+  const sql = ['SET lock_timeout = 5000', ...statements].join('; ')
+  return [['psql', '-h', host, '-p', `${port}`, '-d', database, '-c', sql].map(shellWord).join(' ')]
 }

@@ -3,6 +3,7 @@
  * too, so one can tell later whether an interrupted snapshot has sent the row of a change.
  */
 import pg from 'pg'
+import { ALL_TABLES_AGAIN } from '../../../notices/choices.ts'
 import { ConnectError } from '../../errors.ts'
 import { type Column, nameOf, type TableDescription } from './catalog.ts'
 import type { Order } from './offset.ts'
@@ -57,7 +58,8 @@ export function columnsOf(order: Order, description: TableDescription): Column[]
   if (found.length === order.columns.length) return found
   throw new ConnectError(
     `The snapshot of ${nameOf(description)} cannot go on, as one of the columns ` +
-      `${order.columns.join(', ')} has changed. Stop the connector and reset its offsets.`,
+      `${order.columns.join(', ')} has changed. Take a new snapshot.`,
+    { choices: [ALL_TABLES_AGAIN] },
   )
 }
 

@@ -1,4 +1,6 @@
 /** The state of the server and of the slot, and whether the connector can go on from it. */
+
+import { ALL_TABLES_AGAIN } from '../../../notices/choices.ts'
 import { ConnectError, RetriableError } from '../../errors.ts'
 import type { Connection } from '../connection.ts'
 import { jsonRows } from './catalog.ts'
@@ -96,5 +98,6 @@ export function gapError(gap: string): ConnectError {
   return new ConnectError(
     `${gap}. Changes may be missing. For a new snapshot, stop the connector, reset its offsets ` +
       'and resume it, or set snapshot.mode=when_needed.',
+    { choices: [ALL_TABLES_AGAIN] },
   )
 }

@@ -67,7 +67,7 @@ export function serverOf(config: Config): Server {
 export type Settings = Readonly<ReturnType<typeof settingsOf>>
 
 /** Reads a valid config that has its defaults. definition.ts says what each key means. */
-export function settingsOf(config: Config) {
+export function settingsOf(config: Config, referredKeys: readonly string[] = []) {
   const text = (key: string) => config[givenNameOf(config, key)] ?? ''
   const isOn = (key: string) => config[key] === 'true'
   const filter = (kind: string) =>
@@ -76,6 +76,7 @@ export function settingsOf(config: Config) {
   return {
     name: text('name'),
     server: serverOf(config),
+    isServerSecret: referredKeys.some((key) => /^database\.(hostname|port|dbname)$/.test(key)),
     prefix: text('topic.prefix'),
     slot: text('slot.name'),
     dropsSlot: isOn('slot.drop.on.stop'),
@@ -87,8 +88,6 @@ export function settingsOf(config: Config) {
     /** The keys that choose the tables, as a config of their own. */
     filters: Object.fromEntries(TABLE_FILTERS.map((key) => [key, text(key)])),
     columns: filter('column'),
-    excludedColumns: text('column.exclude.list'),
-    keyColumns: text('message.key.columns'),
     keyRules: keyRulesOf(config['message.key.columns']),
     snapshotMode: text('snapshot.mode').replace('never', 'no_data').replace('exported', 'initial'),
     deletesStale: isOn(DELETES_STALE),

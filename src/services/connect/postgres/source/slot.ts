@@ -41,8 +41,8 @@ export async function createSlot(replication: Connection, name?: string): Promis
     }
     if (sqlStateOf(error) !== '53400') throw error
     throw new ConnectError(
-      'PostgreSQL has no free replication slot. Drop one that is not in use (see ' +
-        'pg_replication_slots), or raise max_replication_slots.',
+      'PostgreSQL has no free replication slot. Raise max_replication_slots, or drop one that ' +
+        'nobody needs (see pg_replication_slots). A stopped connector loses its changes with its slot.',
     )
   }
 }

@@ -5,6 +5,7 @@ import { CatchUp } from './catch-up.ts'
 import type { Batch, SourceContext } from './context.ts'
 import { EventBatch, instantOf, sourceOf, type Transaction } from './events.ts'
 import { NOTHING_SENT, type Offset, type PartOfTable, type Snapshot } from './offset.ts'
+import { adviceOf } from './remedies.ts'
 import { overrideOf } from './select-override.ts'
 import { topicOf } from './settings.ts'
 import { staleDeletes } from './stale/deletes.ts'
@@ -12,6 +13,8 @@ import type { ChangeStream } from './stream.ts'
 import type { Row } from './table.ts'
 import { copyLines, fromOf, orChanged, readTable, rowOf } from './table-rows.ts'
 import { checkReadable, type ListedTable, listTables, snapshotTablesOf } from './tables.ts'
+
+const LEFT_OUT = 'The snapshot leaves out a table that the publication or the filters lack.'
 
 export interface SnapshotStart {
   readonly lsn: number
@@ -32,7 +35,9 @@ export class SnapshotReader {
   #done: readonly number[]
   #rows: number
   /** The topics that had no record before this task's snapshot, and so have no stale rows. */
-  #unwritten: ReadonlySet<string> = new Set()
+  #unwritten = new Set<string>()
+  /** The destinations of the tables that a snapshot of single tables leaves out. */
+  #ofOthers: ReadonlySet<string> = new Set()
   #hasCompared = false
 
   private constructor(source: SourceContext, catalog: Catalog, start: SnapshotStart, id: number) {
@@ -64,11 +69,17 @@ export class SnapshotReader {
     const { connection } = this.#catalog
     const { lsn, sent } = this.#start
     const finished = new Set(this.#done)
-    const all = snapshotTablesOf(await listTables(connection, settings), settings)
+    const listed = await listTables(connection, settings)
+    const all = snapshotTablesOf(listed, settings, sent?.only)
+    const others = sent?.only
+      ? snapshotTablesOf(listed, settings).filter((one) => !all.includes(one))
+      : []
+    this.#ofOthers = new Set(others.flatMap((one) => topics.destinationsOf(topicOf(settings, one))))
+    if (all.length < (sent?.only?.length ?? 0)) progress.warn(adviceOf('the snapshot', LEFT_OUT))
     const tables = all.filter(({ oid }) => !finished.has(oid))
     checkReadable(tables, settings)
     progress.enter('snapshot')
-    this.#unwritten = await topics.unwritten(tables.map((table) => topicOf(settings, table)))
+    this.#unwritten = new Set(await topics.unwritten(tables.map((one) => topicOf(settings, one))))
     const estimatedRows = all.reduce((sum, table) => sum + table.estimatedRows, 0) || null
     const show = (table: ListedTable) => {
       const tablesDone = all.length - tables.length + this.#done.length - finished.size
@@ -80,8 +91,13 @@ export class SnapshotReader {
     tables.sort((one, other) => isBegun(other) - isBegun(one))
     let [current] = tables
     if (current) show(current)
-    if (stream && sent)
-      yield* stream.batches(new CatchUp(this.#catalog, settings, lsn, sent, tables))
+    if (stream && sent) {
+      const catchUp = new CatchUp(this.#catalog, this.#source, lsn, sent, tables)
+      for await (const batch of stream.batches(catchUp)) {
+        for (const { topic } of batch.records) this.#unwritten.delete(topic)
+        yield batch
+      }
+    }
     try {
       let last: ListedTable | undefined
       for (current of tables.toReversed()) {
@@ -108,6 +124,15 @@ export class SnapshotReader {
     await connection.query('commit')
     this.#source.history.gaps.show()
     yield { records: [], offset: { lsn } }
+  }
+
+  /** Whether this snapshot has all rows of a table's topic, to which other tables may be routed. */
+  #fillsTopic(table: ListedTable): boolean {
+    const { settings, topics } = this.#source
+    const isShared = topics
+      .destinationsOf(topicOf(settings, table))
+      .some((topic) => this.#ofOthers.has(topic))
+    return !isShared && !settings.overrides.has(nameOf(table))
   }
 
   #offsetAt(part?: PartOfTable): Offset {
@@ -138,7 +163,7 @@ export class SnapshotReader {
       }
     }
     const lines = copyLines(connection, query)
-    const isSnapshot = sent === undefined && !settings.overrides.has(nameOf(listed))
+    const isSnapshot = sent === undefined && this.#fillsTopic(listed)
     const isFirstTable = this.#rows === 0
     const usual = marked('true')
     let source = sent ? usual : marked(isFirstTable ? 'first' : 'first_in_data_collection')

@@ -1,11 +1,9 @@
-import pg from 'pg'
 import { groupBy } from '../../../../base/group-by.ts'
 import type { NoticeKind } from '../../../notices/kinds.ts'
-import { type Notice, noticeOf } from '../../../notices/notice.ts'
-import { psql } from '../remedies.ts'
+import { type Notice, noticeOf, type Parts } from '../../../notices/notice.ts'
 import { nameOf } from './catalog.ts'
-import { excluding, fullIdentity, snapshotSteps, sqlStep, updateStep } from './remedies.ts'
-import { captures, DELETES_STALE, type Settings } from './settings.ts'
+import { fullIdentitySteps, MAX_TABLES } from './remedies.ts'
+import { captures, type Settings } from './settings.ts'
 import {
   firstOf,
   IDENTITY_ADVICE,
@@ -17,10 +15,15 @@ import {
   withPartitions,
 } from './tables.ts'
 
-type Parts = Pick<Notice, 'text' | 'remedy' | 'until'>
+const REPUBLISH =
+  'A change of the publication reaches all its readers, and brings back no change that it has left out.'
 
 /** Returns one notice about these names, or none without any. */
-function about(kind: NoticeKind, names: string[], partsOf: (subject: string) => Parts): Notice[] {
+function about(
+  kind: NoticeKind,
+  names: string[],
+  partsOf: (subject: string) => Omit<Parts, 'subject'>,
+): Notice[] {
   const subject = firstOf(names)
   return names.length === 0 ? [] : [noticeOf(kind, { subject, ...partsOf(subject) })]
 }
@@ -44,24 +47,21 @@ export function warningsOf(
     .filter((table) => table.published !== null && !table.isNarrowed)
     .flatMap((table) => table.unpublishedColumns.map((name) => `${nameOf(table)}.${name}`))
     .filter((name) => settings.columns.has(name))
-  const setOption = (option: string) => [
-    psql(settings.server.database, `${alterPublication(settings)} SET (${option})`),
-    ...snapshotSteps(settings, `${DELETES_STALE}=true`),
-  ]
   return [
     ...about('refused-writes', refusing.map(nameOf), (names) => ({
       text:
         `PostgreSQL refuses UPDATE and DELETE in ${names}, as published tables need a replica ` +
         `identity. ${IDENTITY_ADVICE}.`,
-      remedy: [sqlStep(settings, refusing, fullIdentity)],
+      remedy: fullIdentitySteps(settings, refusing.slice(0, MAX_TABLES)),
+      choices: ['A table that you take out of the publication sends no more changes.'],
       until: 'each published table has a replica identity',
     })),
-    ...noticesOfUnpublished([...unpublished], publication, settings),
+    ...noticesOfUnpublished([...unpublished], settings),
     ...about('missing-changes', misnamed.map(nameOf), (names) => ({
       text:
         `The changes of ${names} are published under names that the filters leave out. Change ` +
         'publish_via_partition_root of the publication, or table.include.list.',
-      remedy: setOption(`publish_via_partition_root = ${!publication.pubviaroot}`),
+      choices: [REPUBLISH],
       until: 'the filters have the names under which the changes are published',
     })),
     ...about(
@@ -69,7 +69,7 @@ export function warningsOf(
       leftOut.length > 0 ? [settings.publication] : [],
       (name) => ({
         text: `The publication ${name} leaves out inserts, updates or deletes.`,
-        remedy: setOption(`publish = 'insert, update, delete, truncate'`),
+        choices: [REPUBLISH, 'With deletes, copies no longer keep the rows that the tables lose.'],
         until: `the publication has them${isMeant ? '' : ', or skipped.operations names them'}`,
       }),
     ),
@@ -78,39 +78,24 @@ export function warningsOf(
         `Changes lack the generated columns ${names}, so no copy can keep them. ` +
         'Put them into column.exclude.list, or in PostgreSQL 18 give the publication ' +
         'publish_generated_columns = stored.',
-      remedy: [updateStep(settings, excluding(settings, generated))],
+      choices: ['An excluded column is missing from later snapshots too.', REPUBLISH],
       until: 'the columns are excluded or published',
     })),
     ...noticesOfUnmatched(captured.map(nameOf), settings),
   ]
 }
 
-function alterPublication({ publication }: Settings): string {
-  return `ALTER PUBLICATION ${pg.escapeIdentifier(publication)}`
-}
-
 /** A table outside the publication is left out on purpose, unless the config asks for it. */
-function noticesOfUnpublished(
-  unpublished: readonly ListedTable[],
-  { puballtables }: Publication,
-  settings: Settings,
-): Notice[] {
-  const { tables: filter, publicationMode, publication, signalTable, server } = settings
+function noticesOfUnpublished(unpublished: readonly ListedTable[], settings: Settings): Notice[] {
+  const { tables: filter, publicationMode, publication, signalTable } = settings
   const isAskedFor = (table: ListedTable) =>
     filter.included.length > 0 ||
     nameOf(table) === signalTable ||
     (publicationMode === 'filtered' && table.isLogged)
-  const publish = (name: string, { isLogged, hasIdentity, isReadable }: ListedTable) =>
-    [
-      ...(isLogged ? [] : [`ALTER TABLE ${name} SET LOGGED`]),
-      ...(hasIdentity ? [] : [fullIdentity(name)]),
-      ...(isReadable ? [] : [`GRANT SELECT ON ${name} TO ${pg.escapeIdentifier(server.user)}`]),
-      ...(puballtables ? [] : [`${alterPublication(settings)} ADD TABLE ONLY ${name}`]),
-    ].join('; ')
   return [...groupBy(unpublished, isAskedFor)].flatMap(([isMissed, tables]) =>
     about(isMissed ? 'missing-changes' : 'advice', tables.map(nameOf), (names) => ({
       text: `The publication ${publication} lacks ${names}: no changes are sent.`,
-      remedy: isMissed ? [sqlStep(settings, tables, publish), ...snapshotSteps(settings)] : [],
+      choices: isMissed ? [`Publish them, each with a replica identity. ${REPUBLISH}`] : [],
       until: 'the publication has the tables, or the filters leave them out',
     })),
   )
@@ -124,17 +109,15 @@ function noticesOfUnmatched(captured: readonly string[], settings: Settings): No
   return [
     ...about('advice', hasSignals ? [] : [signalTable], (name) => ({
       text: `There is no table ${name} for signal.data.collection, as SCHEMA.TABLE.`,
-      remedy: [updateStep(settings, 'signal.data.collection=SCHEMA.TABLE')],
       until,
     })),
-    ...unmatched.slice(0, MAX_NAMES).map((pattern) => {
-      const list = tables.included.map((one) => (one === pattern ? 'SCHEMA.TABLE' : one.text))
-      return noticeOf('missing-changes', {
+    ...unmatched.slice(0, MAX_NAMES).map((pattern) =>
+      noticeOf('missing-changes', {
         subject: pattern.text,
         text: `No table matches ${pattern.text} of table.include.list, as SCHEMA.TABLE.`,
-        remedy: snapshotSteps(settings, `table.include.list=${list}`),
+        choices: ['Correct the pattern. The changes until then are not sent.'],
         until,
-      })
-    }),
+      }),
+    ),
   ]
 }

@@ -1,4 +1,5 @@
 import { getOrMake } from '../../../../base/get-or-make.ts'
+import { SNAPSHOT } from '../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../notices/notice.ts'
 import type { Data, StructSchema, Value } from '../../data/schema.ts'
 import { NO_DATA } from '../../data/schema.ts'
@@ -9,9 +10,9 @@ import { HeaderWriter } from './header-writer.ts'
 import { noticeOfLoss, skippedTruncateText } from './losses.ts'
 import { maskFor, maskType } from './masks.ts'
 import { recordKeyOf } from './patterns.ts'
-import { adviceOf, excluding, snapshotSteps, UNTIL_SNAPSHOT } from './remedies.ts'
+import { adviceOf, CHANGE_CONFIG, UNTIL_SNAPSHOT } from './remedies.ts'
 import type { Field, Row } from './row.ts'
-import { DELETES_STALE, topicOf } from './settings.ts'
+import { topicOf } from './settings.ts'
 import { type ColumnType, textual, UnconvertibleValue } from './types/column-type.ts'
 import { defaultOf } from './types/defaults.ts'
 import { columnTypeOf, placeholderOf, rootOf, type TypeSettings } from './types/table.ts'
@@ -114,10 +115,15 @@ export class Table {
   }
 
   warnOfSkippedTruncate(): void {
-    const { settings, warn } = this.#context
-    const remedy = snapshotSteps(settings, `${DELETES_STALE}=true`)
-    const parts = { text: skippedTruncateText(this.topic), remedy, until: UNTIL_SNAPSHOT }
-    warn(noticeOf('stale-rows', { subject: this.topic, ...parts }), this.description.oid)
+    const parts = {
+      text: skippedTruncateText(this.topic),
+      choices: [SNAPSHOT],
+      until: UNTIL_SNAPSHOT,
+    }
+    this.#context.warn(
+      noticeOf('stale-rows', { subject: this.topic, ...parts }),
+      this.description.oid,
+    )
   }
 
   #convert(fields: readonly Field[], row: Row): Value[] {
@@ -248,20 +254,16 @@ export class Table {
 
   #warnOfUnknownType(subject: string): void {
     const { settings, warn } = this.#context
-    const { hasUnknownTypes } = settings
-    const pair = hasUnknownTypes ? excluding(settings, [subject]) : 'include.unknown.datatypes=true'
-    const advice = hasUnknownTypes ? '' : ` Try ${pair}.`
+    const advice = settings.hasUnknownTypes ? '' : ' Try include.unknown.datatypes=true.'
     const text = `The column ${subject} is left out, as events have no type for it.${advice}`
     const until = 'the connector is restarted, and the column is sent, excluded or dropped'
-    warn(
-      noticeOf('missing-column', { subject, text, remedy: snapshotSteps(settings, pair), until }),
-    )
+    warn(noticeOf('missing-column', { subject, text, choices: [CHANGE_CONFIG, SNAPSHOT], until }))
   }
 
   #warnOfLoss(index: number, text: string): void {
     const { settings, warn } = this.#context
     const notice = getOrMake(this.#losses, text, () =>
-      noticeOfLoss(settings, this.#nameOf(index), text),
+      noticeOfLoss(settings, nameOf(this.description), this.#nameOf(index), text),
     )
     warn(notice, this.description.oid)
   }

@@ -20,6 +20,8 @@ export interface ListedTable extends TableName {
   } | null
   /** Whether the publication leaves rows or columns out. */
   readonly isNarrowed: boolean
+  /** Whether the publication leaves deletes out. */
+  readonly lacksDeletes: boolean
   /** The generated columns that the table's changes lack. */
   readonly unpublishedColumns: readonly string[]
 }
@@ -53,6 +55,7 @@ const TABLES = `
     p.facts->>'rowfilter' is not null or coalesce(p.facts ? 'attnames' and exists (
       select from pg_attribute a where a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
         and a.attgenerated = '' and not p.facts->'attnames' ? a.attname), false) as "isNarrowed",
+    exists (select from pg_publication where pubname = $1 and not pubdelete) as "lacksDeletes",
     array(select a.attname from pg_attribute a where a.attrelid = c.oid and not a.attisdropped
       and a.attgenerated <> '' and (current_setting('server_version_num')::int < 180000
         or not coalesce(p.facts->'attnames' ? a.attname, false))) as "unpublishedColumns"
@@ -76,13 +79,17 @@ export function listTables(connection: Connection, settings: Settings): Promise<
  * Returns the tables of a snapshot, in Debezium's order. As there, a partitioned table and its
  * partitions are each read if the filters have them, whichever of them the changes are named after.
  */
-export function snapshotTablesOf(all: readonly ListedTable[], settings: Settings): ListedTable[] {
+export function snapshotTablesOf(
+  all: readonly ListedTable[],
+  settings: Settings,
+  only?: readonly number[],
+): ListedTable[] {
   const published = rootsOf(all.filter((table) => table.published !== null))
   const narrowed = rootsOf(all.filter((table) => table.isNarrowed))
   const isFollowed = (table: ListedTable) =>
     table.published !== null || (published.has(table.root) && !narrowed.has(table.root))
   return all
-    .filter((table) => captures(settings, table))
+    .filter((table) => captures(settings, table) && (only?.includes(table.oid) ?? true))
     .filter((table) => settings.snapshotMode === 'initial_only' || isFollowed(table))
     .map((table) => ({ table, rank: settings.tables.rankOf(nameOf(table)) }))
     .sort((one, other) => one.rank - other.rank)

@@ -28,13 +28,14 @@ import { ChangeStream } from './stream.ts'
 import { listTables } from './tables.ts'
 
 export const startPostgresSource: StartSource = async (context, offsets, stored, topics) => {
-  const settings = settingsOf({ ...context.config, name: context.name })
+  const settings = settingsOf({ ...context.config, name: context.name }, context.referredKeys)
   const sessions = new Sessions(context, settings)
   const progress = new Progress(context)
   progress.enter('connecting')
   context.signal.addEventListener('abort', sessions.destroy)
   try {
-    const plan = await prepare(sessions, settings, progress, context.clock, offsets)
+    const earlier = { offsets, hasRun: offsets.length + stored.length > 0 }
+    const plan = await prepare(sessions, settings, progress, context.clock, earlier)
     const ofTables = {
       settings: { serverMoneyScale: plan.state.moneyScale, ...settings },
       topics,
@@ -51,7 +52,7 @@ export const startPostgresSource: StartSource = async (context, offsets, stored,
     if (plan.willRead) await checkOverrides(catalog, ofTables, tables)
     await history.checkAll(tables, 0)
     if (plan.skipsChanges) history.gaps.note('skipped')
-    if (plan.replication !== undefined) await history.gaps.check()
+    if (plan.replication !== undefined) await history.checkGaps()
     if (plan.willRead) await history.gaps.beginSnapshots(plan.stored?.snapshot)
     const source = { clock: context.clock, sessions, progress, history, ...ofTables }
     return new PostgresSource(context, source, plan)

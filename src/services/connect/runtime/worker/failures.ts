@@ -9,7 +9,7 @@ import { NetworkError } from '../../../../env/env.ts'
 import { ObjectStoreError } from '../../../../env/object-store.ts'
 import { type Failure, JobError } from '../../../jobs/messages.ts'
 import { isTemporary } from '../../../jobs/temporary-errors.ts'
-import { FencedError, RetriableError } from '../../errors.ts'
+import { ConnectError, FencedError, RetriableError } from '../../errors.ts'
 
 /** These errors mean that a topic or transaction is gone. The next start finds the cause. */
 const GONE: ReadonlySet<number> = new Set([
@@ -31,6 +31,7 @@ export function failureOf(error: unknown): Failure {
   if (error instanceof JobError) return error.failure
   const message = errorText(error)
   if (isRetriable(error)) return { kind: 'unavailable', message }
+  if (error instanceof ConnectError) return { kind: 'invalid', message, choices: error.choices }
   if (!(error instanceof BrokerError)) return { kind: 'invalid', message }
   return {
     kind: 'invalid',

@@ -49,7 +49,7 @@ export class OutputTopics {
     if (record.key === null && this.#compacted.has(topic) && (await this.compacts(topic))) {
       throw new ConnectError(
         `The topic ${topic} is compacted, and takes no record without a key. Give its records a ` +
-          `key, or run: ottla topic alter ${topic} -c cleanup.policy=delete -c retention.ms=-1`,
+          'key, or let it keep all records with cleanup.policy=delete, retention.ms=-1 and retention.bytes=-1',
       )
     }
     if (this.takes(record)) return

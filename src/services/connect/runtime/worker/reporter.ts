@@ -122,10 +122,9 @@ export class Reporter {
     this.changed()
   }
 
+  /** Commands are made without secrets, and a replacement would break their quoting. */
   #redacted(notice: Notice): Notice {
-    const redact = this.#redact
-    const { subject, text, remedy } = notice
-    return { ...notice, subject: redact(subject), text: redact(text), remedy: remedy.map(redact) }
+    return { ...notice, subject: this.#redact(notice.subject), text: this.#redact(notice.text) }
   }
 
   #logs(level: string): boolean {

@@ -6,6 +6,7 @@ import {
   type TopicPartition,
 } from '../../../../client/topic-partition.ts'
 import { MINUTE_MS } from '../../../../config/keys/row.ts'
+import { RESET_OFFSETS, SET_OFFSETS } from '../../../notices/choices.ts'
 import { ConnectError } from '../../errors.ts'
 import type { OpenedPartition, SinkTask } from '../../plugins/task.ts'
 import { RESET_KEY } from '../../validation/client-overrides.ts'
@@ -178,6 +179,7 @@ export class SinkPositions {
 function recreated({ topic }: TopicPartition): ConnectError {
   return new ConnectError(
     `The topic ${topic} was deleted and created again, so its offsets stand for other records now. To read the new one, ${HOW_TO_MOVE}`,
+    { choices: [SET_OFFSETS, RESET_OFFSETS] },
   )
 }
 

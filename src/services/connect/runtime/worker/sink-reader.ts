@@ -5,6 +5,7 @@ import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { type Position, partitionKey } from '../../../../client/topic-partition.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import { pause } from '../../../../env/pause.ts'
+import { RESET_OFFSETS, SET_OFFSETS } from '../../../notices/choices.ts'
 import { ConnectError } from '../../errors.ts'
 import { HOW_TO_MOVE } from './sink-positions.ts'
 
@@ -109,5 +110,6 @@ function refuseGap(position: Position, start: number): never {
     offset < start
       ? `The offsets ${offset} to ${start - 1} of ${name} were deleted before the sink had stored them. To go on at ${start} without them, ${HOW_TO_MOVE}`
       : `The sink is at offset ${offset} of ${name}, beyond the end of that log. To go on elsewhere, ${HOW_TO_MOVE}`,
+    { choices: [SET_OFFSETS, RESET_OFFSETS] },
   )
 }

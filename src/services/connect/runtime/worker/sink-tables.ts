@@ -4,18 +4,17 @@ import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
 import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import type { Position } from '../../../../client/topic-partition.ts'
 import { MINUTE_MS } from '../../../../config/keys/row.ts'
-import { type Finding, noticeOf, ottla } from '../../../notices/notice.ts'
+import { accepting, REFILL, RESET_OFFSETS } from '../../../notices/choices.ts'
+import { type Finding, noticeOf } from '../../../notices/notice.ts'
 import { cleanupOf } from '../../../tables/cleanup.ts'
 import { snapshotStartsOf } from '../../../tables/snapshot-header.ts'
 import { type PartitionProgress, TableReading } from '../../../tables/table-reading.ts'
 import { isOfDebezium } from '../../converters/json/envelope-reader.ts'
 import { COLUMNS_HEADER } from '../../data/columns-header.ts'
 import type { SinkRecord } from '../../data/record.ts'
-import type { SinkTask, TaskContext } from '../../plugins/task.ts'
-import { psql } from '../../postgres/remedies.ts'
+import type { SinkTask } from '../../plugins/task.ts'
 import { operationOf } from '../../transforms/envelope.ts'
 import type { OffsetTopicEntry } from '../entries.ts'
-import { whileStopped } from '../notices.ts'
 import type { RunContext } from './run.ts'
 
 interface Table {
@@ -32,7 +31,6 @@ export interface NewStart extends Position {
 
 /** The time at which a sink was caught up is stored in steps of this, to spare it commits. */
 const CAUGHT_UP_STEP_MS = 10 * MINUTE_MS
-const START_OVER = 'Empty the copy, and reset the offsets of this sink'
 const RESET = 'the offsets are reset'
 
 /** Tracks whether a sink has all of each topic that holds a table, and warns in its status if not. */
@@ -99,11 +97,12 @@ export class SinkTables {
       const { reading, isTable } = this.#tableOf(topic, false)
       reading.advance(own, context.clock.now())
       reading.hasCaughtUp ||= hasReadAll
-      if (isTable !== false) findings.push(...reading.findings(START_OVER, isTable === true))
+      if (isTable !== false) findings.push(...reading.findings(isTable === true))
     }
-    const notices = findings.map(({ kind, ...finding }) =>
-      noticeOf(kind, { remedy: refill(context), until: RESET, ...finding }),
-    )
+    const notices = findings.map(({ kind, choices: own = [REFILL, RESET_OFFSETS], ...finding }) => {
+      const choices = [...own, accepting('connector', context.name, finding.subject)]
+      return noticeOf(kind, { choices, until: RESET, ...finding })
+    })
     reporter.warnOfTopics(notices)
   }
 
@@ -138,13 +137,4 @@ export class SinkTables {
     this.#tables.set(topic, table)
     return table
   }
-}
-
-/** Returns the commands that fill an empty copy: a truncated table, or a new folder of files. */
-function refill({ name, config }: TaskContext): string[] {
-  const empty =
-    'topics.dir' in config
-      ? ottla('connector', 'update', name, 'topics.dir=NEW_FOLDER')
-      : psql('COPY_DATABASE', 'TRUNCATE COPY_TABLE')
-  return whileStopped(name, empty, ottla('connector', 'offsets', name, '--reset'))
 }

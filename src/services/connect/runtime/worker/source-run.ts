@@ -39,6 +39,7 @@ class SourceRun {
   readonly #source: SourceTask
   readonly #queue: SourceQueue
   readonly #topics: OutputTopics
+  readonly #tableTopics: TableTopics
   readonly #marks: SnapshotMarks
   /** A failure of the source or of a record. The batches before it are committed first. */
   #failure: unknown
@@ -49,6 +50,7 @@ class SourceRun {
     this.#run = run
     this.#source = source
     this.#marks = new SnapshotMarks(run.client)
+    this.#tableTopics = new TableTopics(run, source)
     this.#queue = queue
     this.#topics = new OutputTopics(run, async (topic) => {
       const { partitions = -1, replicationFactor = -1, configs = {} } = groupOf(topic) ?? {}
@@ -64,8 +66,7 @@ class SourceRun {
     const { stopping } = this.#run
     if (stopping.aborted) return
     stopping.addEventListener('abort', () => this.#queue.end())
-    const tableTopics = new TableTopics(this.#run, this.#source)
-    await tableTopics.watch()
+    await this.#tableTopics.watch()
     void this.#poll()
     void createEmptyTopics(this.#run, this.#source, this.#topics, () => this.#queue.isEnded)
     try {
@@ -74,7 +75,7 @@ class SourceRun {
       if (!(error instanceof NoOffset && stopping.aborted)) throw error
     } finally {
       this.#queue.end()
-      tableTopics.end()
+      this.#tableTopics.end()
     }
     if (this.#failure !== undefined) throw this.#failure
   }
@@ -173,7 +174,8 @@ class SourceRun {
         value: offset,
       }),
     )
-    return { entries: [...used.entriesFor(topics), ...history, ...offsets] }
+    const partitions = await this.#tableTopics.entriesFor(topics)
+    return { entries: [...used.entriesFor(topics), ...partitions, ...history, ...offsets] }
   }
 }
 

@@ -38,7 +38,7 @@ export async function* findStaleKeys(
   const keys = new TopicKeys(run, search, ranges)
   try {
     const obstacle = await keys.readTopic()
-    // The remedy for other obstacles deletes the topic.
+    // A user who replaces the topic must know that another source writes to it.
     if (obstacle) return yield (await hasOtherSource(run, search.topic)) ? 'foreign' : obstacle
     if (keys.hasRecords) {
       for await (const some of search.keys()) for (const key of some) await keys.remove(key)
@@ -123,8 +123,8 @@ class TopicKeys {
     if (key === null) return 'rekeyed'
     const text = await this.#textOf(key)
     const isSame = (await this.#bytesOf(this.#keyOf(text)))?.equals(key)
-    const isInPlace = partitionOfKey(key, 0, key.length, this.#ranges.length) === partition
-    if (!isSame || !isInPlace) return 'rekeyed'
+    if (!isSame) return 'rekeyed'
+    if (partitionOfKey(key, 0, key.length, this.#ranges.length) !== partition) return 'moved'
     await this.#texts.set(text, kind === 'row')
     this.hasRecords = true
     return undefined

@@ -5,13 +5,16 @@ import { groupBy } from '../../../../base/group-by.ts'
 import { inChunks } from '../../../../base/in-chunks.ts'
 import { describeConfigs, ResourceType } from '../../../../client/configs.ts'
 import { listOffsets, OffsetTime, PARTITIONS_PER_REQUEST } from '../../../../client/offsets.ts'
-import { listTopics } from '../../../../client/topics.ts'
+import { listTopics, type TopicListing } from '../../../../client/topics.ts'
 import type { Timer } from '../../../../env/env.ts'
-import { type Notice, noticeOf, ottla } from '../../../notices/notice.ts'
+import { accepting, NEW_TOPICS } from '../../../notices/choices.ts'
+import { keepAllRecords, type Notice, noticeOf } from '../../../notices/notice.ts'
 import { cleanupIn, expires } from '../../../tables/cleanup.ts'
+import { KEEP_WHOLE } from '../../../tables/table-reading.ts'
 import { timestampText } from '../../data/times.ts'
 import type { SourceTask } from '../../plugins/task.ts'
 import { EVENT_ROUTER } from '../../transforms/definitions.ts'
+import type { OffsetTopicEntry } from '../entries.ts'
 import type { RunContext } from './run.ts'
 import { type RouteOf, routeFinder } from './topic-routes.ts'
 
@@ -19,6 +22,8 @@ import { type RouteOf, routeFinder } from './topic-routes.ts'
 const [PAUSE_FACTOR, MIN_PAUSE_MS, MAX_PAUSE_MS] = [200, 2_000, 60_000]
 const [MAX_NAMES, MAX_STEPS] = [3, 20]
 const YEAR_10000_MS = 253_402_300_800_000
+
+type Topic = Pick<TopicListing, 'name' | 'topicId' | 'partitionCount'>
 
 interface Expiring {
   readonly name: string
@@ -44,9 +49,7 @@ export class TableTopics {
   /** Resolves after the first look, and goes on until `end`. It never rejects. */
   async watch(): Promise<void> {
     const { clock, logger } = this.#run.context
-    // The events of an outbox do not add up to a table.
-    const isOutbox = this.#run.task.plan.transforms.some((one) => one.className === EVENT_ROUTER)
-    if (this.#source.isTableTopic === undefined || isOutbox) return
+    if (this.#source.isTableTopic === undefined) return
     const startMs = clock.monotonicMs()
     await this.#look().catch((error: unknown) =>
       logger.debug({ reason: errorText(error) }, 'the retention of the topics is unknown'),
@@ -61,11 +64,31 @@ export class TableTopics {
     this.#timer?.cancel()
   }
 
+  /** Returns the entries that note the partitions of those topics that get their first records. */
+  async entriesFor(topics: ReadonlySet<string>): Promise<OffsetTopicEntry[]> {
+    const { client, writer } = this.#run
+    const added = [...topics].filter((topic) => !writer.entries.get('partitions', { topic }))
+    if (added.length === 0 || this.#source.isTableTopic === undefined) return []
+    const found = await client.withRetries(() => client.metadata(added))
+    return found.topics.map(({ name, topicId, partitions }) =>
+      entryOf({ name: name ?? '', topicId, partitionCount: partitions.length }),
+    )
+  }
+
   async #look(): Promise<void> {
     const { client, writer, reporter, context } = this.#run
     const used = new Set(writer.entries.all('topic').map(({ id }) => id['topic']))
     const all = used.size === 0 ? [] : await listTopics(client)
-    const topics = all.filter(({ name }) => used.has(name) && this.#source.isTableTopic?.(name))
+    const tables = groupBy(this.#source.tables?.() ?? [], ({ topic }) => this.#routeOf(topic).topic)
+    // The events of an outbox do not add up to a table.
+    const hasOutbox = this.#run.task.plan.transforms.some((one) => one.className === EVENT_ROUTER)
+    const topics = all.filter(
+      ({ name }) =>
+        used.has(name) && this.#source.isTableTopic?.(name) && (!hasOutbox || tables.has(name)),
+    )
+    const hasKeys = ({ name }: Topic) =>
+      (tables.get(name) ?? tables.get(undefined))?.some(({ hasKey }) => hasKey)
+    const grown = await this.#grownAmong(topics.filter(hasKeys))
     const resources = topics.map(({ name }) => ({ type: ResourceType.topic, name }))
     const configs = await describeConfigs(client, resources)
     const cleaned = topics.map((topic, at) => ({ ...topic, ...cleanupIn(configs[at]) }))
@@ -93,25 +116,34 @@ export class TableTopics {
       isCut: cut.has(name),
       hasSizeLimit: retentionBytes < Infinity,
     }))
-    reporter.warnOfTopics(noticesOf(expiring, this.#remedyOf(expiring)))
+    const ofGrown = grown.slice(0, MAX_STEPS).map(({ name }) => noticeOfGrown(context.name, name))
+    reporter.warnOfTopics([...ofGrown, ...noticesOf(expiring)])
   }
 
-  /** Compaction would fail the task for a topic whose records may lack keys. */
-  #remedyOf(expiring: readonly Expiring[]): string[] {
-    const byTopic = groupBy(
-      this.#source.tables?.() ?? [],
-      ({ topic }) => this.#routeOf(topic).topic,
-    )
-    const steps = expiring
-      .slice(0, MAX_STEPS)
-      .map(({ name }) =>
-        byTopic.get(name)?.every(({ hasKey }) => hasKey)
-          ? ottla('topic', 'alter', name, '-c', 'cleanup.policy=compact')
-          : ottla('topic', 'alter', name, '-c', 'retention.ms=-1', '-c', 'retention.bytes=-1'),
-      )
-    const snapshot = ottla('connector', 'snapshot', this.#run.context.name)
-    return expiring.some(({ isCut }) => isCut) ? [...steps, snapshot] : steps
+  /** Resolves to the topics that have more partitions than noted. It notes those of new ones. */
+  async #grownAmong(topics: readonly Topic[]): Promise<Topic[]> {
+    const { writer } = this.#run
+    const noted = ({ name }: Topic) => writer.entries.get('partitions', { topic: name })
+    const entries = topics.filter((one) => noted(one)?.['topicId'] !== one.topicId).map(entryOf)
+    if (entries.length > 0) await writer.commit({ entries })
+    return topics.filter((one) => one.partitionCount > Number(noted(one)?.['count']))
   }
+}
+
+function entryOf({ name, topicId, partitionCount: count }: Topic): OffsetTopicEntry {
+  return { kind: 'partitions', id: { topic: name }, value: { topicId, count } }
+}
+
+function noticeOfGrown(source: string, topic: string): Notice {
+  return noticeOf('wrong-values', {
+    subject: topic,
+    text:
+      `Partitions were added to ${topic}, so the events of a key are no longer in order. A new ` +
+      'or lagging copy may lack rows, or have old and deleted ones. No snapshot mends that.',
+    choices: [NEW_TOPICS, accepting('connector', source, topic)],
+    until: 'the table goes to a new topic, or a user accepts it',
+    isRechecked: true,
+  })
 }
 
 /** A retention such as the largest long stands for no limit, and has no date. */
@@ -120,11 +152,10 @@ function isNear({ dueMs }: Expiring): boolean {
 }
 
 /** This is advice, since running readers have all rows. A new one that lacks some says so itself. */
-function noticesOf(all: readonly Expiring[], remedy: string[]): Notice[] {
+function noticesOf(all: readonly Expiring[]): Notice[] {
   const cut = all.filter(({ isCut }) => isCut)
   const later = all.filter(({ isCut }) => !isCut)
-  const [first] = [...cut, ...later]
-  if (first === undefined) return []
+  if (all.length === 0) return []
   const dueMs = later.filter(isNear).reduce((least, one) => Math.min(least, one.dueMs), Infinity)
   const when = [
     ...(dueMs < Infinity ? [`from ${timestampText(dueMs, 3).slice(0, 16)}Z on`] : []),
@@ -137,10 +168,9 @@ function noticesOf(all: readonly Expiring[], remedy: string[]): Notice[] {
       : []),
   ]
   const text =
-    `Retention ${facts.join(', and ')}. A new reader then gets only a part of the table. For each ` +
-    `topic, run a command like: ottla topic alter ${first.name} -c cleanup.policy=compact (for a ` +
-    `table without a key: -c retention.ms=-1 -c retention.bytes=-1).` +
+    `Retention ${facts.join(', and ')}. A new reader then gets only a part of the table. ${KEEP_WHOLE}.` +
     (cut.length > 0 ? ' Then take a new snapshot.' : '')
+  const remedy = all.slice(0, MAX_STEPS).map(({ name }) => keepAllRecords(name))
   const until = 'the topics keep their records'
   return [noticeOf('advice', { subject: namesOf(all), text, remedy, until, isRechecked: true })]
 }

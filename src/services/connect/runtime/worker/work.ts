@@ -32,8 +32,8 @@ export function workWith(dependencies: WorkerDependencies): Work<ConnectorTypes>
       await runConnector({ task, reporter, redact }, context, dependencies)
       return undefined
     } catch (error) {
-      const { kind, message } = failureOf(error)
-      throw new JobError({ kind, message: redact(message) })
+      const failure = failureOf(error)
+      throw new JobError({ ...failure, message: redact(failure.message) })
     } finally {
       reporter.flush()
     }
@@ -64,6 +64,7 @@ async function runConnector(
     name,
     clusterId: clusterId ?? '',
     config: connector.config,
+    referredKeys: task.referredKeys,
     clock,
     logger: reporter.logger(),
     signal: ending.signal,

@@ -1,8 +1,9 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
 import type { Finding } from '../../../notices/notice.ts'
+import { keepAllRecords } from '../../../notices/notice.ts'
 import { cleanupOf, expires } from '../../../tables/cleanup.ts'
-import { howToCompact, NEW_SNAPSHOT, TableReading } from '../../../tables/table-reading.ts'
+import { KEEP_WHOLE, NEW_SNAPSHOT, TableReading } from '../../../tables/table-reading.ts'
 import { quoteName } from '../../engine/quoting.ts'
 import { QueryError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
@@ -73,9 +74,9 @@ export class KeyedTable {
 
   get findings(): Finding[] {
     const { topic } = this.table
-    const lost = this.#reading.findings('Reset the query')
-    const text = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. Run "${howToCompact(topic)}"`
-    const [remedy, until] = [[howToCompact(topic)], 'the query starts on a compacted topic']
+    const lost = this.#reading.findings()
+    const text = `retention will remove rows of the table in ${topic} that do not change, and the query cannot start again without them. ${KEEP_WHOLE}`
+    const [remedy, until] = [[keepAllRecords(topic)], 'the query starts on a topic that keeps them']
     const willExpire: Finding = {
       kind: 'advice',
       subject: topic,
@@ -179,9 +180,7 @@ export class KeyedTable {
     const [partition, startOffset] = gap
     const reason = `the look-up needs ${partitionKey({ topic, partition })} from offset ${needed[partition]}, but retention has removed all before ${startOffset}`
     const otherwise = "Or SET 'ottla.fail-on-data-loss' = 'false' to go on without those rows"
-    throw new QueryError(
-      `${reason}. Run "${howToCompact(topic)}", and ${NEW_SNAPSHOT}. ${otherwise}`,
-    )
+    throw new QueryError(`${reason}. ${NEW_SNAPSHOT}. ${otherwise}`)
   }
 
   /** Prepares to read a topic from its start, which may be one that was created again. */

@@ -1,10 +1,11 @@
 import { pushAll } from '../../../../base/push-all.ts'
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../../../client/offsets.ts'
+import { KEEP_LONGER } from '../../../notices/choices.ts'
 import type { Finding } from '../../../notices/notice.ts'
 import { cleanupOf } from '../../../tables/cleanup.ts'
 import { TableReading } from '../../../tables/table-reading.ts'
-import { QueryError } from '../contract.ts'
+import { StateError } from '../contract.ts'
 import type { Source } from '../plan/declare-table.ts'
 import { RECORD } from '../plan/relation.ts'
 import { isTable, OWN_PREFIX, type TopicTable } from '../plan/topic-table.ts'
@@ -62,14 +63,14 @@ export class Stream {
 
   get findings(): Finding[] {
     const { topic: subject } = this.table
-    const findings = this.#reading?.findings('Empty the output, and reset the query') ?? []
+    const findings = this.#reading?.findings() ?? []
     if (this.#lacksKey) {
       const text = `${subject} ${NEEDS_KEY}`
       findings.push({ kind: 'unusable-key', subject, text, isRechecked: true })
     }
     if (this.#hasSkipped && this.#reading === undefined) {
       const text = `records of ${subject} were removed before the query read them. Keep them for longer`
-      findings.push({ kind: 'lost-records', subject, text })
+      findings.push({ kind: 'lost-records', subject, text, choices: [KEEP_LONGER] })
     }
     return [...findings, ...this.parser.findings]
   }
@@ -259,7 +260,7 @@ export class Stream {
   #checkTopic({ topicId }: TopicMetadata): void {
     if (topicId === this.#topicId) return
     const reason = `the topic ${this.table.topic} was deleted and created again`
-    throw new QueryError(`${reason}, so the query cannot go on. Reset it, or give it a new name`)
+    throw new StateError(`${reason}, so the query cannot go on. Reset it, or give it a new name`)
   }
 }
 

@@ -1,6 +1,7 @@
 import { type ExactObject, isExactObject, member } from '../../../../base/json/exact-json.ts'
+import { RESET_QUERY, SNAPSHOT } from '../../../notices/choices.ts'
 import type { Finding } from '../../../notices/notice.ts'
-import { SNAPSHOT_COMMAND, SNAPSHOT_IS_READ } from '../../../tables/table-reading.ts'
+import { SNAPSHOT_IS_READ } from '../../../tables/table-reading.ts'
 import { foldName } from '../../engine/quoting.ts'
 import type { ConnectType } from '../../topics/connect-types.ts'
 import type { Encoding, TopicTable } from '../plan/topic-table.ts'
@@ -76,7 +77,7 @@ export class TopicSchema {
   get findings(): Finding[] {
     const subject = this.#topic
     const [missing, older] = [this.#missing.join(', '), this.#withoutDefault.join(', ')]
-    const bySnapshot = { subject, remedy: [SNAPSHOT_COMMAND], until: SNAPSHOT_IS_READ }
+    const bySnapshot = { subject, choices: [SNAPSHOT, RESET_QUERY], until: SNAPSHOT_IS_READ }
     const findings: Finding[] = []
     if (missing !== '') {
       const text = `${subject}: the schema of its newest record lacks ${missing}, so the query reads NULL. Check the declared names`

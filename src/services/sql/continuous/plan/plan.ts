@@ -106,7 +106,7 @@ const AGGREGATES = String.raw`
     regexp_extract_all(body, '(\w+)"?\(', 1),
     (SELECT list(name) || ['weighted_avg', 'geomean'] FROM functions WHERE type = 'aggregate'))`
 
-const RESET = 'Reset the query to get exact results'
+const RESET = 'Reset the query to get exact results for the records that the topics still have'
 const IN_DOUBLES = `this query began in a release that divided decimals as DOUBLE, and goes on so, which can be a cent off. ${RESET}`
 
 let aggregates: ReadonlySet<string> | undefined

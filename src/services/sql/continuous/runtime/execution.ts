@@ -1,7 +1,7 @@
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
 import { partitionKey } from '../../../../client/topic-partition.ts'
 import type { Finding } from '../../../notices/notice.ts'
-import { QueryError, type QueryStatus, type RunOptions } from '../contract.ts'
+import { type QueryStatus, type RunOptions, StateError } from '../contract.ts'
 import type { Feed } from '../input/feed.ts'
 import { Fetcher, type OnGap, untilEnd } from '../input/fetcher.ts'
 import type { Writer } from '../output/writer.ts'
@@ -168,7 +168,7 @@ export class Execution {
       if (stored.isFinished && windowed.length > 0) {
         const reason = 'the query has read its bounded input and closed all windows'
         if (streams.some(({ table }) => table.end === undefined)) {
-          throw new QueryError(`${reason}, so it cannot go on. Reset it, or give it a new name`)
+          throw new StateError(`${reason}, so it cannot go on. Reset it, or give it a new name`)
         }
       }
     }
@@ -350,6 +350,6 @@ export class Execution {
         ? `the query needs ${name} from offset ${needed}, but retention has removed all before ${startOffset}`
         : `the query is at offset ${needed} of ${name}, but the partition is shorter than that`
     const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on without those records"
-    throw new QueryError(`${reason}. ${advice}, or reset the query`)
+    throw new StateError(`${reason}. ${advice}, or reset the query`)
   }
 }

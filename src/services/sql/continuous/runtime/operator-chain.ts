@@ -161,7 +161,7 @@ export class OperatorChain {
     const key =
       plan.spec.kind === 'upserts'
         ? ''
-        : 'Declare the PRIMARY KEY of the table and reset the query, or '
+        : 'Declare the PRIMARY KEY of the table and reset the query, which forgets its totals, or '
     throw plan.sql.errorAt(
       plan.at,
       `${reason}. ${key}SET 'ottla.fail-on-data-loss' = 'false' to go on`,

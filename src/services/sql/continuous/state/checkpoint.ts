@@ -1,5 +1,5 @@
 import { isObject, parsedJson } from '../../../../base/json/json.ts'
-import { type Counts, QueryError } from '../contract.ts'
+import { type Counts, QueryError, StateError } from '../contract.ts'
 import type { LookupCheckpoint, StreamCheckpoint } from '../input/stream-checkpoint.ts'
 
 /** The version of all records in a state topic. See docs/formats/query-state-format.md. */
@@ -61,7 +61,7 @@ export function decodeCheckpoint(bytes: Buffer, topic: string): Checkpoint {
     Array.isArray(fields[key]),
   )
   if (version !== STATE_VERSION || !hasLists || !isObject(fields['counts'])) {
-    throw new QueryError(`the state in ${topic} is damaged. Reset the query, or give it a new name`)
+    throw new StateError(`the state in ${topic} is damaged. Reset the query, or give it a new name`)
   }
   // Only `encodeCheckpoint` writes this version.
   const checkpoint: Checkpoint = JSON.parse(bytes.toString())
@@ -74,7 +74,7 @@ export function checkLayout(stored: readonly string[], planned: readonly string[
   if (at < 0) return
   const change = `it had ${stored[at] ?? 'nothing'} where it now has ${planned[at] ?? 'nothing'}`
   const advice = 'Undo the change, reset the query, or give it a new name'
-  throw new QueryError(
+  throw new StateError(
     `the script has changed too much for the query to go on: ${change}. ${advice}`,
   )
 }

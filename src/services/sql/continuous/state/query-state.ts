@@ -5,7 +5,7 @@ import type { ReceivedRecord } from '../../../../client/received-records.ts'
 import { MIB } from '../../../../config/keys/row.ts'
 import { type OffsetRange, rangeOf, readState } from '../../../state/read-state.ts'
 import { ensureStateTopic } from '../../../state/topics.ts'
-import { QueryError, resourcesOf } from '../contract.ts'
+import { resourcesOf, StateError } from '../contract.ts'
 import { topicMetadata } from '../input/topic-offsets.ts'
 import { CHECKPOINT_KEY, type Checkpoint, decodeCheckpoint } from './checkpoint.ts'
 
@@ -55,7 +55,7 @@ export class QueryState {
       const lost = checkpoint === undefined ? 'its checkpoint' : 'stored rows and totals'
       this.loss = `${reason}, so the query may have lost ${lost}`
       const advice = "SET 'ottla.fail-on-data-loss' = 'false' to go on, or reset the query"
-      if (failsOnDataLoss) throw new QueryError(`${this.loss}. ${advice}`)
+      if (failsOnDataLoss) throw new StateError(`${this.loss}. ${advice}`)
     }
     return checkpoint
   }

@@ -1,4 +1,4 @@
-import { QueryError } from '../contract.ts'
+import { StateError } from '../contract.ts'
 import type { Store } from './stored-rows.ts'
 
 const RECORD_BYTES = 256 * 1024
@@ -38,7 +38,7 @@ export class StoredLines {
       return undefined
     }
     if (key !== this.#prefix + this.#records++) {
-      throw new QueryError(
+      throw new StateError(
         'a part of the stored state is missing. Reset the query, or give it a new name',
       )
     }

@@ -1,6 +1,6 @@
 // Compares the statements of a script with those that its last checkpoint lists.
 import type { KafkaClient } from '../../../../client/kafka-client.ts'
-import { QueryError } from '../contract.ts'
+import { StateError } from '../contract.ts'
 import { offsetsAt, topicMetadata } from '../input/topic-offsets.ts'
 import type { Plan, StatementPlan } from '../plan/plan.ts'
 import type { Checkpoint, StoredStatement } from './checkpoint.ts'
@@ -14,7 +14,7 @@ export interface Additions {
 
 const ONLY_LATER =
   'this statement is new or changed, and applies only to later records. Earlier rows and totals ' +
-  'stay as they are. Reset the query to apply it to all records'
+  'stay as they are. Reset the query to apply it to all records that the topics still have'
 const TAKEN_AS_RUN =
   'this statement is taken to have run in an earlier release, since its topic has records. If it ' +
   'is new, run it in a script of its own'
@@ -82,7 +82,7 @@ export function checkOwners(
       `from ${inputs} to ${target || 'the screen'}`
     const change = `the statement ${name(statement)} would get the state of the one ${name(owner ?? statement)}`
     const advice = 'Keep their order and their inputs, reset the query, or give it a new name'
-    throw new QueryError(
+    throw new StateError(
       `the script has changed too much for the query to go on: ${change}. ${advice}`,
     )
   }

@@ -180,23 +180,23 @@ it('a missing large value is a harm until a new snapshot, and a delete is none',
     marked(recordAt(offset, event, partition), 'columns', '{"unchanged":["c"]}')
   const snapshot = (starts: number[], partition: number) =>
     marked(recordAt(starts[partition]!, event, partition), 'snapshot', `[${starts}]`)
-  const remediesAfter = async (...records: SinkRecord[]) => {
+  const choicesAfter = async (...records: SinkRecord[]) => {
     await write(records, { 'flush.size': '1' })
-    return connector.status.harms.map(({ remedy }) => remedy[0])
+    return connector.status.harms.map(({ choices }) => choices[0])
   }
   const schema = struct({
     b: optional('int8', { isOptional: false }),
     __deleted: optional('string'),
   })
   const deleted = recordAt(0, { schema, value: [0, 'true'] })
-  expect(await remediesAfter(marked(deleted, 'columns', '{"beforeAbsent":["b"]}'))).toEqual([])
+  expect(await choicesAfter(marked(deleted, 'columns', '{"beforeAbsent":["b"]}'))).toEqual([])
   expect(connector.status.warnings).toEqual([expect.stringContaining('as in a delete')])
-  const remedies = [`psql -d shop -c 'ALTER TABLE "public"."Orders" REPLICA IDENTITY FULL'`]
-  expect(await remediesAfter(update(1))).toEqual(remedies)
-  expect(await remediesAfter(recordAt(2, event))).toEqual(remedies)
-  expect(await remediesAfter(snapshot([3, 1], 0), update(0, 1))).toEqual([])
-  expect(await remediesAfter(recordAt(4, event))).toEqual([])
-  expect(await remediesAfter(snapshot([5, 1], 0), update(6), snapshot([5, 1], 1))).toEqual(remedies)
+  const choices = [expect.stringContaining('REPLICA IDENTITY FULL')]
+  expect(await choicesAfter(update(1))).toEqual(choices)
+  expect(await choicesAfter(recordAt(2, event))).toEqual(choices)
+  expect(await choicesAfter(snapshot([3, 1], 0), update(0, 1))).toEqual([])
+  expect(await choicesAfter(recordAt(4, event))).toEqual([])
+  expect(await choicesAfter(snapshot([5, 1], 0), update(6), snapshot([5, 1], 1))).toEqual(choices)
 })
 
 describe('a column that PostgreSQL has added with a default', () => {

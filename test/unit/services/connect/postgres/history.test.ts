@@ -115,17 +115,16 @@ describe('the history of a table', () => {
   })
 })
 
-it('no remedy deletes a routed topic that other sources may write', () => {
-  const routed = new StaleRows(
-    settings,
-    { ...WITHOUT_TRANSFORMS, destinationsOf: () => ['all'] },
-    () => undefined,
-  )
-  const deleted = [staleRowsOf(settings), routed].map((stale) =>
-    stale.remedyOf([knownAfter(seen('id'))], true).remedy.find((step) => step.includes('delete ')),
-  )
-  expect(deleted).toEqual([
-    expect.stringMatching(/public\.t$/),
-    'ottla topic delete ROUTED_TOPIC_IF_UNSHARED',
-  ])
+it('a snapshot is no remedy where it would repeat events, or delete an archive', () => {
+  const table = { oid: 1, schema: 'public', name: 't', isReadable: true }
+  const deleting = { ...settings, name: 'a', deletesStale: true }
+  const remedyWith = ({ key = ['id'], holdsTable = true, gaps = [] }) => {
+    const topics = { ...WITHOUT_TRANSFORMS, holdsTable: () => holdsTable }
+    const stale = new StaleRows(deleting, topics, () => gaps)
+    Object.assign(stale, { listed: new Map([[1, table]]), keys: new Map([[1, key]]) })
+    return stale.remedyOf([table], 'rows').remedy
+  }
+  expect(remedyWith({})).toEqual(['ottla connector snapshot --wait a public.t'])
+  const unsafe = [{ key: [] }, { holdsTable: false }, { gaps: ['removed p'] }, { gaps: ['meant'] }]
+  expect(unsafe.flatMap(remedyWith)).toEqual([])
 })

@@ -8,4 +8,4 @@ export const WITHOUT_TRANSFORMS = {
 }
 
 export const staleRowsOf = (settings: Settings) =>
-  new StaleRows(settings, WITHOUT_TRANSFORMS, () => undefined)
+  new StaleRows(settings, WITHOUT_TRANSFORMS, () => [])

@@ -168,8 +168,7 @@ describe('a source', () => {
       const status = async () => (await send('retained', [])).reports
       expect(await status()).toContain(
         '"text":"Retention will remove the snapshot in r.a, r.b, r.c and 2 more topics from ' +
-          `${due}Z on. A new reader then gets only a part of the table. For each topic, ` +
-          'run a command like: ottla topic alter r.a -c cleanup.policy=compact (',
+          `${due}Z on. A new reader then gets only a part of the table.`,
       )
       await alter('r.a', { 'cleanup.policy': 'compact' })
       await alter('r.b', { 'retention.ms': '-1', 'retention.bytes': '1000000' })
@@ -301,7 +300,7 @@ describe('a source', () => {
     const reports = await runSource('secretive', {}, async ({ logger, report }) => {
       logger.warn({}, 'logged swordfish')
       const text = 'noticed swordfish'
-      const notice = noticeOf('advice', { subject: text, text, remedy: [text], until: '' })
+      const notice = noticeOf('advice', { subject: text, text, until: '' })
       report({ phase: 'reported swordfish', notices: [notice] })
     }).result
     expect(reports).toContain(`logged ${REFERENCE}`)
@@ -614,7 +613,7 @@ describe('a sink of a table', () => {
     const left = async () => broker.clock.advance('10s').then(() => broker.records('passed'))
     await expect.poll(left).toHaveLength(1)
     await broker.clock.reset()
-    expect(await warningsOf('passed')).toMatch('deleted rows may remain. Empty the copy')
+    expect(await warningsOf('passed')).toMatch('deleted rows may remain')
     await resetOffsets(client, { name: 'passed', type: 'sink' })
     expect(await warningsOf('passed')).toBe('')
   })

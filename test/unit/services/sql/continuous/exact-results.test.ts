@@ -77,7 +77,7 @@ it('a tombstone deletes the rows that its key wrote, in a result and in a look-u
   expect(texts(rows).at(-1)).toBe('+U c,d,f,g')
   expect(texts(await rowsIn(client, 'found'))).toEqual([...'cdf'])
   expect(status.unreadable).toBe(0)
-  expect(status.warning).toMatch(/^retention will remove.*=compact"$/)
+  expect(status.warning).toMatch(/^retention will remove.*of each key$/)
 })
 
 it('keeps no volatile value that the key of the target replaces', async () => {

@@ -134,7 +134,7 @@ describe('a changing query', () => {
     await broker.clock.reset()
     for (const _ of ['at once', 'after a restart']) {
       const { warning = '' } = (await printed(client, STORED_COUNT)).status
-      expect(warning.includes('deleted rows may remain. Empty the output')).toBe(warns)
+      expect(warning.includes('deleted rows may remain')).toBe(warns)
     }
   })
 })
@@ -149,7 +149,7 @@ describe('a look-up', () => {
   it('warns of a topic that is not compacted', async () => {
     const client = await withItems()
     expect((await sell(client, 1)).warning).toMatch(
-      'ottla topic alter items -c cleanup.policy=compact',
+      'retention will remove rows of the table in items',
     )
     await compact(client)
     expect(await sell(client, 1)).toEqual({ name: 'tea', warning: undefined })

@@ -22,8 +22,11 @@ export type GapKind =
   | 'skipped'
   | 'kept'
 
+/** This gap has no notice. It says that the topic may keep deleted rows by a user's choice. */
+export const MEANT = 'meant'
+
 /** A reason why a copy may differ from its table. It may name a partition, column or obstacle. */
-export type Gap = GapKind | `${GapKind} ${string}`
+export type Gap = GapKind | typeof MEANT | `${GapKind} ${string}`
 
 export type Feed = {
   readonly oid: number
@@ -72,7 +75,7 @@ export function partOf(gap: string): string {
 /** Whether a gap may leave rows in the topic under keys that the table does not have. */
 export function leavesRows(gap: string, key: readonly string[]): boolean {
   if (kindOf(gap) === 'renamed') return key.includes(partOf(gap))
-  return !['added', 'attached', 'ambiguous', 'unchanged'].includes(kindOf(gap))
+  return !['added', 'attached', 'ambiguous', 'unchanged', MEANT].includes(kindOf(gap))
 }
 
 export function withGap(feed: Feed, gap: Gap): Feed {

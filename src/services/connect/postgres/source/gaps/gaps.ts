@@ -15,7 +15,7 @@ import type { Obstacle } from '../stale/obstacles.ts'
 import { StaleRows } from '../stale/stale-rows.ts'
 import { findGaps, keyGapsOf, treesOf } from './compare.ts'
 import { type Labels, readEnums, renamedColumnsOf } from './enums.ts'
-import { type Feed, feedOf, type Gap, isFeed, kindOf, leavesRows, partOf, withGap } from './feed.ts'
+import { type Feed, feedOf, type Gap, isFeed, leavesRows, MEANT, withGap } from './feed.ts'
 import { type Route, readRoutes } from './routes.ts'
 import { OF_COMPACTION, warningsOfGaps } from './warnings.ts'
 
@@ -50,10 +50,8 @@ export class Gaps {
 
   constructor(context: GapsContext, stored: readonly HistoryEntry[]) {
     this.#context = context
-    this.stale = new StaleRows(context.settings, context.topics, (oid) => {
-      const gap = this.#feeds.get(oid)?.gaps.findLast((each) => kindOf(each) === 'kept')
-      return gap && partOf(gap)
-    })
+    const gapsOf = (oid: number) => this.#feeds.get(oid)?.gaps ?? []
+    this.stale = new StaleRows(context.settings, context.topics, gapsOf)
     for (const { id, value } of stored) {
       if ('feed' in id && isFeed(value)) this.#feeds.set(value.oid, value)
       else if ('enum' in id && areTexts(value)) this.#enums.set(Number(id['enum']), value)
@@ -126,7 +124,9 @@ export class Gaps {
   /** Notes that this task is about to take a snapshot of all that is not `sent`. */
   async beginSnapshots(sent: Snapshot | undefined): Promise<void> {
     const { settings, topics } = this.#context
-    const retired = [...this.#feeds.values()].filter(({ sentAs }) => sentAs === null && !sent?.rows)
+    const retired = [...this.#feeds.values()].filter(
+      ({ sentAs }) => sentAs === null && !sent?.rows && !sent?.only,
+    )
     const unwritten = await topics.unwritten(retired.map((feed) => topicOf(settings, feed)))
     for (const feed of retired) {
       // No snapshot reads such a table, so its topic keeps the rows.
@@ -135,7 +135,7 @@ export class Gaps {
     }
     const begun = new Set([...(sent?.tables ?? []), sent?.part?.table])
     for (const { oid, sentAs } of this.#feeds.values()) {
-      if (sentAs !== oid || begun.has(oid)) continue
+      if (sentAs !== oid || begun.has(oid) || sent?.only?.includes(oid) === false) continue
       this.#awaited.add(oid)
       this.beginSnapshot(oid)
     }
@@ -143,11 +143,13 @@ export class Gaps {
 
   /** Notes that a snapshot of a table will show it as it is now, or later. */
   beginSnapshot(oid: number): void {
-    const lasting: readonly string[] = this.#ofKeys.get(oid) ?? []
-    this.#update(oid, (feed) => ({
-      ...feed,
-      resending: feed.gaps.filter((gap) => !lasting.includes(gap)),
-    }))
+    const { settings, topics } = this.#context
+    this.#update(oid, (feed) => {
+      // No snapshot brings back the events of an outbox.
+      const lost = topics.holdsTable(topicOf(settings, feed)) ? [] : ['skipped', 'interrupted']
+      const lasting = [...lost, ...(this.#ofKeys.get(oid) ?? [])]
+      return { ...feed, resending: feed.gaps.filter((gap) => !lasting.includes(gap)) }
+    })
   }
 
   /** Notes that this snapshot deletes nothing, so that the stale rows of what it ends stay known. */
@@ -156,7 +158,8 @@ export class Gaps {
       const isCompacted = this.#isCompacted(topicOf(this.#context.settings, feed))
       const counts = (gap: string) =>
         leavesRows(gap, this.stale.keyOf(feed)) && (isCompacted || !OF_COMPACTION.includes(gap))
-      return hasStaleRows || feed.resending.some(counts) ? withGap(feed, `kept ${obstacle}`) : feed
+      const kept = feed.gaps.includes(MEANT) ? withGap(feed, MEANT) : feed
+      return hasStaleRows || feed.resending.some(counts) ? withGap(kept, `kept ${obstacle}`) : kept
     })
   }
 
@@ -204,6 +207,7 @@ export class Gaps {
       trees.map(([table, leaves]) => [table.oid, keyGapsOf(settings, table, leaves)]),
     )
     for (const [oid, gaps] of this.#ofKeys) for (const gap of gaps) add(oid, gap)
+    for (const [table] of trees) if (this.stale.lacksDeletes(table)) add(table.oid, MEANT)
     this.#retire(routes)
     for (const oid of new Set([...this.#enums.keys(), ...enums.keys()])) {
       const labels = enums.get(oid)

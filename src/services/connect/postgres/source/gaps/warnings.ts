@@ -2,16 +2,15 @@ import { groupBy } from '../../../../../base/group-by.ts'
 import type { NoticeKind } from '../../../../notices/kinds.ts'
 import { type Notice, noticeOf } from '../../../../notices/notice.ts'
 import { nameOf } from '../catalog.ts'
-import { fullIdentity, snapshotSteps, sqlStep, UNTIL_SNAPSHOT, updateStep } from '../remedies.ts'
 import type { Settings } from '../settings.ts'
 import { OBSTACLES } from '../stale/obstacles.ts'
-import type { StaleRows } from '../stale/stale-rows.ts'
+import type { Need, StaleRows } from '../stale/stale-rows.ts'
 import { firstOf } from '../tables.ts'
 import { type Feed, type GapKind, kindOf, leavesRows, partOf } from './feed.ts'
 import { isCopied } from './routes.ts'
 
 const MAX_NAMES = 10
-const ANEW = 'empty the copies, and take a new snapshot.'
+const ANEW = 'and fill new copies from a new snapshot.'
 
 const TEXTS: Readonly<Record<GapKind, (names: string, settings: Settings) => string>> = {
   added: (names) =>
@@ -23,13 +22,13 @@ const TEXTS: Readonly<Record<GapKind, (names: string, settings: Settings) => str
     `No event has sent the rows that came with the attached partition ${names}. Take a new snapshot.`,
   removed: (names) =>
     `Copies still have the rows of the partition ${names}, which was detached, dropped or ` +
-    'truncated. Take a new snapshot.',
+    'truncated. Accept that, or delete them with a new snapshot.',
   emptied: (names) =>
     `No event tells that ${names} was unlogged for a time, or was truncated as a whole or ` +
     'partition by partition. Take a new snapshot.',
   renamed: (names) =>
     `A value of an enum was renamed, and older events have its former name in ${names}. Take a ` +
-    'new snapshot. If the column is part of the key, empty the copies first.',
+    'new snapshot. If the column is part of the key, fill new copies from that snapshot.',
   keyless: (names) =>
     `The events of ${names} have no key, so copies cannot follow updates and deletes. Add a ` +
     `primary key or set message.key.columns, ${ANEW}`,
@@ -41,7 +40,7 @@ const TEXTS: Readonly<Record<GapKind, (names: string, settings: Settings) => str
     `columns of the key. Set REPLICA IDENTITY FULL, also on partitions, and take a new snapshot.`,
   shared: (names) =>
     `Compaction keeps only one row of ${names} for each key, and message.key.columns is not ` +
-    'unique there. Add the primary key to it, delete the topic, and take a new snapshot.',
+    `unique there. Add the primary key to it, ${ANEW}`,
   unchanged: (names) =>
     `Updates have left out large values of ${names}, and compaction removes the older events that ` +
     'have them. Set REPLICA IDENTITY FULL, and take a new snapshot.',
@@ -108,33 +107,17 @@ export function warningsOfGaps(
     const subject = firstOf(group.map(({ name }) => name).sort(), MAX_NAMES)
     const reason = Object.entries(OBSTACLES).find(([name]) => gap === `kept ${name}`)?.[1]
     const text = TEXTS[kind](subject, settings) + (reason ? `, as ${reason}.` : '')
-    const hasNewKey = OF_KEY.includes(kind)
-    const withRows = group.filter((one) => hasNewKey || leavesRows(one.gap, stale.keyOf(one.feed)))
-    const { remedy, until } =
-      withRows.length === 0
-        ? { remedy: snapshotSteps(settings), until: UNTIL_SNAPSHOT }
-        : stale.remedyOf(
-            withRows.map(({ feed }) => feed),
-            hasNewKey || kind === 'renamed',
-          )
-    const first = stepsBefore(settings, kind, new Set(group.map(({ feed }) => feed.oid)), feeds)
-    const isMeant = KINDS[kind] === 'stale-rows' && group.every(({ feed }) => stale.areMeant(feed))
-    return noticeOf(isMeant ? 'advice' : KINDS[kind], {
-      subject,
-      text,
-      remedy: [...first, ...remedy],
-      until,
-    })
+    const hasNewKey =
+      kind === 'renamed' && group.some((one) => leavesRows(one.gap, stale.keyOf(one.feed)))
+    const tables = [...new Set(group.map(({ feed }) => feed))]
+    const remedy = stale.remedyOf(tables, hasNewKey ? 'keys' : needOf(kind))
+    const isMeant = KINDS[kind] === 'stale-rows' && tables.every((feed) => stale.areMeant(feed))
+    return noticeOf(isMeant ? 'advice' : KINDS[kind], { subject, text, ...remedy })
   })
 }
 
-/** Returns the commands that remove the cause of a gap in the tables with these OIDs. */
-function stepsBefore(settings: Settings, kind: GapKind, oids: Set<number>, all: readonly Feed[]) {
-  const withPartitions = all.filter(({ sentAs }) => sentAs !== null && oids.has(sentAs))
-  if (kind === 'identity' || kind === 'unchanged')
-    return [sqlStep(settings, withPartitions, fullIdentity)]
-  if (!OF_KEY.includes(kind)) return []
-  const tables = withPartitions.filter(({ oid }) => oids.has(oid)).slice(0, MAX_NAMES)
-  const rules = [...tables.map((table) => `${nameOf(table)}:UNIQUE_COLUMNS`), settings.keyColumns]
-  return [updateStep(settings, `message.key.columns=${rules.filter(Boolean).join(';')}`)]
+function needOf(kind: GapKind): Need {
+  if (OF_KEY.includes(kind)) return 'keys'
+  if (kind === 'identity' || kind === 'unchanged') return 'identity'
+  return KINDS[kind] === 'stale-rows' ? 'deletes' : 'rows'
 }

@@ -113,6 +113,12 @@ export class TableHistory {
     }
   }
 
+  /** Checks the gaps, on which the remedies for altered tables depend too. */
+  async checkGaps(): Promise<void> {
+    await this.gaps.check()
+    for (const table of this.#tables.values()) this.#set(table)
+  }
+
   /** Compares these tables in the catalog with what is remembered of them. */
   async check(oids: readonly number[]): Promise<void> {
     const { settings, topics } = this.#context
@@ -174,7 +180,7 @@ export class TableHistory {
       this.#progress.log(`Deleted rows of ${nameOf(listed)} may remain, as ${OBSTACLES[obstacle]}.`)
     }
     const hasStaleRows = table.resending.some((doubt) => this.#leavesRows(table, doubt))
-    this.gaps.keepStale(listed.oid, obstacle, hasStaleRows)
+    this.gaps.keepStale(listed.oid, obstacle, hasStaleRows || obstacle === 'moved')
   }
 
   /** Notes that the next batch has the last row of that snapshot. */

@@ -1,10 +1,9 @@
 import type { NoticeKind } from '../../../../notices/kinds.ts'
-import { type Notice, noticeOf } from '../../../../notices/notice.ts'
+import { type Notice, noticeOf, type Parts } from '../../../../notices/notice.ts'
 import { nameOf, namesOfColumn } from '../catalog.ts'
 import { isSkippedTruncate, noticeOfLoss } from '../losses.ts'
-import { excluding, snapshotSteps, UNTIL_SNAPSHOT, updateStep } from '../remedies.ts'
 import { captures } from '../settings.ts'
-import type { StaleRows } from '../stale/stale-rows.ts'
+import type { Need, StaleRows } from '../stale/stale-rows.ts'
 import { firstOf } from '../tables.ts'
 import { keyNumbersOf } from './compare.ts'
 import { exposureMessage } from './hidden-columns.ts'
@@ -24,7 +23,7 @@ export function warningsOfHistory(stale: StaleRows, table: KnownTable, sentLsn: 
   const about = (
     kind: NoticeKind,
     columns: readonly KnownColumn[],
-    partsOf: (names: string) => Pick<Notice, 'text' | 'remedy' | 'until'>,
+    partsOf: (names: string) => Omit<Parts, 'subject'>,
   ) => {
     const subject = firstOf(columns.filter(isSent).map(fullNameOf), MAX_COLUMNS)
     return subject === '' ? [] : [noticeOf(kind, { subject, ...partsOf(subject) })]
@@ -34,23 +33,24 @@ export function warningsOfHistory(stale: StaleRows, table: KnownTable, sentLsn: 
   // All columns are in doubt after the table was renamed or replaced, which may keep its key.
   const hasNewKey = hasOldKeys && doubted.length < live.length
   const unsent = live.filter(({ isUnsent, seenLsn }) => isUnsent && seenLsn <= sentLsn)
+  // A snapshot fails the whole task at a column that has lost its mask.
+  const isExposed = live.some(({ hiddenAs }) => hiddenAs !== null)
+  const remedyOf = (need: Need) => ({
+    ...stale.remedyOf([table], need),
+    ...(isExposed && { remedy: [] }),
+  })
   const ofHidden = (column: KnownColumn, old: string) =>
-    about('missing-column', [column], (name) => {
-      const isExcluded = settings.columns.excludes(old)
-      const pair = isExcluded ? excluding(settings, [name]) : `MASK_KEY=OTHER_COLUMNS,${name}`
-      return {
-        text: exposureMessage(settings, old, namesOfColumn(table, { name: column.name! })),
-        remedy: [updateStep(settings, pair)],
-        until: 'the config hides the new name, or no longer has the former one',
-      }
-    })
+    about('missing-column', [column], () => ({
+      text: exposureMessage(settings, old, namesOfColumn(table, { name: column.name! })),
+      choices: ['Taking the former name out of the config sends the column in clear.'],
+      until: 'the config hides the new name, or no longer has the former one',
+    }))
   const ofLoss = (text: string) => {
     const subject = nameOf(table)
     const kind = stale.areMeant(table) ? 'advice' : 'stale-rows'
-    if (isSkippedTruncate(text))
-      return noticeOf(kind, { subject, text, ...stale.remedyOf([table]) })
+    if (isSkippedTruncate(text)) return noticeOf(kind, { subject, text, ...remedyOf('deletes') })
     const column = table.columns.map(fullNameOf).find((name) => text.includes(` ${name} `))
-    return noticeOfLoss(settings, column ?? `${subject}.COLUMN`, text)
+    return noticeOfLoss(settings, subject, column ?? subject, text)
   }
   return [
     ...live.flatMap((column) =>
@@ -59,16 +59,14 @@ export function warningsOfHistory(stale: StaleRows, table: KnownTable, sentLsn: 
     ...about('wrong-values', doubted, (names) => ({
       text:
         `After ALTER TABLE, older rows may have values in ${names} that no event has sent. ` +
-        `Take a new snapshot of the table.${hasOldKeys ? ' Empty its copies first, as they may have rows under former keys.' : ''}`,
-      remedy: snapshotSteps(settings),
-      until: UNTIL_SNAPSHOT,
-      ...(hasOldKeys && stale.remedyOf([table], hasNewKey)),
+        `Take a new snapshot of the table.${hasOldKeys ? ' Its copies may have rows under former keys.' : ''}`,
+      ...remedyOf(hasNewKey ? 'keys' : 'rows'),
     })),
     ...about('missing-column', unsent, (names) => ({
       text:
         `No event has had ${names} yet, so copies lack the default that ALTER TABLE has given ` +
         'the rows. The next insert or update in the table sends it.',
-      remedy: snapshotSteps(settings),
+      ...remedyOf('rows'),
       until: 'an insert, an update or a snapshot has sent a row of the table',
     })),
     ...table.doubts.filter((doubt) => typeof doubt === 'string').map(ofLoss),

@@ -1,9 +1,10 @@
+import { SNAPSHOT } from '../../../../notices/choices.ts'
 import { type Notice, noticeOf } from '../../../../notices/notice.ts'
 import { shortenText } from '../../../plugins/values.ts'
 import type { Connection } from '../../connection.ts'
 import { nameOf } from '../catalog.ts'
 import type { Incremental, RequestedTable } from '../offset.ts'
-import { snapshotSteps, UNTIL_RESTART } from '../remedies.ts'
+import { UNTIL_RESTART } from '../remedies.ts'
 import { captures, type Settings } from '../settings.ts'
 import type { Row, TableContext } from '../table.ts'
 import { type ListedTable, listTables } from '../tables.ts'
@@ -57,7 +58,7 @@ export async function afterSignal(
 /** Returns the notice of a failed signal. Except with no_data, missing rows have their own. */
 export function noticeOfSignal(settings: Settings, subject: string, text: string): Notice {
   const kind = settings.snapshotMode === 'no_data' ? 'missing-rows' : 'advice'
-  return noticeOf(kind, { subject, text, remedy: snapshotSteps(settings), until: UNTIL_RESTART })
+  return noticeOf(kind, { subject, text, choices: [SNAPSHOT], until: UNTIL_RESTART })
 }
 
 function chosenOf(

@@ -11,7 +11,7 @@ export const OBSTACLES: Readonly<Record<Obstacle, string>> = {
   denied: "the connector's owner may not read the topic",
   foreign: 'another producer or connector has written to the topic',
   mixed: 'the topic also has rows of another table',
-  rekeyed:
-    'older records cannot be read back, or their keys are missing or differ in form or partition',
+  rekeyed: 'older records cannot be read back, or their keys are missing or differ in form',
+  moved: 'added partitions have moved its keys. Copies may also lack rows, or have old values',
   cut: 'the topic has lost its start, and with it their keys',
 }

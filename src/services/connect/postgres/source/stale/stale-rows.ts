@@ -1,16 +1,20 @@
-import { type Notice, ottla } from '../../../../notices/notice.ts'
+import { accepting, NEW_TOPICS, SNAPSHOT } from '../../../../notices/choices.ts'
+import { ottla, type Parts } from '../../../../notices/notice.ts'
 import type { SourceTopics } from '../../../plugins/task.ts'
-import { psql } from '../../remedies.ts'
 import { nameOf, type TableName } from '../catalog.ts'
-import { snapshotSteps, UNTIL_SNAPSHOT, updateStep } from '../remedies.ts'
+import { kindOf, MEANT } from '../gaps/feed.ts'
+import { fullIdentitySteps, MAX_TABLES, UNTIL_SNAPSHOT } from '../remedies.ts'
 import { DELETES_STALE, type Settings, topicOf } from '../settings.ts'
 import type { ListedTable } from '../tables.ts'
+import { withPartitions } from '../tables.ts'
 import type { Obstacle } from './obstacles.ts'
 
-type Topics = Pick<SourceTopics, 'holdsTable' | 'isTransformed' | 'destinationsOf'>
+type Topics = Pick<SourceTopics, 'holdsTable' | 'isTransformed'>
 
-/** A remedy names this many topics. The notice then stays for the others. */
-const MAX_TOPICS = 50
+/** What a harm needs: the rows again, also deletes, other keys, or first the full replica identity. */
+export type Need = 'rows' | 'deletes' | 'keys' | 'identity'
+
+const DELETING = `With ${DELETES_STALE}=true, it also deletes from all copies the rows that the table has lost.`
 
 /** Knows what it takes to rid a topic and its copies of stale rows: those that the table has lost. */
 export class StaleRows {
@@ -19,23 +23,23 @@ export class StaleRows {
   listed: ReadonlyMap<number, ListedTable> = new Map()
   keys: ReadonlyMap<number, readonly string[]> = new Map()
   readonly #topics: Topics
-  readonly #lastObstacleOf: (oid: number) => string | undefined
+  readonly #gapsOf: (oid: number) => readonly string[]
 
-  constructor(
-    settings: Settings,
-    topics: Topics,
-    lastObstacleOf: (oid: number) => string | undefined,
-  ) {
+  constructor(settings: Settings, topics: Topics, gapsOf: (oid: number) => readonly string[]) {
     this.settings = settings
     this.#topics = topics
-    this.#lastObstacleOf = lastObstacleOf
+    this.#gapsOf = gapsOf
   }
 
-  /** True if the config asks for a topic that keeps the deleted rows of this table. */
+  /** True if the user has asked for a topic that keeps the deleted rows of this table. */
   areMeant(table: TableName): boolean {
     const { settings } = this
-    if (settings.skipped.has('d') || nameOf(table) === settings.signalTable) return true
+    if (this.lacksDeletes(table) || nameOf(table) === settings.signalTable) return true
     return !this.#topics.holdsTable(topicOf(settings, table))
+  }
+
+  lacksDeletes({ oid }: TableName): boolean {
+    return this.settings.skipped.has('d') || this.listed.get(oid)?.lacksDeletes === true
   }
 
   keyOf({ oid }: TableName): readonly string[] {
@@ -48,58 +52,67 @@ export class StaleRows {
     return this.#topics.isTransformed(topicOf(this.settings, table)) ? 'transformed' : undefined
   }
 
-  remedyOf(all: readonly TableName[], hasNewKey = false): Pick<Notice, 'remedy' | 'until'> {
+  /** The command takes a snapshot of those tables for which that helps, and loses nothing. */
+  remedyOf(all: readonly TableName[], need: Need): Omit<Parts, 'subject' | 'text'> {
     const { settings } = this
-    const tables = all.filter((table) => !this.areMeant(table))
-    if (tables.length === 0) return { remedy: snapshotSteps(settings), until: UNTIL_SNAPSHOT }
-    const topicsWith = (...obstacles: Obstacle[]) => {
-      const names = tables
-        .filter((table) => obstacles.some((one) => one === this.#expected(table, hasNewKey)))
-        .flatMap((table) => this.#topicsToName(table))
-      return [...new Set(names)].slice(0, MAX_TOPICS)
-    }
-    const pairs = settings.deletesStale ? [] : [`${DELETES_STALE}=true`]
-    const snapshot = snapshotSteps(settings, ...pairs)
-    const anew = (...steps: string[]) => [
-      ottla('connector', 'stop', settings.name),
-      ottla('connector', 'stop', 'SINK'),
-      psql('COPY_DATABASE', 'TRUNCATE COPY_TABLE'),
-      ottla('connector', 'offsets', 'SINK', '--reset'),
-      ...steps,
-      ...snapshot,
-      ottla('connector', 'resume', 'SINK'),
+    const namesOf = (tables: readonly TableName[]) => [
+      settings.name,
+      ...new Set(tables.slice(0, MAX_TABLES).map(nameOf)),
     ]
-    const until = 'a full snapshot has deleted the stale rows, or has begun in a new topic'
-    // A topic with the records of others is left as it is.
-    if (topicsWith('foreign').length > 0) {
-      const follow = ottla('connector', 'update', 'SINK', 'topics=NEW_TOPICS')
-      return { remedy: anew(updateStep(settings, 'topic.prefix=NEW_PREFIX'), follow), until }
-    }
-    const grants = topicsWith('denied').map((topic) =>
-      ottla('acl', 'create', '--allow', 'OWNER', '--operation', 'read', '--topic', topic),
+    const helped = all.filter(
+      (one) => need !== 'keys' && (need !== 'deletes' || this.#canDelete(one)),
     )
-    const spoilt = topicsWith('filtered', 'transformed', 'mixed', 'rekeyed', 'cut')
-    const steps = spoilt.length === 0 ? snapshot : anew(ottla('topic', 'delete', ...spoilt))
-    return { remedy: [...grants, ...steps], until }
+    const tables = helped
+      .flatMap(({ oid }) => this.listed.get(oid) ?? [])
+      .filter((one) => this.#isSafe(one))
+      .slice(0, MAX_TABLES)
+    const first =
+      need === 'identity'
+        ? fullIdentitySteps(settings, withPartitions(tables, [...this.listed.values()]))
+        : undefined
+    const hasCommand =
+      tables.length > 0 && first?.length !== 0 && (need !== 'deletes' || settings.deletesStale)
+    return {
+      remedy: hasCommand
+        ? [...(first ?? []), ottla('connector snapshot --wait', ...namesOf(tables))]
+        : [],
+      choices: [
+        ...(helped.length > 0 ? [`${SNAPSHOT} ${DELETING}`] : []),
+        ...(helped.length < all.length ? [NEW_TOPICS] : []),
+        accepting('connector', ...namesOf(all)),
+      ],
+      page: 'docs/guides/postgres-snapshots.md',
+      until: UNTIL_SNAPSHOT,
+    }
   }
 
-  /** Other sources may route to the same topic. Unless a search has ruled that out, the user must. */
-  #topicsToName(table: TableName): string[] {
-    const own = topicOf(this.settings, table)
-    const last = this.#lastObstacleOf(table.oid)
-    const isKnown = last === 'mixed' || last === 'denied'
-    return this.#topics
-      .destinationsOf(own)
-      .map((topic) => (topic === own || isKnown ? topic : 'ROUTED_TOPIC_IF_UNSHARED'))
-  }
-
-  /** Returns the obstacle that the next snapshot will meet, as far as that is known. */
-  #expected(table: TableName, hasNewKey: boolean): string | undefined {
-    const last = this.#lastObstacleOf(table.oid)
-    if (last === 'foreign') return last
+  /** False if a snapshot is known to meet an obstacle that no key or permission removes. */
+  #canDelete(table: TableName): boolean {
     const listed = this.listed.get(table.oid)
-    if (hasNewKey || !listed?.published || this.keys.get(table.oid)?.length === 0) return 'rekeyed'
-    const isOfConfig = last === 'filtered' || last === 'transformed'
-    return this.obstacleOf(listed) ?? (isOfConfig ? undefined : last)
+    const isSpoilt = this.#gapsOf(table.oid).some((gap) =>
+      /^kept (foreign|mixed|rekeyed|moved|cut)/.test(gap),
+    )
+    return (
+      listed !== undefined &&
+      !isSpoilt &&
+      !this.obstacleOf(listed) &&
+      !this.areMeant(table) &&
+      this.keys.get(table.oid)?.length !== 0
+    )
+  }
+
+  #isSafe(table: ListedTable): boolean {
+    const { settings } = this
+    if (settings.snapshotMode === 'no_data' || settings.dropsSlot) return false
+    // A custom SELECT may leave out values, and an unreadable table would fail the whole task.
+    if (settings.overrides.has(nameOf(table)) || !table.isReadable) return false
+    // Without a key, and in an outbox, a row that is sent again is one more.
+    if (this.keyOf(table).length === 0 || !this.#topics.holdsTable(topicOf(settings, table)))
+      return false
+    // Copies may be the only archive of a dropped partition, or of rows that a user has kept.
+    const hasArchive = this.#gapsOf(table.oid).some((gap) =>
+      [MEANT, 'removed'].includes(kindOf(gap)),
+    )
+    return !hasArchive || !settings.deletesStale || this.areMeant(table)
   }
 }
