@@ -8,8 +8,8 @@ export type Work = 'source' | 'sink' | 'query' | 'webhook' | 'mirror'
 export interface Mending {
   /** Runs before the remedy. It removes a cause outside Ottla, such as a receiver that is down. */
   before?(): unknown
-  /** What the user fills in for words in capitals, other than the names of the scene. */
-  readonly words?: Readonly<Record<string, string>>
+  /** The commands for one of the choices of the last notice, which then must print no remedy. */
+  readonly choice?: string
   /** Another kind that the same cause raises. Its remedy is followed next. */
   readonly next?: NoticeKind
   /** Waits until the data is right. */
@@ -24,13 +24,26 @@ export type Harm = readonly [
   cause: (scene: Scene) => Promise<Mending>,
 ]
 
+export const SNAPSHOT = 'ottla connector snapshot $SOURCE public.t --wait'
+export const RESEND = `${SNAPSHOT}; ottla connector restart $SINK`
+export const REFILL = `psql -d $SINK -c 'truncate t'; ${RESEND}`
+
 /** Returns a cause that runs SQL beside an exact copy. In the end, `query` gives the same in both. */
-export function afterSql(statements: string, setup: Setup = {}, query = 'table t') {
+export function afterSql(
+  statements: string,
+  setup: Setup = {},
+  query = 'table t',
+  choice?: string,
+) {
   return async (scene: Scene): Promise<Mending> => {
     await scene.startCopy(setup)
     await scene.sql(statements)
     const requireWrongCopy = async () =>
       notDeepEqual(await scene.sql(query, scene.sink).catch(String), await scene.sql(query))
-    return { before: requireWrongCopy, verify: () => scene.copied(query) }
+    return {
+      ...(choice && { choice }),
+      before: requireWrongCopy,
+      verify: () => scene.copied(query),
+    }
   }
 }

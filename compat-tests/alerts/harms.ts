@@ -1,9 +1,10 @@
-/** Each harm raises its alert. Its printed remedy gives right data, and ends the alert. */
-import { deepEqual, ok } from 'node:assert/strict'
+/** Each harm raises its alert. Its remedy, or a choice, gives right data, and ends the alert. */
+import { deepEqual } from 'node:assert/strict'
 import { KINDS, type NoticeKind } from '../../src/services/notices/kinds.ts'
 import { check } from '../runner/check.ts'
 import type { Postgres } from '../servers/postgres.ts'
-import type { Harm, Mending, Work } from './harm.ts'
+import type { Harm, Work } from './harm.ts'
+import { REFILL } from './harm.ts'
 import { OTHER_HARMS } from './other-harms.ts'
 import { becomes, Scene } from './scene.ts'
 import { LONG_DEFAULT, SINK_HARMS } from './sink-harms.ts'
@@ -56,12 +57,12 @@ export async function checkHarms(server: Postgres, only: RegExp): Promise<void> 
 async function harmAndMend(scene: Scene, [work, kind, , cause]: Harm): Promise<void> {
   const watch = new Watch(scene, work)
   try {
-    const { before, words, next, verify } = await cause(scene)
+    const { before, choice, next, verify } = await cause(scene)
     await watch.fires(kind)
-    await watch.followRemedy(kind, words, before)
+    await watch.followRemedy(kind, next ? undefined : choice, before)
     if (next !== undefined) {
       await watch.fires(next)
-      await watch.followRemedy(next, words)
+      await watch.followRemedy(next, choice)
     }
     await verify()
     await watch.ends()
@@ -77,7 +78,7 @@ async function twoKinds(scene: Scene): Promise<void> {
   await watch.fires('stale-rows')
   await scene.sql(LONG_DEFAULT)
   await watch.fires('stale-rows', 'wrong-values')
-  await watch.followRemedy('stale-rows')
+  await watch.followRemedy('stale-rows', REFILL)
   await scene.copied()
   await watch.ends()
 }
@@ -107,34 +108,18 @@ class Watch {
     await becomes(async () => new Set(await firing()), new Set(kinds))
   }
 
-  async followRemedy(
-    kind: NoticeKind,
-    words?: Mending['words'],
-    before?: () => unknown,
-  ): Promise<void> {
+  async followRemedy(kind: NoticeKind, choice?: string, before?: () => unknown): Promise<void> {
     const scene = this.#scene
-    const paragraph = new RegExp(
-      String.raw`^\w+ \(${kind}\): .*\n  remedy([^]*?)\n  ends when`,
-      'm',
-    )
-    const [, remedy] = paragraph.exec(await this.describe()) ?? []
-    ok(remedy, 'no remedy is printed')
+    const paragraph = new RegExp(String.raw`^\w+ \(${kind}\): .*\n  (remedy|choices) +(.*)`, 'm')
+    const [, label, line] = paragraph.exec(await this.describe()) ?? []
+    deepEqual(label, choice ? 'choices' : 'remedy')
     await before?.()
-    const filled: Mending['words'] = {
-      SOURCE: scene.source,
-      SINK: scene.sink,
-      COPY_DATABASE: scene.sink,
-      COPY_TABLE: 't',
-      FILE: 'query.sql',
-      ...words,
-    }
-    for (const line of remedy.split('\n')) {
-      const command = line.replace(/\b[A-Z_]+\b/g, (word) => filled[word] ?? word)
-      this.followed.push(command)
-      // That remedy starts a worker, which goes on running and needs a free port.
-      if (kind === 'unassigned') scene.start(`${command} --port 0`)
-      else await scene.shell(command)
-    }
+    const names = `NAME=${scene.name} SOURCE=${scene.source} SINK=${scene.sink}`
+    const command = choice ? `${names}; ${choice}` : `${line}\n${line}`
+    this.followed.push(command)
+    // That remedy starts a worker, which goes on running and needs a free port.
+    if (kind === 'unassigned') scene.start(`${line} --port 0`)
+    else await scene.shell(command)
   }
 
   /** Waits until no work of the scene has an alert, so a remedy cannot just move the harm. */

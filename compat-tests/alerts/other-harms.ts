@@ -11,6 +11,7 @@ export const OTHER_HARMS: readonly Harm[] = [
   ['mirror', 'lost-records', 'its source removes records first', trimMirrored],
   ['mirror', 'failed', 'its source deletes the topic', deleteMirrored],
   ['query', 'missing-column', 'a migration drops the column that it sums', dropSummed],
+  ['query', 'missing-rows', 'it begins after retention, which is accepted', beginLate],
   ['query', 'failed', 'its output refuses a record', refuseOutput],
   ['webhook', 'dead-letters', 'its receiver fails', answerWith(500, '--max-attempts 1')],
   ['webhook', 'failed', 'its receiver disables it', answerWith(410, '')],
@@ -60,13 +61,19 @@ async function trimMirrored(scene: Scene): Promise<Mending> {
   cut()
   await atSource(`printf 'b\\nc\\n' | ottla produce ${name}; ottla topic trim ${name} --before 2`)
   await join()
-  return { verify: () => becomes(() => scene.valuesIn(name), ['c']) }
+  return {
+    choice: 'ottla mirror accept $NAME',
+    verify: () => becomes(() => scene.valuesIn(name), ['c']),
+  }
 }
 
 async function deleteMirrored(scene: Scene): Promise<Mending> {
   const { atSource } = await startMirror(scene)
   await atSource(`ottla topic delete ${scene.name}`)
-  return { verify: () => becomes(() => scene.valuesIn(scene.name), ['a']) }
+  return {
+    choice: 'ottla mirror stop $NAME $NAME --force',
+    verify: () => becomes(() => scene.valuesIn(scene.name), ['a']),
+  }
 }
 
 async function dropSummed(scene: Scene): Promise<Mending> {
@@ -86,7 +93,24 @@ async function dropSummed(scene: Scene): Promise<Mending> {
   await summed('n')
   await scene.sql(`alter table t add cents int; update t set cents = 100 * n;
     alter table t drop n; insert into t values (3, 3000)`)
-  return { before: () => scene.writeScript(summing('cents')), verify: () => summed('cents') }
+  return {
+    choice: 'ottla query delete $NAME; ottla query create $NAME -f query.sql',
+    before: () => scene.writeScript(summing('cents')),
+    verify: () => summed('cents'),
+  }
+}
+
+async function beginLate(scene: Scene): Promise<Mending> {
+  const { name, topic } = scene
+  await scene.createTable()
+  await scene.startSource({ 'topic.creation.default.cleanup.policy': undefined })
+  await becomes(async () => (await scene.valuesIn(topic)).length, 2)
+  await scene.shell(`ottla topic trim ${topic} --before 1`)
+  await scene.startQuery(`CREATE TABLE t (id INT PRIMARY KEY NOT ENFORCED)
+    WITH ('topic' = '${topic}', 'format' = 'debezium-json');
+    CREATE TABLE ${name} (id INT PRIMARY KEY NOT ENFORCED); INSERT INTO ${name} SELECT id FROM t`)
+  const verify = () => becomes(() => scene.valuesIn(name), ['{"id":2}'])
+  return { choice: 'ottla query accept $NAME', verify }
 }
 
 async function refuseOutput(scene: Scene): Promise<Mending> {
@@ -115,7 +139,7 @@ function answerWith(status: number, options: string) {
   }
 }
 
-/** Nothing brings the lost record back. The remedy accepts that, and the others arrive. */
+/** Nothing brings the lost record back. The user accepts that, and the others arrive. */
 async function trimUndelivered(scene: Scene): Promise<Mending> {
   const { name } = scene
   await scene.shell(`ottla produce ${name} -v a`)
@@ -123,5 +147,8 @@ async function trimUndelivered(scene: Scene): Promise<Mending> {
   await becomes(() => [...bodies], ['a'])
   await scene.shell(`ottla subscription pause ${name}; printf 'b\\nc\\n' | ottla produce ${name}
     ottla topic trim ${name} --before 2; ottla subscription resume ${name}`)
-  return { words: { TIME: '30d' }, verify: () => becomes(() => [...bodies], ['a', 'c']) }
+  return {
+    choice: 'ottla subscription resume $NAME',
+    verify: () => becomes(() => [...bodies], ['a', 'c']),
+  }
 }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Config } from '../pipeline/site.ts'
-import { afterSql, type Harm, type Mending } from './harm.ts'
+import { afterSql, type Harm, type Mending, REFILL, RESEND, SNAPSHOT } from './harm.ts'
 import { becomes, plainTo, type Scene } from './scene.ts'
 
 export const LONG_DEFAULT = `alter table t add terms text default repeat('x', 2000);
@@ -18,6 +18,12 @@ const WITHOUT_HEADER = {
 }
 
 const NOT_COMPACTED = { 'topic.creation.default.cleanup.policy': undefined }
+
+const FULL = `psql -d $NAME -c 'alter table t replica identity full'`
+const READ_AGAIN =
+  'ottla connector stop $SINK; ottla connector offsets $SINK --reset; ottla connector resume $SINK'
+const KEEP_NULL = `ottla connector update $SOURCE value.converter.replace.null.with.default=false
+  ottla connector update $SINK replace.null.with.default=false; ${SNAPSHOT}`
 
 export const SINK_HARMS: readonly Harm[] = [
   ['sink', 'unassigned', 'its worker is gone', loseWorker],
@@ -41,27 +47,58 @@ export const SINK_HARMS: readonly Harm[] = [
     'sink',
     'stale-rows',
     'it skips a truncate',
-    afterSql('truncate t; insert into t values (3, 30)', {
-      source: { 'skipped.operations': 'none' },
-    }),
+    afterSql(
+      'truncate t; insert into t values (3, 30)',
+      {
+        source: { 'skipped.operations': 'none' },
+      },
+      'table t',
+      REFILL,
+    ),
   ],
-  ['sink', 'wrong-values', 'a default is too long for the header', afterSql(LONG_DEFAULT)],
+  [
+    'sink',
+    'wrong-values',
+    'a default is too long for the header',
+    afterSql(LONG_DEFAULT, {}, 'table t', RESEND),
+  ],
   [
     'sink',
     'wrong-values',
     'an event has a default in place of NULL',
-    afterSql('alter table t alter n set default 7; insert into t values (3, null)', {
-      source: WITHOUT_HEADER,
-    }),
+    afterSql(
+      'alter table t alter n set default 7; insert into t values (3, null)',
+      {
+        source: WITHOUT_HEADER,
+      },
+      'table t',
+      KEEP_NULL,
+    ),
   ],
   [
     'sink',
     'wrong-values',
     'an event has NULL in place of a large array',
-    afterSql('update t set n = 0', { sql: LARGE_VALUES, source: WITHOUT_HEADER }),
+    afterSql(
+      'update t set n = 0',
+      { sql: LARGE_VALUES, source: WITHOUT_HEADER },
+      'table t',
+      `${FULL}; ${RESEND}`,
+    ),
   ],
   ['sink', 'wrong-values', 'Parquet files lack a large value', leaveOutOfFiles],
+  ['sink', 'wrong-values', 'the lack of a large value is accepted', accepted(leaveOutOfFiles)],
+  ['sink', 'missing-rows', 'its late start is accepted', accepted(beginLate)],
 ]
+
+/** The notice must not return with the next task. */
+function accepted(cause: Harm[3]) {
+  return async (scene: Scene): Promise<Mending> => {
+    await cause(scene)
+    const verify = () => scene.shell(`ottla connector restart ${scene.sink}`)
+    return { choice: `ottla connector accept $SINK ${scene.topic}`, verify }
+  }
+}
 
 function produce(scene: Scene, id: number, value: object | null = { id }) {
   const record = JSON.stringify({ key: { id }, value })
@@ -92,6 +129,7 @@ function refuseRow(config: Config) {
     await produce(scene, 2)
     await scene.startSink({ ...plainTo('t', scene.name), ...config })
     return {
+      ...('errors.tolerance' in config && { choice: READ_AGAIN }),
       before: () => scene.sql('alter table t drop constraint small', scene.sink),
       verify: () => holds(scene, 2),
     }
@@ -100,7 +138,10 @@ function refuseRow(config: Config) {
 
 async function awaitTopic(scene: Scene): Promise<Mending> {
   await scene.startSink(plainTo('t', scene.name))
-  return { verify: () => produce(scene, 1).then(() => holds(scene, 1)) }
+  return {
+    choice: 'ottla topic create $NAME',
+    verify: () => produce(scene, 1).then(() => holds(scene, 1)),
+  }
 }
 
 async function beginLate(scene: Scene): Promise<Mending> {
@@ -109,14 +150,17 @@ async function beginLate(scene: Scene): Promise<Mending> {
   await becomes(async () => (await scene.valuesIn(scene.topic)).length, 2)
   await scene.shell(`ottla topic trim ${scene.topic} --before 1`)
   await scene.startSink()
-  return { verify: () => scene.copied() }
+  return { choice: SNAPSHOT, verify: () => scene.copied() }
 }
 
 async function skipTombstone(scene: Scene): Promise<Mending> {
   await Promise.all([produce(scene, 1), produce(scene, 2)])
   await produce(scene, 1, null)
   await scene.startSink({ ...plainTo('t', scene.name), 'delete.enabled': undefined })
-  return { verify: () => holds(scene, 2) }
+  return {
+    choice: `ottla connector update $SINK delete.enabled=true; ${READ_AGAIN}`,
+    verify: () => holds(scene, 2),
+  }
 }
 
 /** The topic gets only the tombstone of a delete, as compaction leaves it. */
@@ -130,7 +174,7 @@ async function loseDelete(scene: Scene): Promise<Mending> {
   await verify()
   await scene.sql('delete from t where id = 1')
   await scene.shell(`echo '{"key": {"id": 1}, "value": null}' | ottla produce ${topic} --json`)
-  return { words: { COPIED_TABLES: name }, verify }
+  return { choice: `psql -d $SINK -c 'truncate ${name}'; ${RESEND}`, verify }
 }
 
 async function leaveOutOfFiles(scene: Scene): Promise<Mending> {
@@ -139,5 +183,8 @@ async function leaveOutOfFiles(scene: Scene): Promise<Mending> {
   await scene.startLake(scene.sink, { topics: scene.topic, 'rotate.schedule.interval.ms': '500' })
   await becomes(async () => (await scene.valuesIn(scene.topic)).length, 2)
   await scene.sql('update t set n = 0')
-  return { verify: () => scene.filed(scene.sink, 't', 'n + array_length(flags, 1)') }
+  return {
+    choice: `${FULL}; ${SNAPSHOT}`,
+    verify: () => scene.filed(scene.sink, 't', 'n + array_length(flags, 1)'),
+  }
 }

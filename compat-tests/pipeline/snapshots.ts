@@ -5,6 +5,7 @@ import { listOffsets, OffsetTime } from '../../src/client/offsets.ts'
 import { deleteRecords } from '../../src/client/records-deletion.ts'
 import { topicExists } from '../../src/client/topic-existence.ts'
 import { cleanupOf } from '../../src/services/tables/cleanup.ts'
+import { SNAPSHOT_HEADER } from '../../src/services/tables/snapshot-header.ts'
 import { check, print } from '../runner/check.ts'
 import { postgresVersion } from '../servers/postgres.ts'
 import { freePort } from '../servers/readiness.ts'
@@ -17,6 +18,10 @@ const TABLE = 'create table t (id int primary key, n int); insert into t values 
 const LOSE_ONE = 'truncate t; insert into t values (1), (2)'
 const TRUNCATED = /was truncated/
 const OVERRIDES = 'snapshot.select.statement.overrides'
+const SNAPSHOT = 'ottla connector snapshot $NAME --wait'
+const updating = (pair: string) => `ottla connector update $NAME ${pair}; ${SNAPSHOT}`
+const publishing = (how: string) =>
+  `psql -d $NAME -c "alter publication dbz_publication ${how}"; ${SNAPSHOT}`
 
 const site = new Site()
 const registryPort = await freePort()
@@ -86,7 +91,7 @@ const REFUSALS: Record<string, Refusal> = {
     before: (source) => source.sql('alter table t alter id type bigint'),
   },
   'after more partitions': {
-    reason: /or partition/,
+    reason: /moved its keys/,
     before: (_, topic) => site.shell(`ottla topic alter ${topic} --partitions 5`),
   },
   'of which the topic has lost the keys': {
@@ -126,19 +131,64 @@ const checks: Record<string, (source: Source) => Promise<void>> = {
     }
   },
 
-  async 'the remedy of a new key makes a copy right'() {
+  async 'after a new key, a new topic makes an emptied copy right'() {
     const shop = new Source(site, 'shop')
     await shop.sql('insert into customers values (7), (8)')
     const { compare } = await copyOf('customers')(site, 'keyed')
     await untilEqual(compare)
     await shop.sql('alter table customers alter id type bigint using id + 1')
-    await shop.mend(/former keys/, {
-      SINK: 'keyed',
-      COPY_DATABASE: 'keyed',
-      COPY_TABLE: 'customers',
-    })
+    await shop.mend(
+      /former keys/,
+      `ottla connector stop shop; ottla connector stop keyed
+      psql -d keyed -c 'truncate customers'; ottla connector offsets keyed --reset
+      ottla topic delete shop.public.customers; ${SNAPSHOT} public.customers; ottla connector resume keyed`,
+    )
     await untilEqual(compare)
     await site.call('connect', 'DELETE', '/connectors/keyed')
+  },
+
+  async 'a snapshot keeps the rows that a publication without deletes has kept'(source) {
+    await source.create(
+      `${TABLE}; create publication dbz_publication for table t with (publish = 'insert, update')`,
+    )
+    await source.sql('delete from t where id = 1')
+    await source.snapshot()
+    deepEqual(await source.count(), { rows: 3, deletes: 0 })
+    await source.sql(`alter publication dbz_publication set (publish = 'insert, update, delete')`)
+    deepEqual((await source.harm(/may be missing/)).remedy, [])
+  },
+
+  async 'a snapshot of all tables goes on after a lost slot or publication'(source) {
+    await source.create(TABLE, {
+      'database.user': site.server.user,
+      'database.password': site.server.password,
+    })
+    const losses = [
+      `select pg_drop_replication_slot('${source.name}')`,
+      'drop publication dbz_publication',
+    ]
+    for (const [at, loss] of losses.entries()) {
+      await source.call('PUT', '/stop')
+      await until(loss, () => source.sql(loss).catch(() => false))
+      await source.sql(`delete from t where id = ${at + 1}`)
+      await source.call('PUT', '/resume')
+      await source.mend(/no longer exists|does not exist/, SNAPSHOT)
+      equal((await source.count()).rows, 2 - at)
+    }
+  },
+
+  async 'a snapshot of one table does not pass for that of a topic with two'(source) {
+    await source.create(`${TABLE}; create table a (id int primary key)`, routed('$1.public.t'))
+    const isMarkedAfter = async (tables: string) => {
+      await site.shell(`ottla connector snapshot ${source.name} ${tables} --wait`)
+      await source.streams()
+      const read = `ottla consume ${source.name}.public.t --from start --exit -o json`
+      return (await site.shell(read)).includes(SNAPSHOT_HEADER)
+    }
+    deepEqual(
+      [await isMarkedAfter('public.t'), await isMarkedAfter('public.t public.a')],
+      [false, true],
+    )
   },
 
   async 'empty tables get their topics, also later ones'(source) {
@@ -191,15 +241,15 @@ for (const [format, config] of Object.entries(FORMATS)) {
 }
 
 for (const [name, { reason, tables = '', config, before }] of Object.entries(REFUSALS)) {
-  checks[`a snapshot deletes no rows ${name}, and the remedy does`] = async (source) => {
+  checks[`a snapshot deletes no rows ${name}, and a new topic has none`] = async (source) => {
     await source.create(`${TABLE}; ${tables}`, config)
     await before?.(source, `${source.name}.public.t`)
     await source.sql(LOSE_ONE)
     await source.snapshot()
-    const { kind, remedy } = await source.harm(reason)
+    const { kind } = await source.harm(reason)
     deepEqual([kind, (await source.count()).deletes], ['stale-rows', 0])
-    const prefix = `${remedy}`.includes('NEW_PREFIX') ? `new_${source.name}` : source.name
-    await source.mend(reason, { NEW_PREFIX: prefix })
+    const prefix = `new_${source.name}`
+    await source.mend(reason, `ottla connector update $NAME topic.prefix=${prefix} --wait`)
     equal((await source.count(`${prefix}.public.t`)).rows, tables.includes('table a') ? 3 : 2)
   }
 }
@@ -218,13 +268,24 @@ const HARMS: Record<string, string> = {
   'generated columns': 'alter table t add twice int generated always as (2 * id) stored',
 }
 
+/** What a user chooses where a notice has no command. */
+const CHOICES: Record<string, string> = {
+  'lacks public.t': publishing('add table t'),
+  'leaves out inserts': publishing(`set (publish = 'insert, update, delete, truncate')`),
+  'have no key': updating('message.key.columns=public.t:id'),
+  'loses its months': updating('interval.handling.mode=string'),
+  'several dimensions': updating('column.exclude.list=public.t.grid'),
+  'no type for it': updating('include.unknown.datatypes=true'),
+  'generated columns': updating('column.exclude.list=public.t.twice'),
+}
+
 for (const [words, statements] of Object.entries(HARMS)) {
-  checks[`the remedy ends the notice "${words}"`] = async (source) => {
+  checks[`the remedy or a choice ends the notice "${words}"`] = async (source) => {
     await source.create(`${TABLE}; create publication dbz_publication for table t`, {
       'table.include.list': 'public.t',
     })
     await source.sql(statements)
-    await source.mend(new RegExp(words), { UNIQUE_COLUMNS: 'id' })
+    await source.mend(new RegExp(words), CHOICES[words])
     equal((await source.count()).rows, 3)
   }
 }

@@ -85,12 +85,11 @@ export class Source {
     await this.streams()
   }
 
-  /** Runs the remedy of a notice, and waits until no harm is left. `words` fill in its capitals. */
-  async mend(pattern: RegExp, words: Config = {}): Promise<void> {
-    for (const step of (await this.harm(pattern)).remedy) {
-      const command = step.replace(/[A-Z_]{4,}/g, (word) => words[word] ?? word)
-      if (!/SINK|COPY_/.test(command)) await this.#site.shell(command)
-    }
+  /** Runs the remedy of a notice, or `choice` for one without any, and waits until no harm is left. */
+  async mend(pattern: RegExp, choice?: string): Promise<void> {
+    const { remedy } = await this.harm(pattern)
+    deepEqual(remedy.length, choice ? 0 : 1)
+    await this.#site.shell(`set -e; NAME=${this.name}; ${choice ?? remedy[0]}`)
     await this.streams()
     await untilEqual(async () => [await this.harms(), []])
   }

@@ -38,7 +38,7 @@ const UNSENT = /^No snapshot has sent the rows/
 const LOST_DEFAULT = /from before the column/
 /** These warn of what will happen or of files that are written, and excuse no wrong result. */
 const HARMLESS =
-  /^retention will remove rows .*=compact"$|which older rows in the files lack|as in a delete/
+  /^retention will remove rows .*of each key$|which older rows in the files lack|as in a delete/
 
 /** Each look costs the services several requests, so it is not repeated at once. */
 const until = <T>(what: string, probe: () => Promise<T>) => poll(what, probe, timeoutMs, 200)
@@ -296,8 +296,8 @@ export class Year {
 
   async #takeSnapshot(cause: string): Promise<void> {
     match(cause, /snapshot/)
-    for (const [command] of cause.matchAll(/ottla topic alter [^"]+(?=")/g))
-      await this.#site.shell(command)
+    for (const [topic] of cause.matchAll(/(?<=records of |look-up needs )shop\.public\.\w+/g))
+      await this.#site.shell(`ottla topic alter ${topic} -c cleanup.policy=compact`)
     await this.#site.shell('ottla connector snapshot shop')
     this.#unsent.clear()
   }

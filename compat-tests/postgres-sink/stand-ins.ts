@@ -69,16 +69,6 @@ export const standInChecks: Checks = {
     )
   },
 
-  async 'the remedy for a stored default has the key of the converter'(scene) {
-    const avro = {
-      'value.converter': 'AvroConverter',
-      'value.converter.schema.registry.url': 'http://127.0.0.1:1',
-    }
-    const sink = await scene.sink({ ...CONFIG, ...avro })
-    await sink.put(event('c', [ID, STOCK], { id: 1, stock: 7 }))
-    match(JSON.stringify(sink.progress), /SOURCE value.converter.ignore.default.for.nullables=true/)
-  },
-
   async 'no value is a stand-in if the user says that null is kept'(scene) {
     const sink = await scene.sink({ ...CONFIG, 'replace.null.with.default': 'false' })
     await sink.put(event('c', [ID, MADE, STOCK], { id: 1, made: 0, stock: 7 }))

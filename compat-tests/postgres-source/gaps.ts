@@ -1,5 +1,6 @@
 /** A clean status means that the events of each table add up to its rows. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { NEW_TOPICS } from '../../src/services/notices/choices.ts'
 import { until, within } from '../servers/until.ts'
 import { GAP_CASES, type GapCase } from './gap-cases.ts'
 import type { Checks, Event, Pipeline } from './harness.ts'
@@ -24,11 +25,13 @@ async function untilChecked(pipeline: Pipeline): Promise<void> {
   await pipeline.catchUp()
 }
 
-/** Takes a snapshot, after deleting the topics that a remedy names. */
+/** Takes a snapshot, after deleting the topics for which a notice offers only new ones. */
 async function snapshotAnew(pipeline: Pipeline): Promise<void> {
   await pipeline.stop()
-  const remedy = pipeline.notices.flatMap(({ remedy }) => remedy)
-  const deleted = remedy.flatMap((step) => (step.includes('topic delete') ? step.split(' ') : []))
+  const deleted = pipeline.notices
+    .filter(({ choices }) => choices.includes(NEW_TOPICS))
+    .flatMap(({ choices }) => choices.at(-1)!.split(' '))
+    .map((table) => `${pipeline.name}.${table}`)
   const all = pipeline.events.splice(0)
   pipeline.events.push(...all.filter(({ record }) => !deleted.includes(record.topic)))
   pipeline.offset = undefined
@@ -37,7 +40,7 @@ async function snapshotAnew(pipeline: Pipeline): Promise<void> {
 
 /** Leaves out the warnings that the catalog gives for as long as their cause is there. */
 const ofGaps = ({ progress }: Pipeline) =>
-  (progress.warnings ?? []).filter((text) => /snapshot\.$|copies first\.$/.test(text))
+  (progress.warnings ?? []).filter((text) => /snapshot\.$/.test(text))
 
 async function play(pipeline: Pipeline, given: GapCase, isRunning: boolean): Promise<void> {
   const named: GapCase = JSON.parse(JSON.stringify(given).replaceAll('PUB', pipeline.name))
@@ -52,6 +55,8 @@ async function play(pipeline: Pipeline, given: GapCase, isRunning: boolean): Pro
     await resume(pipeline)
     await warning(pipeline, given.warning)
     await snapshotAnew(pipeline)
+    // Behind a row filter, a snapshot sends the missing rows, and the stale ones need a new topic.
+    if (storedGaps(pipeline).includes('kept filtered')) await snapshotAnew(pipeline)
   } else deepEqual(pipeline.logged, [])
   deepEqual([ofGaps(pipeline), storedGaps(pipeline)], [[], []])
 }

@@ -56,6 +56,7 @@ function topicsOf(events: readonly Event[]): SourceTopics {
   return {
     ...WITHOUT_TRANSFORMS,
     hasKeySchemas: true,
+    holdsTable: (topic) => !topic.endsWith('.outbox'),
     unwritten: async (topics) => new Set(topics.filter((topic) => eventsOf(topic).length === 0)),
     async *staleKeys({ topic, keys }) {
       const last = new Map(eventsOf(topic).map((event) => [`${event.record.key.value}`, event]))

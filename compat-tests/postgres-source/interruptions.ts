@@ -1,5 +1,9 @@
 /** Each change exactly once, wherever a task ends. */
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
+import {
+  tableNameOf,
+  withSnapshot,
+} from '../../src/services/connect/postgres/source/stored-changes.ts'
 import { until } from '../servers/until.ts'
 import type { Checks, Event, Fields, Pipeline } from './harness.ts'
 
@@ -197,7 +201,7 @@ export const interruptionChecks: Checks = {
     await assertEqualToTable(pipeline, 'numbered')
   },
 
-  async 'the snapshot after a reset sends the deletes of the slot, also if interrupted'(pipeline) {
+  async 'the snapshot after a reset sends the changes of the slot, also if interrupted'(pipeline) {
     await interruptedInNumbered(pipeline)
     await pipeline.start()
     await pipeline.catchUp()
@@ -215,8 +219,59 @@ export const interruptionChecks: Checks = {
     await pipeline.restart()
     await pipeline.catchUp()
     const changes = pipeline.summary().filter((event) => !event.startsWith('r'))
-    deepEqual(changes, ['d 2', 'd 4', 'd 20000', 'd 19998', 'c 1'])
+    deepEqual(changes, ['d 2', 'd 4', 'c 5', 'u 6', 'c 7', 'd 20000', 'd 19998', 'c 1'])
     equal(pipeline.events.length - changes.length, 9998)
+  },
+
+  async 'an interrupted first snapshot loses no event of an outbox'(pipeline) {
+    await pipeline.sql('create table outbox (id int primary key)')
+    await interruptedInNumbered(pipeline)
+    await pipeline.sql('insert into outbox values (1); delete from outbox')
+    await pipeline.start()
+    await pipeline.catchUp()
+    deepEqual(
+      pipeline.summary().filter((event) => !event.startsWith('r')),
+      ['c 1', 'd 1'],
+    )
+  },
+
+  async 'an interrupted snapshot of two tables has each change, and leaves the others'(pipeline) {
+    await pipeline.sql(LARGE_TABLES)
+    await pipeline.start()
+    await pipeline.catchUp()
+    const first = pipeline.events.length
+    const waiting = ['public.numbered', 'public.small']
+    let round = 0
+    do {
+      await pipeline.stop()
+      await pipeline.sql(writes(++round))
+      const name = waiting.shift()
+      if (name !== undefined) {
+        const { partition, offset } = pipeline.offset!
+        const tables = [...pipeline.history.values()].filter((one) => tableNameOf(one) === name)
+        pipeline.offset = { partition, offset: withSnapshot(offset, tables)! }
+      }
+      await pipeline.start()
+      await stepFor(pipeline, 4000)
+    } while (pipeline.offset?.offset['snapshot'])
+    ok(round >= 3, `${round} rounds`)
+    await pipeline.catchUp()
+    const later = pipeline.events.splice(first)
+    const rows = later.filter(({ op }) => op === 'r')
+    deepEqual(new Set(rows.map(({ table }) => table)), new Set(['numbered', 'small']))
+    const copy = new Map(
+      later
+        .filter(({ table }) => table === 'numbered')
+        .map(({ key, after }) => [key?.['id'], after]),
+    )
+    deepEqual(
+      [...copy.values()].filter(Boolean).map(textOf).sort(),
+      (await pipeline.sql('table numbered')).map(textOf).sort(),
+    )
+    pipeline.events.push(...later.filter(({ op }) => op !== 'r'))
+    for (const table of ['numbered', 'named', 'keyless', 'appended', 'small']) {
+      await assertEqualToTable(pipeline, table)
+    }
   },
 
   async 'a snapshot goes on after a new column, but not after a new type of its key'(pipeline) {

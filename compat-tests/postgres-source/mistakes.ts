@@ -57,7 +57,7 @@ export const mistakeChecks: Checks = {
       'database.password': 'p',
       'column.exclude.list': '.*secret',
     }
-    await fails(pipeline.start(), /ALTER ROLE … REPLICATION/)
+    await fails(pipeline.start(), /the attribute REPLICATION/)
     await pipeline.sql('alter role reader replication')
     await fails(pipeline.start(), /cannot read all rows of public.marks, public.t\. Grant/)
     await pipeline.sql('grant select on marks to reader; grant select (id) on t to reader')
@@ -101,7 +101,7 @@ export const mistakeChecks: Checks = {
     pipeline.offset = undefined
     await pipeline.start()
     await pipeline.catchUp()
-    deepEqual(pipeline.summary(), ['r 1', 'r 1', 'r 2', 'r 3'])
+    deepEqual(pipeline.summary(), ['r 1', 'c 3', 'r 1', 'r 2', 'r 3'])
   },
 
   async 'the slot of another connector is left alone'(pipeline) {
@@ -135,9 +135,9 @@ export const mistakeChecks: Checks = {
   async 'a publication that lacks a table is refused or extended, as the mode says'(pipeline) {
     await pipeline.sql('create table t (id int primary key); create table u (id int primary key)')
     pipeline.config = { 'table.include.list': 'public.marks,public.t,orders' }
-    await fails(pipeline.start({ 'publication.autocreate.mode': 'disabled' }), /CREATE PUBLICATION/)
+    await fails(pipeline.start({ 'publication.autocreate.mode': 'disabled' }), /Create it for/)
     await pipeline.sql(`create publication ${pipeline.name} for table marks`)
-    await fails(pipeline.start(), /lacks public.t\. Use ALTER PUBLICATION/)
+    await fails(pipeline.start(), /lacks public.t\. Add them to it/)
     await pipeline.start({ 'publication.autocreate.mode': 'filtered' })
     await pipeline.catchUp()
     await pipeline.sql('insert into t values (1); insert into u values (2)')
