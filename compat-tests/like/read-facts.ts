@@ -55,7 +55,8 @@ export async function readFacts(broker: BrokerConnection): Promise<string[]> {
   ] as const) {
     for (const [name, row] of rows) {
       if (lines.some((line) => line.startsWith(`${kind} ${name} `))) continue
-      const value = formatValue(row, row.default) ?? ''
+      const value =
+        formatValue(row, row.default) ?? (name === 'internal.segment.bytes' ? '1024' : '')
       if ((await refusalOf(broker, RESOURCES[kind], name, value)) !== undefined) continue
       lines.push(`${kind} ${name} ${JSON.stringify([row.type, null, { hidden: true }])}`)
     }

@@ -236,11 +236,11 @@ export class BrokerConfig {
    * a dynamic change.
    */
   topicConfig(overrides: Overrides = NO_OVERRIDES): TopicConfig {
-    this.#topics ??= new EffectiveConfigs(
-      topicKeyRows,
-      this.#inherited,
-      departs(this, 'no common timestamp limit') ? undefined : withCommonTimestampLimit,
-    )
+    this.#topics ??= new EffectiveConfigs(topicKeyRows, this.#inherited, (given) => {
+      const segmentBytes = given['internal.segment.bytes']
+      const config = segmentBytes === null ? given : { ...given, 'segment.bytes': segmentBytes }
+      return departs(this, 'no common timestamp limit') ? config : withCommonTimestampLimit(config)
+    })
     return this.#topics.with(overrides)
   }
 

@@ -22,7 +22,7 @@ import type { BrokerKeyRow, KeyRow, Value, ValueOf } from './keys/row.ts'
 import { secretKeys } from './keys/secrets.ts'
 import { securityKeys } from './keys/security.ts'
 import { sqlKeys } from './keys/sql.ts'
-import { testingKeys } from './keys/testing.ts'
+import { testingKeys, testingTopicKeys } from './keys/testing.ts'
 import { webhookKeys } from './keys/webhooks.ts'
 
 /** All keys of the broker, grouped by the part of the broker that they configure. */
@@ -79,7 +79,7 @@ type BrokerRows = typeof brokerOnlyKeys &
   typeof pubsubKeys &
   typeof testingKeys &
   typeof mqttKeys
-type TopicOnlyRows = typeof topicOnlyKeys & typeof produceCheckKeys
+type TopicOnlyRows = typeof topicOnlyKeys & typeof produceCheckKeys & typeof testingTopicKeys
 type GroupOnlyRows = typeof groupOnlyKeys
 
 export type BrokerKey = keyof BrokerRows
@@ -131,6 +131,7 @@ export const topicKeyRows: ReadonlyMap<string, OverridingRow> = new Map<string, 
   ...rowsOfBroker(({ topicKey }) => topicKey),
   ...Object.entries(topicOnlyKeys),
   ...Object.entries(produceCheckKeys),
+  ...Object.entries(testingTopicKeys),
 ])
 
 export const groupKeyRows: ReadonlyMap<string, OverridingRow> = new Map<string, OverridingRow>([

@@ -2,7 +2,7 @@ import { didYouMean } from '../../base/nearest.ts'
 import { CHAOS_KINDS } from '../chaos-kinds.ts'
 import { CHECK_KINDS } from '../check-kinds.ts'
 import { RELEASES } from '../like/releases.ts'
-import type { BrokerKeyRows } from './row.ts'
+import type { BrokerKeyRows, KeyRow } from './row.ts'
 
 /** Returns why a list of KIND or KIND:NAME is refused, if it is. */
 function allowanceProblem(list: string): string | undefined {
@@ -101,3 +101,13 @@ export const testingKeys = {
     doc: 'Whether the report ends with the least ACLs that the clients needed, like `--check-acls`.',
   },
 } as const satisfies BrokerKeyRows
+
+export const testingTopicKeys = {
+  'internal.segment.bytes': {
+    type: 'int',
+    default: null,
+    min: 14,
+    listedIfSet: true,
+    doc: 'Replaces segment.bytes. Tests use it for small segments, which Kafka 4.1 and later refuse in segment.bytes.',
+  },
+} as const satisfies Record<string, KeyRow>

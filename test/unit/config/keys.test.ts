@@ -118,6 +118,7 @@ const KAFKA_TOPIC_KEYS: [name: string, type: KeyRow['type'], value: string, syno
   ['flush.ms', 'long', MAX_LONG, 'log.flush.interval.ms log.flush.scheduler.interval.ms'],
   ['follower.replication.throttled.replicas', 'list', '', ''],
   ['index.interval.bytes', 'int', '4096', 'log.index.interval.bytes'],
+  ['internal.segment.bytes', 'int', '', ''],
   ['leader.replication.throttled.replicas', 'list', '', ''],
   ['local.retention.bytes', 'long', '-2', 'log.local.retention.bytes'],
   ['local.retention.ms', 'long', '-2', 'log.local.retention.ms'],

@@ -182,6 +182,7 @@ export const APIS_AND_RESOURCES: string = `
 * topic flush.ms ["long","9223372036854775807",{"min":0}]
 * topic follower.replication.throttled.replicas ["list",""]
 * topic index.interval.bytes ["int","4096",{"min":0}]
+4.4 topic internal.segment.bytes ["int",null,{"hidden":true}]
 * topic leader.replication.throttled.replicas ["list",""]
 * topic local.retention.bytes ["long","-2",{"min":-2}]
 * topic local.retention.ms ["long","-2",{"min":-2}]
