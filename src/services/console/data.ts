@@ -65,6 +65,8 @@ export interface TrafficData {
   readonly alerts: readonly AlertData[]
   /** Groups that may be stuck, which the console cannot tell, or not yet. */
   readonly doubts: readonly AlertData[]
+  /** Groups without an offset behind old records, where healthy ones begin too. */
+  readonly unknownLags: readonly AlertData[]
   /** False if the latest figures lack partitions or groups. */
   readonly isWhole: boolean
 }

@@ -44,7 +44,7 @@ export function trafficOf(
   const rates = (countOf: Figure) => points((each) => (countOf(each) * 1_000) / each.spanMs)
   const seen = waits.filter(({ groupId, topic }) => seesGroup(groupId) && seesTopic(topic))
   const stuck = waitAlerts(seen, 'stuck')
-  const doubts = (['early', 'stopped', 'unknown'] as const).flatMap((it) => waitAlerts(seen, it))
+  const doubts = (['early', 'stopped'] as const).flatMap((it) => waitAlerts(seen, it))
   // A group gets one warning, if possible one that names its partitions.
   const named = new Map([...doubts, ...stuck].map((each) => [each.subject, each]))
   const growing = stoppedGroups(samples).map((each) => named.get(each.subject) ?? each)
@@ -68,6 +68,7 @@ export function trafficOf(
       doubts.filter((each) => !warnings.has(each)),
       'groups',
     ),
+    unknownLags: waitAlerts(seen, 'unknown').slice(0, TOP_ROWS),
     isWhole: !gap,
   }
 }

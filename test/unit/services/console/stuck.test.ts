@@ -152,12 +152,15 @@ describe('the overview', () => {
     expect(await pass(80)).toMatch(/^is stuck in t-1:/)
   })
 
-  it('has only a doubt about records older than the group, unless it crashes', async () => {
+  it('asks for no attention to records older than the group, unless it crashes', async () => {
     const { join, write, pass, traffic } = await scene()
     await write(0, 1, LONG_AGO)
     let member = await join()
     expect(await pass(90)).toBe('')
-    expect(traffic().doubts).toMatchObject([{ text: expect.stringMatching(/no offset in t-0/) }])
+    expect(traffic().doubts).toEqual([])
+    expect(traffic().unknownLags).toMatchObject([
+      { text: expect.stringMatching(/no offset in t-0/) },
+    ])
     for (const expected of [/^$/, /^$/, /^is stuck in t-0:/]) {
       await member.leave()
       member = await join()

@@ -20,7 +20,7 @@ export function Page() {
   const waiting = isWhole ? 'Measuring …' : 'Not known.'
   const isKnown = problem === undefined && !sources.includes(undefined)
   const { brokers, missingBrokers = 0, topics, partitions } = cluster.data ?? {}
-  const { written = [], committed = [], lag = [] } = traffic.data ?? {}
+  const { written = [], committed = [], lag = [], unknownLags = [] } = traffic.data ?? {}
   return (
     <div class="overview">
       <Heading title="Overview" />
@@ -79,6 +79,12 @@ export function Page() {
         The charts cover the whole cluster, without internal topics. They reach back up to an hour.
         A record counts as consumed when a group commits it.
       </p>
+      {unknownLags.length > 0 && (
+        <>
+          <h2>Lag not known</h2>
+          <ul class="alerts">{unknownLags.map((each) => line(each, 'no offset'))}</ul>
+        </>
+      )}
     </div>
   )
 }
