@@ -411,7 +411,7 @@ function lossyIn(tree: unknown): object[] {
     return (
       fieldOf(node, 'type') === 'ArithmeticExpression' ||
       fieldOf(node, 'parameter') === 'RANDOM' ||
-      /^(UseAlternative|Length|Substring|Pattern\w+)$/.test(operation)
+      /^(UseAlternative|Length|Substring|Indirection|Pattern\w+)$/.test(operation)
     )
   })
 }
