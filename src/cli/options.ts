@@ -25,6 +25,7 @@ export const statusOptions: OptionTable = {
 export const stopOptions: OptionTable = {
   all: { doc: 'end what you have started with --detach in any folder' },
   'data-dir': { argument: 'DIR', doc: 'end only what has its data here' },
+  timeout: { argument: 'SECONDS', doc: 'how long a program may take to end (default: 10)' },
 }
 
 /** Returns the options that `ottla serve` lacks, or describes otherwise. */

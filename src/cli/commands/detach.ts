@@ -13,7 +13,8 @@ import { statusOf, statusText } from './instances/health.ts'
 import { howToEnd } from './instances/holder.ts'
 import { DETACHED_FOLDER, orNothing, removeInstance, reread } from './instances/instance-file.ts'
 import { becomeDetached } from './instances/own-instance.ts'
-import { type Reservation, reserve } from './instances/reserve.ts'
+import { programVariables } from './instances/program-variables.ts'
+import { type Hashes, type Reservation, reserve } from './instances/reserve.ts'
 import { printPage } from './print-page.ts'
 import { ReadyFile } from './ready-file.ts'
 
@@ -27,7 +28,11 @@ export async function detach(flags: StartFlags, program?: Program): Promise<void
   const reserved = process.send && process.env[VARIABLE]
   delete process.env[VARIABLE]
   if (reserved) return becomeDetached(JSON.parse(reserved))
-  process.exitCode = await startOnce(flags, fingerprintOf(flags, program))
+  const variablesHash = program && hashOf(programVariables(process.env, flags.addressNames))
+  process.exitCode = await startOnce(flags, {
+    fingerprint: fingerprintOf(flags, program),
+    variablesHash,
+  })
   await new Promise((written) => process.stderr.write('', () => process.stdout.write('', written)))
   process.exit()
 }
@@ -37,8 +42,11 @@ function fingerprintOf(flags: StartFlags, program: Program | undefined): string 
   const { configFiles, composeFiles, envFiles, initFile } = flags
   const files = [...configFiles, ...composeFiles, ...envFiles, initFile].map(textIn)
   const variables = Object.entries(process.env).filter(([name]) => SETTING.test(name))
-  const all = JSON.stringify([flags, program, files, variables.sort()])
-  return createHash('sha256').update(all).digest('hex')
+  return hashOf([flags, program, files, variables.sort()])
+}
+
+function hashOf(value: unknown): string {
+  return createHash('sha256').update(JSON.stringify(value)).digest('hex')
 }
 
 /** Reads only a regular file, since a pipe can be read only once. */
@@ -47,9 +55,9 @@ function textIn(path = ''): string | undefined {
 }
 
 /** Starts the process, unless the same start has been made. Resolves to the exit code. */
-async function startOnce(flags: StartFlags, fingerprint: string): Promise<number> {
+async function startOnce(flags: StartFlags, hashes: Hashes): Promise<number> {
   for (let hasWaited = false; ; hasWaited = true) {
-    const found = await reserve(flags, fingerprint).catch((error: unknown) => {
+    const found = await reserve(flags, hashes).catch((error: unknown) => {
       throw new UsageError(`--detach needs to write in ${DETACHED_FOLDER}: ${errorText(error)}`)
     })
     if ('reserved' in found) return startDetached(flags, found)
@@ -86,8 +94,9 @@ async function startDetached(
   clearInterval(timer)
   relay()
   if (typeof ready === 'string') {
-    for (const { command, pid } of others) {
-      complain(`an ${command} with other options runs in this folder too, as process ${pid}`)
+    for (const { command, pid, fingerprint } of others) {
+      const what = fingerprint === reserved.fingerprint ? 'variables' : 'options'
+      complain(`an ${command} with other ${what} runs in this folder too, as process ${pid}`)
     }
     process.stdout.write(`${ready}ottla stop ends it; its log is ${logFile}\n`)
     return 0

@@ -47,12 +47,18 @@ export async function run(flags: StartFlags, program: Program): Promise<void> {
   const refusals = clusters.all.map(({ nodes }) => watchRefusals(nodes))
   const facts = clientFacts(first.here.view.running[0]!.config)
   const given: Variables = {
-    ...(first.adminUrl === undefined ? {} : { OTTLA_ADMIN_URL: first.adminUrl }),
+    // An inherited address would let the tests reset another broker.
+    OTTLA_ADMIN_URL: first.adminUrl,
     ...(isControlled(flags) && { [CONTROL_VARIABLE]: await controlOf(first) }),
     ...brokerVariables(servers, serviceUrls, facts, variables),
     ...Object.fromEntries(flags.addressNames.map((name) => [name, servers])),
   }
   addressNotes(variables, given, servers).forEach(note)
+  if (variables['OTTLA_ADMIN_URL'] && first.adminUrl === undefined) {
+    note(
+      'the program does not get your OTTLA_ADMIN_URL; --admin-port 0 gives it that of this broker',
+    )
+  }
   const ids = first.nodes.map(({ id }) => id)
   if (flags.readyLines !== undefined) process.stdout.write(readyLinesOf(flags, ids))
   const failure = clusters.failed.then(() => ({ code: 1, hasRun: false }))
@@ -208,7 +214,9 @@ async function superviseDetached(
   const isWindows = process.platform === 'win32'
   // Windows has no process groups, and may give the id to another process at once.
   if (isWindows && hasExited) return exited
-  const hasFailed = await printVerdict(await endProgram({ id, group, isOwnChild: true }))
+  const hasFailed = await printVerdict(
+    await endProgram({ id, group, isOwnChild: true }, detachedSelf()?.graceMs),
+  )
   if (hasFailed) return { code: 1, hasRun: true }
   const end = await exited
   return isWindows ? { ...end, code: EXIT_BY_SIGNAL + signalNumber('SIGTERM') } : end

@@ -22,7 +22,11 @@ import { printVerdict } from './output.ts'
 const POLL_MS = 20
 const PROGRESS_MS = 5_000
 
-export async function stop(isAll: boolean, dataDir: string | undefined): Promise<void> {
+export async function stop(
+  isAll: boolean,
+  dataDir: string | undefined,
+  graceMs?: number,
+): Promise<void> {
   const known =
     dataDir !== undefined ? onData(dataDir) : isAll ? allInstances() : projectInstances()
   const detached = known.filter(isDetached)
@@ -32,7 +36,7 @@ export async function stop(isAll: boolean, dataDir: string | undefined): Promise
       dataDir === undefined ? ' in this folder; see ottla status --all' : ` on ${dataDir}`
     complain(`nothing was started with --detach${isAll ? '' : place}`)
   }
-  const outcomes = await Promise.all(chosen.map((it) => stopOne(it, isAll)))
+  const outcomes = await Promise.all(chosen.map((it) => stopOne(it, isAll, graceMs)))
   for (const left of known.filter((it) => !chosen.includes(it) && isAlive(it))) {
     complain(howToEnd(left, 'still runs'))
   }
@@ -56,7 +60,7 @@ function onData(dataDir: string): Instance[] {
 }
 
 /** Resolves to whether the process has ended well. */
-async function stopOne(found: Instance, namesFolder: boolean): Promise<boolean> {
+async function stopOne(found: Instance, namesFolder: boolean, graceMs?: number): Promise<boolean> {
   const { log, paths } = found
   const name = namesFolder ? `${found.command} in ${found.folder}` : found.command
   let instance = found
@@ -72,6 +76,10 @@ async function stopOne(found: Instance, namesFolder: boolean): Promise<boolean> 
       complain(`${name} does not answer; its process had the id ${pid}, and its log is ${log}`)
       return false
     }
+    if (!isAsked && control && graceMs !== undefined && instance.programGroup !== undefined) {
+      const refused = () => complain(`warning: ${name} has not taken --timeout, and may wait 10 s`)
+      await sendTo(control, 'POST', `/grace/${graceMs}`).catch(refused)
+    }
     // The process may exit before it has answered.
     if (!isAsked && control) await Promise.allSettled([sendTo(control, 'POST', '/stop')])
     isAsked = control !== undefined
@@ -79,7 +87,7 @@ async function stopOne(found: Instance, namesFolder: boolean): Promise<boolean> 
     nextMs = performance.now() + PROGRESS_MS
     complain(`${name} is still stopping`)
   }
-  const end = await forget(instance)
+  const end = await forget(instance, graceMs)
   if (end?.report) process.stderr.write(`${escapeControlsInLines(end.report)}\n`)
   if (end?.code === 0) process.stdout.write(`${escapeControls(name)} has stopped\n`)
   else if (end === undefined) complain(`${name} was killed, and has no verdict; see ${log}`)
@@ -91,10 +99,10 @@ async function stopOne(found: Instance, namesFolder: boolean): Promise<boolean> 
  * Removes the files of a process that is gone, and resolves to how it has ended. If it was killed or
  * has crashed, its program may still run, and is ended now.
  */
-export async function forget(instance: Instance): Promise<Instance['end']> {
+export async function forget(instance: Instance, graceMs?: number): Promise<Instance['end']> {
   const { id, end, programGroup: group, paths } = reread(instance) ?? instance
   if (id !== undefined && group !== undefined && end?.code !== 0) {
-    await printVerdict(await endProgram({ id, group, isOwnChild: false }))
+    await printVerdict(await endProgram({ id, group, isOwnChild: false }, graceMs))
   }
   removeInstance({ ...instance, paths: [...instance.paths, ...paths] })
   return end

@@ -5,7 +5,7 @@ import { commandOutput } from './command-output.ts'
 
 /** The variable whose value marks the processes of a program, even after they have left it. */
 export const MARK_VARIABLE = 'OTTLA_INSTANCE'
-/** The time between SIGTERM and SIGKILL, which is Docker's too. */
+/** The default time between SIGTERM and SIGKILL, which is Docker's too. */
 const GRACE_MS = 10_000
 const KILL_MS = 2_000
 const POLL_MS = 50
@@ -31,6 +31,7 @@ interface ProcessRow {
 /** Sends SIGTERM, and later SIGKILL. The text names the processes that needed the latter. */
 export async function endProgram(
   program: StartedProgram,
+  graceMs = GRACE_MS,
 ): Promise<{ hasFailed: boolean; text: string }> {
   if (process.platform === 'win32') {
     // Windows has no signals. The command fails if the program has just ended.
@@ -48,9 +49,9 @@ export async function endProgram(
     }
   }
   signalAll(await find(), 'SIGTERM')
-  const late = await waitForEnd(GRACE_MS)
+  const late = await waitForEnd(graceMs)
   const left = await waitForEnd(KILL_MS, 'SIGKILL')
-  const after = `${GRACE_MS / 1_000} s after SIGTERM`
+  const after = `${graceMs / 1_000} s after SIGTERM`
   const notes = [...new Set([...late, ...left])].map((pid) => {
     const outcome = left.includes(pid) ? 'cannot be killed' : 'was killed'
     return `the program's process ${pid} still ran ${after}, and ${outcome}`

@@ -208,6 +208,12 @@ describe('the processes of a program in the background', () => {
     expect(await isRunning(other)).toBe(true)
   })
 
+  it('get as much time as --timeout says', async () => {
+    const { ottla } = await running('deaf')
+    expect((await ottla('stop --timeout soon')).stderr).toContain('number of seconds')
+    expect((await ottla('stop --timeout 1')).stderr).toContain('still ran 1 s after SIGTERM')
+  })
+
   it('end with the program', async () => {
     const { alive, file } = await running('plain')
     process.kill(file.programGroup, 'SIGKILL')
@@ -263,4 +269,30 @@ it("a command that goes to the default address names the project's broker", asyn
   expect(await said(named, 'own:1')).toBe('')
   await other.close()
   expect(await said(named, 'own:1')).toContain('--bootstrap-server own:1')
+})
+
+describe('the variables of ottla run', () => {
+  it('start a second program if they differ in more than the terminal', async () => {
+    const { ottla, status } = user()
+    const run = (variables) =>
+      ottla('run --detach -- node -e setInterval(Date,1e3)', 'shop', variables)
+    await run({ PORT: '3001' })
+    const ofTerminal = { TERM_SESSION_ID: '2', TMUX_PANE: '%2', SHLVL: '7', OLDPWD: '/' }
+    expect((await run({ PORT: '3001', ...ofTerminal })).stdout).toContain('already runs')
+    expect((await run({ PORT: '3002' })).stderr).toContain('with other variables')
+    expect(await status()).toHaveLength(2)
+  })
+
+  it('lack the admin port of another broker', async () => {
+    const variables = { OTTLA_ADMIN_URL: 'http://other.invalid' }
+    const ran = await user().ottla(
+      'run -- node -p String(process.env.OTTLA_ADMIN_URL)',
+      'shop',
+      variables,
+    )
+    expect(ran).toMatchObject({
+      stdout: 'undefined\n',
+      stderr: expect.stringContaining('--admin-port'),
+    })
+  })
 })

@@ -35,7 +35,7 @@ export const command: BrokerCommand = {
     },
     {
       heading: 'Variables of PROGRAM',
-      text: 'PROGRAM gets all other variables unchanged. The broker takes those that only a broker can mean, such as KAFKA_NUM_PARTITIONS. It leaves aside settings of clients, addresses, and whatever keeps it from starting, and names both groups on standard error. --set always reaches the broker.',
+      text: 'PROGRAM gets all other variables unchanged, but never the OTTLA_ADMIN_URL of another broker. The broker takes those that only a broker can mean, such as KAFKA_NUM_PARTITIONS. It leaves aside settings of clients, addresses, and whatever keeps it from starting, and names both groups on standard error. --set always reaches the broker.',
     },
     {
       heading: 'Options',

@@ -33,7 +33,11 @@ export interface Instance {
   readonly startedMs?: number
   /** A hash that is equal for starts with the same options. */
   readonly fingerprint?: string
+  /** A hash of the program's variables. Release 0.4.0 does not write it. */
+  readonly variablesHash?: string | undefined
   readonly isStopping?: boolean
+  /** The time between SIGTERM and SIGKILL that `ottla stop --timeout` has asked for. */
+  readonly graceMs?: number
   /** The lines of the ready file. They are absent until clients can connect. */
   readonly addresses?: readonly string[]
   /** The URLs of the other ports, by name. */

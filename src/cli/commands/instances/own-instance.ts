@@ -93,6 +93,7 @@ export async function becomeDetached(reserved: Instance): Promise<void> {
   const { control } = await openControl([
     ['GET', '/pid', () => process.pid],
     ['GET', '/status', () => nodes?.status ?? null],
+    ['POST', '/grace/:id', (ms) => Object.assign(own!, { graceMs: Number(ms) }).graceMs],
     ['POST', '/stop', () => Boolean(setImmediate(stop))],
   ])
   update({ ...own, control })

@@ -22,10 +22,12 @@ export interface Reservation {
   readonly others: readonly Instance[]
 }
 
-/** Resolves to the instance that runs with this fingerprint, or else to the files for a new one. */
+export type Hashes = Required<Pick<Instance, 'fingerprint' | 'variablesHash'>>
+
+/** Resolves to the instance that runs with these hashes, or else to the files for a new one. */
 export async function reserve(
   flags: StartFlags,
-  fingerprint: string,
+  hashes: Hashes,
 ): Promise<Reservation | { readonly same: Instance }> {
   const folder = join(currentFolder() ?? '', DETACHED_FOLDER)
   mkdirSync(folder, { recursive: true })
@@ -33,7 +35,10 @@ export async function reserve(
   const lock = await waitForLock(folder)
   try {
     const others = await runningHere(folder)
-    const same = others.find((it) => it.fingerprint === fingerprint)
+    const same = others.find(
+      ({ fingerprint, variablesHash = hashes.variablesHash }) =>
+        fingerprint === hashes.fingerprint && variablesHash === hashes.variablesHash,
+    )
     if (same !== undefined) return { same }
     for (let number = 1; ; number++) {
       const [path, log] = [join(folder, `${number}.json`), join(folder, `${number}.log`)]
@@ -44,7 +49,7 @@ export async function reserve(
       if (instance.paths.length === 0) {
         complain('warning: your list of instances cannot be written; OTTLA_STATE_DIR moves it')
       }
-      const reserved = { ...instance, fingerprint, log, paths: [path, ...instance.paths] }
+      const reserved = { ...instance, ...hashes, log, paths: [path, ...instance.paths] }
       writeInstance(reserved)
       return { reserved, others }
     }
