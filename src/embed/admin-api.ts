@@ -1,6 +1,15 @@
 import { KafkaError } from '#protocol'
-import { isObject } from '../base/json/json.ts'
+import {
+  type ExactJson,
+  exactText,
+  isExactObject,
+  isList,
+  JsonNumber,
+  parseExactJson,
+} from '../base/json/exact-json.ts'
+import { isObject, MAX_VALUES } from '../base/json/json.ts'
 import { didYouMean } from '../base/nearest.ts'
+import { once } from '../base/once.ts'
 import type { HttpRequest, HttpResponse } from '../env/env.ts'
 import { notReadyResponse } from '../http/health.ts'
 import { HttpError } from '../http/http-error.ts'
@@ -10,17 +19,23 @@ import { response, textResponse } from '../http/responses.ts'
 import type { PathParameters, Route } from '../http/router.ts'
 import { probeRoutes, type WhyNotReady } from '../launch/probes.ts'
 import { type AdminBrokers, NEW_BROKER } from './admin-brokers.ts'
-import { type AdminRoute, brokerRoutes } from './admin-routes.ts'
+import { type AdminRequest, type AdminRoute, brokerRoutes } from './admin-routes.ts'
 import { checkOptions } from './checked-options.ts'
+import { HEAP_BYTES, heapRoom } from './records/heap-room.ts'
+import { jsonTextIn } from './records/json-text.ts'
+
+type Input = Pick<AdminRequest<object>, 'given' | 'exact'>
 
 interface PortRoute extends Omit<AdminRoute, 'handle'> {
-  handle(brokers: AdminBrokers, given: object, parameters: PathParameters): Promise<HttpResponse>
+  handle(brokers: AdminBrokers, input: Input, parameters: PathParameters): Promise<HttpResponse>
 }
 
 const BROKERS = '/v1/test/brokers'
 const ONE_BROKER = `${BROKERS}/:broker`
 /** A longer path gets no suggestion, since the search costs the square of its length. */
 const MAX_SUGGESTED_LENGTH = 300
+/** The fields besides records that may have numbers of 64 bits. */
+const SETTINGS = ['topics', 'properties', 'keySchema', 'valueSchema']
 
 export const adminRoutes: readonly PortRoute[] = [
   {
@@ -33,13 +48,13 @@ export const adminRoutes: readonly PortRoute[] = [
     method: 'POST',
     path: BROKERS,
     fields: NEW_BROKER,
-    handle: async (brokers, given) => json(201, await brokers.add(given)),
+    handle: async (brokers, { given }) => json(201, await brokers.add(given)),
   },
   {
     method: 'DELETE',
     path: ONE_BROKER,
     fields: {},
-    async handle(brokers, _given, { broker = '' }) {
+    async handle(brokers, _input, { broker = '' }) {
       await brokers.remove(broker)
       return json(200, {})
     },
@@ -62,7 +77,7 @@ export function adminApi(
       const brokers = await served(request)
       if (brokers === undefined) return notReadyResponse(whyNotReady())
       try {
-        return await route.handle(brokers, await givenIn(request, route), parameters)
+        return await route.handle(brokers, await inputOf(request, route), parameters)
       } catch (error) {
         throw explained(error)
       }
@@ -71,6 +86,7 @@ export function adminApi(
     name: 'the admin port',
     routes: [
       ...probeRoutes(whyNotReady),
+      ['GET', '/openapi.json', described],
       ...adminRoutes.map((route): Route<Handler> => [route.method, route.path, whenServed(route)]),
     ],
     errorResponse: ({ status, message }, { path }) =>
@@ -78,7 +94,12 @@ export function adminApi(
   }
 }
 
-/** Reports whether a request only waits, for records or for a group. */
+async function described(): Promise<HttpResponse> {
+  const { adminDocument } = await import('./admin-openapi.ts')
+  return json(200, adminDocument(adminRoutes))
+}
+
+/** Reports whether a request only waits, for records or for consumers. */
 export function isWait({ method, path }: HttpRequest): boolean {
   return method === 'POST' && (path.endsWith('/wait') || path.endsWith('/caught-up'))
 }
@@ -87,31 +108,45 @@ function forBroker(prefix: string, { path, handle, ...route }: AdminRoute): Port
   return {
     ...route,
     path: prefix + path,
-    async handle(brokers, given, { broker: id, name = '' }) {
+    async handle(brokers, input, { broker: id, name = '' }) {
       const broker = id === undefined ? brokers.main : brokers.find(id)
-      const result = await handle({ broker, snapshots: brokers.snapshots, name, given })
+      const result = await handle({ broker, snapshots: brokers.snapshots, name, ...input })
       return typeof result === 'string' ? textResponse(200, result) : json(200, result ?? {})
     },
   }
 }
 
 /** Returns the checked query of a GET, or body of any other request. Refuses the other part. */
-async function givenIn(request: HttpRequest, route: PortRoute): Promise<object> {
+async function inputOf(request: HttpRequest, route: PortRoute): Promise<Input> {
   const { method, path, fields } = route
-  const [query, body] = [Object.fromEntries(request.query), await bodyOf(request, route)]
+  const text = (await readText(request, route.limits?.bytes)).trim() || '{}'
+  const [query, body] = [Object.fromEntries(request.query), bodyOf(text, route)]
   const call = `${method} ${path}`
   const [given, other] = method === 'GET' ? [query, body] : [body, query]
   if (Object.keys(other).length > 0) {
     throw new HttpError(400, `${call} takes no ${method === 'GET' ? 'body' : 'query'}`)
   }
   checkOptions(call, given, fields)
-  return given
+  const exact = once(() => Object(parseExactJson(text)))
+  for (const name of SETTINGS.filter((it) => it in given)) {
+    Reflect.set(given, name, withAllDigits(exact()[name], name))
+  }
+  return { given, exact }
 }
 
-async function bodyOf(request: HttpRequest, { limits }: PortRoute): Promise<object> {
-  const text = await readText(request, limits?.bytes)
-  if (text.trim() === '') return {}
-  const value = jsonOfBody(text, limits?.values)
+/** Returns plain JSON in which a schema, and a number that JavaScript would round, are texts. */
+function withAllDigits(json: ExactJson, name = ''): unknown {
+  if (name === 'schema' && typeof json !== 'string') return exactText(json)
+  if (json instanceof JsonNumber)
+    return /^-?\d{16,}$/.test(json.text) ? json.text : Number(json.text)
+  if (isList(json)) return json.map((item) => withAllDigits(item))
+  if (!isExactObject(json)) return json
+  return Object.fromEntries(Object.entries(json).map(([key, it]) => [key, withAllDigits(it, key)]))
+}
+
+function bodyOf(text: string, { limits }: PortRoute): object {
+  const fitting = Math.floor(heapRoom() / HEAP_BYTES.jsonValue)
+  const value = jsonOfBody(text, Math.min(limits?.values ?? MAX_VALUES, fitting))
   if (value === undefined) throw new HttpError(400, 'the body is not JSON')
   if (!isObject(value)) throw new HttpError(400, 'the body is not a JSON object')
   // Null fields are dropped, since many languages write null for a field that is not set.
@@ -129,7 +164,7 @@ function nearestPath(path: string): string {
 }
 
 function json(status: number, body: unknown): HttpResponse {
-  return response(status, 'application/json', `${JSON.stringify(body)}\n`)
+  return response(status, 'application/json', `${jsonTextIn(body) ?? JSON.stringify(body)}\n`)
 }
 
 /** Maps errors of the test API to 4xx statuses, since the HTTP client can cause any of them. */

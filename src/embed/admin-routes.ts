@@ -1,28 +1,34 @@
 import { ErrorCode, KafkaError } from '#protocol'
+import type { ExactObject } from '../base/json/exact-json.ts'
 import { HttpError } from '../http/http-error.ts'
 import type { Method } from '../http/router.ts'
 import { actOn, NODE_ACTIONS } from '../launch/node-actions.ts'
 import type { AdministeredKafka } from './admin-brokers.ts'
+import { matcherOf, recordsIn, shown, WHERE } from './admin-records.ts'
 import { ANYTHING, type Kind, type OptionKinds, oneOf, required, TEXT } from './checked-options.ts'
-import type { EmbeddedBroker, FaultRule, GroupState, NewTopic, StoredRecord } from './contract.ts'
+import type { EmbeddedBroker, FaultRule, GroupState, NewTopic, ProduceOptions } from './contract.ts'
 import { RULE_FIELDS } from './faults/rule-fields.ts'
 import type { KeptSnapshots } from './kept-snapshots.ts'
-import { decodedOf } from './records/decoded-part.ts'
 import { MAX_CALL_BYTES } from './remote/admin-client.ts'
 import { answerCall } from './remote/calls.ts'
 import { RunningKafka, requireCheck } from './running-kafka.ts'
 import {
   CAUGHT_UP,
+  CLEAR,
   GROUP_STATES,
   PRODUCE,
   READ,
   RESET,
   WAIT,
+  WAIT_FOR_CONSUMER,
   WAIT_FOR_RECORDS,
 } from './signatures.ts'
 import { TOPICS } from './topic-fields.ts'
 
 const MAX_CALL_VALUES = 5_000_000
+const LIST: Kind = { is: 'a list', accepts: Array.isArray }
+/** The limits of a body with records. */
+const LARGE = { bytes: 16 * 1024 * 1024, values: 1_000_000 }
 
 export interface AdminRequest<Given> {
   readonly broker: AdministeredKafka
@@ -31,6 +37,8 @@ export interface AdminRequest<Given> {
   readonly name: string
   /** The checked input of the request: the query of a GET, or the body of any other request. */
   readonly given: Given
+  /** Parses the body again, with all numbers as they were written. */
+  exact(): ExactObject
 }
 
 export interface AdminRoute {
@@ -49,13 +57,15 @@ function route<Given extends object>(
   path: string,
   fields: NoInfer<OptionKinds<Given>>,
   handle: (request: AdminRequest<Given>) => unknown,
+  limits?: AdminRoute['limits'],
 ): AdminRoute {
-  return { method, path, fields, handle }
+  return { method, path, fields, handle, limits }
 }
 
 /** The routes of the admin port that act on one broker or cluster. */
 export const brokerRoutes: readonly AdminRoute[] = [
   route('POST', '/reset', RESET, ({ broker, given }) => broker.reset(given)),
+  route('DELETE', '/records', CLEAR, ({ broker, given }) => broker.clearRecords(given)),
   route<{ topics: NewTopic[] }>(
     'POST',
     '/topics',
@@ -76,19 +86,30 @@ export const brokerRoutes: readonly AdminRoute[] = [
     },
   ),
   route('GET', '/topics/:name/records', READ, async ({ broker, name, given }) =>
-    (await broker.records(name, given)).map(shown),
+    shown(await broker.records(name, given)),
   ),
-  route<{ records: string[] }>(
+  route<{ records: unknown[] } & ProduceOptions>(
     'POST',
     '/topics/:name/records',
-    { records: ANYTHING, ...PRODUCE },
-    ({ broker, name, given: { records, ...options } }) =>
-      broker.produce(name, records, options).catch((error: unknown) => {
+    { records: required(LIST), ...PRODUCE },
+    ({ broker, name, given: { records, ...options }, exact }) =>
+      broker.produce(name, recordsIn(records, exact()), options).catch((error: unknown) => {
         throw error instanceof KafkaError ? refused(error) : error
       }),
+    LARGE,
   ),
-  route('POST', '/topics/:name/records/wait', WAIT_FOR_RECORDS, async ({ broker, name, given }) =>
-    (await broker.waitForRecords(name, given)).map(shown),
+  route(
+    'POST',
+    '/topics/:name/records/wait',
+    { where: WHERE, ...WAIT_FOR_RECORDS },
+    async ({ broker, name, given, exact }) => {
+      const where = matcherOf(Object(exact()['where']))
+      return shown(await broker.waitForRecords(name, { ...given, where }))
+    },
+    LARGE,
+  ),
+  route('POST', '/topics/:name/consumers/wait', WAIT_FOR_CONSUMER, ({ broker, name, given }) =>
+    broker.waitForConsumer(name, given),
   ),
   route<{ state?: GroupState }>(
     'POST',
@@ -136,15 +157,13 @@ export const brokerRoutes: readonly AdminRoute[] = [
   }),
   route('GET', '/recorder', {}, ({ broker }) => broker.recorder.toJsonLines()),
   route('DELETE', '/recorder', {}, ({ broker }) => broker.recorder.clear()),
-  {
-    limits: { bytes: MAX_CALL_BYTES, values: MAX_CALL_VALUES },
-    ...route<{ name: string; arguments?: unknown[] }>(
-      'POST',
-      '/calls',
-      { name: required(TEXT), arguments: { is: 'a list', accepts: Array.isArray } },
-      ({ broker, given }) => answerCall(broker, given.name, given.arguments ?? []),
-    ),
-  },
+  route<{ name: string; arguments?: unknown[] }>(
+    'POST',
+    '/calls',
+    { name: required(TEXT), arguments: LIST },
+    ({ broker, given }) => answerCall(broker, given.name, given.arguments ?? []),
+    { bytes: MAX_CALL_BYTES, values: MAX_CALL_VALUES },
+  ),
 ]
 
 function single(kafka: AdministeredKafka): EmbeddedBroker {
@@ -162,24 +181,4 @@ function withPattern(rule: FaultRule): FaultRule {
 function refused(error: KafkaError): Error {
   const isMissing = error.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
   return isMissing ? error : new HttpError('currentOffset' in error ? 409 : 400, error.message)
-}
-
-/** Returns a record for a JSON response. `keyJson` and `valueJson` need data with a schema. */
-function shown(record: StoredRecord) {
-  const { topic, partition, offset, timestamp, key, value, headers } = record
-  const text = (bytes: Buffer | null) => bytes?.toString('utf8') ?? null
-  const base64 = (bytes: Buffer | null) => bytes?.toString('base64') ?? null
-  return {
-    topic,
-    partition,
-    offset,
-    timestamp,
-    key: text(key),
-    value: text(value),
-    keyBase64: base64(key),
-    valueBase64: base64(value),
-    keyJson: decodedOf(record, 'key'),
-    valueJson: decodedOf(record, 'value'),
-    headers: headers.map((header) => ({ key: header.key, value: text(header.value) })),
-  }
 }

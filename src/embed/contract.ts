@@ -121,11 +121,23 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /**
    * Deletes all topics, records, groups, committed offsets and altered configs. Connections stay
    * open, and running consumers join again with their next heartbeat. It resolves when what
-   * `kinesis` and `pubsub` declare exists again.
+   * `kinesis` and `pubsub` declare exists again. While an application runs, use `clearRecords`.
    */
   reset(): Promise<void>
   /** Like `reset()`, and also resets what the options name. */
   reset(options?: ResetOptions): Promise<void>
+  /**
+   * Isolates tests while the application runs. It waits until consumers have finished their records
+   * and no transaction is open, and then removes the records of all topics. Topics, groups,
+   * producers and schemas stay, and offsets go on. The error after a timeout names who is not done.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea'])
+   * await broker.clearRecords()
+   * assert.deepEqual(await broker.records('orders'), [])
+   * ```
+   */
+  clearRecords(options?: ClearRecordsOptions): Promise<void>
   /**
    * Stores records without a client, and resolves to their positions when consumers can read them.
    * Faults, logins and a stopped clock do not affect it. A text or bytes stand for `{ value }`.
@@ -180,9 +192,15 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    */
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot>
   /**
+   * Resolves when a new record in the topic would be read: a consumer, with or without a group,
+   * fetches each partition, and all groups that subscribe to the topic know where they start.
+   */
+  waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void>
+  /**
    * Resolves when the group has committed the end offsets of all its topics, or of `topic` alone.
    * Its topics are those that it has offsets for, and those that its members subscribe to. With
-   * the chaos of `redelivery`, it also waits until the records have come again.
+   * the chaos of `redelivery`, it also waits until the records have come again. A group that
+   * has only skipped what was written before it started has not caught up.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
   /**
@@ -399,6 +417,20 @@ export interface ResetOptions {
   readonly declared?: boolean
 }
 
+export interface ClearRecordsOptions extends WaitOptions {
+  /** Topics that keep their records. They must exist. */
+  readonly keep?: readonly string[]
+  /** Groups and client ids that are not waited for, such as a consumer that is paused. */
+  readonly ignore?: readonly string[]
+  /** With false, a group has finished once it has fetched all records. Default: true. */
+  readonly waitForCommits?: boolean
+  /**
+   * How long no client may have got, written or committed a record. Default: 50 if all consumers
+   * commit after their handlers, and else 1,200, or 2,200 with kafka-go.
+   */
+  readonly quietMs?: number
+}
+
 export interface BrokerClock {
   /** Returns the broker's time in milliseconds since 1970. */
   now(): number
@@ -603,6 +635,8 @@ export interface RecordPosition {
 export interface ProduceOptions {
   readonly keySchema?: string | RecordSchema
   readonly valueSchema?: string | RecordSchema
+  /** With false, the records are stored at once, even during a rebalance. Default: true. */
+  readonly waitForConsumers?: boolean
 }
 
 /** A schema to register, or a version of a subject. The registry need not run for either. */
@@ -637,6 +671,11 @@ export interface ReadOptions {
 export interface WaitOptions {
   /** Timeout by the machine's clock, not the broker's. Default: 10,000. */
   readonly timeoutMs?: number
+}
+
+export interface WaitForConsumerOptions extends WaitOptions {
+  /** Default: all partitions. */
+  readonly partition?: number
 }
 
 export interface WaitForRecordsOptions extends ReadOptions, WaitOptions {
@@ -758,12 +797,14 @@ export type BrokerControls = Pick<
   | 'recorder'
   | 'createTopics'
   | 'reset'
+  | 'clearRecords'
   | 'produce'
   | 'records'
   | 'get'
   | 'history'
   | 'waitForRecords'
   | 'waitForGroup'
+  | 'waitForConsumer'
   | 'caughtUp'
 >
 

@@ -7,6 +7,7 @@ import { machineNow } from '../env/node/clock.ts'
 import { observedHttp } from '../launch/observed-http.ts'
 import type { ChaosAndCheck } from './chaos-and-check.ts'
 import { KnownConsumers } from './consumers/known-consumers.ts'
+import { ResetWatch } from './consumers/reset-watch.ts'
 import {
   watchingConsumers,
   withJoinsAfterAdvance,
@@ -36,6 +37,7 @@ export class Instruments {
   readonly faults: FaultRules
   readonly recorder: RequestRing
   readonly consumers: KnownConsumers
+  readonly resets: ResetWatch
   /** The APIs for the nodes to serve. `configure` may replace them. */
   apis: ApiTable
   /** Undefined unless the configuration switches one of them on. */
@@ -59,6 +61,7 @@ export class Instruments {
     this.faults = new FaultRules(Object.keys(apis), seed)
     this.recorder = new RequestRing(machineClock, recordedRequests)
     this.consumers = new KnownConsumers(machineClock)
+    this.resets = new ResetWatch(this.consumers)
     this.apis = this.#watched()
   }
 
@@ -90,7 +93,7 @@ export class Instruments {
     const { chaos, check } = this.chaosAndCheck ?? {}
     const handlers = withJoinsAfterAdvance(noticing(new EarlyExpiry(this.clock)), this.clock)
     const checked = check?.inside(handlers) ?? handlers
-    const disturbed = watchingConsumers(chaos?.around(checked) ?? checked, consumers)
+    const disturbed = watchingConsumers(chaos?.around(checked) ?? checked, consumers, this.resets)
     const served = shortensIdleFetches ? withShortIdleFetches(disturbed, consumers) : disturbed
     const watched = watchedApis(served, { faults, recorder, clock, sparesNodes })
     return check?.outside(watched) ?? watched

@@ -1,6 +1,14 @@
+import { warn } from '../env/node/warning.ts'
 import { NotYet } from '../env/until.ts'
 import type { ClusterView } from './cluster-view.ts'
-import { commitLines, consumerLines, unreadLines } from './consumers/consumer-text.ts'
+import {
+  commitLines,
+  consumerLines,
+  positionLines,
+  startText,
+  unreadLines,
+} from './consumers/consumer-text.ts'
+import { type KnownConsumers, topicIn } from './consumers/known-consumers.ts'
 import type { ReadyConsumers } from './consumers/ready-consumers.ts'
 import { caughtUp, groupIn } from './groups.ts'
 import type { Instruments } from './instruments.ts'
@@ -12,8 +20,13 @@ export function localProbes(
   view: ClusterView,
   records: TopicRecords,
   ready: ReadyConsumers,
-  { consumers, chaosAndCheck }: Instruments,
+  instruments: Instruments,
 ): Probes {
+  const { consumers, chaosAndCheck } = instruments
+  const troubles = (groupId?: string) => [
+    ...consumerLines(consumers, groupId),
+    ...positionLines(view, consumers),
+  ]
   return {
     async topic(topic, reading) {
       view.requireOpen()
@@ -21,8 +34,7 @@ export function localProbes(
       const state = await records.stateOf(topic, reading)
       if (state instanceof NotYet) return state
       const isEmpty = state.records.length === 0
-      const inputs = [...records.written].filter((name) => isEmpty && name !== topic)
-      const lines = () => [...consumerLines(consumers), ...unreadLines(consumers, inputs)]
+      const lines = () => [...troubles(), ...(isEmpty ? unreadLines(consumers, topic) : [])]
       return { records: state.records, text: () => [state.text(), ...lines()].join('\n') }
     },
 
@@ -34,16 +46,52 @@ export function localProbes(
       return group
     },
 
+    async consumer(topic, partition) {
+      view.requireOpen()
+      await ready.ofNewcomers()
+      const result = await ready.wouldRead(topic, partition)
+      return result === true || withLines(result, troubles)
+    },
+
+    async clear(options) {
+      const { clearIfIdle } = await import('./records/clear-records.ts')
+      await records.produced()
+      view.requireOpen()
+      return clearIfIdle(view, instruments, options)
+    },
+
     async caughtUp(groupId, topic) {
       view.requireOpen()
-      const lines = () => [...consumerLines(consumers, groupId), ...commitLines(consumers, groupId)]
+      const lines = () => [...troubles(groupId), ...commitLines(consumers, groupId)]
       const result = await caughtUp(view, groupId, topic)
       if (result !== true) return withLines(result, lines)
+      if (hasOnlySkipped(consumers, groupId, topic)) {
+        return withLines(new NotYet(`group ${groupId} has handled no record`), () =>
+          troubles(groupId),
+        )
+      }
       if (!chaosAndCheck?.chaos?.awaitsRedelivery(groupId, topic)) return true
       const complaint = `group ${groupId} has not caught up with the records that come again`
       return withLines(new NotYet(complaint), lines)
     },
   }
+}
+
+/**
+ * Reports whether a group has no lag only because it started behind what was written. Some clients
+ * commit the offset at which they start. Warns if the group has handled later records.
+ */
+function hasOnlySkipped(known: KnownConsumers, groupId: string, only: string | undefined): boolean {
+  const group = known.groups.get(groupId)
+  const isMeant = (name: string) => topicIn(name) === (only ?? topicIn(name))
+  const skipped = [...(group?.startedAt ?? [])].find(
+    ([name]) => isMeant(name) && group?.skipsWrites.has(name),
+  )
+  if (group === undefined || skipped === undefined) return false
+  if (![...group.fetched].some(isMeant)) return true
+  group.skipsWrites.clear()
+  warn(`caughtUp passes, but ${startText(group, ...skipped)}`)
+  return false
 }
 
 function withLines({ complaint }: NotYet, lines: () => string[]): NotYet {

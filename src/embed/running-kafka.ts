@@ -1,3 +1,4 @@
+import { expectBlockingCalls } from '../env/node/starvation.ts'
 import { warn } from '../env/node/warning.ts'
 import { endOfTurn, within } from '../env/pause.ts'
 import type { Restoring } from '../services/service.ts'
@@ -8,6 +9,7 @@ import type { ClusterView } from './cluster-view.ts'
 import { ReadyConsumers } from './consumers/ready-consumers.ts'
 import type {
   BrokerEvents,
+  ClearRecordsOptions,
   EmbeddedKafka,
   Finding,
   FlightRecorder,
@@ -26,6 +28,7 @@ import type {
   ResettableClock,
   StartOptions,
   StoredRecord,
+  WaitForConsumerOptions,
   WaitForRecordsOptions,
   WaitOptions,
 } from './contract.ts'
@@ -105,7 +108,7 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     this.#refusals = watchRefusals(here.nodes)
     this.#instruments = instruments
     this.#consumers = new ReadyConsumers(view, instruments.consumers)
-    this.#records = new TopicRecords(view, clock, this.#consumers)
+    this.#records = new TopicRecords(view, clock, this.#consumers, instruments.consumers)
     this.#probes = localProbes(view, this.#records, this.#consumers, instruments)
     this.#waits = new Waits(view.clock, this.#probes)
     this.faults = faults
@@ -151,6 +154,8 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
   }
 
   get env(): Record<string, string> {
+    // The variables may be meant for spawnSync.
+    expectBlockingCalls()
     return this.#envOf()
   }
 
@@ -194,8 +199,8 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     const refill = async () => {
       await view.change(({ controller }) => controller.removeEverything())
       for (const { controller } of view.running) controller.topics.deletedNames.clear()
+      this.#instruments.resets.noteReset()
       this.#instruments.reset()
-      this.#records.written.clear()
       await this.emptied()
       await createTopics(view, topics)
       await fill(view, this.clock, init)
@@ -207,6 +212,10 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
     // Otherwise the topics are gone, and `produce` waits when it has created one.
     if (options.declared) await this.#consumers.ofGroups()
     if (options.recorder) this.recorder.clear()
+  }
+
+  clearRecords(options?: ClearRecordsOptions): Promise<void> {
+    return this.#waits.clearRecords(options)
   }
 
   /** Tells the services that the data is replaced. Resolves when what they declare exists. */
@@ -289,6 +298,10 @@ export abstract class RunningKafka implements EmbeddedKafka, Reports {
 
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot> {
     return this.#waits.forGroup(groupId, state, options)
+  }
+
+  waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void> {
+    return this.#waits.forConsumer(topic, options)
   }
 
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void> {

@@ -60,6 +60,17 @@ export const READ: OptionKinds<Api.ReadOptions> = {
   limit: either(UNLIMITED, COUNT_OR_DIGITS, COUNT.is),
 }
 export const WAIT_FOR_RECORDS = { count: COUNT_OR_DIGITS, ...READ, ...WAIT }
+export const WAIT_FOR_CONSUMER: OptionKinds<Api.WaitForConsumerOptions> = {
+  partition: COUNT_OR_DIGITS,
+  ...WAIT,
+}
+export const CLEAR: OptionKinds<Api.ClearRecordsOptions> = {
+  keep: listOf('topics', TEXT),
+  ignore: listOf('groups or client ids', TEXT),
+  waitForCommits: FLAG,
+  quietMs: COUNT,
+  ...WAIT,
+}
 export const RESET: OptionKinds<Api.ResetOptions> = {
   clock: FLAG,
   faults: FLAG,
@@ -85,13 +96,18 @@ const SCHEMA = either(
   }),
   'a string or an object',
 )
-export const PRODUCE: OptionKinds<Api.ProduceOptions> = { keySchema: SCHEMA, valueSchema: SCHEMA }
+export const PRODUCE: OptionKinds<Api.ProduceOptions> = {
+  keySchema: SCHEMA,
+  valueSchema: SCHEMA,
+  waitForConsumers: FLAG,
+}
 const GET: OptionKinds<Api.GetOptions> = { asOf: TIME, keySchema: SCHEMA }
 const KEY = required({ is: 'a key', accepts: (value) => value !== undefined && value !== null })
 
 export const CONTROLS: Signatures<Api.BrokerControls> = {
   createTopics: { takes: { topics: required(TOPICS) } },
   reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
+  clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
   produce: {
     takes: {
       topic: NAME,
@@ -118,6 +134,7 @@ export const CONTROLS: Signatures<Api.BrokerControls> = {
   waitForGroup: {
     takes: { groupId: NAME, state: required(oneOf(...GROUP_STATES)), options: objectOf(WAIT) },
   },
+  waitForConsumer: { takes: { topic: NAME, options: objectOf(WAIT_FOR_CONSUMER) } },
   caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
 }
 

@@ -1,3 +1,5 @@
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { isListedAsInternal } from '../config/internal-topics.ts'
 import { warn } from '../env/node/warning.ts'
 import { NotYet } from '../env/until.ts'
 import type { DeclaredTopic } from '../launch/cluster-spec.ts'
@@ -29,6 +31,11 @@ function isServed(view: ClusterView, name: string): boolean {
     (partition, index) =>
       !view.mayGetLeader(partition) || !(topic && view.leader(topic, index) instanceof NotYet),
   )
+}
+
+/** Reports whether a topic has neither schemas nor the state of the broker or a service. */
+export function isUserTopic(config: BrokerConfig, name: string): boolean {
+  return !isListedAsInternal(name) && name !== config.get('ottla.schema.registry.topic')
 }
 
 export function declaredTopic(topic: NewTopic): DeclaredTopic {

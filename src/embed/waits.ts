@@ -1,9 +1,11 @@
 import type { Clock } from '../env/env.ts'
 import { NotYet, type Probe, until } from '../env/until.ts'
 import type {
+  ClearRecordsOptions,
   GroupSnapshot,
   GroupState,
   StoredRecord,
+  WaitForConsumerOptions,
   WaitForRecordsOptions,
   WaitOptions,
 } from './contract.ts'
@@ -20,6 +22,9 @@ export interface Probes {
   topic(topic: string, reading: Reading): Promise<TopicState | NotYet>
   group(groupId: string, state: GroupState): Promise<GroupSnapshot | NotYet>
   caughtUp(groupId: string, topic: string | undefined): Promise<true | NotYet>
+  consumer(topic: string, partition: number | undefined): Promise<true | NotYet>
+  /** Removes the records, unless a client still has work to do. */
+  clear(options: ClearRecordsOptions): Promise<true | NotYet>
 }
 
 /** The waits of the test API. They run in the process of the test, as its `where` must. */
@@ -63,6 +68,14 @@ export class Waits {
     { timeoutMs, topic }: WaitOptions & { readonly topic?: string } = {},
   ): Promise<void> {
     await this.#until(timeoutMs, () => this.#probes.caughtUp(groupId, topic))
+  }
+
+  async forConsumer(topic: string, options: WaitForConsumerOptions = {}): Promise<void> {
+    await this.#until(options.timeoutMs, () => this.#probes.consumer(topic, options.partition))
+  }
+
+  async clearRecords(options: ClearRecordsOptions = {}): Promise<void> {
+    await this.#until(options.timeoutMs, () => this.#probes.clear(options))
   }
 
   async #until<Value>(timeoutMs: number | undefined, probe: Probe<Value>): Promise<Value> {

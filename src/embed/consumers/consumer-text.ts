@@ -1,13 +1,40 @@
 // Says what the broker knows of consumers, for the error of a wait.
+import { NotYet } from '../../env/until.ts'
+import type { ClusterView } from '../cluster-view.ts'
 import { COMMITS_LATER, shortLine } from '../failure-text.ts'
 import type { KnownConsumers, KnownGroup } from './known-consumers.ts'
 
-const SHOWN_LINES = 8
+export const SHOWN_LINES = 8
 
 /** Returns a line for each trouble of a group, or else of the newest groups. */
 export function consumerLines(known: KnownConsumers, groupId?: string): string[] {
   const missed = [...known.missedTopics.keys()].flatMap((it) => missedText(known, it) ?? [])
-  return [...groupLines(known, groupId), ...missed].slice(0, SHOWN_LINES)
+  return [...known.harmsOfReset, ...groupLines(known, groupId), ...missed].slice(0, SHOWN_LINES)
+}
+
+/** Returns a line for each client that a reset has left behind, or that skips without a group. */
+export function positionLines(view: ClusterView, known: KnownConsumers): string[] {
+  const positions = view.isStopped ? [] : known.positions
+  const ofTopic = (clientId: string, topicId: string) => `${topicId} ${shortLine(clientId)}`
+  const read = new Set(positions.map((it) => ofTopic(it.fetcher.clientId, it.topicId)))
+  const lines = positions.flatMap((position) => {
+    const { fetcher, name, index, firstOffset = 0, gotAtMs } = position
+    const topic = view.image.topicsByName.get(position.topic)
+    if (topic?.partitions[index] === undefined) return []
+    const client = clientText(fetcher.clientId)
+    if (!read.has(ofTopic(fetcher.clientId, topic.topicId))) {
+      return `${client} has not read ${topic.name} since it was created again, as by reset. Some clients refuse its new topic id, which clearRecords avoids.`
+    }
+    const source = view.source(topic, index)
+    if (position.isOfGroup || gotAtMs > 0 || !source || source instanceof NotYet) return []
+    if (firstOffset <= source.replica.log.logStartOffset) return []
+    return `${client} started behind the records of ${name}, at offset ${firstOffset}, and skips them. Await waitForConsumer(topic) before you write.`
+  })
+  return [...new Set(lines)].slice(0, SHOWN_LINES)
+}
+
+export function clientText(clientId: string | null): string {
+  return clientId ? `client ${shortLine(clientId)}` : 'a client without an id'
 }
 
 /** Returns a text if a consumer will not notice that its topic is there. */
@@ -37,11 +64,15 @@ export function commitLines(known: KnownConsumers, groupId: string): string[] {
   return members.some(({ isKafkajs }) => !isKafkajs) ? [COMMITS_LATER] : []
 }
 
-/** Returns a line if no group reads some of the topics to which the test has written. */
-export function unreadLines(known: KnownConsumers, written: readonly string[]): string[] {
+/** Returns a line if nobody reads some of the topics to which the test has written. */
+export function unreadLines(known: KnownConsumers, awaited: string): string[] {
+  const written = [...known.writes].flatMap(([topic, { clientId }]) =>
+    clientId === undefined && topic !== awaited ? topic : [],
+  )
   const members = [...known.groups.values()].flatMap((group) => [...group.members])
   const read = new Set(members.flatMap(({ topics }) => topics))
-  const unread = written.filter((topic) => !read.has(topic))
+  for (const { topic, isOfGroup } of known.positions) if (!isOfGroup) read.add(topic)
+  const unread = written.filter((topic) => !read.has(topic)).slice(-SHOWN_LINES)
   if (unread.length === 0) return []
   return [`the test has written to ${unread.join(', ')}, to which no member of a group subscribes`]
 }

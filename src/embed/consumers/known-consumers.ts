@@ -1,18 +1,22 @@
+import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NameMap } from '../../base/name-map.ts'
 import type { Caller } from '../../broker/api/request-context.ts'
 import type { Clock } from '../../env/env.ts'
 
-/** The most groups, client ids, or members of one group that are known. The oldest make room. */
+/** The most known groups, client ids, connections, or members of a group. The oldest make room. */
 export const MAX_KNOWN = 1_000
 /** The most partitions that are known of one group or client id. */
 export const MAX_PARTITIONS = 10_000
 /** How long a consumer may take from the end of a fetch to its next request. */
 const NEXT_FETCH_MS = 2_000
+/** The same for a consumer that has nothing else to do. */
+const IDLE_GAP_MS = 50
 
 /** What the consumers with one client id have done. Fetch and ListOffsets name no group. */
 export class KnownClient {
+  readonly id: string
   /** How long the latest fetch could wait. kafkajs sends no heartbeat meanwhile. */
   fetchWaitMs = 0
   fetchedAtMs = Number.NEGATIVE_INFINITY
@@ -20,6 +24,43 @@ export class KnownClient {
   sessionTimeoutMs = Number.POSITIVE_INFINITY
   /** For each partition from which records were fetched, its high watermark at that time. */
   readonly fetchedTo = new Map<string, number>()
+
+  constructor(id: string) {
+    this.id = id
+  }
+}
+
+/** A connection that fetches. */
+export interface KnownFetcher {
+  readonly caller: Caller
+  readonly clientId: string
+  readonly brokerId: number
+  /** True for one of Ottla's services, such as a continuous query. */
+  readonly isService: boolean
+  readonly positions: Map<string, FetchPosition>
+  openFetches: number
+  answeredAtMs: number
+}
+
+/** Where a connection has last fetched in a partition. */
+export interface FetchPosition {
+  readonly fetcher: KnownFetcher
+  readonly name: string
+  readonly topic: string
+  readonly topicId: string
+  readonly index: number
+  readonly isOfGroup: boolean
+  offset: number
+  firstOffset: number | undefined
+  errorCode: number
+  /** False if the latest fetch has left the partition out. */
+  isAsked: boolean
+  askedAtMs: number
+  /** True if the client was sent the records at `offset`. */
+  hasGotRecords: boolean
+  gotAtMs: number
+  /** Since when the calls of the test have waited for a fetch at a valid offset. */
+  awaitedSinceMs: number | undefined
 }
 
 export interface AssignedPartition {
@@ -46,6 +87,8 @@ export interface KnownMember {
   steppedAtMs: number
   /** True if it keeps its positions through a rebalance. */
   isCooperative: boolean
+  /** The requests that its library sends only when the handler has ended, if there are any. */
+  showsEndBy: 'commit' | 'commit and fetch' | undefined
   topics: readonly string[]
   /** By `partitionName`, like all maps of partitions here. */
   assigned: Map<string, AssignedPartition>
@@ -56,6 +99,10 @@ export class KnownGroup {
   readonly members = new Set<KnownMember>()
   /** The end of each partition at which the group started, for lack of a committed offset. */
   readonly startedAt = new Map<string, number>()
+  /** The partitions of `startedAt` whose records are from the test or a client, not from a seed. */
+  readonly skipsWrites = new Set<string>()
+  /** The partitions of which a member may have got records. */
+  readonly fetched = new Set<string>()
   readonly committed = new Map<string, number>()
   /** Topics to which the test has written although the group was not ready for them. */
   readonly unreadyTopics = new Set<string>()
@@ -85,6 +132,18 @@ export class KnownConsumers {
   readonly missedTopics = new NameMap<Caller>()
   /** The connections that have looked for the coordinator of a group. */
   readonly ofConsumers = new WeakSet<Caller>()
+  readonly fetchers = new Map<Caller, KnownFetcher>()
+  /** The latest write to each topic. One of `produce` has no client id. */
+  readonly writes = new Map<
+    string,
+    { readonly clientId: string | undefined; readonly atMs: number }
+  >()
+  /** The warnings about the last reset, for the error of a wait. */
+  readonly harmsOfReset = new Set<string>()
+  /** When any consumer last got new records, and when any last committed a new offset. */
+  deliveredAtMs = Number.NEGATIVE_INFINITY
+  committedAtMs = Number.NEGATIVE_INFINITY
+  clearedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock) {
     this.clock = clock
@@ -95,7 +154,7 @@ export class KnownConsumers {
   }
 
   clientOf(clientId: string | null): KnownClient {
-    return newest(this.clients, clientId ?? '', () => new KnownClient())
+    return newest(this.clients, clientId ?? '', () => new KnownClient(clientId ?? ''))
   }
 
   expect(name: string, withinMs: number): void {
@@ -111,6 +170,58 @@ export class KnownConsumers {
     )
   }
 
+  /** Returns the members of all groups that have this client id, and may still run. */
+  membersWith(clientId: string, exceptGroups: readonly string[] = []): KnownMember[] {
+    const nowMs = this.clock.monotonicMs()
+    return [...this.groups.values()]
+      .flatMap(({ groupId, members }) => (exceptGroups.includes(groupId) ? [] : [...members]))
+      .filter(
+        ({ client, caller, dueMs }) => client.id === clientId && (!caller?.closed || nowMs < dueMs),
+      )
+  }
+
+  /** The positions of the clients that are connected, without those of Ottla's services. */
+  get positions(): FetchPosition[] {
+    return [...this.fetchers.values()].flatMap(({ caller, isService, positions }) =>
+      caller.closed || isService ? [] : [...positions.values()],
+    )
+  }
+
+  /** Reports whether a fetch waits at this position, or has only just ended. */
+  isReading({ fetcher, isAsked, errorCode }: FetchPosition): boolean {
+    if (!isAsked || errorCode !== ErrorCode.NONE || fetcher.caller.closed) return false
+    return fetcher.openFetches > 0 || this.clock.monotonicMs() < fetcher.answeredAtMs + IDLE_GAP_MS
+  }
+
+  /** Reports whether the last fetch is so recent that the client may be about to send another. */
+  mayFetchAgain({ fetcher, isAsked, askedAtMs }: FetchPosition): boolean {
+    if (isAsked && fetcher.openFetches > 0) return true
+    return this.clock.monotonicMs() < (isAsked ? fetcher.answeredAtMs : askedAtMs) + NEXT_FETCH_MS
+  }
+
+  forgetClosedFetchers(): void {
+    const limitMs = this.clock.monotonicMs() - NEXT_FETCH_MS
+    for (const { caller, answeredAtMs } of this.fetchers.values()) {
+      if (caller.closed && answeredAtMs < limitMs) this.fetchers.delete(caller)
+    }
+  }
+
+  noteWrite(topic: string, clientId?: string): void {
+    this.writes.delete(topic)
+    keepNewest(this.writes.set(topic, { clientId, atMs: this.clock.monotonicMs() }), MAX_PARTITIONS)
+  }
+
+  /** Forgets the records that `clearRecords` has removed, and the work on the others. */
+  noteCleared(kept: ReadonlySet<string>): void {
+    this.clearedAtMs = this.clock.monotonicMs()
+    this.writes.clear()
+    for (const client of this.clients.values()) client.fetchedTo.clear()
+    for (const { startedAt, skipsWrites, fetched } of this.groups.values()) {
+      for (const each of [skipsWrites, fetched]) each.clear()
+      for (const name of startedAt.keys()) if (!kept.has(topicIn(name))) startedAt.delete(name)
+    }
+  }
+
   /** Must precede the closing of all connections, which then says nothing about the members. */
   expectReconnects(): void {
     for (const group of this.groups.values()) {
@@ -121,9 +232,10 @@ export class KnownConsumers {
   /** Forgets all offsets, and the groups that nobody will join again. */
   reset(): void {
     const nowMs = this.clock.monotonicMs()
-    for (const client of this.clients.values()) client.fetchedTo.clear()
+    this.noteCleared(new Set())
+    this.harmsOfReset.clear()
     for (const group of this.groups.values()) {
-      for (const each of [group.startedAt, group.committed, group.unreadyTopics]) each.clear()
+      for (const each of [group.committed, group.unreadyTopics]) each.clear()
       group.awaitedSinceMs = undefined
       // Under a fixed date kafkajs sends no heartbeats, but an error of its fetch makes it rejoin.
       for (const member of group.members) {
@@ -138,6 +250,11 @@ export class KnownConsumers {
 
 export function partitionName(topic: string, partition: number): string {
   return `${topic}-${partition}`
+}
+
+/** Returns the topic in a result of `partitionName`. */
+export function topicIn(name: string): string {
+  return name.slice(0, name.lastIndexOf('-'))
 }
 
 /** Returns an entry, and makes it the last one to be forgotten. */

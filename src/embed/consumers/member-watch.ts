@@ -26,6 +26,10 @@ const NEXT_REQUEST_MS = 200
 /** librdkafka looks for its coordinator before it has a subscription, and joins by a timer. */
 export const FIRST_JOIN_MS = 3_000
 const GROUP_KEY = 0
+/** The libraries that commit only what was handled. librdkafka and others commit what was polled. */
+const COMMITS_AFTER_HANDLER = /^(apache-kafka-java|kgo|sarama)$/
+/** The assignors of kafkajs and NestJS. `isKafkajs` also holds for some other libraries. */
+const OF_KAFKAJS = /^(RoundRobin|NestReplyPartition)Assigner$/
 
 type NewHeartbeat = 'ConsumerGroupHeartbeat' | 'ShareGroupHeartbeat'
 type Assignment = readonly { readonly topic: string; readonly partitions: readonly number[] }[]
@@ -93,6 +97,7 @@ export class MemberWatch {
     const { client } = member
     client.sessionTimeoutMs = Math.min(client.sessionTimeoutMs, request.sessionTimeoutMs)
     member.topics = readSubscribedTopics(protocol.metadata) ?? []
+    if (OF_KAFKAJS.test(protocol.name)) member.showsEndBy = 'commit and fetch'
     member.dueMs = Number.POSITIVE_INFINITY
     onResponse((response) => {
       member.memberId = response?.memberId || member.memberId
@@ -182,6 +187,7 @@ export class MemberWatch {
       dueMs: nowMs + LATE_MS,
       steppedAtMs: nowMs,
       isCooperative: false,
+      showsEndBy: COMMITS_AFTER_HANDLER.test(caller.software?.name ?? '') ? 'commit' : undefined,
       topics: [],
       assigned: new Map(),
     }

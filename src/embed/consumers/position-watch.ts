@@ -86,18 +86,23 @@ export class PositionWatch {
       const candidates = [...this.#known.groups.values()].flatMap((group) =>
         this.#membersOf(context, group).map((member) => ({ group, member })),
       )
-      for (const [name, { offset = 0 }, topic] of served(context, response?.topics)) {
+      for (const [name, { offset = 0, partitionIndex = 0 }, topic] of served(
+        context,
+        response?.topics,
+      )) {
         const { group, member } =
           candidates.findLast((each) => each.member.assigned.get(name)?.lookUps) ?? {}
         const assigned = member?.assigned.get(name)
         if (group === undefined || member === undefined || !assigned?.lookUps) continue
         assigned.lookUps--
         member.steppedAtMs = this.#known.clock.monotonicMs()
-        if (asked.get(name)?.timestamp !== LATEST || offset <= 0) continue
+        const log = context.broker.replicas.find(topic, false, partitionIndex)?.log
+        if (asked.get(name)?.timestamp !== LATEST || offset <= (log?.logStartOffset ?? 0)) continue
         keepNewest(group.startedAt.set(name, offset), MAX_PARTITIONS)
+        if (this.#known.writes.has(topic)) keepNewest(group.skipsWrites.add(name), MAX_PARTITIONS)
         if (!group.unreadyTopics.delete(topic)) continue
         const start = startText(group, name, offset)
-        warn(escapeControls(`produce has stopped waiting for a slow consumer: ${start}`))
+        warn(escapeControls(`the test has stopped waiting for a slow consumer: ${start}`))
       }
     })
   }
@@ -110,9 +115,22 @@ export class PositionWatch {
     client.fetchedAtMs = this.#known.clock.monotonicMs()
     onResponse((response) => {
       for (const [name, { records, highWatermark = 0 }] of served(context, response?.responses)) {
-        if (records?.length) keepNewest(client.fetchedTo.set(name, highWatermark), MAX_PARTITIONS)
+        if (!records?.length) continue
+        keepNewest(client.fetchedTo.set(name, highWatermark), MAX_PARTITIONS)
+        this.#fetched(context, name)
       }
     })
+  }
+
+  #fetched(context: RequestContext, name: string): void {
+    const { offset = 0 } = this.#known.fetchers.get(context.caller)?.positions.get(name) ?? {}
+    for (const group of this.#known.groups.values()) {
+      if (group.startedAt.size === 0) continue
+      if (!this.#membersOf(context, group).some(({ assigned }) => assigned.has(name))) continue
+      keepNewest(group.fetched.add(name), MAX_PARTITIONS)
+      // Some clients look up the end of a partition, and then start before it.
+      if (offset < (group.startedAt.get(name) ?? 0)) group.startedAt.delete(name)
+    }
   }
 
   #committed(context: RequestContext, groupId: string, sent: Offsets, answered?: Offsets): void {
@@ -121,7 +139,9 @@ export class PositionWatch {
     if (committed === undefined) return
     const accepted = new Set([...served(context, answered)].map(([name]) => name))
     for (const [name, { committedOffset = -1 }] of served(context, sent)) {
-      if (accepted.has(name)) keepNewest(committed.set(name, committedOffset), MAX_PARTITIONS)
+      if (!accepted.has(name) || committed.get(name) === committedOffset) continue
+      this.#known.committedAtMs = this.#known.clock.monotonicMs()
+      keepNewest(committed.set(name, committedOffset), MAX_PARTITIONS)
     }
   }
 

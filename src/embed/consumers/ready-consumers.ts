@@ -1,12 +1,13 @@
-import { KafkaError } from '#protocol'
+import { ErrorCode, KafkaError } from '#protocol'
 import type { GroupCoordinator } from '../../broker/group/group-coordinator.ts'
 import { unlessRefused } from '../../broker/group/unless-refused.ts'
 import { warn } from '../../env/node/warning.ts'
 import { NotYet, poll } from '../../env/until.ts'
 import type { ClusterView } from '../cluster-view.ts'
+import { shortLine } from '../failure-text.ts'
 import { coordinatorOf, describeGroup } from '../groups.ts'
-import { missedText } from './consumer-text.ts'
-import type { KnownConsumers, KnownGroup, KnownMember } from './known-consumers.ts'
+import { clientText, missedText } from './consumer-text.ts'
+import type { FetchPosition, KnownConsumers, KnownGroup, KnownMember } from './known-consumers.ts'
 import { FIRST_JOIN_MS } from './member-watch.ts'
 
 /** The limit of one wait, and of all waits for one rebalance. */
@@ -15,6 +16,8 @@ const LONGEST_MS = 10_000
 const LOOK_UP_MS = 2_000
 /** How long a member with positions may take to fetch. One that is paused never does. */
 const FIRST_FETCH_MS = 50
+/** How long a consumer without a group may take to replace an offset that is gone. */
+const NEW_OFFSET_MS = 3_000
 
 /** A group is late if it is not ready, and is no longer waited for. */
 type Readiness = 'ready' | 'awaited' | 'late'
@@ -22,8 +25,8 @@ type TopicFilter = (topic: string) => boolean
 
 /**
  * Waits until consumers would get a new record. A group without committed offsets starts at the
- * end of a partition, and asks for that end only after it has become stable. No wait fails, and
- * none goes on for a member that is disconnected or silent.
+ * end of a partition, and asks for that end only after it has become stable. The waits do not fail,
+ * and do not go on for a member that is disconnected or silent.
  */
 export class ReadyConsumers {
   readonly #view: ClusterView
@@ -37,15 +40,8 @@ export class ReadyConsumers {
 
   /** Waits for the consumers of a topic to which the test is about to write. */
   async ofTopic(topic: string): Promise<void> {
-    const { clock, expected, groups } = this.#known
-    await poll(clock, FIRST_JOIN_MS, () => {
-      for (const [name, untilMs] of expected) {
-        if (untilMs <= clock.monotonicMs()) expected.delete(name)
-      }
-      return expected.size === 0 || new NotYet('')
-    })
-    const late = await this.#wait([...groups.values()], (name) => name === topic)
-    for (const { unreadyTopics } of late) unreadyTopics.add(topic)
+    await this.ofNewcomers()
+    await this.#wait([...this.#known.groups.values()], (name) => name === topic)
     const missed = missedText(this.#known, topic)
     if (missed === undefined || missed === this.#lastWarning) return
     this.#lastWarning = missed
@@ -60,19 +56,75 @@ export class ReadyConsumers {
     await this.#wait(chosen, (name) => topicsByName.has(name))
   }
 
-  /** Resolves to the groups that are not ready in the end. */
-  async #wait(groups: readonly KnownGroup[], isWanted: TopicFilter): Promise<KnownGroup[]> {
+  /** Finds out whether a consumer would read a new record in each partition, or in the given one. */
+  async wouldRead(name: string, partition: number | undefined): Promise<true | NotYet> {
+    const known = this.#known
+    const notYet = (reason: string) =>
+      new NotYet(`a record in ${name} would not be read: ${reason}`)
+    const topic = this.#view.image.topicsByName.get(name)
+    if (topic === undefined) return notYet(`there is no such topic${this.#view.nearestTopic(name)}`)
+    if (partition !== undefined) this.#view.partition(topic, Number(partition))
+    const isWanted = (each: string) => each === name
+    const groups = [...known.groups.values()].filter((it) => it.find(readerOf(isWanted)))
+    const ofTopic = () => known.positions.filter((it) => it.topic === name)
+    const isRead = (it: FetchPosition) => it.topicId === topic.topicId && known.isReading(it)
+    for (const group of groups) {
+      const isReady = (await this.#readiness(group, isWanted)) === 'ready'
+      if (!isReady) return notYet(`group ${shortLine(group.groupId)} does not know where it starts`)
+    }
+    const lost = ofTopic().find((it) => this.#awaitsOffset(it))
+    if (lost) return notYet(`${clientText(lost.fetcher.clientId)} has no valid offset`)
+    if (groups.some((it) => it.type === 'share' && this.#topicsOf(it, isWanted).length > 0))
+      return true
+    // The last fetch of a member outlasts its place in the group.
+    const isOwned = (it: FetchPosition) =>
+      !it.isOfGroup || groups.some((group) => group.find(({ assigned }) => assigned.has(it.name)))
+    const read = new Set(ofTopic().flatMap((it) => (isRead(it) && isOwned(it) ? it.index : [])))
+    const wanted = partition === undefined ? [...topic.partitions.keys()] : [Number(partition)]
+    const unread = wanted.find((index) => !read.has(index))
+    return unread === undefined || notYet(`no consumer fetches partition ${unread}`)
+  }
+
+  /** Resolves when no client seems about to join a group, or to fetch for the first time. */
+  async ofNewcomers(): Promise<void> {
+    const { clock, expected } = this.#known
+    await poll(clock, FIRST_JOIN_MS, () => {
+      for (const [name, untilMs] of expected) {
+        if (untilMs <= clock.monotonicMs()) expected.delete(name)
+      }
+      return expected.size === 0 || new NotYet('')
+    })
+  }
+
+  /** Reports whether a consumer without a group has lost its offset, and is still waited for. */
+  #awaitsOffset(position: FetchPosition): boolean {
+    const { topic, topicId, errorCode, isOfGroup } = position
+    const isDeleted = this.#view.image.topicsByName.get(topic)?.topicId !== topicId
+    if (isOfGroup || !(isDeleted || errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)) return false
+    const nowMs = this.#known.clock.monotonicMs()
+    if (this.#known.mayFetchAgain(position)) position.awaitedSinceMs ??= nowMs
+    return position.awaitedSinceMs !== undefined && nowMs - position.awaitedSinceMs < NEW_OFFSET_MS
+  }
+
+  /** Notes the groups that are not ready in the end, for a warning if they then skip records. */
+  async #wait(groups: readonly KnownGroup[], isWanted: TopicFilter): Promise<void> {
     let found: Readiness[] = []
     await poll(this.#known.clock, LONGEST_MS, async () => {
       this.#view.requireOpen()
       found = await Promise.all(groups.map((group) => this.#readiness(group, isWanted)))
-      return !found.includes('awaited') || new NotYet('')
+      const lost = this.#known.positions.filter(
+        (it) => isWanted(it.topic) && this.#awaitsOffset(it),
+      )
+      return (lost.length === 0 && !found.includes('awaited')) || new NotYet('')
     })
-    return groups.filter((_, index) => found[index] !== 'ready')
+    for (const { members, unreadyTopics } of groups.filter((_, at) => found[at] !== 'ready')) {
+      const topics = [...members].flatMap((member) => member.topics.filter(isWanted))
+      for (const topic of topics) unreadyTopics.add(topic)
+    }
   }
 
   async #readiness(group: KnownGroup, isWanted: TopicFilter): Promise<Readiness> {
-    const reads = ({ caller, topics }: KnownMember) => !caller?.closed && topics.some(isWanted)
+    const reads = readerOf(isWanted)
     if (group.find(reads) === undefined) return 'ready'
     const assignment = await this.#assignment(group, isWanted)
     const live = this.#known.liveMembersOf(group).filter(reads)
@@ -131,6 +183,10 @@ export class ReadyConsumers {
   #topicsOf(group: KnownGroup, isWanted: TopicFilter): string[] {
     return this.#known.liveMembersOf(group).flatMap(({ topics }) => topics.filter(isWanted))
   }
+}
+
+function readerOf(isWanted: TopicFilter): (member: KnownMember) => boolean {
+  return ({ caller, topics }) => !caller?.closed && topics.some(isWanted)
 }
 
 function positions(member: KnownMember, isWanted: TopicFilter, nowMs: number): Readiness {

@@ -3,12 +3,15 @@ import { type ApiRow, type ApiTable, withRows } from '../../broker/api/api-row.t
 import { isKafkajs } from '../../broker/api/kafkajs/is-kafkajs.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { onResponse } from '../../broker/api/responses.ts'
-import { isOwnRequest } from '../../broker/api/services-of-nodes.ts'
+import { isOwnRequest, OWN_CLIENT_ID } from '../../broker/api/services-of-nodes.ts'
+import { isSentByNode } from '../../broker/replica/partition-leaders.ts'
 import type { ControllableClock } from '../../env/controllable/clock.ts'
 import type { OnResponse, Watch, Watches } from '../check/rule.ts'
+import { FetchWatch } from './fetch-watch.ts'
 import type { KnownConsumers } from './known-consumers.ts'
 import { MemberWatch } from './member-watch.ts'
 import { PositionWatch } from './position-watch.ts'
+import type { ResetWatch } from './reset-watch.ts'
 
 const WAIT_OF_KAFKAJS_MS = 5_000
 const SHORT_WAIT_MS = 200
@@ -16,17 +19,28 @@ const SHORT_WAIT_MS = 200
 const SAFE_SESSION_MS = 10_000
 
 /** Returns the same APIs, which keep `known` up to date. */
-export function watchingConsumers(apis: ApiTable, known: KnownConsumers): ApiTable {
-  const watches: Watches = {
-    ...new MemberWatch(known).watches,
-    ...new PositionWatch(known).watches,
-  }
+export function watchingConsumers(
+  apis: ApiTable,
+  known: KnownConsumers,
+  resets: ResetWatch,
+): ApiTable {
+  const ofServices = new FetchWatch(known).watches
+  const all: Watches[] = [
+    ofServices,
+    new MemberWatch(known).watches,
+    new PositionWatch(known).watches,
+    resets.watches,
+  ]
   return withRows(apis, <Name extends ApiName>(name: Name, row: ApiRow<Name>) => {
-    const watch: Watch<Name> | undefined = watches[name]
-    if (watch === undefined) return row
+    const watchIn = (watches: Watches): Watch<Name> | undefined => watches[name]
+    if (!all.some(watchIn)) return row
     const handle: typeof row.handle = (context, request) => {
       const listeners: Parameters<OnResponse<Name>>[0][] = []
-      if (!isOwnRequest(context)) watch(context, request, (run) => listeners.push(run))
+      const { clientId } = context
+      if (isSentByNode(clientId) || clientId === OWN_CLIENT_ID) return row.handle(context, request)
+      for (const watches of isOwnRequest(context) ? [ofServices] : all) {
+        watchIn(watches)?.(context, request, (run) => listeners.push(run))
+      }
       if (listeners.length === 0) return row.handle(context, request)
       return onResponse(row.handle(context, request), (response) => {
         for (const run of listeners) run(typeof response === 'symbol' ? undefined : response)

@@ -11,6 +11,8 @@ import {
   type OptionKinds,
 } from '../checked-options.ts'
 import type { NewRecord, ProduceOptions, RecordSchema } from '../contract.ts'
+import { HEAP_BYTES, requireHeap } from './heap-room.ts'
+import { jsonTextIn } from './json-text.ts'
 
 export type Encode = (data: unknown) => Buffer
 
@@ -23,7 +25,10 @@ const FIELDS: OptionKinds<NewRecord> = {
   value: ANYTHING,
   headers: { ...OBJECT, is: 'an object, such as { source: "shop" }' },
   partition: COUNT,
-  timestamp: { ...COUNT, is: 'milliseconds since 1970' },
+  timestamp: {
+    is: 'milliseconds since 1970',
+    accepts: (value) => COUNT.accepts(value) && Number.isSafeInteger(value),
+  },
   expectedOffset: {
     is: 'an offset, or -1 for none',
     accepts: (value) => value === -1 || COUNT.accepts(value),
@@ -47,6 +52,7 @@ export function encodedRecords(
   encodeKey: Encode = bytesOf,
   encodeValue: Encode = bytesOf,
 ): EncodedRecord[] {
+  requireHeapFor(records, HEAP_BYTES.produce)
   return Array.from(records, (given, index) => {
     const name = `produce: records[${index}]`
     const record = checkedRecord(given, name)
@@ -76,6 +82,7 @@ export function withPlainDataEncoded(
   records: readonly (NewRecord | string | Uint8Array)[],
   options: ProduceOptions,
 ): NewRecord[] {
+  requireHeapFor(records, HEAP_BYTES.send)
   const [skipKey, skipValue] = schemasIn(options).map((schema) => schema && (() => Buffer.alloc(0)))
   return encodedRecords(records, skipKey, skipValue).map((encoded, index) => {
     const record = checkedRecord(records[index]!, 'produce')
@@ -95,6 +102,12 @@ export function withPlainDataEncoded(
   })
 }
 
+export function requireHeapFor(records: readonly unknown[], bytesOfEach: number): void {
+  let count = records.length
+  for (const record of records) count += Object.keys(Object(record).headers ?? {}).length / 2
+  requireHeap(count * bytesOfEach, `produce: ${records.length} records`, 'make several calls')
+}
+
 function checkedRecord(given: NewRecord | string | Uint8Array, name: string): NewRecord {
   if (typeof given === 'string' || ArrayBuffer.isView(given)) return { value: given }
   const form = `a record is { ${Object.keys(FIELDS).join(', ')} }, with its data in value`
@@ -112,7 +125,7 @@ export function bytesOf(data: unknown): Buffer {
   if (typeof data === 'string') return Buffer.from(data)
   if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength)
   if (classOf(data) === 'ArrayBuffer') return Buffer.from(data as ArrayBuffer)
-  const json: string | undefined = JSON.stringify(data, refusingLosses)
+  const json: string | undefined = jsonTextIn(data) ?? JSON.stringify(data, refusingLosses)
   if (json === undefined) throw new TypeError(`a ${typeof data} cannot be written as JSON`)
   return Buffer.from(json)
 }

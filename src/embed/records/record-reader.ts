@@ -15,6 +15,7 @@ import { recordsOrDefect } from '../../records/decompress.ts'
 import type { ClusterView, Source } from '../cluster-view.ts'
 import type { ReadOptions, StoredRecord } from '../contract.ts'
 import { refusal } from '../refusal.ts'
+import { HEAP_BYTES, requireHeap } from './heap-room.ts'
 
 const READ_BYTES = 4 * 1024 * 1024
 
@@ -38,6 +39,7 @@ export interface Reading {
 interface Found {
   readonly records: RecordFields[]
   hidesTransactions: boolean
+  heapBytes: number
 }
 
 /** Reads directly from the logs what a consumer would get, so that fault rules do not apply. */
@@ -52,7 +54,7 @@ export class RecordReader {
   async read(name: string, options: Reading): Promise<ReadRecords<RecordFields> | NotYet> {
     const { partition } = options
     const topic = this.#view.topic(name)
-    const found: Found = { records: [], hidesTransactions: false }
+    const found: Found = { records: [], hidesTransactions: false, heapBytes: 0 }
     const unavailable: number[] = []
     for (const index of partition === undefined ? topic.partitions.keys() : [Number(partition)]) {
       const source = this.#view.source(topic, index)
@@ -70,7 +72,7 @@ export class RecordReader {
    * offsets, but are not records.
    */
   async hasRecordFrom(source: Source, startOffset: number): Promise<boolean> {
-    const found: Found = { records: [], hidesTransactions: false }
+    const found: Found = { records: [], hidesTransactions: false, heapBytes: 0 }
     const options = { isolationLevel: 'read_committed', limit: 1 } as const
     const isRead = await this.#readPartition(source, startOffset, options, found)
     return !isRead || found.records.length > 0
@@ -105,8 +107,15 @@ export class RecordReader {
             continue
           }
           for (const record of this.#recordsOf(source, bytes, at)) {
-            if (record.offset >= batchStart && records.length < limit) records.push(record)
+            if (record.offset < batchStart || records.length >= limit) continue
+            records.push(record)
+            found.heapBytes += HEAP_BYTES.read * (1 + record.headers.length / 2)
           }
+          requireHeap(
+            found.heapBytes,
+            `the records of ${replica.topic}`,
+            'give a limit or a partition',
+          )
         }
       }
       return true

@@ -11,6 +11,7 @@ import { StoredSchemas } from '../../services/schemas/stored-schemas.ts'
 import { qualifySubject } from '../../services/schemas/subjects.ts'
 import { DATA_START, withSchemaId } from '../../services/schemas/wire-format.ts'
 import { inOrderOfTime } from '../../services/state/record-order.ts'
+import { jsonTextIn } from './json-text.ts'
 import type { RecordFields } from './record-reader.ts'
 
 /** The schemas in the topic of a registry, at one moment. */
@@ -66,7 +67,10 @@ export class RecordSchemas {
     const parsed = this.#parse(schema)
     const encoding = schema.schemaType === 'AVRO' ? 'latin1' : 'base64'
     return (value) =>
-      withSchemaId(schema.id, parsed.fromJson(jsonText(value, encoding), messageName))
+      withSchemaId(
+        schema.id,
+        parsed.fromJson(jsonTextIn(value) ?? jsonText(value, encoding), messageName),
+      )
   }
 
   #versionsOf(subject: string): readonly StoredSchema[] {

@@ -1,10 +1,10 @@
 import { ErrorCode } from '#protocol'
-import { keepNewest } from '../../base/keep-newest.ts'
 import { isInternalTopic } from '../../config/internal-topics.ts'
 import type { ControllableClock } from '../../env/controllable/clock.ts'
 import { NotYet } from '../../env/until.ts'
 import { schemaIdOf } from '../../services/schemas/wire-format.ts'
 import type { ClusterView } from '../cluster-view.ts'
+import type { KnownConsumers } from '../consumers/known-consumers.ts'
 import type { ReadyConsumers } from '../consumers/ready-consumers.ts'
 import type {
   HistoryOptions,
@@ -26,14 +26,12 @@ import { RecordWriter } from './record-writer.ts'
 import { DecodedRecord } from './stored-record.ts'
 import { TopicSchemas } from './topic-schemas.ts'
 
-const REMEMBERED_TOPICS = 5
 const HIDDEN =
   "it also has open or aborted transactions; isolationLevel: 'read_uncommitted' shows their records"
 
 /** Implements the test API's methods that store and read records. */
 export class TopicRecords {
-  /** The last topics to which the test has written, for the error of a wait. */
-  readonly written = new Set<string>()
+  readonly #known: KnownConsumers
   readonly #view: ClusterView
   readonly #consumers: ReadyConsumers
   readonly #clock: ControllableClock
@@ -42,7 +40,13 @@ export class TopicRecords {
   /** The latest unfinished call of `produce` for each topic. */
   readonly #producing = new Map<string, Promise<unknown>>()
 
-  constructor(view: ClusterView, clock: ControllableClock, consumers: ReadyConsumers) {
+  constructor(
+    view: ClusterView,
+    clock: ControllableClock,
+    consumers: ReadyConsumers,
+    known: KnownConsumers,
+  ) {
+    this.#known = known
     this.#consumers = consumers
     this.#view = view
     this.#clock = clock
@@ -62,6 +66,11 @@ export class TopicRecords {
     })
     this.#producing.set(topic, producing)
     return producing
+  }
+
+  /** Resolves when the calls of `produce` so far have ended. */
+  async produced(): Promise<void> {
+    await Promise.allSettled(this.#producing.values())
   }
 
   async #produce(
@@ -85,8 +94,9 @@ export class TopicRecords {
     }
     const mayCreate = view.newest.config.get('auto.create.topics.enable')
     if (mayCreate && !view.image.topicsByName.has(topic)) await createTopics(view, [topic])
-    await this.#consumers.ofTopic(view.topic(topic).name)
-    keepNewest(this.written.add(topic), REMEMBERED_TOPICS)
+    const { name } = view.topic(topic)
+    if (options.waitForConsumers !== false) await this.#consumers.ofTopic(name)
+    this.#known.noteWrite(name)
     return new RecordWriter(view).write(view.topic(topic), encoded, this.#clock.now())
   }
 

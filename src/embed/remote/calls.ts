@@ -4,7 +4,8 @@ import { hostPort } from '../../base/host-port.ts'
 import { keepNewest } from '../../base/keep-newest.ts'
 import { NotYet } from '../../env/until.ts'
 import { listenerForUsers } from '../../launch/access-rule.ts'
-import type { ActiveFault, EmbeddedKafka, FaultRule } from '../contract.ts'
+import type { ActiveFault, EmbeddedKafka, FaultRule, StoredRecord } from '../contract.ts'
+import { requireHeapToSend } from '../records/heap-room.ts'
 import { DecodedRecord } from '../records/stored-record.ts'
 import { RunningKafka } from '../running-kafka.ts'
 import type { Probes } from '../waits.ts'
@@ -50,10 +51,8 @@ function callsOf(kafka: EmbeddedKafka) {
     createTopics: kafka.createTopics.bind(kafka),
     reset: kafka.reset.bind(kafka),
     produce: kafka.produce.bind(kafka),
-    records: async (...given: Given<'records'>) =>
-      (await kafka.records(...given)).map(DecodedRecord.toSent),
-    history: async (...given: Given<'history'>) =>
-      (await kafka.history(...given)).map(DecodedRecord.toSent),
+    records: async (...given: Given<'records'>) => sent(await kafka.records(...given)),
+    history: async (...given: Given<'history'>) => sent(await kafka.history(...given)),
     async get(...given: Given<'get'>) {
       const record = await kafka.get(...given)
       return record && DecodedRecord.toSent(record)
@@ -61,12 +60,16 @@ function callsOf(kafka: EmbeddedKafka) {
     async 'probes.topic'(...given: Parameters<Probes['topic']>) {
       const state = orComplaint(await probes.topic(...given))
       if (typeof state === 'string') return state
-      return { records: state.records.map(DecodedRecord.toSent), text: state.text() }
+      return { records: sent(state.records), text: state.text() }
     },
     'probes.group': async (...given: Parameters<Probes['group']>) =>
       orComplaint(await probes.group(...given)),
     'probes.caughtUp': async (...given: Parameters<Probes['caughtUp']>) =>
       orComplaint(await probes.caughtUp(...given)),
+    'probes.consumer': async (...given: Parameters<Probes['consumer']>) =>
+      orComplaint(await probes.consumer(...given)),
+    'probes.clear': async (...given: Parameters<Probes['clear']>) =>
+      orComplaint(await probes.clear(...given)),
     'clock.now': clock.now,
     'clock.freeze': clock.freeze,
     'clock.resume': clock.resume,
@@ -84,6 +87,11 @@ function callsOf(kafka: EmbeddedKafka) {
     'recorder.clear': () => recorder.clear(),
     'recorder.toJsonLines': () => recorder.toJsonLines(),
   }
+}
+
+function sent(records: readonly StoredRecord[]) {
+  requireHeapToSend(records)
+  return records.map(DecodedRecord.toSent)
 }
 
 function orComplaint<Value>(found: Value | NotYet): Value | string {

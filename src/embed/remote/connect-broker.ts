@@ -40,17 +40,19 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Api.
     reset: (how?: Api.ResetOptions) => admin.call('reset', how),
     waitForRecords: (...given) => keptAlive(waits.forRecords(...given)),
     waitForGroup: (...given) => keptAlive(waits.forGroup(...given)),
+    waitForConsumer: (...given) => keptAlive(waits.forConsumer(...given)),
     caughtUp: (...given) => keptAlive(waits.caughtUp(...given)),
     close,
     [Symbol.asyncDispose]: close,
-    ...recordsOf(admin),
+    ...recordsOf(admin, waits),
   }
   return checkingCalls(broker, CONTROLS)
 }
 
 function recordsOf(
   admin: AdminClient,
-): Pick<Api.RemoteBroker, 'produce' | 'records' | 'get' | 'history'> {
+  waits: Waits,
+): Pick<Api.RemoteBroker, 'clearRecords' | 'produce' | 'records' | 'get' | 'history'> {
   const keyOf = (key: unknown, options?: Api.GetOptions) =>
     options?.keySchema ? key : bytesOf(key)
   // Records are stored in the order of the calls, even if the test does not await them.
@@ -62,6 +64,7 @@ function recordsOf(
       produced = Promise.allSettled([producing])
       return producing
     },
+    clearRecords: (options) => keptAlive(produced.then(() => waits.clearRecords(options))),
     records: async (...given) => (await admin.call('records', ...given)).map(DecodedRecord.ofSent),
     async get(topic, key, options) {
       const record = await admin.call('get', topic, keyOf(key, options), options)
@@ -82,6 +85,8 @@ function probesOf(admin: AdminClient): Probes {
       return { records: state.records.map(DecodedRecord.ofSent), text: () => state.text }
     },
     group: async (...given) => orNotYet(await admin.call('probes.group', ...given)),
+    consumer: async (...given) => orNotYet(await admin.call('probes.consumer', ...given)),
+    clear: async (...given) => orNotYet(await admin.call('probes.clear', ...given)),
     caughtUp: async (...given) => orNotYet(await admin.call('probes.caughtUp', ...given)),
   }
 }

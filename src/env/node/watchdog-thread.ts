@@ -6,7 +6,7 @@ const BLOCKED_SECONDS = 4
 /** A process that takes more CPU time in a second is busy. */
 const IDLE_MICROSECONDS = 300_000
 const STANDARD_ERROR = 2
-const BLOCKED = `OttlaWarning: a synchronous call has blocked the thread of startBroker for ${BLOCKED_SECONDS} s. If it waits for the broker, as commitSync does, it gets no answer. Use the asynchronous call, or run the broker in another process with a global setup and connectBroker().\n`
+const BLOCKED = `OttlaWarning: a synchronous call has blocked the thread of startBroker for ${BLOCKED_SECONDS} s. If it waits for the broker, as commitSync or a client under spawnSync does, it gets no answer. Use the asynchronous call, or run the broker in another process with a global setup and connectBroker().\n`
 
 const { beats, statusFile }: { beats: Int32Array; statusFile: string | undefined } = workerData
 let lastBeats = 0

@@ -24,6 +24,13 @@ const OF_BROKER: HttpRow[] = [
   ['POST /topics/:name/records', 'cluster', { records: ['a'] }],
   ['GET /topics/:name/records', 'cluster'],
   ['POST /topics/:name/records/wait', 'cluster'],
+  [
+    'POST /topics/:name/consumers/wait',
+    'cluster',
+    { timeoutMs: 1, partition: 99 },
+    { served: 404 },
+  ],
+  ['DELETE /records', 'cluster', { keep: ['none'] }, { served: 404 }],
   ['POST /groups/:name/wait', 'cluster', { state: 'Dead' }],
   ['POST /groups/:name/caught-up', 'cluster', { timeoutMs: 1 }, { served: 409 }],
   [
@@ -64,6 +71,7 @@ export const admin: Door = {
   },
   ...port.with([
     ...PROBES,
+    ['GET /openapi.json', 'open'],
     ['GET /v1/test/brokers', 'cluster'],
     ['POST /v1/test/brokers', 'cluster'],
     ...below('/v1/test/brokers/:broker'),

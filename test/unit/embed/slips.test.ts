@@ -1,6 +1,7 @@
 // Walks the whole test API. From one right call of each function it makes wrong ones: with another
 // argument, with a value of another type, and with each field misspelt.
 import { readFileSync } from 'node:fs'
+import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { adminApi, adminRoutes } from '../../../src/embed/admin-api.ts'
 import { AdminBrokers } from '../../../src/embed/admin-brokers.ts'
@@ -12,6 +13,7 @@ import { nodeHttp } from '../../../src/env/node/http.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
 import { openHttpPort } from '../../../src/http/http-port.ts'
 import { HOST } from '../../host.ts'
+import { billing } from './billing.ts'
 
 const { startBroker, startCluster } = library
 const WAIT = { timeoutMs: 5_000 }
@@ -34,6 +36,7 @@ const RULE = { api: 'Heartbeat', topic: 'orders', nth: 1, probability: 1, action
 const PRODUCED = { key: 'k', value: { id: 1 }, partition: 0 }
 const SCHEMA = { valueSchema: { schema: '"int"', type: 'AVRO' } }
 const RESET = { clock: true, faults: true, recorder: true, declared: true }
+const CLEAR = { keep: ['orders'], ignore: ['audit'], waitForCommits: true, quietMs: 0, ...WAIT }
 const WATCHED = { check: true, chaos: true, seed: 1 }
 /** Their content is the user's own. */
 const DATA = new Set(['key', 'value', 'configs', 'headers'])
@@ -83,6 +86,8 @@ const API = {
     {
       createTopics: [TOPICS],
       reset: [RESET],
+      clearRecords: [CLEAR],
+      waitForConsumer: ['orders', { partition: 0, ...WAIT }],
       produce: ['typed', [{ value: 1, partition: 0 }], SCHEMA],
       records: ['orders', READ],
       get: ['orders', Buffer.from('k'), { asOf: 5 }],
@@ -204,6 +209,7 @@ describe('the library', () => {
     const calling = (wrong) => refusalOf(() => object[name](...wrong))
     const others = slips.filter((slip) => !isOfKey(slip) && !turnsOnGateway(slip[0][0]))
     expect(await unrefused(others, calling)).toEqual([])
+    if (name === 'waitForConsumer') await billing(broker)
     await object[name](...given)
   })
 
@@ -274,11 +280,13 @@ describe('the admin port', () => {
   const GIVEN = {
     'POST /brokers': { topics: TOPICS, anyReplicationFactor: true },
     'POST /reset': RESET,
+    'DELETE /records': CLEAR,
+    'POST /topics/:name/consumers/wait': { partition: 0, timeoutMs: 0 },
     'POST /topics': { topics: TOPICS },
     'POST /clock/advance': { duration: '1s' },
     'GET /topics/:name/records': READ,
     'POST /topics/:name/records': { records: [{ ...PRODUCED, value: 1 }], ...SCHEMA },
-    'POST /topics/:name/records/wait': { count: 1, ...READ, ...WAIT },
+    'POST /topics/:name/records/wait': { count: 1, where: { partition: 0 }, ...READ, ...WAIT },
     'POST /groups/:name/wait': { state: 'Dead', ...WAIT },
     'POST /groups/:name/caught-up': { topic: 'other', ...WAIT },
     'POST /snapshots': { name: 'orders' },
@@ -304,31 +312,50 @@ describe('the admin port', () => {
     return http.url
   }
 
-  it.each(adminRoutes)('$method $path refuses each slip', async ({ method, path, fields }) => {
-    const named = path.replace(':broker', '1').replace('nodes/:name', 'nodes/unknown')
-    const url = (await openPort()) + named.replace(':name', 'orders')
-    const send = (given, query = '') =>
-      method === 'GET'
-        ? fetch(`${url}?${new URLSearchParams(given)}`)
-        : fetch(url + query, { method, body: JSON.stringify(given) })
-    const refusal = async (wrong, query) => {
-      const response = await send(wrong, query)
-      return response.status === 400 ? (await response.json()).error : undefined
-    }
-    const right = GIVEN[`${method} ${path.replace(/^\/v1\/test(\/brokers\/:broker(?=\/))?/, '')}`]
-    expect(right !== undefined).toBe(Object.keys(fields).length > 0)
-    const slips = [...slipsIn(right ?? {})].filter(
-      // JSON has no Map, and a query is always an object.
-      ([wrong]) =>
-        !JSON.stringify(wrong).includes('{}') && (method !== 'GET' || typeof wrong === 'object'),
-    )
-    slips.push([{ ...right, unheard: 1 }, 'has no option unheard'])
-    expect(await unrefused(slips, refusal)).toEqual([])
-    if (method !== 'GET') expect(await refusal(right ?? {}, '?count=3')).toContain('takes no query')
-    // The broker is shared, so no action may reach its node.
-    const { ok, status } = await send(right ?? {})
-    expect(named.includes('nodes/unknown') ? status === 409 : ok).toBe(true)
-  })
+  it.each(adminRoutes)(
+    '$method $path refuses each slip, and is described',
+    async ({ method, path, fields }) => {
+      const named = path.replace(':broker', '1').replace('nodes/:name', 'nodes/unknown')
+      const url = (await openPort()) + named.replace(':name', 'orders')
+      const send = (given, query = '') =>
+        method === 'GET'
+          ? fetch(`${url}?${new URLSearchParams(given)}`)
+          : fetch(url + query, { method, body: JSON.stringify(given) })
+      const refusal = async (wrong, query) => {
+        const response = await send(wrong, query)
+        return response.status === 400 ? (await response.json()).error : undefined
+      }
+      const right = GIVEN[`${method} ${path.replace(/^\/v1\/test(\/brokers\/:broker(?=\/))?/, '')}`]
+      expect(right !== undefined).toBe(Object.keys(fields).length > 0)
+      const slips = [...slipsIn(right ?? {})].filter(
+        // JSON has no Map, and a query is always an object.
+        ([wrong]) =>
+          !JSON.stringify(wrong).includes('{}') && (method !== 'GET' || typeof wrong === 'object'),
+      )
+      slips.push([{ ...right, unheard: 1 }, 'has no option unheard'])
+      expect(await unrefused(slips, refusal)).toEqual([])
+      if (method !== 'GET')
+        expect(await refusal(right ?? {}, '?count=3')).toContain('takes no query')
+      // The broker is shared, so no action may reach its node.
+      const response = await send(right ?? {})
+      expect(/nodes.unknown|consumers/.test(named) ? response.status === 409 : response.ok).toBe(
+        true,
+      )
+      const { paths, components } = await (await fetch(new URL('/openapi.json', url))).json()
+      const { requestBody, responses } =
+        paths[path.replace(/:(\w+)/g, '{$1}')][method.toLowerCase()]
+      const ajv = new Ajv2020({ strict: false, validateFormats: false })
+      const errorsIn = ({ schema }, value) =>
+        ajv.validate({ components, ...schema }, value) ? [] : ajv.errors
+      const [type] = response.headers.get('content-type').split(';')
+      const body = await (type === 'text/plain' ? response.text() : response.json())
+      expect(errorsIn(responses[response.status].content[type], body)).toEqual([])
+      if (method === 'GET' || right === undefined) return
+      const taken = requestBody.content['application/json']
+      expect(Object.keys(taken.schema.properties)).toEqual(Object.keys(fields))
+      expect(errorsIn(taken, right)).toEqual([])
+    },
+  )
 
   it('suggests the right spelling of a path', async () => {
     const response = await fetch(`${await openPort()}/v1/test/topics/orders/record`)

@@ -70,6 +70,14 @@ it('a call that blocks the thread gets a warning while it lasts', async () => {
   await expect.poll(output).toMatch(/blocked the thread of startBroker.*connectBroker/)
 })
 
+it('a call that blocks right after the start, with its variables, gets a warning', async () => {
+  const output = errorOutputOf(`startBroker().then(({ env }) => {
+    const options = { env, stdio: ['inherit', 'ignore', 'ignore'] }
+    require('node:child_process').spawnSync(process.execPath, ['-e', 'process.stdin.resume()'], options)
+  })`)
+  await expect.poll(output).toContain('spawnSync')
+})
+
 it.runIf(process.platform !== 'win32')('a full thread pool gets a warning', async () => {
   const output = errorOutputOf(`startBroker({ storage: { dir: 'data' } }).then(() => {
     require('node:child_process').execFileSync('mkfifo', ['pipe'])

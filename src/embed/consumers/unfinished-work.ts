@@ -1,0 +1,237 @@
+import { ErrorCode, KafkaError } from '#protocol'
+import { groupBy } from '../../base/group-by.ts'
+import type { GroupCoordinator } from '../../broker/group/group-coordinator.ts'
+import { unlessRefused } from '../../broker/group/unless-refused.ts'
+import { NotYet } from '../../env/until.ts'
+import type { ClusterView, Source } from '../cluster-view.ts'
+import type { ClearRecordsOptions } from '../contract.ts'
+import { shortLine } from '../failure-text.ts'
+import { coordinatorOf } from '../groups.ts'
+import type { Instruments } from '../instruments.ts'
+import { RecordReader } from '../records/record-reader.ts'
+import { clientText } from './consumer-text.ts'
+import {
+  type FetchPosition,
+  type KnownConsumers,
+  type KnownGroup,
+  type KnownMember,
+  partitionName,
+} from './known-consumers.ts'
+
+/** The time for a write that a handler has begun, and has not awaited. */
+const SHORT_QUIET_MS = 50
+/** The time for a handler whose end no request shows. */
+const LONG_QUIET_MS = 1_200
+/** The writer of kafka-go holds a record back for this long by default. */
+const LINGER_OF_KAFKA_GO_MS = 1_000
+/** The group of a webhook, whose name ends with a random id. */
+const WEBHOOK_GROUP = /^(ottla-webhook-.+)-[\da-f]{16}$/
+
+/** One look at what the clients still have to do with the stored records. */
+export class UnfinishedWork {
+  readonly #view: ClusterView
+  readonly #known: KnownConsumers
+  readonly #instruments: Instruments
+  readonly #options: ClearRecordsOptions
+  readonly #sources: ReadonlyMap<string, Source>
+  readonly #positions: ReadonlyMap<string, FetchPosition[]>
+  /** Lines that may be due to another group with the same client id. */
+  readonly #doubts: string[] = []
+  #quietMs = SHORT_QUIET_MS
+
+  /** `sources` has the partitions that are not empty, by name. */
+  constructor(
+    view: ClusterView,
+    instruments: Instruments,
+    sources: ReadonlyMap<string, Source>,
+    options: ClearRecordsOptions,
+  ) {
+    this.#view = view
+    this.#known = instruments.consumers
+    this.#instruments = instruments
+    this.#sources = sources
+    this.#options = options
+    const all = [...this.#known.fetchers.values()].flatMap((it) => [...it.positions.values()])
+    const current = all.filter((it) => it.topicId === sources.get(it.name)?.replica.topicId)
+    this.#positions = groupBy(current, ({ name }) => name)
+  }
+
+  /** Resolves to a line for each piece of work. Writes count only for the topics in `cleared`. */
+  async describe(cleared: ReadonlySet<string>): Promise<string[]> {
+    const ofGroups = [...this.#known.groups.values()].map((group) => this.#ofGroup(group))
+    const lines = (await Promise.all([...ofGroups, this.#ofCoordinators()])).flat()
+    if (lines.length === 0) lines.push(...this.#doubts)
+    const positions = [...this.#positions.values()].flat()
+    // What is known of a group says more than the position of its member.
+    const unnamed = lines.length === 0 ? positions : positions.filter((it) => !it.isOfGroup)
+    const all = [...lines, ...unnamed.flatMap((it) => this.#ofPosition(it) ?? [])]
+    return all.length > 0 ? all : this.#ofRecentActivity(cleared)
+  }
+
+  #isIgnored(name: string): boolean {
+    return this.#options.ignore?.includes(name) === true
+  }
+
+  #allowForHandler(clientId: string): void {
+    const lingerMs = clientId.includes('segmentio/kafka-go') ? LINGER_OF_KAFKA_GO_MS : 0
+    this.#quietMs = Math.max(this.#quietMs, LONG_QUIET_MS + lingerMs)
+  }
+
+  async #ofGroup(group: KnownGroup): Promise<string[]> {
+    const { groupId, startedAt } = group
+    const nowMs = this.#known.clock.monotonicMs()
+    // A member that has lost its connection may be back by its next heartbeat.
+    const members = [...group.members].filter(
+      ({ caller, dueMs, client }) =>
+        (!caller?.closed || nowMs < dueMs) && !this.#isIgnored(client.id),
+    )
+    if (members.length === 0 || this.#isIgnored(groupId)) return []
+    const subject = `group ${shortLine(groupId)}`
+    const coordinator = await coordinatorOf(this.#view, groupId)
+    if (coordinator instanceof NotYet) return [coordinator.complaint()]
+    const topics = new Set(members.flatMap((member) => member.topics))
+    if (coordinator && group.type === 'share') return this.#ofShare(coordinator, groupId, topics)
+    const committed = await committedOffsets(coordinator, groupId)
+    const lines: string[] = []
+    for (const [name, source] of this.#sources) {
+      if (!topics.has(source.replica.topic)) continue
+      const member = members.findLast(({ assigned }) => assigned.has(name))
+      const hasGotRecords = member?.client.fetchedTo.has(name) === true
+      const offset = Math.max(committed.get(name) ?? 0, startedAt.get(name) ?? 0)
+      const isCommitted = !(await new RecordReader(this.#view).hasRecordFrom(source, offset))
+      if (hasGotRecords && !(isCommitted && member?.showsEndBy))
+        this.#allowForHandler(member.client.id)
+      const isAtEnd = () => member !== undefined && this.#fetchesAtEnd(member, name, source)
+      if (isCommitted) {
+        // aiokafka, for one, commits during its handler, but does not fetch.
+        const mustFetch = hasGotRecords && member.showsEndBy !== 'commit' && !member.caller?.closed
+        if (mustFetch && !isAtEnd()) this.#doubts.push(stoppedText(subject, name))
+        continue
+      }
+      const needsNoCommit =
+        !hasGotRecords ||
+        this.#options.waitForCommits === false ||
+        (member?.showsEndBy === 'commit and fetch' && committed.size === 0)
+      if (!isAtEnd()) {
+        lines.push(`${subject} has not finished ${placeText(name, offset, source)}`)
+      } else if (!needsNoCommit) {
+        const hint = 'a group that never commits needs waitForCommits: false'
+        lines.push(`${subject} has not committed ${placeText(name, offset, source)}; ${hint}`)
+      }
+    }
+    const isOwed = this.#instruments.chaosAndCheck?.chaos?.awaitsRedelivery(groupId, undefined)
+    return isOwed ? [...lines, `${subject} has not finished the records that come again`] : lines
+  }
+
+  /** Members of several groups may have one client id, and then all must be at the end. */
+  #fetchesAtEnd({ client }: KnownMember, name: string, { endOffset }: Source): boolean {
+    const owners = this.#known
+      .membersWith(client.id, this.#options.ignore)
+      .filter(({ assigned }) => assigned.has(name))
+    const atEnd = (this.#positions.get(name) ?? [])
+      .filter((it) => it.isOfGroup && it.fetcher.clientId === client.id)
+      .filter((it) => it.offset >= endOffset && this.#known.isReading(it))
+    return atEnd.length >= Math.max(1, owners.length)
+  }
+
+  async #ofShare({ shares }: GroupCoordinator, groupId: string, topics?: ReadonlySet<string>) {
+    const subject = `group ${shortLine(groupId.replace(WEBHOOK_GROUP, '$1'))}`
+    const read = await unlessRefused(shares.progress(groupId, undefined))
+    const lines = read === undefined ? [`${subject} has no coordinator`] : []
+    for (const { topicName, partitions } of read ?? []) {
+      for (const { partition, progress } of topics?.has(topicName) === false ? [] : partitions) {
+        const name = partitionName(topicName, partition)
+        const source = this.#sources.get(name)
+        const offset = progress instanceof KafkaError ? 0 : progress.startOffset
+        if (source && (await new RecordReader(this.#view).hasRecordFrom(source, offset))) {
+          lines.push(`${subject} has not acknowledged ${placeText(name, offset, source)}`)
+        }
+      }
+    }
+    return lines
+  }
+
+  /** Describes open transactions, and webhooks, whose share groups have no members. */
+  async #ofCoordinators(): Promise<string[]> {
+    const ofNodes = this.#view.running.map(async ({ transactions, groups }) => {
+      const open = await unlessRefused(
+        transactions.list((it) => /^(Ongoing|Prepare)/.test(it.state)),
+      )
+      const listed = await unlessRefused(groups.list())
+      if (open === undefined || listed === undefined) return ['a coordinator is still loading']
+      const webhooks = listed.map(({ groupId }) => {
+        const name = WEBHOOK_GROUP.exec(groupId)?.[1]
+        return name === undefined || this.#isIgnored(name) ? [] : this.#ofShare(groups, groupId)
+      })
+      return [
+        ...open.map((it) => `the transaction of ${shortLine(it.transactionalId)} is open`),
+        ...(await Promise.all(webhooks)).flat(),
+      ]
+    })
+    return (await Promise.all(ofNodes)).flat()
+  }
+
+  /**
+   * Each fetch must reach the end, also past the markers of transactions. A client whose offset is
+   * removed would jump to the end later, over the records of the next test.
+   */
+  #ofPosition(position: FetchPosition): string | undefined {
+    const known = this.#known
+    const { fetcher, name, offset, isOfGroup } = position
+    const { caller, clientId } = fetcher
+    const source = this.#sources.get(name)
+    if (source === undefined || this.#isIgnored(clientId)) return undefined
+    if (isOfGroup && (caller.closed || this.#isOfIgnoredGroup(position))) return undefined
+    const hasWorked = !isOfGroup && !caller.closed && position.gotAtMs > known.clearedAtMs
+    if (hasWorked) this.#allowForHandler(clientId)
+    const mayHaveLeft =
+      isOfGroup ||
+      caller.closed ||
+      fetcher.isService ||
+      fetcher.brokerId !== source.replica.leaderId ||
+      position.errorCode !== ErrorCode.NONE ||
+      !(position.isAsked || position.hasGotRecords)
+    if (mayHaveLeft && !known.mayFetchAgain(position)) return undefined
+    const subject = clientText(clientId)
+    if (offset < source.endOffset)
+      return `${subject} has not finished ${placeText(name, offset, source)}`
+    if (mayHaveLeft || !hasWorked || known.isReading(position)) return undefined
+    return stoppedText(subject, name)
+  }
+
+  #isOfIgnoredGroup({ fetcher, topic }: FetchPosition): boolean {
+    const isOwner = (it: KnownMember) =>
+      it.client.id === fetcher.clientId && it.topics.includes(topic)
+    return (this.#options.ignore ?? []).some((name) => this.#known.groups.get(name)?.find(isOwner))
+  }
+
+  #ofRecentActivity(cleared: ReadonlySet<string>): string[] {
+    const { clock, writes, deliveredAtMs, committedAtMs } = this.#known
+    const { quietMs = this.#quietMs } = this.#options
+    const sinceMs = clock.monotonicMs() - quietMs
+    const lines = [...writes].flatMap(([topic, { clientId, atMs }]) =>
+      clientId !== undefined && atMs > sinceMs && cleared.has(topic)
+        ? `${clientText(clientId)} still writes to ${topic}; if it always does, keep that topic`
+        : [],
+    )
+    if (lines.length > 0 || Math.max(deliveredAtMs, committedAtMs) <= sinceMs) return lines
+    return [`the consumers have not been quiet for ${quietMs} ms`]
+  }
+}
+
+function stoppedText(subject: string, name: string): string {
+  return `${subject} has got records of ${name}, and has stopped fetching`
+}
+
+function placeText(name: string, offset: number, { replica, endOffset }: Source): string {
+  return `${name}, at offset ${Math.max(offset, replica.log.logStartOffset)} of ${endOffset}`
+}
+
+async function committedOffsets(coordinator: GroupCoordinator | undefined, groupId: string) {
+  const topics = coordinator && (await unlessRefused(coordinator.allCommittedOffsets(groupId)))
+  return new Map(
+    topics?.flatMap(({ topic, partitions }) =>
+      partitions.map((it) => [partitionName(topic, it.partition), it.committed.offset] as const),
+    ),
+  )
+}
