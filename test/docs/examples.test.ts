@@ -13,10 +13,12 @@ describe('examples/README.md', () => {
     const folders = readdirSync(join(root, 'examples')).filter((name) => name !== 'README.md')
     const isRun = (name: string) =>
       commands.some((step) => step.command.includes(`examples/${name}`))
-    // These need PostgreSQL, NestJS, or Python and Java. Suites of compat-tests run them.
+    // These need PostgreSQL, NestJS, Go, Python or Java. Suites of compat-tests run them.
     expect(folders.filter((name) => !isRun(name))).toEqual([
       'cdc',
+      'go-test',
       'nestjs',
+      'pytest',
       'replace-kafka',
       'spring',
     ])

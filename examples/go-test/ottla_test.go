@@ -1,0 +1,50 @@
+package billing
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+type Ottla struct {
+	Brokers, AdminURL string
+	io.Closer
+}
+
+// StartOttla starts a broker, which ends at Close or with this process, even after a crash.
+func StartOttla(options ...string) (ottla Ottla) {
+	hold := []string{"--dev", "--admin-port", "0", "--", "sh", "-c", "echo $KAFKA_BROKERS $OTTLA_ADMIN_URL; cat"}
+	run := exec.Command("ottla", append(append([]string{"run"}, options...), hold...)...)
+	run.Stderr = os.Stderr
+	ottla.Closer = must(run.StdinPipe())
+	output := must(run.StdoutPipe())
+	must(0, run.Start())
+	must(fmt.Fscan(output, &ottla.Brokers, &ottla.AdminURL))
+	go run.Wait()
+	return ottla
+}
+
+// Call sends JSON to the admin port, and returns the records in the response, if it has any.
+func (ottla Ottla) Call(t testing.TB, method, path, body string) (records []struct{ Key, Value string }) {
+	t.Helper()
+	request := must(http.NewRequest(method, ottla.AdminURL+"/v1/test"+path, strings.NewReader(body)))
+	response := must(http.DefaultClient.Do(request))
+	defer response.Body.Close()
+	text := must(io.ReadAll(response.Body))
+	if response.StatusCode >= 300 || (text[0] == '[' && json.Unmarshal(text, &records) != nil) {
+		t.Fatalf("%s %s: %s", method, path, text)
+	}
+	return records
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

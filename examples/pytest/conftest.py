@@ -1,0 +1,30 @@
+import json, subprocess, sys, urllib.error, urllib.request
+import pytest
+
+# This program prints the addresses and waits, so the broker ends with pytest, even after a crash.
+HOLD = "import os; e = os.environ; print(e['KAFKA_BROKERS'], e['OTTLA_ADMIN_URL']); os.read(0, 1)"
+HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class Ottla:
+    def __init__(self, brokers, admin_url):
+        self.brokers, self.admin_url = brokers, admin_url
+
+    def call(self, method, path, **body):
+        data = json.dumps(body).encode() if body else None
+        request = urllib.request.Request(f"{self.admin_url}/v1/test{path}", data, method=method)
+        try:
+            with HTTP.open(request) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as error:
+            raise AssertionError(f"{method} {path}: {json.load(error)['error']}") from None
+
+
+@pytest.fixture(scope="session")
+def ottla():
+    command = ["ottla", "run", "--dev", "--admin-port", "0", "--", sys.executable, "-uc", HOLD]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as run:
+        addresses = run.stdout.readline().split()
+        assert addresses, "ottla has not started"
+        yield Ottla(*addresses)
+    assert run.returncode == 0, "ottla has failed"
