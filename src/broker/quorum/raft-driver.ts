@@ -54,6 +54,8 @@ export class RaftDriver implements MetadataLog {
   readonly activity: QuorumActivity
   /** Where the log on disk ended at the start. */
   storedEndOffset = 0
+  /** True once this node has had all that the quorum had committed. */
+  hasCaughtUp = false
   /** True if this node has lost its disk and its vote, and would have begun a cluster. */
   isRejoining = false
   readonly #options: RaftDriverOptions
@@ -138,6 +140,11 @@ export class RaftDriver implements MetadataLog {
     return this.#raft?.isActive ?? false
   }
 
+  /** The records of the log that are not applied yet, or undefined until the log has been read. */
+  uncommittedRecords(): readonly MetadataRecord[] | undefined {
+    return this.#raft && this.#pending.recordsFrom(0)
+  }
+
   get endOffset(): number {
     return this.raft.log.endOffset
   }
@@ -175,6 +182,7 @@ export class RaftDriver implements MetadataLog {
     this.#raft = new Raft({
       self,
       endpoint: place.endpoint,
+      hasSeveralListeners: config.get('controller.listener.names').length > 1,
       electionWaitMs: recoveryTimeoutMs(config, wasClean),
       times: () => raftTimes(config, this.#storage.persistMs, this.#options.timeouts),
       random: env.random,
@@ -508,6 +516,7 @@ export class RaftDriver implements MetadataLog {
     }
     this.#announceLeader()
     if (raft.isCaughtUp) {
+      this.hasCaughtUp = true
       this.#ready?.resolve()
       this.#ready = undefined
     }

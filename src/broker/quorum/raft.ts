@@ -50,6 +50,11 @@ export interface RaftOptions {
   readonly voters: VoterHistory
   /** Where to look for the quorum if no voter is known, or none answers. */
   readonly bootstrap: readonly NodeEndpoint[]
+  /**
+   * True while the controllers move to another listener. The address that a leader tells may then
+   * have another security protocol than this node uses, so that of `voters` counts.
+   */
+  readonly hasSeveralListeners?: boolean
   /** The vote that was persisted; undefined on an empty disk. */
   readonly durable: DurableVote | undefined
   /** How long elections wait for more voters, until this node has caught up; see `ElectionWait`. */
@@ -111,6 +116,7 @@ export class Raft {
   readonly endpoint: NodeEndpoint | undefined
   readonly #times: () => RaftTimes
   readonly #random: Random
+  readonly #hasSeveralListeners: boolean
   readonly #bootstrap: readonly NodeEndpoint[]
   readonly #wait: ElectionWait
   #actions: RaftAction[] = []
@@ -158,6 +164,7 @@ export class Raft {
     this.log = options.log
     this.voterHistory = options.voters
     this.endpoint = options.endpoint
+    this.#hasSeveralListeners = options.hasSeveralListeners ?? false
     this.#times = options.times
     this.#random = options.random
     this.#bootstrap = options.bootstrap
@@ -844,7 +851,8 @@ export class Raft {
     assert(leaderId !== this.self.id, 'nobody follows itself')
     const isNews = this.#leaderId !== leaderId
     this.#leaderId = leaderId
-    this.#leaderEndpoint = endpoint
+    const known = this.#hasSeveralListeners ? this.voters.byId(leaderId) : undefined
+    this.#leaderEndpoint = known?.endpoint ?? endpoint
     this.#leaderHeardAtMs = undefined
     if (isNews) this.#persist()
     this.#enter('follower')
