@@ -52,6 +52,8 @@ export function decideAlterConfigs(
   config: BrokerConfig,
   rules: ControllerRules,
   { resources, validateOnly }: { resources: readonly ResourceAlteration[]; validateOnly: boolean },
+  /** The nodes of the quorum. One that is only a controller has configs too (KIP-919). */
+  nodeIds: readonly number[] = [],
 ): Decision<readonly Outcome<undefined>[]> {
   requireFewChanges(resources.length, 'resources')
   const records: MetadataRecord[] = []
@@ -69,7 +71,7 @@ export function decideAlterConfigs(
         throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the resource appears twice in the request')
       }
       const addedBefore = added.get(resource.type) ?? 0
-      const before = overridesOf(image, resource, addedBefore)
+      const before = overridesOf(image, resource, addedBefore, nodeIds)
       const after = alter(config, rules, alteration, before, budget)
       if (before.size === 0 && after.size > 0) added.set(resource.type, addedBefore + 1)
       return differences(resource, before, after)
@@ -85,6 +87,7 @@ function overridesOf(
   image: MetadataImage,
   { type, name }: ConfigResource,
   added: number,
+  nodeIds: readonly number[],
 ): ReadonlyMap<string, string> {
   if (type === ConfigResourceType.TOPIC) {
     if (name === '') throw new KafkaError(ErrorCode.INVALID_REQUEST, 'the topic has no name')
@@ -106,7 +109,8 @@ function overridesOf(
       `configs of resource type ${type} cannot be altered here: only those of topics (2), brokers (4), client metrics (16) and groups (32)`,
     )
   }
-  if (name !== '' && !(/^\d+$/.test(name) && image.brokers.has(Number(name)))) {
+  const isNode = image.brokers.has(Number(name)) || nodeIds.includes(Number(name))
+  if (name !== '' && !(/^\d+$/.test(name) && isNode)) {
     throw new KafkaError(ErrorCode.INVALID_REQUEST, 'there is no broker with this id')
   }
   return image.brokerConfigs.get(name) ?? new Map()

@@ -223,7 +223,13 @@ export class Controller {
       await prepareLinearPatterns()
     }
     const outcomes = await this.#writer.write((image) =>
-      decideAlterConfigs(image, this.#config, this.#rules, { resources, validateOnly }),
+      decideAlterConfigs(
+        image,
+        this.#config,
+        this.#rules,
+        { resources, validateOnly },
+        this.#metadataLog.nodeIds,
+      ),
     )
     if (validateOnly) return outcomes
     const altered = resources.filter((_, index) => outcomes[index]?.error === undefined)

@@ -1,10 +1,12 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
+import { ErrorCode } from '#protocol'
 import type { Broker } from '../../../src/broker/broker.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../src/env/node/clock.ts'
 import { NodeNetwork } from '../../../src/env/node/network.ts'
 import { quietLogger } from '../../../src/env/quiet-logger.ts'
+import { BrokerClient } from '../../broker-client.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
 import { RawClient, requestFrame, responseIn } from '../../raw-client.ts'
@@ -320,6 +322,23 @@ it('controllers that all look for a cluster say how one begins', async () => {
     .poll(() => lines.map(({ fields }) => fields['reason']), { timeout: 30_000 })
     .toContainEqual(expect.stringContaining('kafka-storage format --standalone'))
 }, 60_000)
+
+it('a node that is only a controller takes changes of its configuration', async () => {
+  const address = `${HOST}:${await freePort()}`
+  const { context } = await startNode({
+    'controller.quorum.voters': `1@${address}`,
+    'node.id': '1',
+    'process.roles': 'controller',
+    listeners: `CONTROLLER://${address}`,
+  })
+  const client = await BrokerClient.connect(Number(address.split(':')[1]), HOST)
+  const configs = [{ name: 'max.connections', configOperation: 0, value: '77' }]
+  const resources = ['1', '2'].map((resourceName) => ({ resourceType: 4, resourceName, configs }))
+  const { responses } = await client.send('IncrementalAlterConfigs', 1, { resources })
+  client.close()
+  expect(responses.map(({ errorCode }) => errorCode)).toEqual([0, ErrorCode.INVALID_REQUEST])
+  expect(context.config.get('max.connections')).toBe(77)
+})
 
 it('topics created on demand have the partitions that the broker has configured, not the controller', async () => {
   const port = await freePort()
