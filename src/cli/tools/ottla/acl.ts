@@ -1,6 +1,8 @@
+import { shellWord } from '../../../base/shell-word.ts'
 import { ANY_ACL, createAcls, deleteAcls, listAcls } from '../../../client/acls.ts'
 import {
   type Acl,
+  aclKey,
   CLUSTER_NAME,
   Operation,
   PatternType,
@@ -13,6 +15,7 @@ import { UsageError } from '../../usage-error.ts'
 import { operationName, operationOf, permissionName, resourceName } from '../acl-words.ts'
 import type { ClientCommand } from './command.ts'
 import { type Output, table } from './output.ts'
+import { remainingRights } from './remaining-access.ts'
 
 const resourceOptions = {
   topic: {
@@ -42,15 +45,17 @@ export const command: ClientCommand = {
     list: {
       words: '',
       wordCount: [0, 0],
-      summary: 'list ACLs',
+      summary: 'list ACLs, or all that apply to a resource',
       options: resourceOptions,
       async run(client, options) {
         const resources = resourcesOf(options)
         const filters = resources.length === 0 ? [{}] : resources
         const found = await Promise.all(
-          filters.map((filter) => listAcls(client, { ...ANY_ACL, ...filter })),
+          filters.map((filter) =>
+            listAcls(client, { ...ANY_ACL, ...filter, patternType: PatternType.MATCH }),
+          ),
         )
-        return aclTable(found.flat())
+        return aclTable([...new Map(found.flat().map((acl) => [aclKey(acl), acl])).values()])
       },
     },
     create: {
@@ -79,7 +84,7 @@ export const command: ClientCommand = {
       wordCount: [0, 0],
       summary: 'delete all ACLs that match the options',
       options: { ...whoOptions, ...resourceOptions },
-      async run(client, options) {
+      async run(client, options, context) {
         const resources = resourcesOf(options)
         const who = whoOf(options)
         if (resources.length + who.length === 0) {
@@ -92,13 +97,33 @@ export const command: ClientCommand = {
             operations.map((operation) => ({ ...ANY_ACL, ...resource, ...each, host, operation })),
           ),
         )
-        return aclTable(await deleteAcls(client, filters))
+        const deleted = await deleteAcls(client, filters)
+        for (const text of await remainingRights(client, filters, deleted, optionsOf)) {
+          context.complain(`ottla: warning: ${text}`)
+        }
+        return aclTable(deleted, 'no ACL matches exactly, so nothing was deleted')
       },
     },
   },
 }
 
-function aclTable(acls: readonly Acl[]): Output {
+const patternOf = ({ patternType, resourceName: name }: Acl) =>
+  patternType === PatternType.PREFIXED ? `${name}*` : name
+
+/** Returns the options that name exactly this ACL. */
+function optionsOf(acl: Acl): string {
+  const option = (name: string) => `--${name.toLowerCase().replaceAll('_', '-')}`
+  const words = [
+    ...[option(permissionName(acl.permissionType)), acl.principal],
+    ...['--operation', operationName(acl.operation).toLowerCase()],
+    option(resourceName(acl.resourceType)),
+    ...(acl.resourceType === ResourceType.CLUSTER ? [] : [patternOf(acl)]),
+    ...(acl.host === WILDCARD ? [] : ['--host', acl.host]),
+  ]
+  return words.map(shellWord).join(' ')
+}
+
+function aclTable(acls: readonly Acl[], empty = 'no access control lists'): Output {
   const lower = (name: string) => name.toLowerCase().replaceAll('_', ' ')
   return table(
     ['principal', 'may', 'operation', 'resource', 'name', 'host'],
@@ -107,10 +132,10 @@ function aclTable(acls: readonly Acl[]): Output {
       permissionName(each.permissionType) === 'ALLOW' ? 'yes' : 'no',
       lower(operationName(each.operation)),
       lower(resourceName(each.resourceType)),
-      each.patternType === PatternType.PREFIXED ? `${each.resourceName}*` : each.resourceName,
+      patternOf(each),
       each.host,
     ]),
-    'no access control lists',
+    empty,
   )
 }
 

@@ -8,6 +8,7 @@ import type { ToolContext } from '../context.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { ClientCommand } from './command.ts'
 import { done, table } from './output.ts'
+import { remainingAccess } from './remaining-access.ts'
 
 const passwordOptions = {
   password: {
@@ -15,7 +16,10 @@ const passwordOptions = {
     argument: 'PASSWORD',
     doc: 'the password (default: the first line of standard input)',
   },
-  mechanism: { argument: 'NAME', doc: 'SCRAM-SHA-512 or SCRAM-SHA-256 (default: SCRAM-SHA-512)' },
+  mechanism: {
+    argument: 'NAME',
+    doc: 'SCRAM-SHA-512 or SCRAM-SHA-256 (default: SCRAM-SHA-512, and any other that the user has)',
+  },
   iterations: {
     argument: 'N',
     doc: 'iterations of the hash function, 4096 to 16384 (default: 4096)',
@@ -56,7 +60,7 @@ export const command: ClientCommand = {
         if ((await scramUsers(client, [name])).length > 0) {
           throw new ToolFailure(`the user ${name} exists; ottla user update changes the password`)
         }
-        await setPassword(client, name, options, context)
+        await setPassword(client, name, [MECHANISMS[0]], options, context)
         return done(`created ${name}`)
       },
     },
@@ -67,8 +71,14 @@ export const command: ClientCommand = {
       options: passwordOptions,
       async run(client, options, context) {
         const [name = ''] = options.words
-        await requireUser(client, name)
-        await setPassword(client, name, options, context)
+        const held = await requireUser(client, name)
+        const warnings = await remainingAccess(client, name, 'update')
+        const usual = [...new Set([...held, MECHANISMS[0]])]
+        const changed = await setPassword(client, name, usual, options, context)
+        for (const kept of held.filter((mechanism) => !changed.includes(mechanism))) {
+          warnings.unshift(`${name} keeps the old password for ${kept}`)
+        }
+        for (const text of warnings) context.complain(`ottla: warning: ${text}`)
         return done(`updated ${name}`)
       },
     },
@@ -77,10 +87,12 @@ export const command: ClientCommand = {
       wordCount: [1, 1],
       summary: 'delete a user',
       options: {},
-      async run(client, options) {
+      async run(client, options, context) {
         const [name = ''] = options.words
         const remove = await requireUser(client, name)
-        await alterScramUser(client, name, { remove })
+        const warnings = await remainingAccess(client, name, 'delete')
+        for (const each of remove) await alterScramUser(client, name, { remove: [each] })
+        for (const text of warnings) context.complain(`ottla: warning: ${text}`)
         return done(`deleted ${name}`)
       },
     },
@@ -94,19 +106,25 @@ async function requireUser(client: KafkaClient, name: string): Promise<ScramMech
   return found.credentials.map(({ mechanism }) => mechanism)
 }
 
+/** Sets the password for --mechanism, or else for each of `usual`. Resolves to the mechanisms. */
 async function setPassword(
   client: KafkaClient,
   name: string,
+  usual: readonly ScramMechanism[],
   options: ParsedOptions,
   context: ToolContext,
-): Promise<void> {
-  const word = options.one('mechanism') ?? MECHANISMS[0]
-  const mechanism = MECHANISMS.find((each) => each === word.toUpperCase())
-  if (mechanism === undefined)
+): Promise<readonly ScramMechanism[]> {
+  const word = options.one('mechanism')?.toUpperCase()
+  const mechanisms = word === undefined ? usual : MECHANISMS.filter((each) => each === word)
+  if (mechanisms.length === 0)
     throw new UsageError(`--mechanism must be ${MECHANISMS.join(' or ')}`)
   const password = options.one('password') ?? (await firstLine(context))
   const iterations = options.number('iterations', 1)
-  await alterScramUser(client, name, { set: [{ mechanism, password, iterations }] })
+  // Kafka takes only one change of a user in a request.
+  for (const mechanism of mechanisms) {
+    await alterScramUser(client, name, { set: [{ mechanism, password, iterations }] })
+  }
+  return mechanisms
 }
 
 async function firstLine({ terminal }: ToolContext): Promise<string> {
