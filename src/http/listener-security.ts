@@ -38,6 +38,8 @@ export interface EndUser {
   readonly principal: Principal
   /** After how long a connection would have to log in again. Absent or 0: never. */
   readonly lifetimeMs?: number
+  /** True if each subject of the Schema Registry has the ACLs of a topic of its name. */
+  readonly hasSubjectAcls?: boolean
   /** Reports whether the current ACLs allow an operation. A deleted user may do nothing. */
   may(operation: Operation, resourceType: ResourceType, name: string): boolean
   /** Reports whether the user's password was deleted. Never true for a certificate or a token. */

@@ -117,6 +117,7 @@ export class BrokerSecurity {
     return {
       principal,
       lifetimeMs,
+      hasSubjectAcls: this.#config.get('ottla.schema.registry.acls.enable'),
       isDeleted,
       watch: (ended) => this.#watch.add({ isDeleted, lifetimeMs }, ended),
       // Each call reads the current ACLs, since a request may stream for hours.

@@ -46,6 +46,18 @@ export const securityKeys = {
     default: false,
     doc: 'Whether no port is exempt from the login of a listener. The Schema Registry and the admin port then have its TLS, users and ACLs, and a node does not start with a port that other machines could use without a login or ACLs.',
   },
+  'ottla.schema.registry.acls.enable': {
+    type: 'boolean',
+    scope: 'cluster',
+    default: false,
+    doc: 'Whether each subject of the Schema Registry has the ACLs of a topic of its name. Rights on the topic of schemas then count only for users who may also alter the cluster.',
+  },
+  'ottla.metrics.listener': {
+    type: 'string',
+    scope: 'node',
+    default: null,
+    doc: 'The listener whose TLS, users and ACLs protect /metrics, which then needs DESCRIBE on the cluster. The probes use its TLS, but need no login. Unset: whoever reaches the port may read it.',
+  },
   'ottla.audit.log.enable': {
     type: 'boolean',
     scope: 'cluster',

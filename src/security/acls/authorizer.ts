@@ -22,6 +22,8 @@ export interface AuthorizerRules {
   readonly allowWithoutAcls: boolean
   /** Keeps MQTT devices off the Kafka topics. The MQTT port has its own check instead. */
   readonly confinement?: Confinement | undefined
+  /** The topic of schemas, if subjects have ACLs. Its records would give a way around those. */
+  readonly reservedTopic?: string | undefined
 }
 
 export interface Requester {
@@ -176,7 +178,12 @@ export class Access {
    * are only for nodes, and for ACLs whose name has the prefix that `guardOf` returns.
    */
   #decide(operation: Operation, resourceType: ResourceType, name: string): boolean {
-    const { allowWithoutAcls, confinement } = this.#rules
+    const { allowWithoutAcls, confinement, reservedTopic } = this.#rules
+    if (resourceType === ResourceType.TOPIC && name === reservedTopic) {
+      const isAdmin =
+        this.mayOnCluster(Operation.ALTER) || this.mayOnCluster(Operation.CLUSTER_ACTION)
+      if (!isAdmin) return false
+    }
     const isBarred =
       resourceType === ResourceType.TOPIC &&
       operation !== Operation.DESCRIBE &&

@@ -20,12 +20,20 @@ export function configuredAuthorizer(
   const superUsers = config.get('super.users')
   const allowWithoutAcls = config.get('allow.everyone.if.no.acl.found')
   const confinement = isForMqtt ? undefined : confinementOf(config)
-  const authorizer = new Authorizer({ superUsers, allowWithoutAcls, confinement })
+  const hasSubjectAcls = config.get('ottla.schema.registry.acls.enable')
+  const reservedTopic = hasSubjectAcls ? config.get('ottla.schema.registry.topic') : undefined
+  const authorizer = new Authorizer({ superUsers, allowWithoutAcls, confinement, reservedTopic })
   const stranger = authorizer.accessOf({ principal: ANONYMOUS, remoteAddress: '' }, new Map())
   if (comesAsStranger(config) && !stranger.mayOnCluster(Operation.CLUSTER_ACTION)) {
-    const key = 'super.users'
-    const reason = `must name ${printPrincipal(ANONYMOUS)}: controllers connect to each other as this user, because their listener has no authentication`
-    throw new ConfigError(key, superUsers, reason, config.sourceOf('authorizer.class.name'))
+    const key = 'listener.security.protocol.map'
+    const [name] = config.get('controller.listener.names')
+    const reason = `gives the listener ${name} no authentication, so the ACLs would make the controllers refuse each other. Add ${name}:SASL_SSL and a login for the nodes, as in docs/operating/secure-cluster.md. For a test, super.users may name ${printPrincipal(ANONYMOUS)} instead, which gives all rights to whoever reaches that port`
+    throw new ConfigError(
+      key,
+      config.isSet(key) ? config.get(key) : '',
+      reason,
+      config.sourceOf('authorizer.class.name'),
+    )
   }
   return authorizer
 }

@@ -7,8 +7,8 @@ import {
   type ListenerSecurity,
   logIn,
 } from '../../http/listener-security.ts'
-import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
+import { SubjectRights } from '../schemas/subject-rights.ts'
 import { ClusterLogins, mayRead } from './cluster-logins.ts'
 import { isLocal } from './write-access.ts'
 
@@ -63,7 +63,7 @@ export class ConsoleLogin {
       client,
       publisher: this.#publisher,
       whyReadOnly: isKnown ? undefined : isStandalone ? NO_CLUSTER_LOGIN : NO_LISTENER_LOGIN,
-      maySeeSchemas: async () => user.may(Operation.READ, ResourceType.TOPIC, schemasTopic),
+      maySeeSchemas: async () => new SubjectRights(user, schemasTopic).maySome('READ'),
     }
   }
 

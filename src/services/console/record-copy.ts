@@ -5,7 +5,7 @@ import type { CopyData, WholeField } from './data.ts'
 import { CONTROL, decodersIn } from './decoders.ts'
 import { decodeRecords, exportedTexts } from './decoding.ts'
 import { recordIn } from './records.ts'
-import { type ConsoleRequest, strictDecodingFor } from './request.ts'
+import { type ConsoleRequest, strictDecodingFor, subjectRights } from './request.ts'
 import { requireShownTopic } from './same-topic.ts'
 
 /** Returns the record that the path names, with all its bytes. */
@@ -40,7 +40,7 @@ async function decoded(
   const text = await strictDecodingFor(request, topic)(bytes)
   const stored = text === undefined ? undefined : await encoder.schemas.ofRecord(id, topic)
   if (text === undefined || stored === undefined) return undefined
-  const { subject, version, schemaType } = stored
+  const { subject, version, schemaType } = encoder.schemas.readable(stored, subjectRights(request))
   const roundTrip = await encoder.roundTrip(stored, bytes, text, callerName)
   const schema = { id, subject, version, schemaType, ...roundTrip }
   return { base64: bytes.toString('base64'), text, schema }

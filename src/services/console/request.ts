@@ -12,6 +12,7 @@ import { refusalFor } from '../refusals.ts'
 import type { RecordDecoder } from '../schemas/record-decoder.ts'
 import type { SchemaName } from '../schemas/schema-cache.ts'
 import { type SchemaEncoder, ValueMismatch } from '../schemas/schema-encoder.ts'
+import { SubjectRights } from '../schemas/subject-rights.ts'
 import { schemaIdOf } from '../schemas/wire-format.ts'
 import type { RequestedTasks } from '../sql/requested-tasks.ts'
 import type { Body } from './body.ts'
@@ -148,13 +149,13 @@ export function chargeReading(caller: Caller, bytes: number): void {
  */
 export function strictDecodingFor(request: ConsoleRequest, topic: string): ToJson {
   let maySee: Promise<boolean> | undefined
-  const decoding = { topic, client: request.callerName }
+  const decoding = { topic, client: request.callerName, rights: subjectRights(request) }
   return async (bytes) => {
     try {
       maySee ??= request.maySeeSchemas()
       return (await maySee) ? await request.decoder.toJson(bytes, decoding) : undefined
     } catch (error) {
-      // A console whose own client may not read schemas never decodes.
+      // The visitor may not read this schema, or the console's own client may read none.
       if (refusalFor(error)?.status === 403) return undefined
       throw error
     }
@@ -183,8 +184,13 @@ export function decodingFor(request: ConsoleRequest, topic: string): ToJson {
   }
 }
 
-export async function authorizeSchemas(request: ConsoleRequest): Promise<void> {
-  if (await request.maySeeSchemas()) return
+export function subjectRights({ user, encoder }: ConsoleRequest): SubjectRights {
+  return new SubjectRights(user, encoder.schemasTopic)
+}
+
+/** Resolves to the rights for each subject. Rejects if the visitor may see none at all. */
+export async function authorizeSchemas(request: ConsoleRequest): Promise<SubjectRights> {
+  if (await request.maySeeSchemas()) return subjectRights(request)
   const topic = request.encoder.schemasTopic
   throw new HttpError(403, `you may not read the topic ${topic}, which has the schemas`)
 }
@@ -198,8 +204,7 @@ export async function encodeWithSchema(
   messageName?: string,
 ): Promise<Buffer> {
   const { encoder, callerName: client } = request
-  await authorizeSchemas(request)
-  const schema = await encoder.schemaOf(name)
+  const schema = await encoder.schemaOf(name, await authorizeSchemas(request))
   try {
     return Buffer.concat(await encoder.encode(schema, [json], { client, messageName }))
   } catch (error) {

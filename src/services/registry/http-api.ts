@@ -8,8 +8,8 @@ import { clientName, type ListenerSecurity, logIn } from '../../http/listener-se
 import { jsonOfBody, readText } from '../../http/request-body.ts'
 import { response } from '../../http/responses.ts'
 import type { PathParameters, Route } from '../../http/router.ts'
-import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import { RegistryError, RegistryErrorCode } from '../schemas/registry-error.ts'
+import { SubjectRights } from '../schemas/subject-rights.ts'
 import { contextNamed, qualifySubject } from '../schemas/subjects.ts'
 import { mustBeSupported } from './http-fields.ts'
 import type { Registry } from './registry.ts'
@@ -38,8 +38,9 @@ export function registryApi(
     path: PathParameters,
   ) => {
     const user = await logIn(security, request, 'schema-registry')
-    const operation = isChange(route) ? Operation.WRITE : Operation.READ
-    if (!user.may(operation, ResourceType.TOPIC, info.topic)) throw new HttpError(403, 'Forbidden')
+    const use = isChange(route) ? 'WRITE' : 'READ'
+    const rights = new SubjectRights(user, info.topic)
+    if (!rights.maySome(use)) throw new HttpError(403, 'Forbidden')
     const [, , handle] = route
     const { query } = request
     try {
@@ -48,7 +49,20 @@ export function registryApi(
       const context = contextNamed(path['context'] ?? '')
       const subject = qualifySubject(path['subject'] ?? '', context)
       const client = clientName(user, request)
-      const result = await handle({ registry, info, path, context, subject, query, body, client })
+      // The other routes find schemas in any subject, and check those that they have found.
+      const hasScope = use === 'WRITE' || /:subject|\/(config|mode)$/.test(route[1])
+      if (hasScope) await registry.guard.check(rights, use, subject, body)
+      const result = await handle({
+        registry,
+        info,
+        path,
+        context,
+        subject,
+        query,
+        body,
+        client,
+        rights,
+      })
       if (result === undefined) return { status: 204, headers: {}, body: '' }
       return Array.isArray(result) ? listResponse(result, clock) : reply(200, result)
     } catch (error) {

@@ -1,13 +1,13 @@
 import { HttpError } from '../../http/http-error.ts'
-import { Operation, ResourceType } from '../../security/acls/acl.ts'
 import type { Offers } from '../offers.ts'
+import { SubjectRights } from '../schemas/subject-rights.ts'
 import { qualifySubject } from '../schemas/subjects.ts'
 import { schemaIn, versionNamed } from './http-fields.ts'
 import type { Registry } from './registry.ts'
 
 /** Lets the console change schemas. Deletions are soft, so that records can still be decoded. */
 export function registryOffer(
-  { registration, configuration, deletion }: Registry,
+  { registration, configuration, deletion, guard }: Registry,
   topic: string,
   host: string,
 ): NonNullable<Offers['registry']> {
@@ -15,10 +15,12 @@ export function registryOffer(
     host,
     compatibilityOf: (subject) => configuration.settingsFor(subject).compatibilityLevel,
     async change(verb, { user, address, name, json }) {
-      if (!user.may(Operation.WRITE, ResourceType.TOPIC, topic)) {
+      const rights = new SubjectRights(user, topic)
+      if (!rights.maySome('WRITE')) {
         throw new HttpError(403, `you may not write to the topic ${topic}, which has the schemas`)
       }
       const subject = qualifySubject(name)
+      await guard.check(rights, 'WRITE', subject, json)
       const { compatibility = '', version } = json
       if (verb === 'register') {
         const how = {

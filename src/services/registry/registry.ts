@@ -6,6 +6,7 @@ import { Deletion } from './deletion.ts'
 import { EqualSchemas } from './equal-schemas.ts'
 import { Registration } from './registration.ts'
 import { SchemaWork } from './schema-work.ts'
+import { SubjectGuard } from './subject-guard.ts'
 
 export interface RegistryOptions extends ConfigurationOptions {
   readonly clock: Clock
@@ -21,6 +22,7 @@ export class Registry {
   readonly configuration: Configuration
   readonly registration: Registration
   readonly deletion: Deletion
+  readonly guard: SubjectGuard
   readonly work: SchemaWork
 
   constructor(options: RegistryOptions) {
@@ -32,6 +34,7 @@ export class Registry {
     this.configuration = configuration
     this.registration = new Registration({ log, stored, configuration, work, equal })
     this.deletion = new Deletion(log, stored, configuration)
+    this.guard = new SubjectGuard(log, stored)
     this.work = work
   }
 }

@@ -7,6 +7,7 @@ import { notSupported, RegistryError, RegistryErrorCode } from '../schemas/regis
 import { isDescriptor, type Schema, type StoredSchema } from '../schemas/schema.ts'
 import { oneOf } from '../schemas/schema-records.ts'
 import { MODES } from '../schemas/settings.ts'
+import type { SubjectRights } from '../schemas/subject-rights.ts'
 import { ANY_CONTEXT, contextName, contextOf, nameOf, qualifySubject } from '../schemas/subjects.ts'
 import {
   isSet,
@@ -39,6 +40,7 @@ interface RegistryRequest {
   readonly body: JsonObject
   /** A name for the caller, by which jobs are queued and limited per client. */
   readonly client: string
+  readonly rights: SubjectRights
 }
 
 /** Returns what is sent as JSON, or undefined for no content. */
@@ -108,6 +110,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
     '/schemas/guids/:guid',
     async (request) => {
       const stored = await request.registry.catalog.withGuid(guidIn(request))
+      if (!request.rights.may('READ', stored.subject)) await placesOfGuid(request)
       return textFields(await formatted(request, stored))
     },
   ],
@@ -115,7 +118,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
     'GET',
     '/schemas/guids/:guid/ids',
     async (request) => {
-      const places = await request.registry.catalog.placesOfGuid(guidIn(request))
+      const places = await placesOfGuid(request)
       const ids = places.map(({ subject, id }) => ({
         context: contextName(contextOf(subject)),
         id,
@@ -137,6 +140,7 @@ const inContext: readonly Route<RegistryHandler>[] = [
         withDeleted,
         workOptions(request),
       )
+      request.rights.require('READ', found.subject)
       return versionFields(await inRequestedForm(request, given, found))
     },
   ],
@@ -220,17 +224,24 @@ export const routes: readonly Route<RegistryHandler>[] = [
   ),
 ]
 
-async function listContexts({ registry, query }: RegistryRequest): Promise<unknown> {
-  const names = (await registry.catalog.contexts()).map(contextName)
+async function listContexts({ registry, query, rights }: RegistryRequest): Promise<unknown> {
+  const subjects = await registry.catalog.subjects(ANY_CONTEXT, 'any')
+  const own = new Set(subjects.filter((each) => rights.may('READ', each)).map(contextOf))
+  const names = (await registry.catalog.contexts())
+    .filter((each) => own.has(each) || rights.may('READ', each))
+    .map(contextName)
   const chosen = names.filter((name) => name.startsWith(query.get('contextPrefix') ?? ''))
   return pageOf(chosen, query)
 }
 
-async function listSubjects({ registry, path, context, query }: RegistryRequest): Promise<unknown> {
+async function listSubjects(request: RegistryRequest): Promise<unknown> {
+  const { registry, path, context, query, rights } = request
   const prefix = query.get('subjectPrefix') ?? ('context' in path ? '' : ANY_CONTEXT)
   const others = isSet(query, 'deleted') ? 'any' : 'visible'
   const kind = isSet(query, 'deletedOnly') ? 'deleted' : others
-  return pageOf(await registry.catalog.subjects(qualifySubject(prefix, context), kind), query)
+  const subjects = await registry.catalog.subjects(qualifySubject(prefix, context), kind)
+  const chosen = subjects.filter((each) => rights.may('READ', each))
+  return pageOf(chosen, query)
 }
 
 async function listVersions({ registry, subject, query }: RegistryRequest): Promise<unknown> {
@@ -242,16 +253,27 @@ async function listVersions({ registry, subject, query }: RegistryRequest): Prom
   return pageOf(chosen, query).map((each) => (isSigned && each.deleted ? -1 : 1) * each.version)
 }
 
-async function listSchemas({ registry, context, query }: RegistryRequest): Promise<unknown> {
+async function listSchemas({
+  registry,
+  context,
+  query,
+  rights,
+}: RegistryRequest): Promise<unknown> {
   const schemas = await registry.catalog.schemas({
     prefix: qualifySubject(query.get('subjectPrefix') ?? '', context),
     withDeleted: isSet(query, 'deleted'),
     latestOnly: isSet(query, 'latestOnly'),
     withAliases: isSet(query, 'aliases'),
   })
+  const mayRead = (subject: string) => rights.may('READ', subject)
   const ruleType = query.get('ruleType')
-  const chosen = schemas.filter(({ stored }) => !ruleType || hasRuleOfType(stored, ruleType))
-  return pageOf(chosen, query).map(({ stored, aliases }) => ({ ...versionFields(stored), aliases }))
+  const chosen = schemas.filter(
+    ({ stored }) => mayRead(stored.subject) && (!ruleType || hasRuleOfType(stored, ruleType)),
+  )
+  return pageOf(chosen, query).map(({ stored, aliases }) => ({
+    ...versionFields(stored),
+    aliases: aliases?.filter(mayRead),
+  }))
 }
 
 async function register(request: RegistryRequest): Promise<unknown> {
@@ -305,18 +327,33 @@ function guidIn({ path: { guid = '' } }: RegistryRequest): string {
 }
 
 async function withId(request: RegistryRequest): Promise<StoredSchema> {
-  return formatted(request, await request.registry.catalog.withId(...idIn(request)))
+  const stored = await request.registry.catalog.withId(...idIn(request))
+  if (!request.rights.may('READ', stored.subject)) await placesOf(request)
+  return formatted(request, stored)
+}
+
+/** Keeps the versions of one schema that the user may read. Throws if there is none. */
+function readable({ rights }: RegistryRequest, places: readonly StoredSchema[]) {
+  rights.requireOne(places)
+  return rights.readable(places)
+}
+
+async function placesOfGuid(request: RegistryRequest): Promise<readonly StoredSchema[]> {
+  return readable(request, await request.registry.catalog.placesOfGuid(guidIn(request)))
 }
 
 async function placesOf(request: RegistryRequest): Promise<readonly StoredSchema[]> {
-  const places = await request.registry.catalog.placesOf(...idIn(request))
+  const places = readable(request, await request.registry.catalog.placesOf(...idIn(request)))
   return isSet(request.query, 'deleted') ? places : places.filter(({ deleted }) => !deleted)
 }
 
 async function version(request: RegistryRequest): Promise<StoredSchema> {
   const { registry, subject, path, query } = request
   const name = versionNamed(path['version'] ?? '')
-  return formatted(request, await registry.catalog.version(subject, name, isSet(query, 'deleted')))
+  const found = await registry.catalog.version(subject, name, isSet(query, 'deleted'))
+  // It may be in a subject of that name in another context.
+  request.rights.require('READ', found.subject)
+  return formatted(request, found)
 }
 
 async function checkCompatibility(request: RegistryRequest): Promise<unknown> {

@@ -6,6 +6,7 @@ import type { SchemaCache } from './schema-cache.ts'
 import { sourceOf } from './schema-source.ts'
 import { LimitExceeded, refusal, type SchemaWorkers } from './schema-workers.ts'
 import { SkippedRecords } from './skipped-records.ts'
+import type { SubjectRights } from './subject-rights.ts'
 import { DATA_START, schemaIdOf } from './wire-format.ts'
 
 export interface DecoderOptions {
@@ -22,6 +23,8 @@ export interface Decoding {
   readonly topic?: string
   /** Callers with the same name share a place in the queue for the workers. */
   readonly client?: string
+  /** With these, `toJson` rejects with `RegistryError` for a schema that the user may not read. */
+  readonly rights?: SubjectRights
 }
 
 /** The JSON of a record, undefined if it does not fit, or why it was skipped. */
@@ -52,7 +55,10 @@ export class RecordDecoder {
    * Resolves to undefined for bytes in another format, without a known schema, not fitting it, or
    * past a limit. Calls in the same turn of the event loop share a job, which is faster.
    */
-  async toJson(bytes: Buffer, { topic, client = '' }: Decoding = {}): Promise<string | undefined> {
+  async toJson(
+    bytes: Buffer,
+    { topic, client = '', rights }: Decoding = {},
+  ): Promise<string | undefined> {
     const id = schemaIdOf(bytes)
     const stored = id === undefined ? undefined : await this.#cache.ofRecord(id, topic)
     if (stored === undefined) {
@@ -60,6 +66,7 @@ export class RecordDecoder {
       if (this.#isStrict && id !== undefined && failure) throw failure
       return undefined
     }
+    if (rights !== undefined) this.#cache.readable(stored, rights)
     const result = await this.#batches.add(client, stored, bytes.subarray(DATA_START), bytes.length)
     if (!(result instanceof Error)) return result
     if (this.#isStrict) throw refusal(result, `Decoding with the schema ${stored.id}`)

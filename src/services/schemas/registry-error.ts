@@ -18,6 +18,7 @@ export class RegistryError extends Error {
 
 export const RegistryErrorCode = {
   BAD_REQUEST: 400,
+  FORBIDDEN: 40301,
   SUBJECT_NOT_FOUND: 40401,
   VERSION_NOT_FOUND: 40402,
   SCHEMA_NOT_FOUND: 40403,

@@ -6,6 +6,7 @@ import { StateTopic } from '../state/state-topic.ts'
 import { RegistryError, RegistryErrorCode } from './registry-error.ts'
 import type { StoredSchema, VersionName } from './schema.ts'
 import { StoredSchemas } from './stored-schemas.ts'
+import { ALL_SUBJECTS, type SubjectRights } from './subject-rights.ts'
 import { contextOf, qualifySubject } from './subjects.ts'
 
 /**
@@ -53,17 +54,32 @@ export class SchemaCache {
   }
 
   /**
-   * Sees all that was registered before the call. Rejects with `UnknownSchema`, or the errors of
-   * the client.
+   * Sees all that was registered before the call. Rejects with `UnknownSchema`, another
+   * `RegistryError` if the user may not read the schema, or the errors of the client.
    */
-  async find(name: SchemaName): Promise<StoredSchema> {
+  async find(name: SchemaName, rights = ALL_SUBJECTS): Promise<StoredSchema> {
+    if ('id' in name) return this.readable(await this.#find(name, rights), rights)
+    rights.require('READ', qualifySubject(name.subject))
+    const found = await this.#find(name, rights)
+    rights.require('READ', found.subject)
+    return found
+  }
+
+  /** Returns the same schema in a subject that the user may read. Throws `RegistryError`. */
+  readable(schema: StoredSchema, rights: SubjectRights): StoredSchema {
+    return rights.may('READ', schema.subject)
+      ? schema
+      : rights.requireOne(this.stored.placesOf(schema))
+  }
+
+  async #find(name: SchemaName, rights: SubjectRights): Promise<StoredSchema> {
     const isFixed = 'id' in name || typeof name.version === 'number'
     const isFresh = this.clock.monotonicMs() < this.#staleAtMs
     const known = isFixed && isFresh ? this.#known(name) : undefined
     if (known !== undefined) return known
     await this.#read()
     const found = this.#known(name)
-    if (found === undefined) throw this.#unknown(name)
+    if (found === undefined) throw this.#unknown(name, rights)
     return found
   }
 
@@ -119,7 +135,7 @@ export class SchemaCache {
     return found?.deleted ? undefined : found
   }
 
-  #unknown(name: SchemaName): UnknownSchema {
+  #unknown(name: SchemaName, rights: SubjectRights): UnknownSchema {
     const { SCHEMA_NOT_FOUND, SUBJECT_NOT_FOUND, VERSION_NOT_FOUND } = RegistryErrorCode
     if ('id' in name) return new UnknownSchema(SCHEMA_NOT_FOUND, `no schema has the id ${name.id}`)
     const { subject, version } = name
@@ -130,7 +146,9 @@ export class SchemaCache {
       )
     }
     const { stored } = this
-    const subjects = stored.subjects.filter((each) => stored.versionsOf(each, false).length > 0)
+    const subjects = stored.subjects.filter(
+      (each) => stored.versionsOf(each, false).length > 0 && rights.may('READ', each),
+    )
     const hint = subjects.includes(`${subject}-value`)
       ? `; did you mean ${subject}-value?`
       : didYouMean(subject, subjects, '')

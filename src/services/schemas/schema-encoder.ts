@@ -6,6 +6,7 @@ import type { SchemaCache, SchemaName } from './schema-cache.ts'
 import type { RoundTrip, Sample, ValueToEncode } from './schema-jobs.ts'
 import { type SchemaSource, sourceOf } from './schema-source.ts'
 import { refusal, type SchemaWorkers } from './schema-workers.ts'
+import type { SubjectRights } from './subject-rights.ts'
 import { DATA_START, withSchemaId } from './wire-format.ts'
 
 /** The limit for one call. The defaults of a schema can make a short value long. */
@@ -54,9 +55,9 @@ export class SchemaEncoder {
     return this.schemas.topic
   }
 
-  /** Rejects with `UnknownSchema`, or the errors of the client. */
-  schemaOf(name: SchemaName): Promise<StoredSchema> {
-    return this.schemas.find(name)
+  /** Rejects like `SchemaCache.find`. */
+  schemaOf(name: SchemaName, rights?: SubjectRights): Promise<StoredSchema> {
+    return this.schemas.find(name, rights)
   }
 
   /**

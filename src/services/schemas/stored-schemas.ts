@@ -119,6 +119,11 @@ export class StoredSchemas implements LogState {
     return [...this.#byId.get(this.#idKey(id, context))]
   }
 
+  /** Returns the versions of all subjects that share the id of this one. */
+  placesOf({ id, subject }: StoredSchema): readonly StoredSchema[] {
+    return this.withId(id, contextOf(subject))
+  }
+
   firstWithId(id: number, context = DEFAULT_CONTEXT): StoredSchema | undefined {
     return this.#byId.first(this.#idKey(id, context))
   }

@@ -29,6 +29,7 @@ export type Task<Name extends keyof Tasks> = Tasks[Name]['given'] & {
   readonly name: Name
   readonly sql: string
   readonly schemasTopic: string
+  readonly hasSubjectAcls: boolean
   /** The limits of DuckDB's memory, and of what it spills to disk. */
   readonly memoryBytes: number
   readonly diskBytes: number
@@ -65,6 +66,7 @@ export function startTask<Name extends keyof Tasks>(
     name,
     sql,
     schemasTopic: config.get('ottla.schema.registry.topic'),
+    hasSubjectAcls: config.get('ottla.schema.registry.acls.enable'),
     memoryBytes: Math.floor((maxMemoryBytes - OWN_BYTES) * DUCKDB_SHARE),
     diskBytes: config.get('ottla.sql.disk.bytes'),
   }

@@ -42,6 +42,7 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
       memoryBytes: task.memoryBytes,
       spillBytes: task.diskBytes,
       schemasTopic: task.schemasTopic,
+      ...(task.hasSubjectAcls && { schemas: schemasInCluster(client, task.schemasTopic, mayRead) }),
       mayRead,
       onProgress: report,
       onNotice: (text: string) => void (notices.length < MAX_NOTICES && notices.push(text)),
@@ -93,7 +94,9 @@ const HANDLERS: { readonly [Name in keyof Tasks]: TaskHandler<Name> } = {
         statementMs: MAX_STATEMENT_MS,
       },
       signal,
-      schemas: permittedSchemas(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
+      schemas: task.hasSubjectAcls
+        ? schemasInCluster(client, schemasTopic, mayRead)
+        : permittedSchemas(schemasInCluster(client, schemasTopic), schemasTopic, mayRead),
       onStatus: (status) => report(progressOf(status)),
     })
     report(progressOf(last))

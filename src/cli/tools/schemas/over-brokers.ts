@@ -5,6 +5,7 @@ import { Registry } from '../../../services/registry/registry.ts'
 import { routes } from '../../../services/registry/routes.ts'
 import { COMPATIBILITY_LEVELS } from '../../../services/schemas/levels.ts'
 import { SharedSchemas } from '../../../services/schemas/shared-schemas.ts'
+import { ALL_SUBJECTS } from '../../../services/schemas/subject-rights.ts'
 import { DEFAULT_CONTEXT, qualifySubject } from '../../../services/schemas/subjects.ts'
 import { ToolFailure } from '../tool-failure.ts'
 import type { RegistryConnection } from './registry-call.ts'
@@ -39,6 +40,7 @@ export async function overBrokers(
       return handle({
         ...{ registry, info, path, body, client: 'ottla', context: DEFAULT_CONTEXT },
         subject: qualifySubject(path['subject'] ?? ''),
+        rights: ALL_SUBJECTS,
         query: new URLSearchParams(query),
       })
     },

@@ -3,11 +3,11 @@ import { STEP_LENGTH, type Steps } from '../../../base/steps.ts'
 import type { Clock, HttpRequest } from '../../../env/env.ts'
 import { HttpError } from '../../../http/http-error.ts'
 import { clientName, type EndUser } from '../../../http/listener-security.ts'
-import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import { keyAsJson } from '../../../services/input/key-field.ts'
 import { RegistryError } from '../../../services/schemas/registry-error.ts'
 import { UnknownSchema } from '../../../services/schemas/schema-cache.ts'
 import { type SchemaEncoder, ValueMismatch } from '../../../services/schemas/schema-encoder.ts'
+import { SubjectRights } from '../../../services/schemas/subject-rights.ts'
 import { CodedError } from '../errors.ts'
 import { inTurns } from './in-turns.ts'
 import type { BodyRecord, BodyRecords } from './json-body.ts'
@@ -20,11 +20,12 @@ export async function encodedRecords(
   body: BodyRecords,
   { keySchema, valueSchema }: RecordOptions,
 ): Promise<readonly BodyRecord[]> {
-  if (!user.may(Operation.READ, ResourceType.TOPIC, encoder.schemasTopic)) {
+  const rights = new SubjectRights(user, encoder.schemasTopic)
+  if (!rights.maySome('READ')) {
     const reason = `you may not use schemas; that takes READ on the topic ${encoder.schemasTopic}`
     throw new CodedError(40301, reason)
   }
-  const caller = { client: clientName(user, request), clock }
+  const caller = { client: clientName(user, request), clock, rights }
   const keys = keySchema && (await encodedParts(encoder, caller, body, 'key', keySchema))
   const values = valueSchema && (await encodedParts(encoder, caller, body, 'value', valueSchema))
   return body.records.map((record, index) => ({
@@ -37,7 +38,7 @@ export async function encodedRecords(
 /** Resolves to the bytes by the index of their record. */
 async function encodedParts(
   encoder: SchemaEncoder,
-  { client, clock }: { client: string; clock: Clock },
+  { client, clock, rights }: { client: string; clock: Clock; rights: SubjectRights },
   { records, placeOf }: BodyRecords,
   part: 'key' | 'value',
   { subject, messageName }: SchemaChoice,
@@ -46,7 +47,7 @@ async function encodedParts(
     new HttpError(422, `the ${part} in ${placeOf(index)} does not fit ${subject}: ${cause}`)
   const { indexes, texts } = await inTurns(clock, textsOf(records, part, unfit))
   try {
-    const schema = await encoder.schemaOf({ subject })
+    const schema = await encoder.schemaOf({ subject }, rights)
     const encoded = await encoder.encode(schema, texts, { client, messageName })
     return new Map(indexes.map((index, at) => [index, encoded[at]]))
   } catch (error) {

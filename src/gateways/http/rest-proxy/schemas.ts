@@ -1,14 +1,18 @@
 import type { HttpRequest } from '../../../env/env.ts'
 import type { EndUser } from '../../../http/listener-security.ts'
 import { clientName } from '../../../http/listener-security.ts'
-import { Operation, ResourceType } from '../../../security/acls/acl.ts'
 import { Registry } from '../../../services/registry/registry.ts'
 import type { SchemaType } from '../../../services/schemas/formats/format.ts'
 import type { RecordDecoder } from '../../../services/schemas/record-decoder.ts'
-import { RegistryError, RegistryErrorCode } from '../../../services/schemas/registry-error.ts'
+import {
+  RegistryError,
+  RegistryErrorCode,
+  schemaNotFound,
+} from '../../../services/schemas/registry-error.ts'
 import type { StoredSchema } from '../../../services/schemas/schema.ts'
 import type { SchemaCache, SchemaName } from '../../../services/schemas/schema-cache.ts'
 import { type SchemaEncoder, ValueMismatch } from '../../../services/schemas/schema-encoder.ts'
+import { SubjectRights } from '../../../services/schemas/subject-rights.ts'
 import { qualifySubject } from '../../../services/schemas/subjects.ts'
 import { CodedError } from '../errors.ts'
 import type { Gateway } from '../gateway.ts'
@@ -46,7 +50,7 @@ export class Schemas {
 
   async find({ user }: Requester, name: SchemaName): Promise<StoredSchema> {
     this.#authorize(user, 'read')
-    return this.#cache.find(name).catch(refuse)
+    return this.#cache.find(name, this.#rightsOf(user)).catch(refuse)
   }
 
   /** Resolves to the version of the subject that has this schema, which is added if need be. */
@@ -59,18 +63,28 @@ export class Schemas {
     if (!this.#may(user, 'register')) this.#authorize(user, 'read')
     // The registry would take an empty text for the latest version.
     if (text === '') throw new CodedError(42205, 'the schema is empty')
-    const { registration } = this.#registry
+    const { registration, guard } = this.#registry
     const [name, schema] = [qualifySubject(subject), { schemaType, schema: text, references: [] }]
     const how = { client: clientName(user, request), normalize: false, force: false }
-    return registration
-      .lookUp(name, schema, false, how)
-      .catch((error: unknown) => {
-        const code = error instanceof RegistryError ? error.code : undefined
-        if (code !== SUBJECT_NOT_FOUND && code !== SCHEMA_NOT_FOUND) throw error
-        this.#authorize(user, 'register')
-        return registration.register(name, schema, how)
-      })
-      .catch(refuse)
+    const rights = this.#rightsOf(user)
+    const use = rights.may('WRITE', name) ? 'WRITE' : 'READ'
+    await guard.check(rights, use, name, {}).catch(refuse)
+    return (
+      registration
+        .lookUp(name, schema, false, how)
+        // What was found may be in a subject of that name in another context.
+        .then((found) =>
+          rights.may(use, found.subject) ? found : Promise.reject(schemaNotFound()),
+        )
+        .catch((error: unknown) => {
+          const code = error instanceof RegistryError ? error.code : undefined
+          if (code !== SUBJECT_NOT_FOUND && code !== SCHEMA_NOT_FOUND) throw error
+          this.#authorize(user, 'register')
+          rights.require('WRITE', name)
+          return registration.register(name, schema, how)
+        })
+        .catch(refuse)
+    )
   }
 
   /** Encodes JSON texts. `placeOf` names a text by its index, for the error if it does not fit. */
@@ -92,13 +106,17 @@ export class Schemas {
   decoderFor({ user, request }: Requester) {
     this.#authorize(user, 'read')
     const client = clientName(user, request)
+    const rights = this.#rightsOf(user)
     return (bytes: Buffer, topic: string) =>
-      this.#decoder.toJson(bytes, { topic, client }).catch(refuse)
+      this.#decoder.toJson(bytes, { topic, client, rights }).catch(refuse)
   }
 
   #may(user: EndUser, action: 'read' | 'register'): boolean {
-    const operation = action === 'read' ? Operation.READ : Operation.WRITE
-    return user.may(operation, ResourceType.TOPIC, this.#cache.topic)
+    return this.#rightsOf(user).maySome(action === 'read' ? 'READ' : 'WRITE')
+  }
+
+  #rightsOf(user: EndUser): SubjectRights {
+    return new SubjectRights(user, this.#cache.topic)
   }
 
   #authorize(user: EndUser, action: 'read' | 'register'): void {
@@ -114,6 +132,7 @@ function refuse(error: unknown): never {
   const { code, status, message } = error
   if (status === 429 || status === 503)
     throw new CodedError(status, message, { 'retry-after': '1' })
+  if (status === 403) throw new CodedError(code, message)
   if (status === 413) throw new CodedError(status, message)
   throw new CodedError(code === INVALID_SCHEMA ? 42205 : 42207, message)
 }

@@ -1,5 +1,7 @@
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { SCHEMAS_TOPIC } from '../../../config/own-topics.ts'
+import { JobError } from '../../jobs/messages.ts'
+import type { StoredSchema } from '../../schemas/schema.ts'
 import { SchemaCache } from '../../schemas/schema-cache.ts'
 import { type SchemaSource, sourceOf } from '../../schemas/schema-source.ts'
 import type { Unreadable } from './data-type.ts'
@@ -15,19 +17,31 @@ export interface SchemaFinder {
   latest(subject: string): Promise<FoundSchema | undefined>
 }
 
-/** Reads the topic in which a registry keeps its schemas. The registry need not run. */
-export function schemasInCluster(client: KafkaClient, schemasTopic = SCHEMAS_TOPIC): SchemaFinder {
+/**
+ * Reads the topic in which a registry keeps its schemas. The registry need not run. If subjects have
+ * ACLs, `mayRead` checks the name of a subject like that of a topic.
+ */
+export function schemasInCluster(
+  client: KafkaClient,
+  schemasTopic = SCHEMAS_TOPIC,
+  mayRead?: (name: string) => Promise<boolean>,
+): SchemaFinder {
   const { stored, log } = new SchemaCache(client, schemasTopic)
+  const sourceIn = async (places: readonly StoredSchema[]) => {
+    for (const schema of places) {
+      const isAllowed = !mayRead || (await mayRead(schema.subject)) || (await mayRead(schemasTopic))
+      if (isAllowed) return sourceOf(stored, schema.subject, schema)
+    }
+    if (places[0] === undefined) return undefined
+    const message = `the records have the schema ${places[0].id}, and the user may read no subject with it`
+    throw new JobError({ kind: 'denied', message })
+  }
   return {
     refresh: () => log.catchUp(),
-    async withId(id, topic) {
+    withId(id, topic) {
       const context = stored.contextWithId(id, `${topic}-value`)
-      const schema = stored.firstWithId(id, context ?? stored.contextWithId(id, `${topic}-key`))
-      return schema && sourceOf(stored, schema.subject, schema)
+      return sourceIn(stored.withId(id, context ?? stored.contextWithId(id, `${topic}-key`)))
     },
-    async latest(subject) {
-      const schema = stored.versionsOf(stored.aliased(subject), false).at(-1)
-      return schema && sourceOf(stored, schema.subject, schema)
-    },
+    latest: (subject) => sourceIn(stored.versionsOf(stored.aliased(subject), false).slice(-1)),
   }
 }
