@@ -11,6 +11,8 @@ import {
   type Socket,
   type TlsServerSettings,
 } from '../env/env.ts'
+import { type CertificateEnd, expiryText } from '../security/certificate-ends.ts'
+import type { UsersOnDisk } from '../security/sasl/listener-sasl.ts'
 import type { SaslMechanisms } from '../security/sasl/session.ts'
 import { requireKeysOutside, secretKeysOf } from '../security/secret-keys.ts'
 import type { ApiTable } from './api/api-row.ts'
@@ -19,13 +21,14 @@ import { controllerApis } from './api/table.ts'
 import { ClusterBackup } from './backup/cluster-backup.ts'
 import { makeBrokerContext } from './broker-context.ts'
 import { leaveBucket } from './leave-bucket.ts'
-import { requireUsableListeners, saslOf } from './listener-security.ts'
+import { refusedNodeUser, requireUsableListeners, saslOf } from './listener-security.ts'
 import { writeMetaProperties } from './log/directories/meta-properties.ts'
 import { NoDirectoryLeft } from './log/directories/no-directory-left.ts'
 import { LogManager } from './log/log-manager.ts'
 import { limitUses } from './metrics/limit-uses.ts'
 import { makeNode, type OpenListeners, registration } from './node.ts'
 import type { BrokerOptions } from './options.ts'
+import { readFirstRecords } from './quorum/first-records.ts'
 import { MetadataLogError } from './quorum/metadata-log-error.ts'
 import { isOnlyVoter, newClusterIdOf } from './quorum/quorum-config.ts'
 import { readQuorumState } from './quorum/quorum-state.ts'
@@ -35,6 +38,7 @@ import { openRemoteStorage } from './remote-storage.ts'
 import { addAuditing, servedApis } from './served-apis.ts'
 import type { RelayTarget } from './server/relay.ts'
 import { type OpenListener, Server } from './server/server.ts'
+import { usersOnDisk } from './users-on-disk.ts'
 
 /** How long requests in flight may take to finish when the broker stops. */
 const STOP_DEADLINE_MS = 5_000
@@ -99,6 +103,17 @@ export class Broker {
     return this.#parts.server?.connectionCount ?? 0
   }
 
+  /** The open listeners of the controller. */
+  get controllerListeners(): readonly OpenListener[] {
+    return this.#parts.open.ofController
+  }
+
+  /** The certificates that the open listeners use at the moment. */
+  get certificates(): readonly CertificateEnd[] {
+    const { server, controllerServer } = this.#parts
+    return [server, controllerServer].flatMap((each) => each?.certificates ?? [])
+  }
+
   /** How often the event loop was blocked for seconds. */
   get blockedCount(): number {
     return this.#parts.diskWatch.blockedCount
@@ -125,7 +140,9 @@ export class Broker {
   whyNotReady(): readonly string[] {
     if (this.#stopped !== undefined) return ['the node is stopping']
     const { metadataLog, lifecycle } = this.#parts
-    const reasons: string[] = []
+    const nowMs = this.#parts.connectionClock.now()
+    const expired = this.certificates.find(({ isOwn, endMs }) => isOwn && endMs < nowMs)
+    const reasons = expired === undefined ? [] : [expiryText(expired, nowMs)]
     if (metadataLog.leaderId === -1) reasons.push('no contact with a quorum of controllers')
     if (lifecycle?.isFenced) reasons.push('the controller has fenced this broker')
     else if (lifecycle?.lease.isValid === false) {
@@ -214,10 +231,20 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
   try {
     const open: OpenListeners = { ofController: [], ofClients: [] }
     const parts = makeBrokerContext(options, makeNode(options, logs, open, fail), logs)
-    await openRemoteStorage(options, parts, logs.directories[0]?.path ?? '')
+    const firstPath = logs.directories[0]?.path ?? ''
+    await openRemoteStorage(options, parts, firstPath)
     const { ofController, ofClients } = servedListeners(options.config)
-    const serverOf = (apis: ApiTable, listeners: readonly ListenerConfig[]) =>
-      listeners.length === 0 ? undefined : makeServer(options, parts, { apis, listeners }, fail)
+    const onDisk = usersOnDisk(parts.metadata, parts.metadataLog, () =>
+      readFirstRecords(options.env.disk, firstPath),
+    )
+    const serverOf = (
+      apis: ApiTable,
+      listeners: readonly ListenerConfig[],
+      onDisk?: UsersOnDisk,
+    ) =>
+      listeners.length === 0
+        ? undefined
+        : makeServer(options, parts, { apis, listeners, onDisk }, fail)
     return {
       ...parts,
       connectionClock: options.connectionClock ?? options.env.clock,
@@ -226,7 +253,7 @@ async function build(options: BrokerOptions, fail: (error: Error) => void): Prom
       logs,
       open,
       backup: makeBackup(options, parts),
-      controllerServer: serverOf(addAuditing(options, controllerApis), ofController),
+      controllerServer: serverOf(addAuditing(options, controllerApis), ofController, onDisk),
       server: serverOf(servedApis(options), ofClients),
     }
   } catch (error) {
@@ -301,10 +328,16 @@ function clusterIdOfMetadata({ env, dataDirs }: BrokerOptions): string | undefin
   return undefined
 }
 
+interface Served {
+  readonly apis: ApiTable
+  readonly listeners: readonly ListenerConfig[]
+  readonly onDisk: UsersOnDisk | undefined
+}
+
 function makeServer(
   options: BrokerOptions,
   { context, metadata, forwarder, quotas, connectionRates }: ReturnType<typeof makeBrokerContext>,
-  served: { readonly apis: ApiTable; readonly listeners: readonly ListenerConfig[] },
+  { onDisk, ...served }: Served,
   fail: (error: Error) => void,
 ): Server {
   const { env, config, connectionClock = env.clock } = options
@@ -319,7 +352,7 @@ function makeServer(
     config,
     openFiles: options.openFiles,
     peerLocationOf: options.peerLocationOf,
-    saslOf: (listener, inForce) => saslOf(listener, inForce, options, metadata),
+    saslOf: (listener, inForce) => saslOf(listener, inForce, options, metadata, onDisk),
     readFile: options.readFileAsync ?? options.readFile,
     forwarder,
     onUnsentChanged: (bytes) => {
@@ -365,6 +398,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     options.onStep?.('waiting for a quorum of controllers')
     parts.timeouts?.start()
     await controller.start()
+    watchNodeLogin(options, parts)
     parts.autoJoin?.start()
     // A disk that lacks the last registration of its own broker is an old copy.
     const { brokerEpoch = -1 } = parts.metadata.current.brokers.get(parts.brokerId) ?? {}
@@ -383,6 +417,32 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
   }
   options.onStep?.('opening its partitions')
   await parts.replicas.caughtUp()
+}
+
+/** Logs an error whenever the users change so that other nodes would refuse this one. */
+function watchNodeLogin(options: BrokerOptions, parts: Parts): void {
+  const { metadata, server, controllerServer } = parts
+  let checked: object | undefined
+  const check = () => {
+    const { scramCredentials, features } = metadata.current
+    if (scramCredentials === checked || features.size === 0) return
+    checked = scramCredentials
+    const user = refusedNodeUser(
+      options,
+      (it) => server?.saslOf(it) ?? controllerServer?.saslOf(it),
+    )
+    if (user === undefined) return
+    options.env.logger.error(
+      {
+        user,
+        advice:
+          'give sasl.jaas.config the password of that user, or add a new user to ottla.sasl.users on all nodes',
+      },
+      "the cluster does not have this node's password, so other nodes refuse its new connections",
+    )
+  }
+  check()
+  metadata.subscribe(check)
 }
 
 /**

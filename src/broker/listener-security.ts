@@ -1,11 +1,12 @@
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { ConfigError } from '../config/config-error.ts'
-import { lenderOf, usesSasl, usesTls } from '../config/listeners.ts'
+import { lenderOf, nodeListeners, usesSasl, usesTls } from '../config/listeners.ts'
 import { servedListeners } from '../config/node-roles.ts'
 import { quietLogger } from '../env/quiet-logger.ts'
 import { ListenerTls } from '../security/listener-tls.ts'
+import { credentialsOf } from '../security/node-login.ts'
 import { ConnectionStringSasl } from '../security/sasl/connection-string.ts'
-import { ListenerSasl } from '../security/sasl/listener-sasl.ts'
+import { ListenerSasl, type UsersOnDisk } from '../security/sasl/listener-sasl.ts'
 import { SCRAM_CODES } from '../security/sasl/scram.ts'
 import type { SaslMechanisms } from '../security/sasl/session.ts'
 import { scramKey } from './metadata/image.ts'
@@ -30,6 +31,7 @@ export function saslOf(
   config: BrokerConfig,
   options: BrokerOptions,
   metadata: MetadataStore,
+  onDisk?: UsersOnDisk,
 ): SaslMechanisms {
   const { env, connectionClock = env.clock, readFile = noFile, httpGet } = options
   const lender = lenderOf(config, listener)
@@ -51,6 +53,7 @@ export function saslOf(
       saltSecret: () => metadata.current.brokers.values().next().value?.directoryIds[0],
       tokenOf: (tokenId) => metadata.current.delegationTokens.get(tokenId),
     },
+    onDisk,
     listener,
   })
   if (sasl.unsupported.length > 0) {
@@ -58,6 +61,32 @@ export function saslOf(
     env.logger.warn(fields, 'unsupported SASL mechanisms are not offered')
   }
   return sasl
+}
+
+/**
+ * Returns the name of this node's SCRAM user if the cluster does not have its password. Its open
+ * connections go on, so the fault would otherwise show only at some later restart.
+ */
+export function refusedNodeUser(
+  { config, readFile = noFile }: BrokerOptions,
+  mechanismsOf: (listener: string) => SaslMechanisms | undefined,
+): string | undefined {
+  const { ofBrokers, ofControllers } = nodeListeners(config)
+  for (const [listener, mechanismKey] of [
+    [ofControllers, 'sasl.mechanism.controller.protocol'],
+    [ofBrokers, 'sasl.mechanism.inter.broker.protocol'],
+  ] as const) {
+    const sasl = listener && mechanismsOf(listener.name)
+    if (!listener || !(sasl instanceof ListenerSasl)) continue
+    try {
+      const { mechanism, ...login } = credentialsOf({ config, readFile, listener, mechanismKey })
+      if (mechanism !== 'PLAIN' && !sasl.accepts(mechanism, login)) return login.username
+    } catch (error) {
+      // The node then goes on with the login that it had.
+      if (!(error instanceof ConfigError)) throw error
+    }
+  }
+  return undefined
 }
 
 /**

@@ -11,6 +11,7 @@ export interface BannerFacts {
   readonly version: string
   /** The address of each listener for clients, and who may use it. */
   readonly clients: readonly { readonly address: string; readonly who: string }[]
+  readonly controllers?: BannerFacts['clients']
   readonly dataDirs: readonly string[]
   readonly admin?: string
   readonly metrics?: string
@@ -46,6 +47,7 @@ export function banner(style: Style, config: BrokerConfig, facts: BannerFacts): 
     ...facts.clients.map(({ address, who }, index) =>
       port(index === 0 ? 'clients' : '', style.accent(address), who),
     ),
+    ...(facts.controllers ?? []).map(({ address, who }) => port('controller', address, who)),
     ['data', inMemory ? 'in memory, lost when the broker stops' : facts.dataDirs.join('  ')],
     ...(inMemory ? [] : [['flush', FLUSH_POLICIES[config.get('ottla.flush.policy')]]]),
     ...devValues(config).map((value, index) => [index === 0 ? 'dev' : '', value]),

@@ -1,10 +1,11 @@
 import { groupBy } from '../base/group-by.ts'
 import type { ApiTable } from '../broker/api/api-row.ts'
 import { apis } from '../broker/api/table.ts'
+import type { Broker } from '../broker/broker.ts'
 import { CONTENT_TYPE, exposition, type Family } from '../broker/metrics/exposition.ts'
 import { RequestTimes } from '../broker/metrics/request-times.ts'
 import { type MeasuredBroker, scrape } from '../broker/metrics/scrape.ts'
-import type { Clock, Env, HttpRequest } from '../env/env.ts'
+import type { Clock, Env, HttpRequest, Random } from '../env/env.ts'
 import type { ProcessFigures } from '../env/process-figures.ts'
 import { notReadyResponse, readinessResponse } from '../http/health.ts'
 import { HttpError } from '../http/http-error.ts'
@@ -14,9 +15,14 @@ import {
   type HttpPortOptions,
   openHttpPort,
 } from '../http/http-port.ts'
+import { logIn, withoutSecurity } from '../http/listener-security.ts'
 import { response, textResponse } from '../http/responses.ts'
+import { CLUSTER_NAME, Operation, ResourceType } from '../security/acls/acl.ts'
+import { listenerOf } from './access-rule.ts'
+import { BrokerSecurity } from './broker-security.ts'
 import { CatchUp } from './catch-up.ts'
 import { limitMetrics } from './limit-reports.ts'
+import { brokerInProcess } from './local-broker.ts'
 import { probeRoutes, type WhyNotReady } from './probes.ts'
 import { ScrapeQueue } from './scrape-queue.ts'
 
@@ -29,6 +35,7 @@ export class MetricsPort {
   #broker: MeasuredBroker | undefined
   #ofServices: () => Promise<readonly Family[]> = async () => []
   #catchUp: CatchUp | undefined
+  #security = withoutSecurity('')
   #http: HttpPort | undefined
 
   constructor(port: number, clock: Clock, figures: () => ProcessFigures) {
@@ -52,14 +59,20 @@ export class MetricsPort {
     whyNotReady: WhyNotReady,
   ): Promise<string> {
     const queue = new ScrapeQueue()
-    const metrics = (request: HttpRequest) =>
-      queue.run(request, async () => {
+    const metrics = async (request: HttpRequest) => {
+      if (this.#broker === undefined) return notReadyResponse(whyNotReady())
+      const user = await logIn(this.#security, request, 'metrics')
+      if (!user.may(Operation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_NAME)) {
+        throw new HttpError(403, 'the metrics need DESCRIBE on the cluster')
+      }
+      return queue.run(request, async () => {
         if (this.#broker === undefined) return notReadyResponse(whyNotReady())
         const limits = limitMetrics(this.#broker.limits())
         const chunks = await scrape(this.#broker, this.#times, this.#figures)
         const more = exposition(this.#clock, merged([...limits, ...(await this.#ofServices())]))
         return response(200, CONTENT_TYPE, inTime(this.#clock, [chunks, more]))
       })
+    }
     const caughtUp = () => {
       const reasons = whyNotReady()
       return readinessResponse(reasons.length > 0 ? reasons : (this.#catchUp?.whyNot() ?? []))
@@ -76,6 +89,16 @@ export class MetricsPort {
     }
     this.#http = await openHttpPort(env, api, { ...options, port: this.#port })
     return `${this.#http.url}/metrics`
+  }
+
+  /** Gives the open port the users and the renewed certificates of its listener, if it has one. */
+  async secure(broker: () => Broker, random: Random): Promise<void> {
+    const { config } = broker().context
+    const [listener, http] = [listenerOf(config, 'metrics'), this.#http]
+    if (listener === undefined || http === undefined) return
+    const local = brokerInProcess(broker, this.#clock, random)
+    this.#security = new BrokerSecurity(local, config, this.#clock).of(listener)
+    await this.#security.open(async () => http)
   }
 
   /** Sets the broker whose metrics are served. Without a broker, only probes are answered. */

@@ -4,13 +4,15 @@ import { Broker } from '../broker/broker.ts'
 import type { BrokerOptions } from '../broker/options.ts'
 import { BrokerConfig } from '../config/broker-config.ts'
 import type { Setting } from '../config/config-error.ts'
-import { strayListenerKeys } from '../config/listeners.ts'
+import { strayListenerKeys, usesTls } from '../config/listeners.ts'
 import { hasRole } from '../config/node-roles.ts'
 import type { Clock, Disk, Env } from '../env/env.ts'
 import { NodeClock } from '../env/node/clock.ts'
 import { readConfigFile, readConfigFileAsync } from '../env/node/config-file.ts'
 import { nodeHttp } from '../env/node/http.ts'
 import { keptAlive } from '../env/node/kept-alive.ts'
+import { ListenerTls } from '../security/listener-tls.ts'
+import { listenerOf, openBesideSecured, warnOfOpenPorts } from './access-rule.ts'
 import { boundSettings } from './bound-settings.ts'
 import type { ClientHold } from './client-hold.ts'
 import { createDeclaredTopics, type Declaring } from './declared-topics.ts'
@@ -134,6 +136,7 @@ export async function startNode(plan: NodePlan, host: NodeHost): Promise<Started
       readiness.whyNotReady = () => [...current().whyNotReady(), ...running.whyNotReady()]
       metrics?.serve(current(), () => running.metrics())
     }
+    await metrics?.secure(current, env.random)
     serve()
     const bound = boundSettings(config, current(), running.urls, metricsUrl)
     settings = [...settings, ...bound]
@@ -163,6 +166,7 @@ async function startBroker(
     env.logger.warn({}, text)
     warn(text)
   }
+  warnOfOpenPorts(openBesideSecured(config), env.logger)
   const progress = new StartProgress(machineClock, env.logger)
   const broker = await Broker.start({
     ...ofHost,
@@ -223,7 +227,12 @@ async function openMetrics(port: MetricsPort, config: BrokerConfig, { env, readi
   const { openProbePort } = await import('./probes.ts')
   // A monitor is no client, so the port does not use the HTTP of `env`, which may note clients.
   const world = { http: nodeHttp, logger: env.logger }
-  return openProbePort(config, (place) => port.open(world, place, () => readiness.whyNotReady()))
+  const { name = '', host, securityProtocol = 'PLAINTEXT' } = listenerOf(config, 'metrics') ?? {}
+  const hasTls = usesTls(securityProtocol)
+  const tls = hasTls ? await new ListenerTls(config, readConfigFile, name).settings() : undefined
+  return openProbePort(config, (place) =>
+    port.open(world, { ...place, host: host ?? place.host, tls }, () => readiness.whyNotReady()),
+  )
 }
 
 /** Names the keys that have no effect, with one line for each kind. */

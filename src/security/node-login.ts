@@ -3,7 +3,7 @@ import { ConfigError } from '../config/config-error.ts'
 import { type NodeListener, usesSasl, usesTls } from '../config/listeners.ts'
 import type { Clock, Random, TlsClientSettings } from '../env/env.ts'
 import { ListenerTls, type ReadFile } from './listener-tls.ts'
-import { configuredJaas } from './sasl/configured-jaas.ts'
+import { jaasLogin } from './sasl/configured-jaas.ts'
 import { authenticate, type SaslCredentials, type SaslRequests } from './sasl/sasl-client.ts'
 
 export interface NodeLoginOptions {
@@ -86,7 +86,8 @@ export class NodeLogin {
   }
 }
 
-function credentialsOf(options: NodeLoginOptions): SaslCredentials {
+/** Returns the node's login for a listener with SASL. Throws `ConfigError` if it has none. */
+export function credentialsOf(options: Omit<NodeLoginOptions, 'clock' | 'random'>) {
   const { config, mechanismKey, listener } = options
   const offered = config.getFor(listener.name, 'sasl.enabled.mechanisms')
   const wanted = config.isSet(mechanismKey) ? [config.get(mechanismKey)] : offered
@@ -95,14 +96,8 @@ function credentialsOf(options: NodeLoginOptions): SaslCredentials {
     const reason = `must be one of ${MECHANISMS.join(', ')}`
     throw new ConfigError(mechanismKey, wanted.join(','), reason, config.sourceOf(mechanismKey))
   }
-  for (const { options: given } of configuredJaas(
-    { ...options, listener: listener.name },
-    mechanism,
-  )) {
-    const username = given.get('username')
-    const password = given.get('password')
-    if (username !== undefined && password !== undefined) return { mechanism, username, password }
-  }
+  const login = jaasLogin({ ...options, listener: listener.name }, mechanism)
+  if (login !== undefined) return { mechanism, ...login }
   const reason = `needs username and password, with which this node authenticates to others by ${mechanism}`
   throw new ConfigError('sasl.jaas.config', '', reason, `listener ${listener.name}`)
 }

@@ -1,6 +1,7 @@
 import { groupBy } from '../../base/group-by.ts'
 import type { LimitUse } from '../../config/limit-use.ts'
 import type { ProcessFigures } from '../../env/process-figures.ts'
+import type { CertificateEnd } from '../../security/certificate-ends.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { ClusterBackup } from '../backup/cluster-backup.ts'
 import { clusterFamilies, partitionFamilies, quorumFamilies } from './cluster-families.ts'
@@ -17,12 +18,13 @@ export interface MeasuredBroker {
   readonly connectionCount: number
   readonly blockedCount?: number
   readonly backup?: ClusterBackup | undefined
+  readonly certificates?: readonly CertificateEnd[]
   limits(): readonly LimitUse[]
 }
 
 /** Resolves to all metrics of a node, as Prometheus reads them, in chunks. */
 export async function scrape(
-  { context, connectionCount, blockedCount = 0, backup }: MeasuredBroker,
+  { context, connectionCount, blockedCount = 0, backup, certificates = [] }: MeasuredBroker,
   times: RequestTimes,
   figures: () => ProcessFigures,
 ): Promise<AsyncIterable<string>> {
@@ -49,6 +51,14 @@ export async function scrape(
     counter('ottla_event_loop_blocked_total', 'Times that this node stood still for seconds.', [
       { value: blockedCount },
     ]),
+    gauge(
+      'ottla_certificate_expiry_timestamp_seconds',
+      'When a certificate or CA of a listener expires, since 1970.',
+      certificates.map(({ listener, store, subject, endMs }) => ({
+        value: endMs / 1_000,
+        labels: { listener, store, subject },
+      })),
+    ),
     ...times.families(),
     ...processFamilies(figures()),
   ]

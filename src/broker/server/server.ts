@@ -187,6 +187,10 @@ export class Server implements ConnectionHost<Connection> {
     return true
   }
 
+  get certificates(): TlsListeners['certificates'] {
+    return this.#tls.certificates
+  }
+
   get connectionCount(): number {
     return this.#connections.size
   }

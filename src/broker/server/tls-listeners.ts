@@ -8,8 +8,17 @@ import {
   TlsError,
   type TlsServerSettings,
 } from '../../env/env.ts'
-import { hasOnlyName, isExpired } from '../../security/key-store.ts'
+import {
+  type CertificateEnd,
+  certificateEnds,
+  expiryText,
+} from '../../security/certificate-ends.ts'
+import { hasOnlyName, isExpired, readPem } from '../../security/key-store.ts'
 import { ListenerTls, type ReadStore } from '../../security/listener-tls.ts'
+
+const DAY_MS = 86_400_000
+/** How long before its end a certificate is logged. The alert OttlaCertificateExpires has the same. */
+const WARNING_MS = 21 * DAY_MS
 
 export interface TlsListenersOptions {
   readonly clock: Clock
@@ -34,6 +43,10 @@ interface TlsListener {
 export class TlsListeners {
   readonly #options: TlsListenersOptions
   readonly #listeners: TlsListener[] = []
+  /** By the name of a listener, whose certificate other ports may share. */
+  readonly #ends = new Map<string, readonly CertificateEnd[]>()
+  /** When each line about the end of a certificate was last logged. */
+  readonly #loggedAtMs = new Map<string, number>()
   #lookedAtMs: number
   #looking = false
   #configChanged = false
@@ -62,6 +75,8 @@ export class TlsListeners {
       const settings = await source.settings()
       const listener = await listen(settings)
       this.#listeners.push({ name, tls, listener, settings })
+      if (!this.#ends.has(name)) this.#ends.set(name, certificateEnds(name, settings))
+      this.#logEnds()
       return listener
     }
     try {
@@ -73,6 +88,10 @@ export class TlsListeners {
       logger.warn(fields, 'dynamic TLS settings are invalid; the static ones are used')
       return listener
     }
+  }
+
+  get certificates(): readonly CertificateEnd[] {
+    return [...this.#ends.values()].flat()
   }
 
   /** Returns `localhost` for a loopback address that the listener's certificate lacks. */
@@ -112,7 +131,10 @@ export class TlsListeners {
       try {
         const settings = await each.tls.settings()
         if (isDeepStrictEqual(settings, each.settings)) continue
+        const { trusted: before = '' } = each.settings
         this.#renew(each, settings)
+        this.#ends.set(each.name, certificateEnds(each.name, settings))
+        this.#logDistrust(each, before)
         this.#options.logger.info({ listener: each.name }, 'TLS stores reloaded')
       } catch (error) {
         if (!isInvalid(error)) throw error
@@ -120,6 +142,35 @@ export class TlsListeners {
         this.#options.logger.warn(fields, 'new TLS stores are invalid; the old ones stay in use')
       }
     }
+    this.#logEnds()
+  }
+
+  /** Names each certificate that ends soon or has ended, once a day. */
+  #logEnds(): void {
+    const { clock, logger } = this.#options
+    const nowMs = clock.now()
+    for (const [text, atMs] of this.#loggedAtMs) {
+      if (nowMs - atMs >= DAY_MS) this.#loggedAtMs.delete(text)
+    }
+    for (const end of this.certificates.filter(({ endMs }) => endMs - nowMs < WARNING_MS)) {
+      const text = expiryText(end, nowMs)
+      if (this.#loggedAtMs.has(text)) continue
+      this.#loggedAtMs.set(text, nowMs)
+      logger[end.isOwn && end.endMs < nowMs ? 'error' : 'warn']({}, text)
+    }
+  }
+
+  #logDistrust(
+    { name, settings: { clientAuth, trusted = '' } }: TlsListener,
+    before: string,
+  ): void {
+    if (clientAuth === 'none') return
+    const kept = new Set(readPem(trusted, null).certificates)
+    if (readPem(before, null).certificates.every((each) => kept.has(each))) return
+    this.#options.logger.warn(
+      { listener: name, advice: 'delete their ACLs, or restart this node' },
+      'a certificate has left the trust store, but clients that are connected with it stay',
+    )
   }
 
   /** Gives a listener new TLS settings. Throws `TlsError` if they cannot be used. */

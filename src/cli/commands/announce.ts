@@ -40,6 +40,9 @@ export function announceReady(
     })
   }
   const clients = clientPorts(broker!)
+  // On a node that is only a controller, its listeners stand in the place of those for clients.
+  const ofController = broker!.controllerListeners.filter((it) => !broker!.listeners.includes(it))
+  const controllers = portsOf(ofController, config)
   const { adminUrl: admin, instruments } = running
   const {
     metricsUrl: metrics,
@@ -55,13 +58,13 @@ export function announceReady(
     seed: instruments?.chaosAndCheck?.chaos?.seed,
   }
   const bannerOf = () =>
-    banner(styleFor(log.hasColour), config, { ...facts, clients, services: urls })
+    banner(styleFor(log.hasColour), config, { ...facts, clients, controllers, services: urls })
   if (log.format === 'json') {
     const env = shownVariables(urls, config)
     const named = urlsBy(({ option }) => option, urls)
     const services = Object.keys(env).length === 0 ? {} : { ...named, env }
     const access = {
-      ...Object.fromEntries(clients.map(({ address, who }) => [address, who])),
+      ...Object.fromEntries([...clients, ...controllers].map(({ address, who }) => [address, who])),
       ...whoMayUsePorts(config, { admin, metrics, ...urls }),
     }
     log.logger.info({ ...facts, ...services, access, ...modesOf(config) }, 'ready')
@@ -70,6 +73,10 @@ export function announceReady(
 }
 
 export function clientPorts({ listeners, context: { config } }: Broker): BannerFacts['clients'] {
+  return portsOf(listeners, config)
+}
+
+function portsOf(listeners: Broker['listeners'], config: BrokerConfig): BannerFacts['clients'] {
   const configured = listenersOf(config)
   const own = listeners.filter(({ name }) => lenderOf(config, name) === undefined)
   return own.map(({ name, host, port }) => {

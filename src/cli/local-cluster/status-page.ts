@@ -2,11 +2,13 @@ import { escapeControls } from '../../base/escape-controls.ts'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { countWithNoun } from '../../base/plural.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { listenersOf } from '../../config/listeners.ts'
 import { hasRole } from '../../config/node-roles.ts'
 import {
   checkAccessRule,
   listenerForUsers,
   listenerOf,
+  openBesideSecured,
   warningOf,
   whoMayUse,
 } from '../../launch/access-rule.ts'
@@ -77,9 +79,17 @@ export function accessLines(configs: readonly BrokerConfig[]): string[] {
       for (const { name } of enabledServices(config)) {
         getOrMake(ports, whoMayUse(config, listenerOf(config, name)), () => []).push(name)
       }
+      for (const listener of listenersOf(config).filter(({ internal }) => internal)) {
+        const name = listener.isController ? 'controllers' : 'brokers'
+        getOrMake(ports, whoMayUse(config, listener), () => []).push(name)
+      }
+      if (config.get('ottla.metrics.port') !== null) {
+        getOrMake(ports, whoMayUse(config, listenerOf(config, 'metrics')), () => []).push('metrics')
+      }
+      const open = [...checkAccessRule(config), ...openBesideSecured(config)]
       return [
         ...[...ports].map(([who, names]) => `for ${who}: ${names.join(', ')}`),
-        ...checkAccessRule(config).map((open) => `${warningOf(open)}; ${open.advice}`),
+        ...open.map((each) => `${warningOf(each)}; ${each.advice}`),
       ]
     })
   return [...new Set(lines)]

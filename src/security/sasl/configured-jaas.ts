@@ -2,6 +2,7 @@ import { errorText } from '../../base/error-text.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { fileText } from '../../config/file-text.ts'
+import type { UserPassword } from '../../config/users.ts'
 import type { ReadFile } from '../listener-tls.ts'
 import { type JaasEntry, JaasError, parseJaas, parseJaasFile } from './jaas.ts'
 
@@ -25,6 +26,15 @@ export function configuredJaas(place: Place, mechanism: string): readonly JaasEn
   if (path === null) return []
   const contexts = parsed(place, 'ottla.sasl.jaas.file', () => parseJaasFile(read(place, path)))
   return contexts.get(`${listener.toLowerCase()}.KafkaServer`) ?? contexts.get('KafkaServer') ?? []
+}
+
+/** Returns the login with which this node connects to other nodes. Throws `ConfigError`. */
+export function jaasLogin(place: Place, mechanism: string): UserPassword | undefined {
+  for (const { options } of configuredJaas(place, mechanism)) {
+    const [username, password] = [options.get('username'), options.get('password')]
+    if (username !== undefined && password !== undefined) return { username, password }
+  }
+  return undefined
 }
 
 /** Returns the passwords of the users that JAAS names for PLAIN. Throws `ConfigError`. */

@@ -16,12 +16,17 @@ const MAX_CACHED_CREDENTIALS = 10_000
 export class DerivedCredentials {
   readonly #kept = new Map<string, ScramCredential>()
 
-  of(mechanism: ScramMechanism, password: string, salt: Buffer): ScramCredential {
-    const key = `${mechanism} ${salt.toString('base64')} ${password}`
+  of(
+    mechanism: ScramMechanism,
+    password: string,
+    salt: Buffer,
+    iterations = MIN_ITERATIONS,
+  ): ScramCredential {
+    const key = `${mechanism} ${iterations} ${salt.toString('base64')} ${password}`
     const kept = this.#kept.get(key)
     if (kept !== undefined) return kept
-    const salted = saltedPassword(mechanism, password, salt, MIN_ITERATIONS)
-    const credential = credentialFrom(mechanism, salted, salt, MIN_ITERATIONS)
+    const salted = saltedPassword(mechanism, password, salt, iterations)
+    const credential = credentialFrom(mechanism, salted, salt, iterations)
     if (this.#kept.size >= MAX_CACHED_CREDENTIALS) this.#kept.clear()
     this.#kept.set(key, credential)
     return credential

@@ -19,6 +19,8 @@ export interface Authenticated {
   /** Wall-clock time at which the credentials expire; undefined if they do not. */
   readonly expiresAtMs?: number
   readonly byToken?: boolean
+  /** Set for a login that a node has accepted before it knew the current users. */
+  readonly isRevoked?: (() => boolean) | undefined
 }
 
 /**

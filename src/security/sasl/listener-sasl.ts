@@ -1,14 +1,15 @@
 import { createHmac } from 'node:crypto'
 import { assert } from '../../base/assert.ts'
+import { once } from '../../base/once.ts'
 import type { BrokerConfig, BrokerKey } from '../../config/broker-config.ts'
 import { ConfigError } from '../../config/config-error.ts'
 import { type SaslRules, saslRulesOf } from '../../config/like/rules/sasl.ts'
-import { usersOf } from '../../config/users.ts'
+import { type UserPassword, usersOf } from '../../config/users.ts'
 import type { Clock, Logger, Random } from '../../env/env.ts'
 import { tokenHmac } from '../delegation-tokens.ts'
 import type { ReadFile } from '../listener-tls.ts'
 import { parsePrincipal } from '../principal.ts'
-import { jaasPasswords } from './configured-jaas.ts'
+import { jaasLogin, jaasPasswords } from './configured-jaas.ts'
 import { DerivedCredentials } from './derived-credentials.ts'
 import type { SaslExchange } from './exchange.ts'
 import type { HttpGet } from './key-set.ts'
@@ -38,6 +39,12 @@ export interface ScramCredentials {
   ): { readonly owner: string; readonly expirationTimestamp: number } | undefined
 }
 
+/** What a controller knows of the users while it has no quorum that could confirm them. */
+export interface UsersOnDisk extends Pick<ScramCredentials, 'credentialOf'> {
+  /** True from the moment at which the node has the cluster's current users. */
+  readonly isReplaced: boolean
+}
+
 export interface ListenerSaslOptions {
   readonly config: BrokerConfig
   readonly clock: Clock
@@ -47,6 +54,8 @@ export interface ListenerSaslOptions {
   /** Fetches the keys that verify tokens. Omitted if HTTP is unavailable. */
   readonly httpGet?: HttpGet | undefined
   readonly credentials: ScramCredentials
+  /** Only a controller's listener gets these. */
+  readonly onDisk?: UsersOnDisk | undefined
   readonly listener: string
 }
 
@@ -68,6 +77,8 @@ export class ListenerSasl implements SaslMechanisms {
   readonly #ownUsers: ReadonlyMap<string, string>
   /** Passwords for PLAIN: `#ownUsers` and the users of the JAAS configuration. */
   readonly #passwords: ReadonlyMap<string, string>
+  /** The node's own login for each mechanism, on a controller's listener. */
+  readonly #ownLogins: ReadonlyMap<string, UserPassword | undefined>
   readonly #derived = new DerivedCredentials()
   readonly #saltSecret: Buffer
   readonly #tokens: ListenerTokens | undefined
@@ -88,6 +99,8 @@ export class ListenerSasl implements SaslMechanisms {
       )
     }
     this.#ownUsers = usersOf(this.#get('ottla.sasl.users'))
+    const early = options.onDisk ? this.names.filter((name) => name.startsWith('SCRAM')) : []
+    this.#ownLogins = new Map(early.map((name) => [name, jaasLogin(options, name)]))
     this.#passwords = this.#configuredPasswords()
     if (this.names.length === 1 && this.names[0] === 'PLAIN' && this.#passwords.size === 0) {
       throw this.#refusal(
@@ -134,7 +147,48 @@ export class ListenerSasl implements SaslMechanisms {
     if (offered === undefined) return undefined
     if (offered === 'PLAIN') return new PlainExchange((user) => this.#passwords.get(user))
     if (offered === 'OAUTHBEARER') return this.#oauthBearer()
-    return new ScramExchange(offered, this.#usersOf(offered))
+    const { onDisk } = this.#options
+    const isEarly = onDisk !== undefined && !onDisk.isReplaced
+    const users = isEarly ? this.#earlyUsersOf(offered, onDisk) : this.#usersOf(offered)
+    return new ScramExchange(offered, users)
+  }
+
+  /** Reports whether this is the current password of a user. */
+  accepts(mechanism: ScramMechanism, { username, password }: UserPassword): boolean {
+    const current = this.#usersOf(mechanism).credentialOf(username)
+    if (current === undefined) return false
+    const { salt, iterations, storedKey } = current
+    return this.#derived.of(mechanism, password, salt, iterations).storedKey.equals(storedKey)
+  }
+
+  /**
+   * The users are in the metadata, which needs a quorum, which needs logins. So a starting
+   * controller accepts the users on its disk, and its own login in case the disk is empty or old.
+   * Such a session ends if the current users turn out not to have its password.
+   */
+  #earlyUsersOf(mechanism: ScramMechanism, onDisk: UsersOnDisk): ScramUsers {
+    const usual = this.#usersOf(mechanism)
+    const own = this.#ownLogins.get(mechanism)
+    const until = (credential: ScramCredential, isCurrent: () => boolean) => {
+      const wasConfirmed = once(isCurrent)
+      return { ...credential, isRevoked: () => onDisk.isReplaced && !wasConfirmed() }
+    }
+    return {
+      ...usual,
+      credentialOf: (user) => {
+        const stored = onDisk.credentialOf(mechanism, user)
+        if (stored === undefined) return this.#configuredCredential(mechanism, user)
+        return until(
+          stored,
+          () => usual.credentialOf(user)?.storedKey.equals(stored.storedKey) === true,
+        )
+      },
+      secondCredentialOf: (user, { salt, iterations }) => {
+        if (user !== own?.username) return undefined
+        const derived = this.#derived.of(mechanism, own.password, salt, iterations)
+        return until(derived, () => this.accepts(mechanism, own))
+      },
+    }
   }
 
   passwordOf(login: string): KnownPassword | undefined {
@@ -177,7 +231,7 @@ export class ListenerSasl implements SaslMechanisms {
     return { credential, owner: token.name, expiresAtMs: token.expiresAtMs }
   }
 
-  #validToken(tokenId: string): Required<KnownPassword> | undefined {
+  #validToken(tokenId: string): (KnownPassword & { readonly expiresAtMs: number }) | undefined {
     const { config, clock, credentials } = this.#options
     const secret = config.get('delegation.token.secret.key')
     const token = credentials.tokenOf(tokenId)

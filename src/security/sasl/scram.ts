@@ -12,6 +12,11 @@ export interface ScramCredential {
   readonly serverKey: Buffer
 }
 
+/** A credential that is accepted until the node knows better. */
+export interface EarlyCredential extends ScramCredential {
+  readonly isRevoked?: () => boolean
+}
+
 export const MIN_ITERATIONS = 4096
 export const MAX_ITERATIONS = 16_384
 const MAX_NONCE_LENGTH = 256
@@ -80,7 +85,9 @@ export interface ScramToken {
 }
 
 export interface ScramUsers {
-  credentialOf(user: string): ScramCredential | undefined
+  credentialOf(user: string): EarlyCredential | undefined
+  /** Returns the credential of a second password, with the salt and the iterations of `first`. */
+  secondCredentialOf?(user: string, first: ScramCredential): EarlyCredential | undefined
   /** Finds a delegation token by its id. Undefined if tokens are not supported. */
   tokenOf?(tokenId: string): ScramToken | undefined
   /**
@@ -95,7 +102,8 @@ export interface ScramUsers {
 
 interface FirstMessages {
   readonly user: string
-  readonly credential: ScramCredential
+  readonly credential: EarlyCredential
+  readonly second: EarlyCredential | undefined
   readonly token: ScramToken | undefined
   readonly known: boolean
   readonly clientNonce: string
@@ -141,6 +149,7 @@ export class ScramExchange implements SaslExchange {
     this.#first = {
       user,
       credential,
+      second: isToken ? undefined : this.#users.secondCredentialOf?.(user, credential),
       token: delegation,
       known: stored !== undefined,
       clientNonce,
@@ -161,18 +170,22 @@ export class ScramExchange implements SaslExchange {
     const isDoubled = nonce === first.clientNonce + first.nonce && !this.#users.needsExactNonce
     if (nonce !== first.nonce && !isDoubled) throw this.#refusal()
     if (Buffer.from(binding, 'base64').toString('utf8') !== first.header) throw this.#refusal()
-    const hash = hashOf(this.#mechanism).name
-    const { storedKey, serverKey } = first.credential
+    const { name: hash, length } = hashOf(this.#mechanism)
     const signed = `${first.text},${withoutProof}`
-    const signature = createHmac(hash, storedKey).update(signed).digest()
     const proof = Buffer.from(proofText, 'base64')
-    if (proof.length !== signature.length) throw this.#refusal()
-    const clientKey = signature.map((byte, index) => byte ^ proof[index]!)
-    const isRight = timingSafeEqual(createHash(hash).update(clientKey).digest(), storedKey)
-    if (!isRight || !first.known) throw this.#refusal()
+    if (proof.length !== length) throw this.#refusal()
+    const isProven = ({ storedKey }: ScramCredential) => {
+      const signature = createHmac(hash, storedKey).update(signed).digest()
+      const clientKey = signature.map((byte, index) => byte ^ proof[index]!)
+      return timingSafeEqual(createHash(hash).update(clientKey).digest(), storedKey)
+    }
+    const { user: name, credential, second, known } = first
+    const proven = second && isProven(second) ? second : isProven(credential) && known && credential
+    if (!proven) throw this.#refusal()
+    const { serverKey, isRevoked } = proven
     const verifier = createHmac(hash, serverKey).update(signed).digest('base64')
     const response = Buffer.from(`v=${verifier}`)
-    if (first.token === undefined) return { token: response, authenticated: { name: first.user } }
+    if (first.token === undefined) return { token: response, authenticated: { name, isRevoked } }
     const { owner, expiresAtMs } = first.token
     return { token: response, authenticated: { name: owner, expiresAtMs, byToken: true } }
   }

@@ -55,6 +55,7 @@ export class SaslSession {
   #firstMechanism: string | undefined
   #principal: Principal | undefined
   #expiresAtMs = Number.POSITIVE_INFINITY
+  #isRevoked: Authenticated['isRevoked']
   #raw = false
   #reauthenticatedMs = Number.NEGATIVE_INFINITY
 
@@ -70,11 +71,11 @@ export class SaslSession {
 
   /** True if the client may send other requests. */
   get isOpen(): boolean {
-    return this.#state === 'authenticated' && this.#clock.monotonicMs() < this.#expiresAtMs
+    return this.#state === 'authenticated' && !this.isExpired
   }
 
   get isExpired(): boolean {
-    return this.#clock.monotonicMs() >= this.#expiresAtMs
+    return this.#clock.monotonicMs() >= this.#expiresAtMs || this.#isRevoked?.() === true
   }
 
   /** True if Kafka would reauthenticate: only sessions that expire, and at most once a second. */
@@ -149,7 +150,7 @@ export class SaslSession {
     }
   }
 
-  #succeed({ name, expiresAtMs, byToken }: Authenticated): number {
+  #succeed({ name, expiresAtMs, byToken, isRevoked }: Authenticated): number {
     // Neither principal nor mechanism may change when a client reauthenticates (KIP-368).
     if (this.#firstMechanism !== undefined && this.#firstMechanism !== this.#mechanism) {
       throw new SaslFailure('the mechanism cannot change during re-authentication')
@@ -158,6 +159,7 @@ export class SaslSession {
       throw new SaslFailure('the principal cannot change during re-authentication')
     }
     this.#principal ??= byToken ? { ...user(name), byToken } : user(name)
+    this.#isRevoked = isRevoked
     this.#firstMechanism ??= this.#mechanism
     this.#exchange = undefined
     this.#state = 'authenticated'

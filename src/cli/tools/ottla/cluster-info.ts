@@ -5,6 +5,7 @@ import { listTopics } from '../../../client/topics.ts'
 import { differingSettings, singleCopies } from './cluster-warnings.ts'
 import type { ClientCommand } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
+import { openPorts } from './open-ports.ts'
 import { facts, sections, table } from './output.ts'
 
 export const command: ClientCommand = {
@@ -48,6 +49,7 @@ export const command: ClientCommand = {
             ]),
             'no brokers',
           ),
+          openPorts: await openPorts(client, brokerIds),
           differingSettings: await differingSettings(client, brokerIds),
           singleCopyTopics: await singleCopies(client, context, brokerIds),
         })
