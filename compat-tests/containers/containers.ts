@@ -4,7 +4,7 @@ import { codecs } from './codecs.ts'
 import { contracts } from './contracts.ts'
 import { init } from './init.ts'
 import { ottlaContainer } from './ottla-container.ts'
-import { recipes } from './recipes.ts'
+import { recipes, secureRecipe } from './recipes.ts'
 import { severalNodes } from './several-nodes.ts'
 import { sql } from './sql.ts'
 
@@ -12,6 +12,7 @@ print({ client: 'container image', version: '' })
 await codecs()
 await ottlaContainer()
 await init()
+await secureRecipe()
 if (!process.argv.includes('--part')) {
   await sql()
   await contracts()

@@ -1,8 +1,9 @@
-import { equal, match } from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { doesNotMatch, equal, match, rejects } from 'node:assert/strict'
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { AS_ADMIN, blocksOf, PROPERTIES } from '../../test/operator/secured/site.ts'
 import { check } from '../runner/check.ts'
 import { run } from '../runner/command.ts'
 import { until } from '../servers/until.ts'
@@ -59,6 +60,39 @@ export async function recipes(): Promise<void> {
   })
 }
 
+/** Tests the compose file that goes with the guide to a secured cluster, on that page's files. */
+export async function secureRecipe(): Promise<void> {
+  await check(
+    'security',
+    'compose.secure.yaml: only a user can write, also after a restart',
+    async () => {
+      const folder = mkdtempSync(join(tmpdir(), 'ottla-compose-'))
+      const [script, lines] = blocksOf('Certificates')
+      writeFileSync(join(folder, 'certify.sh'), script)
+      writeFileSync(join(folder, 'server.properties'), PROPERTIES)
+      writeFileSync(join(folder, 'admin.properties'), blocksOf('A tenant')[0])
+      const ottla = `ottla() { '${process.execPath}' '${root}/dist/main.js' "$@"; }`
+      await run('sh', ['-ec', `${ottla}\n${lines}`], { folder })
+      const file = join(folder, 'compose.secure.yaml')
+      copyFileSync(join(root, 'deploy/docker/compose.secure.yaml'), file)
+      await withCompose(file, async (compose) => {
+        const areHealthy = async () => (await compose('ps')).match(/\(healthy\)/g)?.length === 3
+        const inside = (line: string) => compose('exec', '-T', 'kafka-1', ...line.split(' '))
+        await until('three healthy services', areHealthy)
+        await inside(`ottla produce orders --value tea ${AS_ADMIN}`)
+        await rejects(
+          inside(`ottla produce orders --value x ${AS_ADMIN} -X sasl.password=x`),
+          /credentials/,
+        )
+        await compose('restart')
+        await until('three healthy services', areHealthy)
+        equal(await inside(`ottla consume orders --from start --exit ${AS_ADMIN}`), 'tea\n')
+        doesNotMatch(await compose('logs'), /anybody|port is open/)
+      }).finally(() => rmSync(folder, { recursive: true }))
+    },
+  )
+}
+
 type Compose = (...words: readonly string[]) => Promise<string>
 
 async function withCompose(file: string, use: (compose: Compose) => Promise<void>): Promise<void> {
@@ -66,12 +100,17 @@ async function withCompose(file: string, use: (compose: Compose) => Promise<void
     '--project-name',
     `ottla-${process.pid}`,
     '--file',
-    join(root, 'deploy/docker', file),
+    resolve(root, 'deploy/docker', file),
   ]
   const program = await composeProgram()
   const compose: Compose = async (...words) => {
     const [command = '', ...first] = program
-    const environment = { OTTLA_IMAGE: image }
+    const environment = {
+      OTTLA_IMAGE: image,
+      OWNER: String(process.getuid?.()),
+      ADMIN_PASSWORD: 'ADMIN_PASSWORD',
+      NODE_PASSWORD: 'NODE_PASSWORD',
+    }
     const { stdout } = await run(command, [...first, ...project, ...words], { environment })
     return stdout.toString()
   }

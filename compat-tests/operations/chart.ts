@@ -121,6 +121,26 @@ export async function checkChart(): Promise<void> {
     deepEqual([await isStrict({}), await isStrict(EVERYTHING)], [false, true])
   })
 
+  await check(
+    'security',
+    'nodes accept two passwords, and probes follow secured metrics',
+    async () => {
+      const sasl = { ...EVERYTHING.sasl, nodePasswords: ['node-password-2', 'node-password'] }
+      const config = { 'ottla.metrics.listener': 'CLIENT' }
+      const serviceMonitor = { enabled: true, endpoint: { scheme: 'https' } }
+      const chart = await render({ ...EVERYTHING, sasl, config, serviceMonitor })
+      const properties = chart.one('ConfigMap').data['server.properties'] ?? ''
+      match(
+        properties,
+        /controller\.ottla\.sasl\.users=ottla-node-2:\S+-2}\.,ottla-node:\S+word}\.$/m,
+      )
+      match(properties, /username="ottla-node-2" password="\S+node-password-2}\."/)
+      match(properties, /^super\.users=User:ottla-node-2;User:ottla-node;User:admin$/m)
+      equal(JSON.stringify(chart.one('StatefulSet')).match(/"scheme":"HTTPS"/g)?.length, 3)
+      match(JSON.stringify(chart.one('ServiceMonitor')), /"scheme":"https"/)
+    },
+  )
+
   await check('security', 'a pod starts only with a secret that holds what it should', async () => {
     const { spec } = (await render(EVERYTHING)).one('StatefulSet').spec.template
     const [program = '', ...words] = spec.initContainers?.[0].command ?? []

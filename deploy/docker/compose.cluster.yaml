@@ -1,5 +1,6 @@
 # Three nodes; the cluster works while any two of them run. Addresses for clients on this machine:
 # localhost:9092,localhost:9093,localhost:9094. For other services: kafka-1:19092,kafka-2:19092,kafka-3:19092.
+# No port asks for a login; compose.secure.yaml has TLS, SCRAM and ACLs.
 x-node: &node
   image: ${OTTLA_IMAGE:-ottla:8.0.0}
   stop_grace_period: 30s

@@ -184,6 +184,24 @@ tests:
                 raise the limit.
       - { alertname: OttlaLimitNear, eval_time: 46m, exp_alerts: [] }
 
+  - name: a certificate raises an alert from three weeks before its end until it is renewed
+    interval: 1m
+    input_series:
+      # It ends ten minutes after three weeks.
+      - series: ottla_certificate_expiry_timestamp_seconds{job="ottla",instance="a",store="keystore",subject="CN=a"}
+        values: 1815000x20 31536000x10
+    alert_rule_test:
+      - { alertname: OttlaCertificateExpires, eval_time: 9m, exp_alerts: [] }
+      - alertname: OttlaCertificateExpires
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { job: ottla, store: keystore, subject: CN=a, severity: warning }
+            exp_annotations:
+              summary: >-
+                The certificate CN=a in a keystore of ottla expires within three weeks, or has
+                expired. Renew it.
+      - { alertname: OttlaCertificateExpires, eval_time: 25m, exp_alerts: [] }
+
   - name: damage raises an alert unless it heals
     interval: 1m
     input_series:

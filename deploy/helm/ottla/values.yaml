@@ -38,6 +38,8 @@ sasl:
   #   users          NAME:PASSWORD,NAME:PASSWORD
   #   node-password  with which the nodes log in to each other; without comma, " and \
   secretName: ''
+  # The nodes accept the passwords in all these entries, and log in with the first.
+  nodePasswords: [node-password]
   # Offered to clients.
   mechanisms: [SCRAM-SHA-512, SCRAM-SHA-256, PLAIN]
   # With ACLs, only these users may do what no ACL allows.
@@ -132,6 +134,8 @@ podDisruptionBudget:
 serviceMonitor:
   enabled: false
   interval: 30s
+  # Further fields of its endpoint. With ottla.metrics.listener: scheme, tlsConfig and basicAuth.
+  endpoint: {}
   labels: {}
 prometheusRule:
   enabled: false

@@ -178,6 +178,19 @@ groups:
             The nodes of {{ $labels.job }} differ in cluster-wide settings. ottla cluster info names
             them.
 
+      # A node's last value counts while it restarts.
+      - alert: OttlaCertificateExpires
+        expr: |
+          min by (job, store, subject) (
+            last_over_time(ottla_certificate_expiry_timestamp_seconds{job="ottla"}[15m])
+          ) - time() < 21 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The certificate {{ $labels.subject }} in a {{ $labels.store }} of {{ $labels.job }}
+            expires within three weeks, or has expired. Renew it.
+
       # Entries that make room for new ones do not count. A single client host is refused at seven
       # eighths of the limits of groups.
       - alert: OttlaLimitNear

@@ -28,19 +28,26 @@ ssl.keystore.certificate.chain: ${dir:/etc/ottla/tls:tls.crt}
 
 {{- if .Values.sasl.secretName }}
   {{- /* The dot keeps a line break at the end of the secret from being trimmed in only one key. */}}
-  {{- $password := "${dir:/etc/ottla/sasl:node-password}." }}
+  {{- $entries := .Values.sasl.nodePasswords | default (list "node-password") }}
+  {{- $password := printf "${dir:/etc/ottla/sasl:%s}." (first $entries) }}
+  {{- $users := list }}
+  {{- $logins := list }}
+  {{- range $entries }}
+    {{- $users = append $users (replace "node-password" "ottla-node" .) }}
+    {{- $logins = append $logins (printf "%s:${dir:/etc/ottla/sasl:%s}." (last $users) .) }}
+  {{- end }}
 listener.name.client.sasl.enabled.mechanisms: {{ join "," .Values.sasl.mechanisms }}
 listener.name.client.ottla.sasl.users: ${dir:/etc/ottla/sasl:users}
   {{- range list "internal" "controller" }}
 listener.name.{{ . }}.sasl.enabled.mechanisms: SCRAM-SHA-512
-listener.name.{{ . }}.ottla.sasl.users: ottla-node:{{ $password }}
+listener.name.{{ . }}.ottla.sasl.users: {{ join "," $logins }}
 listener.name.{{ . }}.scram-sha-512.sasl.jaas.config: >-
   org.apache.kafka.common.security.scram.ScramLoginModule required
-  username="ottla-node" password="{{ $password }}";
+  username="{{ first $users }}" password="{{ $password }}";
   {{- end }}
   {{- if .Values.sasl.acls }}
 authorizer.class.name: org.apache.kafka.metadata.authorizer.StandardAuthorizer
-super.users: {{ prepend .Values.sasl.superUsers "ottla-node" | join ";User:" | print "User:" | quote }}
+super.users: {{ concat $users .Values.sasl.superUsers | join ";User:" | print "User:" | quote }}
   {{- end }}
 {{- end }}
 

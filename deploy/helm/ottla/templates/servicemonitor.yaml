@@ -15,6 +15,9 @@ spec:
     - port: metrics
       path: /metrics
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- with .Values.serviceMonitor.endpoint }}
+      {{- toYaml . | nindent 6 }}
+      {{- end }}
       relabelings:
         # The rules and the dashboard tell clusters apart by job.
         - targetLabel: job

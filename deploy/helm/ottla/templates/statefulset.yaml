@@ -66,7 +66,7 @@ spec:
         - name: check-sasl
           image: {{ $image }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          command: [sh, -c, {{ .Files.Get "files/check-sasl.sh" | replace "\r" "" | toJson }}]
+          command: [sh, -c, {{ .Files.Get "files/check-sasl.sh" | replace "\r" "" | toJson }}, sh, {{ .Values.sasl.nodePasswords | default (list "node-password") | join ", " }}]
           workingDir: /etc/ottla/sasl
           terminationMessagePolicy: FallbackToLogsOnError
           {{- pick .Values "resources" "securityContext" | include "ottla.setValues" | nindent 10 }}
@@ -95,11 +95,15 @@ spec:
             - name: {{ $name }}
               containerPort: {{ $port }}
             {{- end }}
+          {{- $isHttps := and .Values.tls.secretName (hasKey .Values.config "ottla.metrics.listener") }}
           # /livez answers from before the logs are opened, however long their repair takes.
           startupProbe:
             httpGet:
               path: /livez
               port: metrics
+              {{- if $isHttps }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 60
@@ -107,6 +111,9 @@ spec:
             httpGet:
               path: /livez
               port: metrics
+              {{- if $isHttps }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
@@ -117,6 +124,9 @@ spec:
             httpGet:
               path: /readyz/caught-up
               port: metrics
+              {{- if $isHttps }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 5
