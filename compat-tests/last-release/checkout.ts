@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RELEASES } from '../../test/releases/archives.ts'
 import { newestOf, root } from '../runner/checkout.ts'
-import { ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
+import { installOnce, ToolchainMissing, toolsFolder } from '../runner/toolchains.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 
 export function lastRelease(): string {
@@ -18,14 +18,30 @@ export function lastRelease(): string {
   }
 }
 
-/** Returns the folder of the copy, which is removed when this process ends. */
-export function releaseWithTodaysPackage(commit: string): string {
-  const folder = mkdtempSync(join(tmpdir(), `ottla-${commit}-`))
-  process.on('exit', () => rmSync(folder, { recursive: true }))
+/** Writes the files of a commit into a folder, which borrows the packages of this checkout. */
+function unpack(commit: string, folder: string): void {
   const archive = join(folder, 'release.tar')
   execFileSync('git', ['archive', `--output=${archive}`, commit], { cwd: root })
   execFileSync('tar', ['-xf', archive], { cwd: folder })
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
+}
+
+/** Returns the program of the last release, which it builds on first use. */
+export function lastReleaseMain(): string {
+  const commit = lastRelease()
+  const folder = installOnce(`ottla-${commit}`, (target) => {
+    unpack(commit, target)
+    execFileSync('npm', ['run', 'build'], { cwd: target })
+    rmSync(join(target, 'node_modules'))
+  })
+  return join(folder, 'dist/main.js')
+}
+
+/** Returns the folder of the copy, which is removed when this process ends. */
+export function releaseWithTodaysPackage(commit: string): string {
+  const folder = mkdtempSync(join(tmpdir(), `ottla-${commit}-`))
+  process.on('exit', () => rmSync(folder, { recursive: true }))
+  unpack(commit, folder)
   symlinkSync(toolsFolder, join(folder, 'compat-tests/.tools'))
   execFileSync('npm', ['run', 'generate'], { cwd: folder })
 

@@ -57,6 +57,12 @@ const CRASHES = [...LOG, ...REPLICATION, ...broker('tiered/'), ...SIMULATION]
 const SIMULATED = ['src/broker/', ...SIMULATION]
 const SERVICES = below('src', 'services/', 'client/', 'launch/')
 const GATEWAYS = below('src', 'gateways/', 'http/', 'client/')
+const SECURED = [
+  ...below('src', 'security/', 'launch/'),
+  ...broker('server/', 'quorum/', 'peer/'),
+  'docs/operating/secure-cluster.md',
+  'test/operator/',
+]
 const REAL_FILES = [...LOG, 'src/env/node/', 'test/disk/']
 const LIKE = [
   ...below('src/config', 'keys/', 'like/'),
@@ -222,6 +228,8 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'tests-storage': [...LOG, ...BUCKET, ...broker('backup/', 'replica/')],
   'tests-damage': [...LOG, ...BUCKET, ...broker('backup/', 'replica/', 'quorum/')],
   'tests-operator': [...REPLICATION, 'src/cli/', 'docs/operating/'],
+  'tests-secured': SECURED,
+  'tests-secured-years': SECURED,
   'tests-hostile': [...CLIENT, ...SERVICES, ...GATEWAYS, 'src/security/', 'src/embed/admin-'],
   'tests-cli': [...below('src', 'cli/', 'config/', 'embed/', 'launch/'), ...PACKAGE],
   'tests-import-restore': [...LOG, ...broker('backup/')],

@@ -61,7 +61,7 @@ export const OWN_SUITES: Readonly<Record<string, readonly string[]>> = {
   launch: ['tests-others', 'tests-options-part'],
   mirror: ['tests-mirror', 'mirror'],
   records: ['tests-others', 'codecs'],
-  security: ['tests-others', 'security'],
+  security: ['tests-others', 'security', 'tests-secured'],
   services: ['tests-services', 'sim-services'],
   'services/analysis': ['tests-services'],
   'services/connect': ['tests-connect', 'connect-in-a-cluster'],

@@ -15,6 +15,8 @@ export const TEST_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'tests-storage': ['slow/broker/', 'slow/foreign-files/'],
   'tests-damage': ['slow/damage/'],
   'tests-operator': ['operator/', 'slow/operations/'],
+  'tests-secured': ['operator/secured/'],
+  'tests-secured-years': ['operator/secured/years'],
   'tests-hostile': ['hostile/', 'fuzz/', 'access/'],
   'tests-cli': ['unit/cli/'],
   'tests-import-restore': ['unit/cli/import/', 'unit/cli/restore/'],

@@ -1,6 +1,7 @@
 // The long checks that need no stock client. As suites, they are chosen and recorded like the others.
 import { join } from 'node:path'
 import { sourcesBelow } from '../../test/repository/sources.ts'
+import { lastReleaseMain } from '../last-release/checkout.ts'
 import { headCommit } from './checkout.ts'
 import type { Suite } from './suite.ts'
 import { TEST_GROUPS, testGroupOf } from './test-groups.ts'
@@ -27,6 +28,7 @@ function tests(name: string, starts: readonly string[]): Suite {
         .map(({ path }) => path)
         .filter((path) => path.endsWith('.test.ts') && testGroupOf(path) === name)
       const seed = name === 'tests-enumeration' && { OTTLA_TEST_SEED: String(seedOfCommit()) }
+      const former = name === 'tests-secured-years' && { OTTLA_FORMER_MAIN: lastReleaseMain() }
       return {
         command: 'npm',
         parameters: [
@@ -38,7 +40,7 @@ function tests(name: string, starts: readonly string[]): Suite {
           ...REPORTERS,
           ...files,
         ],
-        environment: { ...UNSET, ...seed },
+        environment: { ...UNSET, ...seed, ...former },
       }
     },
   }

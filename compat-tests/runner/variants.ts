@@ -35,7 +35,12 @@ const ONE_RELEASE = withVariables({ OTTLA_TEST_RELEASE: 'kafka-4.4', OTTLA_TEST_
 const WITH_NPM = '^npm: (.* in Node|Jest with node|the README|Vitest with \\w+ and node)'
 
 const VARIANTS: readonly (readonly [name: string, of: string, what: string, ...Change[]])[] = [
-  ['containers-part', 'containers', 'codecs, OttlaContainer and init files', withWords('--part')],
+  [
+    'containers-part',
+    'containers',
+    'codecs, OttlaContainer, init files and the secured Compose file',
+    withWords('--part'),
+  ],
   ['kafka-tests-part', 'kafka-tests', 'joins and commits', withWords(...REQUEST_TESTS)],
   ['kafka-tests-tools-part', 'kafka-tests-tools', 'three commands', withWords(...TOOL_TESTS)],
   ['like-part', 'like', 'Kafka 4.4 with three seeds', ONE_RELEASE],

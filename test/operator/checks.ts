@@ -80,7 +80,10 @@ export async function checkSettings(node: Node, settings: Cluster['settings']): 
   }
 }
 
-async function checkRecords(cluster: Cluster, written: readonly number[]): Promise<void> {
+export async function checkRecords(
+  cluster: Pick<Cluster, 'type'>,
+  written: readonly number[],
+): Promise<void> {
   const output = await cluster.type('ottla consume history orders --from start --exit -o json')
   const counts = new Map<string, number>()
   for (const line of output.split('\n').filter((each) => each !== '')) {

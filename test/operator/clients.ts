@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Consumer, Kafka, logLevel } from 'kafkajs'
+import { type Consumer, Kafka, type KafkaConfig, logLevel } from 'kafkajs'
 import { type Cluster, eventually } from './cluster.ts'
 import { PASSWORD } from './node.ts'
 
@@ -9,6 +9,7 @@ export const PARTITIONS = [0, 1, 2, 3]
 export const OLD_RECORDS = 50
 const MONTH_MS = 30 * 24 * 3_600_000
 const WRITE_INTERVAL_MS = 100
+const SHOP = { sasl: { mechanism: 'scram-sha-512', username: 'shop', password: PASSWORD } } as const
 const RETRY = { retries: 5, initialRetryTime: 50, maxRetryTime: 100 }
 
 /**
@@ -17,9 +18,11 @@ const RETRY = { retries: 5, initialRetryTime: 50, maxRetryTime: 100 }
  */
 export class Clients {
   /** By partition, the offsets below which writes and commits are acknowledged. */
-  readonly written = PARTITIONS.map(() => OLD_RECORDS)
-  readonly #committed = PARTITIONS.map(() => 0)
-  readonly #faults: string[] = []
+  readonly written: number[]
+  readonly #committed: number[]
+  readonly #read: number[]
+  readonly #isFirst: boolean
+  readonly #faults: string[]
   readonly #kafka: Kafka
   readonly #consumer: Consumer
   #writers: Promise<void>[] = []
@@ -27,10 +30,20 @@ export class Clients {
   #lastError = 'none'
   #isEnding = false
 
-  constructor(cluster: Cluster) {
+  /** With `before`, these clients go on where those have stopped. */
+  constructor(
+    cluster: Pick<Cluster, 'addresses'>,
+    access: Partial<KafkaConfig> = SHOP,
+    before?: Clients,
+  ) {
+    this.#isFirst = before === undefined
+    this.written = before?.written ?? PARTITIONS.map(() => OLD_RECORDS)
+    this.#committed = before ? before.#committed : PARTITIONS.map(() => 0)
+    this.#read = before ? before.#read : PARTITIONS.map(() => 0)
+    this.#faults = before ? before.#faults : []
     this.#kafka = new Kafka({
       brokers: () => cluster.addresses,
-      sasl: { mechanism: 'scram-sha-512', username: 'shop', password: PASSWORD },
+      ...access,
       logLevel: logLevel.NOTHING,
       connectionTimeout: 10_000,
       retry: RETRY,
@@ -42,7 +55,13 @@ export class Clients {
   async start(): Promise<void> {
     this.#writers = PARTITIONS.map((partition) => this.#write(partition))
     const consumer = this.#consumer
-    consumer.on('consumer.crash', ({ payload }) => this.#note(payload.error))
+    consumer.on('consumer.crash', ({ payload: { error, restart } }) => {
+      this.#note(error)
+      if (restart || this.#isEnding) return
+      // kafkajs does not start again if a group has no coordinator for as long as it retries.
+      if (error.message === 'Failed to find group coordinator') void this.#consume()
+      else this.#faults.push(`the consumer has ended: ${error}`)
+    })
     consumer.on('consumer.commit_offsets', ({ payload }) => {
       for (const { partition, offset } of payload.topics.flatMap((topic) => topic.partitions)) {
         this.#committed[Number(partition)] = Number(offset)
@@ -50,8 +69,12 @@ export class Clients {
     })
     await eventually(() => consumer.connect())
     await eventually(() => consumer.subscribe({ topic: 'orders', fromBeginning: true }))
-    const read = PARTITIONS.map(() => 0)
-    await consumer.run({
+    await this.#consume()
+  }
+
+  #consume(): Promise<void> {
+    const read = this.#read
+    return this.#consumer.run({
       eachMessage: async ({ partition, message: { offset, value } }) => {
         const [least, most] = [this.#committed[partition]!, read[partition]!]
         if (String(value) !== offset || Number(offset) < least || Number(offset) > most) {
@@ -71,7 +94,7 @@ export class Clients {
       return this.#retry(() => producer.send({ topic, messages }))
     }
     await this.#retry(() => producer.connect())
-    for (const topic of ['history', 'orders']) {
+    for (const topic of this.#isFirst ? ['history', 'orders'] : []) {
       await send(topic, [...Array(OLD_RECORDS).keys()], Date.now() - MONTH_MS)
     }
     while (!this.#isEnding) {
