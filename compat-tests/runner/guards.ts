@@ -48,6 +48,10 @@ const YEAR = [
   'docs/guides/pipeline.md',
   ...own('pipeline/'),
 ]
+const NOTICES = [
+  ...below('src/services', 'notices/', 'jobs/', 'tables/', 'connect/', 'sql/', 'webhooks/'),
+  ...own('alerts/'),
+]
 const BUCKET = [...broker('tiered/'), 'src/env/node/stores/', ...own('servers/seaweed.ts')]
 const MIRROR = ['src/mirror/', ...broker('mirror/'), 'src/cli/tools/mirror/', ...own('mirror/')]
 const RELEASE = [...PACKAGE, 'test/releases/', ...own('last-release/')]
@@ -144,11 +148,12 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
     ...own('operations/'),
   ],
   alerts: [
+    ...NOTICES,
     'deploy/helm/ottla/files/rules.yaml',
     'src/mirror/',
-    ...below('src/services', 'notices/', 'jobs/', 'tables/', 'connect/', 'sql/', 'webhooks/'),
-    ...own('alerts/', 'operations/prometheus.ts'),
+    ...own('operations/prometheus.ts'),
   ],
+  remedies: NOTICES,
 
   chaos: [...CHAOS, ...own('chaos/', 'go/chaos/')],
   redelivery: [...CHAOS, ...own('chaos/', 'go/chaos/', 'rust/')],
@@ -157,6 +162,11 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'runtimes-part': RUNTIMES,
   'runtimes-node26': [...RUNTIMES, 'README.md'],
   'node-apps': ['src/embed/', 'examples/nestjs/', 'docs/clients.md', ...own('node-apps/')],
+  'running-apps': [
+    'src/embed/',
+    ...below('examples', 'pytest/', 'go-test/'),
+    ...own('running-apps/', 'go/billing/'),
+  ],
   manual: ['docs/clients.md', ...own('manual/')],
   orders: ['examples/orders/', 'src/embed/', 'src/launch/', ...own('orders/')],
   'replace-kafka': ['examples/replace-kafka/', 'src/cli/commands/', ...own('replace-kafka/')],
@@ -228,6 +238,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'tests-storage': [...LOG, ...BUCKET, ...broker('backup/', 'replica/')],
   'tests-damage': [...LOG, ...BUCKET, ...broker('backup/', 'replica/', 'quorum/')],
   'tests-operator': [...REPLICATION, 'src/cli/', 'docs/operating/'],
+  'tests-procedures': [...LOG, ...BUCKET, ...REPLICATION, 'src/cli/', 'docs/operating/'],
   'tests-secured': SECURED,
   'tests-secured-years': SECURED,
   'tests-hostile': [...CLIENT, ...SERVICES, ...GATEWAYS, 'src/security/', 'src/embed/admin-'],
@@ -270,6 +281,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'go-vet': [
     ...own('go/', 'capture/every-version/', 'containers/go/', 'event-hubs/go/', 'pubsub/go/'),
     'bench/clients/franz-go/',
+    'examples/go-test/',
   ],
 }
 

@@ -22,7 +22,7 @@ const INSTALLATION_SECONDS: readonly (readonly [RegExp, number])[] = [
   [/^containers-(go|rust)$/, 540],
   [/^containers/, 400],
   [/^(go-vet|redelivery|confluent-rust|node-apps|spring.*)$/, 270],
-  [/-go$|^(sarama|chaos|manual)$/, 150],
+  [/-go$|^(sarama|chaos|manual|running-apps)$/, 150],
   [/^/, 45],
 ]
 

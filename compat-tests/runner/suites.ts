@@ -15,6 +15,7 @@ import { mosquitto, pahoPython } from '../mqtt/toolchain.ts'
 import { nodeAppModules } from '../node-apps/toolchain.ts'
 import { pubsubGoChecks, pubsubPython } from '../pubsub/toolchain.ts'
 import { examplePython, exampleRepository } from '../replace-kafka/toolchain.ts'
+import { pytestPython } from '../running-apps/toolchain.ts'
 import { debeziumJars } from '../servers/debezium.ts'
 import { ottlaMain } from '../servers/ottla.ts'
 import { postgresProgram } from '../servers/postgres.ts'
@@ -415,6 +416,21 @@ const whole: readonly Suite[] = [
     },
   },
   {
+    name: 'running-apps',
+    what: 'shuffled tests in pytest and Go on services that keep running, with eight clients',
+    limitMs: minutes(12),
+    lane: 'waiting',
+    ownBroker: true,
+    prepare() {
+      requireOttla()
+      requireProgram('java')
+      clientJars(kafkaVersion)
+      pytestPython()
+      goProgram('billing')
+      return typescript('running-apps/running-apps.ts')
+    },
+  },
+  {
     name: 'manual',
     what: 'the programs of docs/clients.md in Python, Java and Go',
     limitMs: minutes(5),
@@ -745,6 +761,7 @@ const whole: readonly Suite[] = [
       return typescript('alerts/alerts.ts')
     },
   },
+  onPostgres('remedies', 'each remedy, pasted twice beside bystanders', 'alerts/remedies.ts'),
   {
     name: 'security',
     what: 'stock clients over TLS and SASL',

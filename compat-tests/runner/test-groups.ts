@@ -15,6 +15,7 @@ export const TEST_GROUPS: Readonly<Record<string, readonly string[]>> = {
   'tests-storage': ['slow/broker/', 'slow/foreign-files/'],
   'tests-damage': ['slow/damage/'],
   'tests-operator': ['operator/', 'slow/operations/'],
+  'tests-procedures': ['slow/operations/procedures', 'slow/operations/reader', 'slow/cli/backup'],
   'tests-secured': ['operator/secured/'],
   'tests-secured-years': ['operator/secured/years'],
   'tests-hostile': ['hostile/', 'fuzz/', 'access/'],
