@@ -1,6 +1,6 @@
 # The cluster of docs/operating/secure-cluster.md, for clients in this project: kafka-1:9094,kafka-2:9094,kafka-3:9094.
 # Put this file in a folder with the files of that page, but without ca.key. Then run, with your passwords:
-#   OWNER=$(id -u) ADMIN_PASSWORD=… NODE_PASSWORD=… docker compose -f compose.secure.yaml up
+#   OWNER=$(id -u) ADMIN_PASSWORD=… NODE_PASSWORD=… docker compose -f compose.secure.yaml up --pull never
 x-node: &node
   image: ${OTTLA_IMAGE:-ottla:8.0.0}
   # Only their owner may read the keys.
