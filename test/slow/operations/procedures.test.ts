@@ -1,13 +1,15 @@
 // Follows the procedures of docs/operating that neither test/operator nor the test of backup.md has.
+import { randomBytes } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { freePort } from '../../../compat-tests/servers/readiness.ts'
+import { DAY_MS } from '../../../src/config/keys/row.ts'
 import { commandOf } from '../../operator/guides.ts'
 import { BUCKET, type Content, filled, Reader, TIERED, withAnyConfigs } from './reader.ts'
 
 const SEGMENT = `${'0'.repeat(20)}.log`
-const OLD_NOTE = JSON.stringify({ value: 'an old note', timestamp: Date.now() - 2 * 864e5 })
+const OLD_NOTE = JSON.stringify({ value: 'an old note', timestamp: Date.now() - 2 * DAY_MS })
 const TWO_DISKS = 'serve --set log.dirs=first,second'
 
 /** Overwrites the first `text` in a file with another. */
@@ -267,6 +269,47 @@ describe('tiered-storage.md', { timeout: 300_000 }, () => {
     expect(await reader.content()).toEqual(newer)
   })
 
+  it('takes back a damaged object, and loses only the topic whose objects are deleted', async () => {
+    const { reader, before } = await filled('backup', `serve ${BUCKET}`, TIERED)
+    await expect.poll(() => reader.type('ls data/orders-?')).not.toContain(SEGMENT)
+    const object = `bucket/${reader.objects().find((name) => name.endsWith('.log'))}`
+    await reader.stop()
+    await reader.follow('A stopped node')
+    await reader.type(`ottla serve ${BUCKET}`)
+    await reader.ask(`topic create notes${TIERED}`)
+    await reader.ask('produce notes --json', OLD_NOTE)
+    await reader.tiered('notes', 1)
+    await reader.stop()
+
+    await reader.type(`cp ${object} version && echo > ${object}`)
+    await reader.follow('Restoring a node', 0, 1)
+    await reader.type(`ottla serve --data-dir unpacked ${BUCKET}`)
+    // A node heeds the topic once its metadata log is as long as that of the topic's writer.
+    await reader.ask('topic create later -p 30')
+    const logOfLaterDay = () => reader.wait(DAY_MS / 4).then(() => reader.log)
+    await expect.poll(logOfLaterDay, { interval: 1_000 }).toMatch(/not on record/)
+    await expect.poll(logOfLaterDay, { interval: 1_000 }).toMatch(/is damaged/)
+    const [, prefix] = /"prefix":"(.+?)".*not on record/.exec(reader.log)!
+    await reader.type(`cp version ${object} && rm -r bucket/${prefix}`)
+    expect(await reader.content()).toEqual(before)
+  })
+
+  it('lets a copy that was locked out take over from its original', async () => {
+    const { reader, before } = await filled('backup', `serve --data-dir data ${BUCKET}`, TIERED)
+    await reader.follow('A running node')
+    await reader.follow('Restoring a node', 0, 1)
+    const start = `ottla serve --data-dir unpacked ${BUCKET}`
+    await reader.start(start.replace('ottla ', ''))
+    await expect.poll(() => reader.log).toContain('locked out')
+    const [, file] = /delete (\S+) in the data directory/.exec(await reader.stop())!
+    await reader.stop('SIGKILL')
+    await reader.type(`rm unpacked/${file}`)
+    await reader.type(start)
+    expect(await reader.content()).toEqual(before)
+    await reader.ask('produce orders --partition 0 -v new')
+    await reader.tiered('orders', 101)
+  })
+
   it('gets over a bucket that is away, stops uploads, and deletes only with consent', async () => {
     const { reader, before } = await filled('tiered-storage', `serve ${BUCKET}`, TIERED)
     const set = (topic: string, ...configs: string[]) =>
@@ -294,6 +337,27 @@ describe('tiered-storage.md', { timeout: 300_000 }, () => {
     )
     await expect.poll(() => reader.ask('consume notes --from start --exit')).toBe('new\n')
     expect(await reader.content()).toEqual(withAnyConfigs(before))
+  })
+})
+
+describe('secrets.md', () => {
+  it('gives up only the webhooks whose key is lost', async () => {
+    const port = await freePort()
+    const withNewKey = () => `--set ottla.secrets.keys=${randomBytes(32).toString('base64')}`
+    const start = `serve --port=0 --set ottla.http.port=${port} ${withNewKey()}`
+    const { reader, before } = await filled('secrets', start)
+    // The topic stays empty, so the webhook calls nobody.
+    const body = JSON.stringify({ name: 'hook', topic: 'quiet', url: `http://127.0.0.1:${port}` })
+    const create = async () =>
+      (await fetch(`http://127.0.0.1:${port}/v1/subscriptions`, { method: 'POST', body })).status
+    await reader.ask('topic create quiet')
+    expect(await create()).toBe(201)
+    await reader.restart(withNewKey())
+    const named = /"topic":"(\w+)".*cannot be decrypted/
+    await expect.poll(() => reader.log).toMatch(named)
+    await reader.type(`ottla topic delete ${named.exec(reader.log)![1]}`)
+    await expect.poll(create).toBe(201)
+    expect(await reader.content()).toEqual(before)
   })
 })
 

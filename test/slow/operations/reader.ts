@@ -145,7 +145,10 @@ export class Reader {
       await this.wait(HOUR_MS / 6)
       return (await tool(['kafka-get-offsets', ...words])).stdout
     }
-    await expect.poll(printed).toContain(`${topic}:0:${endOffset - 1}\n`)
+    // The lease of a node that was killed lasts for 30 seconds of real time.
+    await expect
+      .poll(printed, { timeout: 90_000, interval: 250 })
+      .toContain(`${topic}:0:${endOffset - 1}\n`)
   }
 
   /** Stores records that the default retention would delete, a schema, offsets and ACLs. */
