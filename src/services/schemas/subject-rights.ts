@@ -40,7 +40,8 @@ export class SubjectRights {
   require(use: SubjectUse, ...subjects: readonly string[]): void {
     const denied = subjects.find((subject) => !this.may(use, subject))
     if (denied === undefined) return
-    throw forbidden(`User is denied operation ${use} on subject '${denied}'`)
+    const name = denied === DEFAULT_CONTEXT ? 'the global settings' : `subject '${denied}'`
+    throw forbidden(`User is denied operation ${use} on ${name}`)
   }
 
   /** Keeps the versions of the subjects that the user may read. */

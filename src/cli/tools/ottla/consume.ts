@@ -60,7 +60,7 @@ export const command: ClientCommand = {
       async run(client, options, context) {
         const { terminal, complain, world } = context
         const nowMs = world.clock.now()
-        const output = recordOutput(client, options, terminal.isInteractive)
+        const output = recordOutput(client, options, terminal.isInteractive, complain)
         const groupId = options.one('group')
         const numbers = partitionNumbers(options.all('partition').slice(-1))
         // A member reads what its group gives it.

@@ -52,13 +52,13 @@ export const command: ClientCommand = {
 async function get(
   client: KafkaClient,
   options: ParsedOptions,
-  { terminal, world }: ToolContext,
+  { terminal, complain, world }: ToolContext,
 ): Promise<undefined> {
   const [topic = '', word = ''] = options.words
   const selection = selectionOf(options, world.clock.now())
   const given = keyOf(word, options)
   const key = await encoded(client, given, options)
-  const output = recordOutput(client, options, terminal.isInteractive)
+  const output = recordOutput(client, options, terminal.isInteractive, complain)
   const missing = (why = '') => {
     const when = selection.asOfMs === undefined ? '' : ' as of that time'
     return new FailureWithCode(`${topic} has no key ${shownKey(given)}${when}${why}`, NO_SUCH_KEY)

@@ -24,21 +24,32 @@ export function recordOutput(
   client: KafkaClient,
   options: ParsedOptions,
   isTerminal: boolean,
+  complain: (line: string) => void,
 ): (records: readonly ReceivedRecord[]) => Promise<Buffer> {
   const print = printerOf(options, isTerminal)
   // A pipe or file gets the exact bytes, unless --decode is given.
   const isDecoded = isTerminal || options.has('decode')
   // Idle workers keep no process alive, so they need not be closed.
-  const decoder = isDecoded ? new SharedSchemas(client, startWorker).decoder() : undefined
+  const schemas = isDecoded ? new SharedSchemas(client, startWorker) : undefined
+  const decoder = schemas?.decoder()
+  let hasWarned = false
   return async (records) => {
     const readable =
       decoder === undefined
         ? records
         : await Promise.all(records.map((record) => decoded(record, decoder)))
+    if (schemas?.cache.failure && !hasWarned) {
+      hasWarned = true
+      complain(undecodedWarning(schemas.cache.failure))
+    }
     // A terminal decodes by default, but hex and Base64 show the stored bytes unless --decode.
     const exact = options.has('decode') ? readable : records
     return Buffer.concat(readable.map((record, at) => print(record, exact[at] ?? record)))
   }
+}
+
+export function undecodedWarning({ message }: Error): string {
+  return `ottla: warning: records are not decoded, since the schemas cannot be read: ${message}`
 }
 
 async function decoded(record: ReceivedRecord, decoder: RecordDecoder): Promise<ReceivedRecord> {

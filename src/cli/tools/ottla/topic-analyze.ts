@@ -13,6 +13,7 @@ import { bytesText } from '../moves/amounts.ts'
 import { ProgressLine } from '../sql/read-progress.ts'
 import type { Command } from './command.ts'
 import { facts, type Output, type OutputStyle, table } from './output.ts'
+import { undecodedWarning } from './record-output.ts'
 
 const SAMPLE_RECORDS = 100_000
 const MAX_SAMPLE_RECORDS = 5_000_000
@@ -36,7 +37,7 @@ export const analyze: Command = {
     },
     all: { doc: 'list all fields and partitions, not only the largest' },
   },
-  async run(client, options, { terminal, world }) {
+  async run(client, options, { terminal, complain, world }) {
     const [topic = ''] = options.words
     const records = options.number('sample', 1) ?? SAMPLE_RECORDS
     if (records > MAX_SAMPLE_RECORDS) {
@@ -60,6 +61,7 @@ export const analyze: Command = {
       return { json: analysis, text: (style) => textOf(analysis, options.has('all'), style) }
     } finally {
       progress.stop()
+      if (schemas.cache.failure) complain(undecodedWarning(schemas.cache.failure))
       schemas.close()
     }
   },

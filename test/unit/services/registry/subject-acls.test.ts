@@ -8,6 +8,7 @@ import {
   Permission,
   ResourceType,
 } from '../../../../src/security/acls/acl.ts'
+import { tool } from '../../cli/tools/tool-run.ts'
 import { callAt, startGuardedGateway, type TestGateway } from '../../gateways/gateway.ts'
 
 const properties = { 'ottla.schema.registry.acls.enable': true }
@@ -131,6 +132,18 @@ it('SQL applies only its own', async () => {
   expect((await ask('ann.forged')).text).toContain('may read no subject')
   expect((await ask('ann.forged', 'admin')).text).toContain('salary')
 })
+
+it.each(['consume --from start --exit --decode', 'topic analyze'])(
+  'ottla %s says that it cannot decode',
+  async (command) => {
+    const login = ['mechanism=PLAIN', 'username=ann', 'password=ann-secret']
+    const { stderr } = await tool([
+      ...`${command} ann.orders -b ${gateway.broker.brokers}`.split(' '),
+      ...['-Xsecurity.protocol=SASL_PLAINTEXT', ...login.map((pair) => `-Xsasl.${pair}`)],
+    ])
+    expect(stderr).toMatch(/not decoded, since the schemas cannot be read: .*AUTHORIZATION/)
+  },
+)
 
 it('the key is refused where no ACL would apply', async () => {
   await expect(startBroker({ properties })).rejects.toThrow('without authorizer.class.name')
