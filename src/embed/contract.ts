@@ -425,7 +425,7 @@ export interface ClearRecordsOptions extends WaitOptions {
   /** With false, a group has finished once it has fetched all records. Default: true. */
   readonly waitForCommits?: boolean
   /**
-   * How long no client may have got, written or committed a record. Default: 50 if all consumers
+   * How long no client may have got, written or committed a record. Default: 150 if all consumers
    * commit after their handlers, and else 1,200, or 2,200 with kafka-go.
    */
   readonly quietMs?: number

@@ -1,4 +1,4 @@
-import { ErrorCode, type FetchRequest } from '#protocol'
+import { ErrorCode, type FetchRequest, type Requests } from '#protocol'
 import { keepNewest } from '../../base/keep-newest.ts'
 import type { RequestContext } from '../../broker/api/request-context.ts'
 import { claimsToBeService } from '../../broker/api/services-of-nodes.ts'
@@ -8,6 +8,7 @@ import { topicOf, type Watch, type Watches } from '../check/rule.ts'
 import { isUserTopic } from '../topics.ts'
 import {
   type FetchPosition,
+  IDLE_GAP_MS,
   type KnownConsumers,
   type KnownFetcher,
   MAX_KNOWN,
@@ -28,6 +29,8 @@ export class FetchWatch {
   get watches(): Watches {
     return {
       Fetch: this.#fetch,
+      ShareFetch: this.#acknowledge,
+      ShareAcknowledge: this.#acknowledge,
       Produce: ({ broker, clientId }, { topicData }) => {
         for (const { name, topicId } of topicData) {
           const topic = topicOf(broker, name, topicId)
@@ -37,11 +40,22 @@ export class FetchWatch {
     }
   }
 
+  readonly #acknowledge = (_: unknown, { topics }: Requests['ShareFetch' | 'ShareAcknowledge']) => {
+    const hasAny = topics.some(({ partitions }) =>
+      partitions.some((it) => it.acknowledgementBatches.length > 0),
+    )
+    if (hasAny) this.#known.handledAtMs = this.#known.clock.monotonicMs()
+  }
+
   readonly #fetch: Watch<'Fetch'> = (context, request, onResponse) => {
     const { broker } = context
     const { clock } = this.#known
     const fetcher = this.#fetcherOf(context)
     const nowMs = clock.monotonicMs()
+    if (fetcher.mayPauseForHandler && nowMs > fetcher.answeredAtMs + IDLE_GAP_MS) {
+      this.#known.handledAtMs = nowMs
+      fetcher.mayPauseForHandler = false
+    }
     const positionIn = (topic: string | undefined, topicId: string | undefined, index = 0) =>
       fetcher.positions.get(partitionName(topicOf(broker, topic, topicId)?.name ?? '', index))
     for (const position of fetcher.positions.values()) position.isAsked = false
@@ -76,6 +90,7 @@ export class FetchWatch {
           if (position === undefined) continue
           position.errorCode = errorCode
           if (!records?.length || position.hasGotRecords) continue
+          fetcher.mayPauseForHandler = true
           position.hasGotRecords = true
           position.gotAtMs = fetcher.answeredAtMs
           this.#known.deliveredAtMs = fetcher.answeredAtMs
@@ -93,6 +108,7 @@ export class FetchWatch {
       isService: claimsToBeService(caller),
       openFetches: 0,
       answeredAtMs: Number.NEGATIVE_INFINITY,
+      mayPauseForHandler: false,
       positions: new Map(),
     }
     if (!fetchers.delete(caller)) this.#known.forgetClosedFetchers()

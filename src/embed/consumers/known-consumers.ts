@@ -12,7 +12,7 @@ export const MAX_PARTITIONS = 10_000
 /** How long a consumer may take from the end of a fetch to its next request. */
 const NEXT_FETCH_MS = 2_000
 /** The same for a consumer that has nothing else to do. */
-const IDLE_GAP_MS = 50
+export const IDLE_GAP_MS = 50
 
 /** What the consumers with one client id have done. Fetch and ListOffsets name no group. */
 export class KnownClient {
@@ -40,6 +40,8 @@ export interface KnownFetcher {
   readonly positions: Map<string, FetchPosition>
   openFetches: number
   answeredAtMs: number
+  /** True from a response with records until the first pause between two fetches has ended. */
+  mayPauseForHandler: boolean
 }
 
 /** Where a connection has last fetched in a partition. */
@@ -143,6 +145,8 @@ export class KnownConsumers {
   /** When any consumer last got new records, and when any last committed a new offset. */
   deliveredAtMs = Number.NEGATIVE_INFINITY
   committedAtMs = Number.NEGATIVE_INFINITY
+  /** When a fetch or an acknowledgement last suggested that a handler has just ended. */
+  handledAtMs = Number.NEGATIVE_INFINITY
   clearedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock) {

@@ -19,7 +19,7 @@ import {
 } from './known-consumers.ts'
 
 /** The time for a write that a handler has begun, and has not awaited. */
-const SHORT_QUIET_MS = 50
+const SHORT_QUIET_MS = 150
 /** The time for a handler whose end no request shows. */
 const LONG_QUIET_MS = 1_200
 /** The writer of kafka-go holds a record back for this long by default. */
@@ -206,7 +206,7 @@ export class UnfinishedWork {
   }
 
   #ofRecentActivity(cleared: ReadonlySet<string>): string[] {
-    const { clock, writes, deliveredAtMs, committedAtMs } = this.#known
+    const { clock, writes, deliveredAtMs, committedAtMs, handledAtMs } = this.#known
     const { quietMs = this.#quietMs } = this.#options
     const sinceMs = clock.monotonicMs() - quietMs
     const lines = [...writes].flatMap(([topic, { clientId, atMs }]) =>
@@ -214,7 +214,8 @@ export class UnfinishedWork {
         ? `${clientText(clientId)} still writes to ${topic}; if it always does, keep that topic`
         : [],
     )
-    if (lines.length > 0 || Math.max(deliveredAtMs, committedAtMs) <= sinceMs) return lines
+    if (lines.length > 0 || Math.max(deliveredAtMs, committedAtMs, handledAtMs) <= sinceMs)
+      return lines
     return [`the consumers have not been quiet for ${quietMs} ms`]
   }
 }

@@ -139,6 +139,17 @@ describe('clearRecords', () => {
     await broker.clearRecords(PATIENT)
   })
 
+  it('counts the quiet from the end of a long handler, whose write may be under way', async () => {
+    const broker = await started()
+    const fetchAt = await fetcher(broker)
+    await broker.produce('orders', ['tea'])
+    await fetchAt(0)
+    await expect(broker.clearRecords({ timeoutMs: 3_000 })).rejects.toThrow('has not finished')
+    void fetchAt(1)
+    await broker.waitForConsumer('orders', PATIENT)
+    await expect(broker.clearRecords({ quietMs: 3_000, timeoutMs: 0 })).rejects.toThrow('quiet')
+  })
+
   it('does without commits, or without a paused group, if it is told to', async () => {
     const broker = await started()
     const { consumer, handled } = await billing(broker, { autoCommit: false, maxWaitTimeInMs: 50 })
