@@ -127,18 +127,6 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /** Like `reset()`, and also resets what the options name. */
   reset(options?: ResetOptions): Promise<void>
   /**
-   * Isolates tests while the application runs. It waits until consumers have finished their records
-   * and no transaction is open, and then removes the records of all topics. Topics, groups,
-   * producers and schemas stay, and offsets go on. The error after a timeout names who is not done.
-   *
-   * ```js
-   * await broker.produce('orders', ['tea'])
-   * await broker.clearRecords()
-   * assert.deepEqual(await broker.records('orders'), [])
-   * ```
-   */
-  clearRecords(options?: ClearRecordsOptions): Promise<void>
-  /**
    * Stores records without a client, and resolves to their positions when consumers can read them.
    * Faults, logins and a stopped clock do not affect it. A text or bytes stand for `{ value }`.
    * It first waits for consumers of the topic that are joining their group, for at most 10 s, so
@@ -192,11 +180,6 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
    */
   waitForGroup(groupId: string, state: GroupState, options?: WaitOptions): Promise<GroupSnapshot>
   /**
-   * Resolves when a new record in the topic would be read: a consumer, with or without a group,
-   * fetches each partition, and all groups that subscribe to the topic know where they start.
-   */
-  waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void>
-  /**
    * Resolves when the group has committed the end offsets of all its topics, or of `topic` alone.
    * Its topics are those that it has offsets for, and those that its members subscribe to. With
    * the chaos of `redelivery`, it also waits until the records have come again. A group that
@@ -225,6 +208,27 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   close(): Promise<void>
 }
 
+/** What every broker and cluster offers for tests of an application that keeps running. */
+export interface TestIsolation {
+  /**
+   * Isolates tests while the application runs. It waits until consumers have finished their records
+   * and no transaction is open, and then removes the records of all topics. Topics, groups,
+   * producers and schemas stay, and offsets go on. The error after a timeout names who is not done.
+   *
+   * ```js
+   * await broker.produce('orders', ['tea'])
+   * await broker.clearRecords()
+   * assert.deepEqual(await broker.records('orders'), [])
+   * ```
+   */
+  clearRecords(options?: ClearRecordsOptions): Promise<void>
+  /**
+   * Resolves when a new record in the topic would be read: a consumer, with or without a group,
+   * fetches each partition, and all groups that subscribe to the topic know where they start.
+   */
+  waitForConsumer(topic: string, options?: WaitForConsumerOptions): Promise<void>
+}
+
 /** What a broker and a cluster report with the options `check` and `chaos`. */
 export interface Reports {
   /**
@@ -248,7 +252,7 @@ export interface Reports {
 }
 
 /** A broker in this process. */
-export interface EmbeddedBroker extends EmbeddedKafka, Reports {
+export interface EmbeddedBroker extends EmbeddedKafka, Reports, TestIsolation {
   readonly host: string
   readonly port: number
   /**
@@ -733,7 +737,7 @@ export interface BrokerEvents {
 }
 
 /** A cluster in this process. Each node is both broker and controller. */
-export interface EmbeddedCluster extends EmbeddedKafka, Reports {
+export interface EmbeddedCluster extends EmbeddedKafka, Reports, TestIsolation {
   /** The nodes, indexed by node id. */
   readonly nodes: readonly EmbeddedNode[]
   /**
@@ -797,20 +801,18 @@ export type BrokerControls = Pick<
   | 'recorder'
   | 'createTopics'
   | 'reset'
-  | 'clearRecords'
   | 'produce'
   | 'records'
   | 'get'
   | 'history'
   | 'waitForRecords'
   | 'waitForGroup'
-  | 'waitForConsumer'
   | 'caughtUp'
 >
 
 /**
  * A broker or a cluster in another process. What is synchronous in `startBroker`, such as
- * `faults.add`, is synchronous here too.
+ * `faults.add`, is synchronous here too. `connectBroker` adds `TestIsolation` to it.
  */
 export interface RemoteBroker extends BrokerControls, AsyncDisposable {
   readonly adminUrl: string

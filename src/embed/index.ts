@@ -2,12 +2,13 @@ import { watchForStarvation } from '../env/node/starvation.ts'
 import { BYTES, COUNT, listOf, objectOf, required, TEXT } from './checked-options.ts'
 import { RunningCluster } from './cluster/running-cluster.ts'
 import type {
-  ConnectBroker,
   ConnectBrokerOptions,
+  RemoteBroker,
   StartBroker,
   StartBrokerOptions,
   StartCluster,
   StartClusterOptions,
+  TestIsolation,
 } from './contract.ts'
 import { OPEN_ADMIN_PORT } from './open-admin-port.ts'
 import { RunningBroker } from './running-broker.ts'
@@ -75,7 +76,9 @@ export const startCluster: StartCluster = async (...given) => {
  * await broker.produce('orders', ['tea'])
  * ```
  */
-export const connectBroker: ConnectBroker = async (...given) => {
+export const connectBroker: (
+  options?: ConnectBrokerOptions,
+) => Promise<RemoteBroker & TestIsolation> = async (...given) => {
   const [options = {}] = checkedArguments('connectBroker', { options: OF_CONNECTION }, given)
   return (await import('./remote/connect-broker.ts')).connectTo(options)
 }

@@ -104,7 +104,7 @@ export const PRODUCE: OptionKinds<Api.ProduceOptions> = {
 const GET: OptionKinds<Api.GetOptions> = { asOf: TIME, keySchema: SCHEMA }
 const KEY = required({ is: 'a key', accepts: (value) => value !== undefined && value !== null })
 
-export const CONTROLS: Signatures<Api.BrokerControls> = {
+export const CONTROLS: Signatures<Api.BrokerControls & Api.TestIsolation> = {
   createTopics: { takes: { topics: required(TOPICS) } },
   reset: { takes: { options: objectOf(RESET) }, mayBeHook: true },
   clearRecords: { takes: { options: objectOf(CLEAR) }, mayBeHook: true },
@@ -138,7 +138,7 @@ export const CONTROLS: Signatures<Api.BrokerControls> = {
   caughtUp: { takes: { groupId: NAME, options: objectOf(CAUGHT_UP) } },
 }
 
-const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports> = {
+const KAFKA: Signatures<Api.EmbeddedKafka & Api.Reports & Api.TestIsolation> = {
   ...CONTROLS,
   findings: NOTHING,
   neededAcls: NOTHING_SYNC,

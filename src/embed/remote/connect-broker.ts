@@ -11,11 +11,13 @@ import { ACTIVE_FAULT, CLOCK, CONTROLS, checkingCalls, FAULTS, RECORDER } from '
 import { type Probes, Waits } from '../waits.ts'
 import { AdminClient } from './admin-client.ts'
 
+type Connected = Api.RemoteBroker & Api.TestIsolation
+
 const NO_URL =
   'connectBroker: OTTLA_ADMIN_URL is not set. Run the tests under `ottla run --admin-port 0`, use the global setup ottla/vitest-setup or ottla/jest, or pass { adminUrl }.'
 
 /** Returns the controls of the broker behind an admin port. The options must be checked. */
-export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Api.RemoteBroker> {
+export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Connected> {
   const { adminUrl = environmentVariables()['OTTLA_ADMIN_URL'] } = options
   if (!adminUrl) throw new Error(NO_URL)
   if (!/^https?:\/\//.test(adminUrl) || !URL.canParse(adminUrl)) {
@@ -28,7 +30,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Api.
   const brokers = described.brokers.map((it) => it.replace(/^(0\.0\.0\.0|\[::\]|)(?=:)/, hostname))
   const waits = new Waits(new PauseAwareClock(new NodeClock()), probesOf(admin))
   const close = async () => admin.close()
-  const broker: Api.RemoteBroker = {
+  const broker: Connected = {
     adminUrl,
     brokers,
     bootstrapServers: brokers.join(','),
@@ -52,7 +54,7 @@ export async function connectTo(options: Api.ConnectBrokerOptions): Promise<Api.
 function recordsOf(
   admin: AdminClient,
   waits: Waits,
-): Pick<Api.RemoteBroker, 'clearRecords' | 'produce' | 'records' | 'get' | 'history'> {
+): Pick<Connected, 'clearRecords' | 'produce' | 'records' | 'get' | 'history'> {
   const keyOf = (key: unknown, options?: Api.GetOptions) =>
     options?.keySchema ? key : bytesOf(key)
   // Records are stored in the order of the calls, even if the test does not await them.

@@ -86,8 +86,6 @@ const API = {
     {
       createTopics: [TOPICS],
       reset: [RESET],
-      clearRecords: [CLEAR],
-      waitForConsumer: ['orders', { partition: 0, ...WAIT }],
       produce: ['typed', [{ value: 1, partition: 0 }], SCHEMA],
       records: ['orders', READ],
       get: ['orders', Buffer.from('k'), { asOf: 5 }],
@@ -98,6 +96,10 @@ const API = {
       caughtUp: ['billing', { topic: 'orders', ...WAIT }],
       on: ['closed', () => {}],
     },
+  ],
+  TestIsolation: [
+    () => broker,
+    { clearRecords: [CLEAR], waitForConsumer: ['orders', { partition: 0, ...WAIT }] },
   ],
   Reports: [() => broker, { findings: [], neededAcls: [], chaos: [], explain: [] }],
   EmbeddedBroker: [() => broker, { snapshot: [], restore: () => [snapshot] }],
