@@ -182,8 +182,8 @@ export interface EmbeddedKafka extends ServiceAddresses, AsyncDisposable {
   /**
    * Resolves when the group has committed the end offsets of all its topics, or of `topic` alone.
    * Its topics are those that it has offsets for, and those that its members subscribe to. With
-   * the chaos of `redelivery`, it also waits until the records have come again. A group that
-   * has only skipped what was written before it started has not caught up.
+   * the chaos of `redelivery`, it also waits until the records have come again. It warns if the
+   * group has skipped what was written before it started.
    */
   caughtUp(groupId: string, options?: WaitOptions & { readonly topic?: string }): Promise<void>
   /**

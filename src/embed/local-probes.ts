@@ -1,3 +1,4 @@
+import { escapeControls } from '../base/escape-controls.ts'
 import { warn } from '../env/node/warning.ts'
 import { NotYet } from '../env/until.ts'
 import type { ClusterView } from './cluster-view.ts'
@@ -65,11 +66,7 @@ export function localProbes(
       const lines = () => [...troubles(groupId), ...commitLines(consumers, groupId)]
       const result = await caughtUp(view, groupId, topic)
       if (result !== true) return withLines(result, lines)
-      if (hasOnlySkipped(consumers, groupId, topic)) {
-        return withLines(new NotYet(`group ${groupId} has handled no record`), () =>
-          troubles(groupId),
-        )
-      }
+      warnOfSkipped(consumers, groupId, topic)
       if (!chaosAndCheck?.chaos?.awaitsRedelivery(groupId, topic)) return true
       const complaint = `group ${groupId} has not caught up with the records that come again`
       return withLines(new NotYet(complaint), lines)
@@ -77,21 +74,16 @@ export function localProbes(
   }
 }
 
-/**
- * Reports whether a group has no lag only because it started behind what was written. Some clients
- * commit the offset at which they start. Warns if the group has handled later records.
- */
-function hasOnlySkipped(known: KnownConsumers, groupId: string, only: string | undefined): boolean {
+/** Some clients commit the offset at which they start, and then have no lag behind unread records. */
+function warnOfSkipped(known: KnownConsumers, groupId: string, only: string | undefined): void {
   const group = known.groups.get(groupId)
   const isMeant = (name: string) => topicIn(name) === (only ?? topicIn(name))
   const skipped = [...(group?.startedAt ?? [])].find(
     ([name]) => isMeant(name) && group?.skipsWrites.has(name),
   )
-  if (group === undefined || skipped === undefined) return false
-  if (![...group.fetched].some(isMeant)) return true
+  if (group === undefined || skipped === undefined) return
   group.skipsWrites.clear()
-  warn(`caughtUp passes, but ${startText(group, ...skipped)}`)
-  return false
+  warn(escapeControls(`caughtUp passes, but ${startText(group, ...skipped)}`))
 }
 
 function withLines({ complaint }: NotYet, lines: () => string[]): NotYet {

@@ -103,8 +103,6 @@ export class KnownGroup {
   readonly startedAt = new Map<string, number>()
   /** The partitions of `startedAt` whose records are from the test or a client, not from a seed. */
   readonly skipsWrites = new Set<string>()
-  /** The partitions of which a member may have got records. */
-  readonly fetched = new Set<string>()
   readonly committed = new Map<string, number>()
   /** Topics to which the test has written although the group was not ready for them. */
   readonly unreadyTopics = new Set<string>()

@@ -127,7 +127,6 @@ export class PositionWatch {
     for (const group of this.#known.groups.values()) {
       if (group.startedAt.size === 0) continue
       if (!this.#membersOf(context, group).some(({ assigned }) => assigned.has(name))) continue
-      keepNewest(group.fetched.add(name), MAX_PARTITIONS)
       // Some clients look up the end of a partition, and then start before it.
       if (offset < (group.startedAt.get(name) ?? 0)) group.startedAt.delete(name)
     }

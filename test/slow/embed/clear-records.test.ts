@@ -222,14 +222,12 @@ describe('waitForConsumer', () => {
   })
 })
 
-it('caughtUp does not take a commit behind skipped records for work', async () => {
+it('caughtUp warns of a commit behind skipped records', async () => {
   const [broker, warned] = [await started(), warnings()]
   await broker.produce('orders', ['skipped'])
   const { consumer } = await billing(broker)
   await broker.waitForConsumer('orders', PATIENT)
   await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1' }])
-  await expect(broker.caughtUp('billing', BRIEFLY)).rejects.toThrow('has handled no record')
-  await broker.produce('orders', ['handled'])
   await broker.caughtUp('billing', PATIENT)
   expect(warned()).toContain('billing started behind')
 })

@@ -153,7 +153,7 @@ describe('toHaveCaughtUp', () => {
     await broker.produce('slow', ['b'])
     const kafka = new Kafka({ brokers: broker.brokers, logLevel: logLevel.NOTHING })
     const consumer = await connected(kafka.consumer({ groupId: 'both', maxWaitTimeInMs: 10 }))
-    await consumer.subscribe({ topics: ['quick', 'slow'], fromBeginning: true })
+    await consumer.subscribe({ topics: ['quick', 'slow'] })
     await consumer.run({ autoCommit: false, eachMessage: async () => {} })
     await consumer.commitOffsets([{ topic: 'quick', partition: 0, offset: '1' }])
     await expect(broker.caughtUp('both', AT_ONCE)).rejects.toThrow('slow-0 at 0 of 1')
