@@ -96,7 +96,10 @@ function accepted(cause: Harm[3]) {
   return async (scene: Scene): Promise<Mending> => {
     await cause(scene)
     const verify = () => scene.shell(`ottla connector restart ${scene.sink}`)
-    return { choice: `ottla connector accept $SINK ${scene.topic}`, verify }
+    return {
+      choice: `ottla connector accept $SINK ${scene.topic}; ottla connector accept $SOURCE`,
+      verify,
+    }
   }
 }
 

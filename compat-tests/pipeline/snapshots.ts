@@ -121,7 +121,9 @@ const checks: Record<string, (source: Source) => Promise<void>> = {
     for (const rest of ['insert into orders values (2, 1, 5)', 'truncate customers']) {
       for (const { compare } of results) await untilEqual(compare)
       await shop.sql(`truncate orders; ${rest}`)
-      await shop.mend(TRUNCATED)
+      if (rest.includes('customers'))
+        await site.shell((await shop.harm(/customers still/)).remedy[0]!)
+      await shop.mend(/orders still/)
     }
     for (const { name, compare, hasQuery } of results) {
       await untilEqual(compare)
