@@ -31,6 +31,7 @@ export type Parts = Pick<Notice, 'subject' | 'text' | 'until'> &
 export type Finding = Pick<Notice, 'kind' | 'subject' | 'text'> & Partial<Parts>
 
 const PAGE = 'docs/reference/notices.md'
+const ANY_CHOICE = 'Accept it, or copy the data again, which loses what only the copy or total has.'
 
 /** Joins the steps of `remedy`, so that none runs after one has failed. */
 export function noticeOf(kind: NoticeKind, { remedy: steps = [], ...parts }: Parts): Notice {
@@ -58,7 +59,9 @@ export function isHarm({ severity }: Notice): boolean {
 export function noticesIn(json: unknown): Notice[] {
   // Those of format 12 have no page, and their commands may destroy data.
   return (Array.isArray(json) ? json.filter(isNotice) : []).map((notice) =>
-    notice.page ? notice : { ...notice, remedy: [], choices: [], page: PAGE },
+    notice.page
+      ? notice
+      : { ...notice, remedy: [], choices: isHarm(notice) ? [ANY_CHOICE] : [], page: PAGE },
   )
 }
 

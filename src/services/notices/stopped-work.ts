@@ -19,7 +19,8 @@ export function failed(
 }
 
 /** The work goes on by itself, so it needs no command. */
-export function heldUp(subject: string, text: string): Notice {
+export function heldUp(name: string, text: string): Notice {
+  const [, subject = name] = /^there is no topic ([\w.-]+)/.exec(text) ?? []
   const choices = ['Remove the cause. Waiting loses only what retention removes meanwhile.']
   return noticeOf('held-up', { subject, text, choices, until: 'the cause is removed' })
 }

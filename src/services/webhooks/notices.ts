@@ -41,7 +41,7 @@ export function webhookNotices(
   const notices: Notice[] = []
   const problem = problemOf(subscription, figures, refusal)
   if (problem !== null) {
-    const notice = heldUp(figures.hasTopic === false ? subscription.topic : name, problem)
+    const notice = heldUp(name, problem)
     notices.push(refusal ? { ...notice, choices: [...notice.choices, ADOPT] } : notice)
   }
   if (state === 'disabled') {

@@ -129,7 +129,7 @@ describe('the notices of a job', () => {
     }
     const running = job('running', { notices: [old] })
     for (const { notices } of [describeConnector(running, true), queryData(running)])
-      expect(notices).toEqual([{ ...old, remedy: [], choices, page }])
+      expect(notices).toEqual([{ ...old, remedy: [], choices: [expect.any(String)], page }])
   })
 
   it('are advice once accepted, until the harm happens again', () => {
