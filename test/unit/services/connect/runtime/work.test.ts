@@ -176,7 +176,7 @@ describe('a source', () => {
       await alter('r.d', { 'retention.ms': '-1' })
       await deleteRecords(client, [{ topic: 'r.e', partition: 0, offset: 1 }])
       expect(await status()).toMatch(
-        /has removed the start of r.e, and will remove the snapshot in r.b beyond retention.bytes\. .* alter r.e .* Then take a new snapshot/,
+        /has removed the start of r.e, and will remove the snapshot in r.b beyond retention.bytes\. .* Then take a new snapshot.*retention.bytes=-1 r.e/,
       )
       await alter('r.b', { 'cleanup.policy': 'compact' })
       await deleteTopics(client, ['r.e'])
