@@ -1,4 +1,4 @@
-import { ottla } from '../../../services/notices/notice.ts'
+import { shellWord } from '../../../base/shell-word.ts'
 import { SqlError } from '../../../services/sql/engine/sql-error.ts'
 import {
   type FlinkScript,
@@ -44,7 +44,8 @@ export function printForFlink(context: ToolContext, request: ForFlink): void {
 function createCommand({ topic, servers, isCompacted }: OutputTopic, { configFile }: ForFlink) {
   const policy = isCompacted ? ['-c', 'cleanup.policy=compact'] : []
   const login = configFile === undefined ? [] : ['--command-config', configFile]
-  return ottla('topic', 'create', topic, '--if-not-exists', ...policy, '-b', servers, ...login)
+  const words = [topic, '--if-not-exists', ...policy, '-b', servers, ...login]
+  return `ottla topic create ${words.map(shellWord).join(' ')}`
 }
 
 function translated(
