@@ -94,6 +94,9 @@ export interface Subscription extends SubscriptionSettings {
     readonly subject: string
     readonly text: string
     readonly remedy: readonly string[]
+    /** What else you can do, each with what it loses, and the page that explains it. */
+    readonly choices?: readonly string[]
+    readonly page?: string
     readonly until: string
   }[]
   /** The progress of the latest redrive. It is over when `done` equals `total`. */
