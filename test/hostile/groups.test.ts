@@ -14,7 +14,8 @@ test('JoinGroup requests of 10 MiB that wait for other members keep no memory of
   for (const client of clients) {
     const frame = client.frame('JoinGroup', 9, {
       groupId: 'crowd',
-      sessionTimeoutMs: 10_000,
+      // The first member sends no heartbeat, and must stay until the last has joined.
+      sessionTimeoutMs: 600_000,
       rebalanceTimeoutMs: 600_000,
       memberId: '',
       groupInstanceId: `one of many ${clients.indexOf(client)}`,

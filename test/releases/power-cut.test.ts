@@ -14,7 +14,9 @@ import { nodes } from './deployments.ts'
 function kindsOfFiles(folder: string): string[] {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true })
   const files = entries.filter((entry) => !entry.isDirectory())
-  return [...new Set(files.map(({ name }) => name.replace(/\d+/g, '#')))]
+  // Compaction leaves these for a while, and every release removes them at its start.
+  const lasting = files.filter(({ name }) => !name.endsWith('.deleted'))
+  return [...new Set(lasting.map(({ name }) => name.replace(/\d+/g, '#')))]
 }
 
 it('format 2 opens whole after a power cut, and a clean stop leaves what format 1 opens', async () => {

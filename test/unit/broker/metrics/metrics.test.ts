@@ -141,8 +141,8 @@ describe('metrics', () => {
     await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions })
 
     const page = new URL('../../../../docs/reference/metrics.md', import.meta.url)
-    // The tests of key indexes and of dead letters check their metrics.
-    const row = /(?<=^\| `)(?!ottla_key_index|ottla_share_dead_letters)\w+/gm
+    // The tests of key indexes, dead letters and certificates check their metrics.
+    const row = /(?<=^\| `)(?!ottla_key_index|ottla_share_dead_letters|ottla_certificate)\w+/gm
     const documented = readFileSync(page, 'utf8').match(row) ?? []
     const exposed = (await (await fetch(url)).text()).match(/(?<=^# TYPE )\w+/gm) ?? []
     expect(exposed).not.toEqual([])

@@ -337,7 +337,8 @@ describe('ottla config, acl, user, quota, cluster', () => {
 
     await told('user create ada', { input: 'secret\n' })
     expect(await told('user list')).toMatch(/^ada +SCRAM-SHA-512 +4096$/m)
-    await told('user delete ada')
+    const stderr = expect.stringContaining('open connections of ada go on')
+    expect(await ottla('user delete ada')).toMatchObject({ code: 0, stderr })
     expect(await told('user list')).toBe('no users\n')
 
     await told('quota set -u ada producer_byte_rate=1000')
