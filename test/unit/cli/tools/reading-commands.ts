@@ -67,7 +67,12 @@ export const READS: readonly Read[] = [
   ['acl list', /^0 no access control lists/],
   ['user list', /^0 no users/],
   ['quota list', /^0 no quotas/],
-  ['subscription list', /^0 .* hook idle active/, NO_STATE],
+  // A webhook cannot read while its group's state is not writable, and may have reported that.
+  [
+    'subscription list',
+    /^0 .* hook idle active/,
+    { ...NO_STATE, thin: /^0 .* idle (active|held up)/ },
+  ],
   ['subscription describe hook', /^0 hook state active/, NO_STATE],
   ['query list', /^0 .* copy /, NO_STATE],
   ['query describe copy', /^0 copy state/, NO_STATE],
