@@ -218,8 +218,8 @@ export class KnownConsumers {
     this.clearedAtMs = this.clock.monotonicMs()
     this.writes.clear()
     for (const client of this.clients.values()) client.fetchedTo.clear()
-    for (const { startedAt, skipsWrites, fetched } of this.groups.values()) {
-      for (const each of [skipsWrites, fetched]) each.clear()
+    for (const { startedAt, skipsWrites } of this.groups.values()) {
+      skipsWrites.clear()
       for (const name of startedAt.keys()) if (!kept.has(topicIn(name))) startedAt.delete(name)
     }
   }
