@@ -1,5 +1,8 @@
 """The service of this suite. Arguments: a client, and a group if it has one."""
-import asyncio, os, sys, time
+import asyncio
+import os
+import sys
+import time
 
 brokers = os.environ["KAFKA_BROKERS"]
 client, group = [*sys.argv[1:], None][:2]

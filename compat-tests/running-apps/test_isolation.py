@@ -1,5 +1,9 @@
 """Tests the service in SERVICE, which writes an invoice for each order, and 400 ms later a mail."""
-import json, os, subprocess, uuid
+import json
+import os
+import subprocess
+import uuid
+
 import pytest
 
 

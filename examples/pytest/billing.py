@@ -1,5 +1,7 @@
 """Writes an invoice for each order, or rejects it. The clients have their default settings."""
-import json, os
+import json
+import os
+
 from kafka import KafkaConsumer, KafkaProducer
 
 brokers = os.environ["KAFKA_BROKERS"].split(",")

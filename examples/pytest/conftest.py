@@ -1,4 +1,9 @@
-import json, subprocess, sys, urllib.error, urllib.request
+import json
+import subprocess
+import sys
+import urllib.error
+import urllib.request
+
 import pytest
 
 # This program prints the addresses and waits, so the broker ends with pytest, even after a crash.

@@ -1,4 +1,9 @@
-import json, os, pathlib, subprocess, sys
+import json
+import os
+import pathlib
+import subprocess
+import sys
+
 import pytest
 
 
