@@ -17,6 +17,14 @@ const REPORTERS = ['default', join(compatFolder, 'runner/tests-reporter.ts')].ma
 
 const seedOfCommit = () => Number.parseInt(headCommit().slice(0, 7), 16)
 
+/** Returns the arguments with which npm runs a group of tests. */
+export function parametersOf(group: string, sources = sourcesBelow('test')): string[] {
+  const files = sources
+    .map(({ path }) => path)
+    .filter((path) => path.endsWith('.test.ts') && testGroupOf(path) === group)
+  return ['run', '--silent', 'test:any', '--', '--mode=slow,system', ...REPORTERS, ...files]
+}
+
 function tests(name: string, starts: readonly string[]): Suite {
   const paths = starts.map((start) => `test/${start}*`).join(', ')
   return {
@@ -24,22 +32,11 @@ function tests(name: string, starts: readonly string[]): Suite {
     what: `the slow and system tests in ${paths} that no other suite has`,
     ...COMMON,
     prepare() {
-      const files = sourcesBelow('test')
-        .map(({ path }) => path)
-        .filter((path) => path.endsWith('.test.ts') && testGroupOf(path) === name)
       const seed = name === 'tests-enumeration' && { OTTLA_TEST_SEED: String(seedOfCommit()) }
       const former = name === 'tests-secured-years' && { OTTLA_FORMER_MAIN: lastReleaseMain() }
       return {
         command: 'npm',
-        parameters: [
-          'run',
-          '--silent',
-          'test:any',
-          '--',
-          '--mode=slow,system',
-          ...REPORTERS,
-          ...files,
-        ],
+        parameters: parametersOf(name),
         environment: { ...UNSET, ...seed, ...former },
       }
     },

@@ -4,7 +4,7 @@ import { join, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, expect, it } from 'vitest'
 import { TEST_GROUPS } from '../../compat-tests/runner/test-groups.ts'
-import { testSuites } from '../../compat-tests/runner/test-suites.ts'
+import { parametersOf, testSuites } from '../../compat-tests/runner/test-suites.ts'
 import { filesWithSystemTag, SETS } from '../sets.ts'
 import { root, sourcesBelow } from './sources.ts'
 
@@ -55,12 +55,13 @@ it('CI runs all sets', () => {
   expect(readFileSync(join(root, 'package.json'), 'utf8')).toMatch(/"lint": .*--mode lint/)
   const loaded = /--mode '([\w,]+)'/.exec(script)![1]!
   expect(['lint', 'release', ...loaded.split(',')].sort()).toEqual(Object.keys(SETS).sort())
+  const sources = sourcesBelow('test')
   const programs = testSuites
     .filter(({ name }) => name in TEST_GROUPS)
-    .map((each) => each.prepare())
-  for (const { parameters } of programs) expect(parameters).toContain(`--mode=${loaded}`)
+    .map(({ name }) => parametersOf(name, sources))
+  for (const parameters of programs) expect(parameters).toContain(`--mode=${loaded}`)
   const long = loaded.split(',').flatMap((name) => sets.get(name)!)
-  const groups = programs.map(({ parameters }) => long.filter((path) => parameters.includes(path)))
+  const groups = programs.map((parameters) => long.filter((path) => parameters.includes(path)))
   expect(groups).not.toContainEqual([])
   expect(groups.flat().sort()).toEqual(long.sort())
 })
