@@ -119,6 +119,9 @@ const BEGIN: Record<Outage, () => Promise<unknown>> = {
     await cluster.nodes[1]!.kill()
     await cluster.nodes[1]!.start()
     await vi.waitUntil(async () => (await secondOf('thin')).leader === 1, PATIENT)
+    // After a crash, a leader waits for its other replica before it serves.
+    const serves = async () => !(await ottla('topic describe thin')).stderr.includes('NOT_LEADER')
+    await vi.waitUntil(serves, PATIENT)
   },
   async stale() {
     await cluster.nodes[1]!.kill()

@@ -67,12 +67,8 @@ export const READS: readonly Read[] = [
   ['acl list', /^0 no access control lists/],
   ['user list', /^0 no users/],
   ['quota list', /^0 no quotas/],
-  // A webhook cannot read while its group's state is not writable, and may have reported that.
-  [
-    'subscription list',
-    /^0 .* hook idle active/,
-    { ...NO_STATE, thin: /^0 .* idle (active|held up)/ },
-  ],
+  // A webhook that was reading from a killed node says so for some seconds.
+  ['subscription list', /^0 .* hook idle (active|held up)/, NO_STATE],
   ['subscription describe hook', /^0 hook state active/, NO_STATE],
   ['query list', /^0 .* copy /, NO_STATE],
   ['query describe copy', /^0 copy state/, NO_STATE],
