@@ -228,6 +228,19 @@ tests:
             exp_annotations: { summary: '/d on a has records that the cluster has lost. Read its *.truncated_* folders with ottla logs dump, and then remove them.' }
       - { alertname: OttlaRecordsSetAside, eval_time: 14m, exp_alerts: [] }
 
+  - name: records that are not known to be acknowledged raise only a warning
+    interval: 1m
+    input_series:
+      - { series: 'ottla_log_directory_unconfirmed_logs{job="ottla",instance="a",directory="/d"}', values: 0x4 1x4 0x5 }
+    alert_rule_test:
+      - { alertname: OttlaRecordsSetAside, eval_time: 6m, exp_alerts: [] }
+      - alertname: OttlaRecordsUnconfirmed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: a, directory: /d, severity: warning }
+            exp_annotations: { summary: '/d on a has *.unconfirmed_* folders from a crash. Remove them, unless a disk was restored or has dropped writes.' }
+      - { alertname: OttlaRecordsUnconfirmed, eval_time: 14m, exp_alerts: [] }
+
   - name: disks that are low or falling raise an alert, those that are steady or roomy none
     interval: 1m
     input_series:

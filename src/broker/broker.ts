@@ -402,7 +402,7 @@ async function joinCluster(options: BrokerOptions, parts: Parts): Promise<void> 
     parts.autoJoin?.start()
     // A disk that lacks the last registration of its own broker is an old copy.
     const { brokerEpoch = -1 } = parts.metadata.current.brokers.get(parts.brokerId) ?? {}
-    if (brokerEpoch >= parts.metadataLog.storedEndOffset) parts.replicas.distrustCleanStop()
+    if (brokerEpoch >= parts.metadataLog.storedEndOffset) parts.replicas.noteOldCopy()
     options.onStep?.('registering with the controller')
     // The other modules see the metadata only after the registration. By then, partitions that this
     // broker led before have a new leader epoch.

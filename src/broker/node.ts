@@ -275,6 +275,7 @@ function makeReplicas(
 ): ReplicaManager {
   return new ReplicaManager({
     clock,
+    random: env.random,
     logger: env.logger.child({ room: 'replica' }),
     config,
     logs,

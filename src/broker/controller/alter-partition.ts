@@ -40,11 +40,12 @@ export function decideAlterPartition(
       : check(image, rules, request.brokerId, { topic, partition }, alteration)
     if (error !== ErrorCode.NONE) return refused(error)
     seen.add(key)
-    const { lacking, uncompared } = alteration
+    const { lacking, uncompared, usedEpoch } = alteration
     const record = changePartition(topic, alteration.index, rules, {
       inSyncReplicas: alteration.newIsr.map(({ brokerId }) => brokerId),
       recovered: alteration.recoveryState === RECOVERED,
       uncompared,
+      usedEpoch,
       ...(lacking === undefined ? undefined : { mayHaveLost: lacking }),
     })
     if (record === undefined) return stateOf(partition)

@@ -121,6 +121,7 @@ export function alterPartitionToWire(request: AlterPartitionRequest): AlterParti
       newIsr: partition.newIsr.map(({ brokerId, brokerEpoch }) => ({ brokerId, brokerEpoch })),
       leaderRecoveryState: partition.recoveryState,
       lacking: partition.lacking ?? null,
+      usedEpoch: partition.usedEpoch ?? null,
       uncompared: [...(partition.uncompared ?? [])],
     })),
   }
@@ -142,6 +143,7 @@ export function alterPartitionFromWire(wire: AlterPartition): AlterPartitionRequ
       })),
       recoveryState: partition.leaderRecoveryState ?? 0,
       lacking: partition.lacking ?? undefined,
+      usedEpoch: partition.usedEpoch ?? undefined,
       uncompared: partition.uncompared?.length ? partition.uncompared : undefined,
     })),
   }

@@ -2,9 +2,16 @@ import type { PartitionChangeRecord } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
-import { SKIPPED_EPOCHS } from '../quorum/election-wait.ts'
 import { MIRROR_FEATURE } from './features.ts'
 import { isInService, preferRoom } from './partition-records.ts'
+
+/**
+ * A partition whose metadata may have forgotten epochs skips this many. Clients that have kept
+ * running ignore a leader whose epoch is below one that they have seen.
+ */
+const SKIPPED_EPOCHS = 100
+/** An epoch above this comes from a damaged log. Going on from it would use up the epochs. */
+const MAX_USED_EPOCH = 2 ** 30
 
 /** Determines which brokers can be leaders, according to an image. */
 export class ElectionRules {
@@ -84,6 +91,8 @@ export interface PartitionTarget {
   readonly recovered?: boolean
   /** Replicas whose logs the leader could not compare with its own. */
   readonly uncompared?: readonly number[] | undefined
+  /** An epoch of the leader's log, above which the leader epoch must be. */
+  readonly usedEpoch?: number | undefined
 }
 
 /**
@@ -149,15 +158,17 @@ export function changePartition(
     ...new Set([...before.uncomparedReplicas, ...(target.uncompared ?? [])]),
   ].filter((id) => members.replicas.includes(id) && !inSyncReplicas.includes(id))
   const goesOnWithout = uncomparedReplicas.some((id) => !before.uncomparedReplicas.includes(id))
+  const { usedEpoch = -1 } = target
+  const isUsed = usedEpoch >= before.leaderEpoch && usedEpoch <= MAX_USED_EPOCH
   const record = recordOf(
     { topicId: topic.topicId, partitionIndex, before },
     { elr, lastKnownElr, uncomparedReplicas, leaderId, recovering, ...members, inSyncReplicas },
     // A new leader epoch tells a removed replica, and everybody who still uses it, that it has been
     // removed. An uncompared replica thus learns of that state before it truncates.
-    leaderId !== before.leaderId || removed || isUnclean || goesOnWithout,
+    leaderId !== before.leaderId || removed || isUnclean || goesOnWithout || isUsed,
   )
-  if (record === undefined || !goesOnWithout || !rules.maySkipEpochs) return record
-  return { ...record, leaderEpoch: before.leaderEpoch + SKIPPED_EPOCHS }
+  if (record === undefined || !(goesOnWithout || isUsed) || !rules.maySkipEpochs) return record
+  return { ...record, leaderEpoch: (isUsed ? usedEpoch : before.leaderEpoch) + SKIPPED_EPOCHS }
 }
 
 interface Members {

@@ -1,6 +1,8 @@
 import { assert } from '../../base/assert.ts'
+import { keyOfPartition } from '../../base/partition-key.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import type { DiskError } from '../../env/env.ts'
+import { EpochIds } from './checkpoints/epoch-ids.ts'
 import type { EpochEnd, EpochStart } from './checkpoints/leader-epochs.ts'
 import { LogCheckpoints } from './checkpoints/log-checkpoints.ts'
 import { LogTrimmer } from './deletion/log-trimmer.ts'
@@ -79,6 +81,7 @@ export class Log {
    */
   isBeingCopied = false
   readonly appends: LogAppends
+  readonly epochIds: EpochIds
   readonly lookups: LogLookups
   readonly checkpoints: LogCheckpoints
   readonly tiering: LogTiering
@@ -105,6 +108,7 @@ export class Log {
     this.#owner = options
     this.#hintedHighWatermark = options.hints.highWatermark
     const { epochs, damaged, producers } = found
+    this.epochIds = new EpochIds(epochs, home.epochIds)
     const segments = new SegmentList(found.segments, found.gaps)
     const files = new LogFiles(context, directory, found)
     const reader = new LogReader(context, segments, files, {
@@ -119,6 +123,7 @@ export class Log {
       isOpen: () => this.isOpen,
       isAbandoned: () => this.isAbandoned,
       mayRetry: () => home.space?.isBeingFreed !== true,
+      storeEpochIds: () => this.epochIds.store(),
       snapshot: () => encodeProducers(producers),
       synced: () => home.synced?.(this),
       progress: () => this.progressed(),
@@ -139,14 +144,15 @@ export class Log {
     this.scrub = new LogScrub(this, parts)
     this.healing = new LogHealing(this, parts)
     this.#writer = writer
-    this.#joinWal()
+    this.#joinHome()
   }
 
-  #joinWal(): void {
+  #joinHome(): void {
     const { wal } = this.#parts.home
     const { topic, topicId, partition } = this
-    if (wal === undefined || topicId === undefined) return
-    this.#writer.joinWal(wal, { topic, topicId, partition })
+    if (topicId === undefined) return
+    this.epochIds.open(keyOfPartition(topicId, partition))
+    if (wal !== undefined) this.#writer.joinWal(wal, { topic, topicId, partition })
   }
 
   /**
@@ -175,7 +181,7 @@ export class Log {
     assert(this.topicId === undefined, 'a topic id never changes')
     await this.#parts.files.folder.assignId(topicId, this.segmentCount > 0)
     this.topicId = topicId
-    this.#joinWal()
+    this.#joinHome()
   }
 
   /** Sets the owner of the partition. Until then, retention and compaction leave the log alone. */

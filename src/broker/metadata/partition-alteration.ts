@@ -26,6 +26,8 @@ export interface PartitionAlteration {
   readonly lacking?: number | undefined
   /** Replicas to add to the partition's `uncomparedReplicas`. */
   readonly uncompared?: readonly number[] | undefined
+  /** The last epoch of the leader's log, if the partition needs a leader epoch above it. */
+  readonly usedEpoch?: number | undefined
 }
 
 export interface AlterPartitionRequest {

@@ -32,10 +32,13 @@ export function directoryFamilies({ replicas }: BrokerContext): readonly Family[
       'Logs with damaged batches that have not healed.',
       ({ scrubber }) => scrubber?.damagedCount ?? 0,
     ),
+    ofEach('set_aside_logs', 'Folders with records that the cluster has lost.', ({ path }) =>
+      replicas.truncated.countIn(path, 'truncated'),
+    ),
     ofEach(
-      'set_aside_logs',
-      'Folders with records that may have been acknowledged, and that their leader lacks.',
-      ({ path }) => replicas.truncated.countIn(path),
+      'unconfirmed_logs',
+      'Folders with records that their leader lacks, and that are not known to be acknowledged.',
+      ({ path }) => replicas.truncated.countIn(path, 'unconfirmed'),
     ),
     ofEach(
       'last_scrub_timestamp_seconds',

@@ -6,7 +6,10 @@ import {
   writeVotersRecord,
   ZERO_UUID,
 } from '#protocol'
+import { crcOf } from '../../records/batch.ts'
 import { buildBatch, type RecordToBuild } from '../../records/build.ts'
+import type { RecordHeader } from '../../records/record-cursor.ts'
+import type { IdentifiedEpoch } from '../log/checkpoints/epoch-ids.ts'
 import type { ControlRecords } from './raft-actions.ts'
 import { VoterSet } from './voter-set.ts'
 
@@ -22,8 +25,12 @@ export interface ControlRecord {
   readonly offset: number
   readonly type: number
   readonly value: Buffer
+  readonly headers: readonly RecordHeader[]
 }
 
+/** The headers of a LeaderChange record and of a snapshot's first record. Kafka has none there. */
+const EPOCH_ID = 'epoch-id'
+const EPOCHS = 'epochs'
 const LEADER_CHANGE_VERSION = 1
 const VOTERS_VERSION = 0
 /** Versions of the KRaft protocol (KIP-853) that a voter supports. */
@@ -46,10 +53,39 @@ export function controlBatch(
       const message = { leaderId: leaderChange.leaderId, voters: all, grantingVoters: granting }
       writeLeaderChangeMessage(writer, message, LEADER_CHANGE_VERSION)
     })
-    records.push({ key: keyOf(ControlType.leaderChange), value })
+    const headers = [{ key: EPOCH_ID, value: Buffer.from(String(leaderChange.epochId)) }]
+    records.push({ key: keyOf(ControlType.leaderChange), value, headers })
   }
   if (voters !== undefined) records.push(votersRecord(voters))
   return buildBatch({ records, timestampMs, control: true })
+}
+
+/** Returns the id of the epoch that a batch begins. Without one, its checksum covers its time. */
+export function epochIdOf(batch: {
+  readonly control: readonly ControlRecord[]
+  readonly bytes: Buffer
+}): number | undefined {
+  const [first] = batch.control
+  if (first?.type !== ControlType.leaderChange) return undefined
+  return Number(headerOf(first, EPOCH_ID)) || crcOf(batch.bytes, 0) + 1
+}
+
+export function epochsHeader(epochs: readonly IdentifiedEpoch[]): RecordHeader {
+  const lines = epochs.map(({ epoch, startOffset, id = 0 }) => `${epoch} ${startOffset} ${id}\n`)
+  return { key: EPOCHS, value: Buffer.from(lines.join('')) }
+}
+
+/** Returns the epochs that the first record of a snapshot lists. */
+export function epochsOf(record: ControlRecord): IdentifiedEpoch[] {
+  const lines = headerOf(record, EPOCHS).split('\n').slice(0, -1)
+  return lines.map((line) => {
+    const [epoch = 0, startOffset = 0, id] = line.split(' ').map(Number)
+    return { epoch, startOffset, id }
+  })
+}
+
+function headerOf({ headers }: ControlRecord, name: string): string {
+  return headers.find(({ key }) => key === name)?.value?.toString() ?? ''
 }
 
 export function votersRecord(set: VoterSet): RecordToBuild {

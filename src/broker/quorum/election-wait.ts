@@ -1,11 +1,6 @@
 import type { Tally } from './tally.ts'
 import type { VoterSet } from './voter-set.ts'
 
-/**
- * A leader that goes on without having compared logs skips this many epochs. A node that is away may
- * have records of epochs that the others have forgotten, and no epoch must be used twice.
- */
-export const SKIPPED_EPOCHS = 100
 /** The least time that a voter which has declined gets to win the election itself. */
 const RIVAL_WAIT_MS = 5_000
 

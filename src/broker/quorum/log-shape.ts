@@ -1,4 +1,6 @@
+import type { IdentifiedEpoch } from '../log/checkpoints/epoch-ids.ts'
 import { LeaderEpochs } from '../log/checkpoints/leader-epochs.ts'
+import { EpochHistory } from './epoch-history.ts'
 
 export interface OffsetAndEpoch {
   readonly endOffset: number
@@ -29,6 +31,9 @@ export class LogShape {
   durableOffset = 0
   /** The latest snapshot. The log may still start before its end. */
   snapshot: SnapshotId | undefined
+  /** The high watermark of this node's last run, as far as the disk has it. */
+  storedHighWatermark = 0
+  readonly history = new EpochHistory()
   /** Epoch of the record before the first one. */
   #startEpoch = 0
   #epochs = new LeaderEpochs()
@@ -38,13 +43,17 @@ export class LogShape {
     return this.#epochs.latest?.epoch ?? this.#startEpoch
   }
 
-  appended(epoch: number, count: number): void {
+  /** `epochId` comes with the first records of an epoch. */
+  appended(epoch: number, count: number, epochId?: number): void {
+    this.history.appended(epoch, this.endOffset, epochId)
     this.#epochs.assign(epoch, this.endOffset)
     this.endOffset += count
   }
 
   truncated(endOffset: number): void {
     this.#epochs.truncateFromEnd(endOffset)
+    this.history.entries = this.history.below(endOffset)
+    this.storedHighWatermark = Math.min(this.storedHighWatermark, endOffset)
     this.endOffset = endOffset
     this.durableOffset = Math.min(this.durableOffset, endOffset)
   }
@@ -57,7 +66,9 @@ export class LogShape {
   }
 
   /** Called when a snapshot of the leader has replaced the log. */
-  replaced(id: SnapshotId): void {
+  replaced(id: SnapshotId, epochs: readonly IdentifiedEpoch[] = []): void {
+    this.history.entries = epochs
+    this.storedHighWatermark = 0
     this.beginsAt(id)
     this.snapshot = id
   }
@@ -91,7 +102,10 @@ export class LogShape {
   }
 
   /** Compares this log with that of a replica that ends at `offset` with a record of `epoch`. */
-  standingOf(offset: number, epoch: number): PositionCheck {
+  standingOf(offset: number, epoch: number, id = 0): PositionCheck {
+    // This comes first, so that no snapshot replaces another history unnoticed.
+    const diverging = id && this.history.divergence({ epoch, id }, offset, this.endOffset)
+    if (diverging) return { kind: 'diverging', end: diverging }
     const { snapshot } = this
     if (snapshot !== undefined) {
       const isBehind =

@@ -14,6 +14,7 @@ import { type AppendOrigin, Log, type LogSlice } from '../log/log.ts'
 import { type LogEnv, makeContext } from '../log/log-context.ts'
 import { strayFolderName } from '../log/segments/file-names.ts'
 import type { AppendResult } from '../log/writing/append-result.ts'
+import { epochIdOf } from './control-records.ts'
 import { LOG_ORIGIN, LogOrigin } from './log-origin.ts'
 import { LogShape, type SnapshotId } from './log-shape.ts'
 import { DamagedMetadataLog, MetadataLogError } from './metadata-log-error.ts'
@@ -71,6 +72,7 @@ export class MetadataStorage {
   readonly #options: MetadataStorageOptions
   readonly #path: string
   #log: Log | undefined
+  #home: OwnCheckpoints | undefined
   /** True if the files are clean. `close` resolves to this if the log is not open. */
   #isClean: boolean
   #durable: DurableVote | undefined
@@ -78,6 +80,7 @@ export class MetadataStorage {
   #timer: Timer | undefined
   #checkpoint: Promise<void> | undefined
   #checkpointedOffset = 0
+  #hasNewCommit = false
   #ownDirectoryId: string | undefined
 
   constructor(options: MetadataStorageOptions) {
@@ -106,12 +109,15 @@ export class MetadataStorage {
       durable !== undefined && durable.leaderId !== nodeId,
     )
     const batches: MetadataBatch[] = []
+    shape.history.entries = snapshot?.epochs ?? []
+    shape.storedHighWatermark = Math.min(this.#home?.committedOffset ?? 0, shape.endOffset)
     for await (const batch of this.#batches(snapshot?.id.endOffset ?? 0)) {
       // No checksum covers a batch's epoch, and with a wrong one an outdated log could win an
       // election.
       if (!isAlone && leaderEpochOf(batch.bytes, 0) !== shape.epochAt(batch.baseOffset)) {
         throw this.#damaged(`offset ${batch.baseOffset} has another epoch than its checkpoint`)
       }
+      shape.history.appended(batch.epoch, batch.baseOffset, epochIdOf(batch))
       batches.push(batch)
     }
     return { durable, ownDirectoryId: this.#ownDirectoryId, snapshot, shape, batches }
@@ -231,6 +237,14 @@ export class MetadataStorage {
     return this.log.append(batch, source, epoch)
   }
 
+  /** Takes the offset below which the log is committed, for the next checkpoint. */
+  noteCommitted(offset: number): void {
+    if (this.#home === undefined || this.#home.committedOffset === offset) return
+    this.#home.committedOffset = offset
+    this.#hasNewCommit = true
+    this.#scheduleCheckpoint()
+  }
+
   /** Replaces the log with the snapshot: everything before and after it is discarded. */
   async replaceLog(id: SnapshotId): Promise<void> {
     const { log } = this
@@ -288,6 +302,7 @@ export class MetadataStorage {
     const { env, config, onProgress } = this.#options
     const overrides = logConfigs(config)
     const home = new OwnCheckpoints(env, this.#path)
+    this.#home = home
     const hints = home.read(this.#isClean)
     this.#isClean = false
     // What `Log.open` recovers is durable when it returns, even if it was not when the process
@@ -311,9 +326,11 @@ export class MetadataStorage {
 
   #scheduleCheckpoint(): void {
     const log = this.#log
-    if (!log?.isOpen || log.recoveryPoint === this.#checkpointedOffset) return
+    if (!log?.isOpen) return
+    if (log.recoveryPoint === this.#checkpointedOffset && !this.#hasNewCommit) return
     this.#timer ??= this.#options.env.clock.after(CHECKPOINT_AFTER_MS, () => {
       this.#checkpointedOffset = log.recoveryPoint
+      this.#hasNewCommit = false
       this.#checkpoint = log.checkpoints.noteRecoveryPoint().then(() => {
         this.#timer = undefined
         this.#scheduleCheckpoint()

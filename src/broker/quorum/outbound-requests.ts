@@ -8,6 +8,7 @@ import type { AdaptiveTimeouts } from './adaptive-timeouts.ts'
 import { fetchWaitMs, MAX_FETCH_BYTES } from './inbound-requests.ts'
 import type { LastLeader } from './last-leader.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
+import { CANDIDATE_OF_OTHER_HISTORY } from './other-history.ts'
 import type { Raft } from './raft.ts'
 import type { Destination, RaftAction } from './raft-actions.ts'
 import type { RaftRequest } from './raft-messages.ts'
@@ -102,6 +103,12 @@ export class OutboundRequests {
     origin.commit(id).catch((error: unknown) => {
       if (!isRetriable(error)) this.#options.failed(error)
     })
+  }
+
+  /** Logs that a candidate lacks records which this node has seen committed. */
+  reportCandidate(nodeId: number): void {
+    const voter = this.#options.raft().voters.byId(nodeId)
+    if (voter !== undefined) this.#report(voter, CANDIDATE_OF_OTHER_HISTORY)
   }
 
   #report({ endpoint }: Destination, message: string, reason?: string | null): void {

@@ -18,7 +18,11 @@ export interface Destination {
 
 /** Control records written by a new leader or by a change of voters. */
 export interface ControlRecords {
-  readonly leaderChange?: { readonly leaderId: number; readonly granting: readonly number[] }
+  readonly leaderChange?: {
+    readonly leaderId: number
+    readonly granting: readonly number[]
+    readonly epochId: number
+  }
   readonly voters?: VoterSet
 }
 
@@ -41,11 +45,17 @@ export type RaftAction =
       readonly records: ControlRecords
     }
   | { readonly type: 'append'; readonly batches: readonly BatchShape[] }
-  /** With `mayBeCommitted`, a leader was elected since that had not compared logs with this node. */
-  | { readonly type: 'truncate'; readonly endOffset: number; readonly mayBeCommitted: boolean }
+  /** `committed` says whether any of the records were, as far as this node knows. */
+  | {
+      readonly type: 'truncate'
+      readonly endOffset: number
+      readonly committed: 'yes' | 'no' | 'unknown'
+    }
+  /** A candidate was refused because it lacks records that this node has seen committed. */
+  | { readonly type: 'otherHistory'; readonly nodeId: number }
   | { readonly type: 'fetchSnapshot'; readonly id: SnapshotId; readonly from: Destination }
   | { readonly type: 'commit'; readonly highWatermark: number }
   /** The role, leader or epoch has changed. Uncommitted appends of the previous one fail. */
   | { readonly type: 'changed'; readonly epoch: number; readonly leaderId: number }
   /** The log contradicts what was committed, so the node must stop. */
-  | { readonly type: 'fatal'; readonly reason: string }
+  | { readonly type: 'fatal'; readonly reason: string; readonly isInSnapshot: boolean }

@@ -14,6 +14,8 @@ export interface LostMetadata {
   readonly log: Log
   readonly offset: number
   readonly records: readonly MetadataRecord[]
+  /** True if this node has seen some of the records committed. */
+  readonly isCommitted: boolean
 }
 
 export interface RaftDriverOptions {

@@ -21,8 +21,8 @@ import {
   type MetadataLog,
   notController,
 } from './metadata-log.ts'
-import { MetadataLogError } from './metadata-log-error.ts'
 import { MetadataStorage } from './metadata-storage.ts'
+import { otherHistoryError } from './other-history.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import { PendingBatches } from './pending-batches.ts'
 import { QuorumActivity } from './quorum-activity.ts'
@@ -383,6 +383,9 @@ export class RaftDriver implements MetadataLog {
       case 'fetchSnapshot':
         void this.#snapshotLoader().load(action.id, action.from)
         return undefined
+      case 'otherHistory':
+        this.#outbound.reportCandidate(action.nodeId)
+        return undefined
       case 'commit':
         this.#snapshots.newBytes += this.#pending.apply(action.highWatermark, this.#reader)
         return undefined
@@ -390,7 +393,7 @@ export class RaftDriver implements MetadataLog {
         if (action.leaderId !== this.#options.nodeId) this.#stoppedLeading()
         return undefined
       case 'fatal':
-        return Promise.reject(new MetadataLogError(action.reason))
+        return Promise.reject(otherHistoryError(action, this.#storage.log.directory))
     }
   }
 
@@ -460,11 +463,13 @@ export class RaftDriver implements MetadataLog {
   }
 
   async #truncate(action: Extract<RaftAction, { type: 'truncate' }>): Promise<void> {
-    const { endOffset, mayBeCommitted } = action
+    const { endOffset, committed } = action
     const { log } = this.#storage
     try {
-      const records = mayBeCommitted ? this.#pending.recordsFrom(endOffset) : []
-      if (records.length > 0) await this.#options.setAside?.({ log, offset: endOffset, records })
+      const lost = { log, offset: endOffset, records: this.#pending.recordsFrom(endOffset) }
+      if (committed !== 'no')
+        await this.#options.setAside?.({ ...lost, isCommitted: committed === 'yes' })
+      this.#storage.noteCommitted(Math.min(this.raft.committedOffset, endOffset))
       this.#pending.truncate(endOffset)
       await log.truncateTo(endOffset)
     } catch (error) {
@@ -514,6 +519,7 @@ export class RaftDriver implements MetadataLog {
       this.#run(raft.flushed(log.recoveryPoint, this.#nowMs))
       return
     }
+    this.#storage.noteCommitted(raft.committedOffset)
     this.#announceLeader()
     if (raft.isCaughtUp) {
       this.hasCaughtUp = true

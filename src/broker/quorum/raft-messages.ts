@@ -1,4 +1,5 @@
 import type { ErrorCode } from '#protocol'
+import type { IdentifiedEpoch } from '../log/checkpoints/epoch-ids.ts'
 import type { OffsetAndEpoch, SnapshotId } from './log-shape.ts'
 import type { NodeEndpoint, ReplicaKey } from './voter-set.ts'
 
@@ -20,6 +21,8 @@ export interface VoteRequest {
   readonly lastEpoch: number
   readonly endOffset: number
   readonly preVote: boolean
+  /** The last epochs of the candidate's log. Releases before 0.5.0 send none. */
+  readonly epochs?: readonly IdentifiedEpoch[]
 }
 
 export interface BeginEpochRequest {
@@ -44,6 +47,8 @@ export interface FetchRequest {
   readonly epoch: number
   readonly offset: number
   readonly lastEpoch: number
+  /** Missing or 0 if it is unknown. */
+  readonly lastEpochId?: number | undefined
   /**
    * High watermark known to the replica. A higher one is reported at once, without waiting for
    * records.
@@ -81,6 +86,8 @@ export interface BatchShape {
   /** The offset after the batch's last record. */
   readonly endOffset: number
   readonly epoch: number
+  /** The id of the epoch, if the batch begins it. */
+  readonly epochId?: number | undefined
   /** Voter set in the batch, and the offset of its record. */
   readonly voters?: { readonly offset: number; readonly set: VoterSetContent } | undefined
   readonly bytes: Buffer

@@ -10,7 +10,7 @@ import {
   requireAccepted,
   toNumber,
 } from '#protocol'
-import { votersOf } from './control-records.ts'
+import { epochIdOf, votersOf } from './control-records.ts'
 import type { OffsetAndEpoch } from './log-shape.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 import type { BatchShape, LeaderHint, RaftRequest, RaftResponse } from './raft-messages.ts'
@@ -42,6 +42,7 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
           lastEpoch: request.lastEpoch,
           lastEpochEndOffset: request.endOffset,
           preVote: request.preVote,
+          epochs: (request.epochs ?? []).map(({ id = 0, ...start }) => ({ id, ...start })),
         },
       }
     case 'beginEpoch':
@@ -68,6 +69,7 @@ export function requestToWire(request: RaftRequest, limits: FetchLimits): Contro
           currentLeaderEpoch: request.epoch,
           fetchOffset: request.offset,
           lastFetchedEpoch: request.lastEpoch,
+          lastFetchedEpochId: request.lastEpochId ?? 0,
           highWatermark: request.highWatermark,
           endpoint: request.endpoint ?? null,
           followedAtMs: request.followedAtMs ?? null,
@@ -93,6 +95,11 @@ export function requestFromWire(
         lastEpoch: natural(vote.lastEpoch),
         endOffset: natural(vote.lastEpochEndOffset),
         preVote: vote.preVote ?? false,
+        epochs: (vote.epochs ?? []).map(({ epoch, startOffset, id }) => ({
+          epoch: natural(epoch),
+          startOffset: natural(startOffset),
+          id: natural(id),
+        })),
       }
       return { request, limits }
     }
@@ -125,6 +132,7 @@ export function requestFromWire(
         epoch: natural(fetch.currentLeaderEpoch),
         offset: natural(fetch.fetchOffset),
         lastEpoch: natural(fetch.lastFetchedEpoch),
+        lastEpochId: natural(fetch.lastFetchedEpochId),
         highWatermark: toNumber(fetch.highWatermark ?? 0),
         endpoint: endpointFromWire(fetch.endpoint),
         followedAtMs: fetch.followedAtMs ?? undefined,
@@ -265,7 +273,7 @@ function batchShapes(records: Maybe<Uint8Array>): BatchShape[] {
       const last = named.findLast(({ set }) => set !== undefined)
       const voters = last?.set && { offset: last.offset, set: last.set }
       const { baseOffset, endOffset, epoch } = batch
-      return { baseOffset, endOffset, epoch, voters, bytes: batch.bytes }
+      return { baseOffset, endOffset, epoch, epochId: epochIdOf(batch), voters, bytes: batch.bytes }
     })
   } catch (error) {
     if (!(error instanceof MetadataLogError)) throw error

@@ -1,9 +1,10 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import { assert } from '../../base/assert.ts'
 import type { Random } from '../../env/env.ts'
-import { ElectionWait, SKIPPED_EPOCHS } from './election-wait.ts'
+import { type IdentifiedEpoch, newEpochId } from '../log/checkpoints/epoch-ids.ts'
+import { ElectionWait } from './election-wait.ts'
 import { LeaderState } from './leader-state.ts'
-import type { LogShape, SnapshotId } from './log-shape.ts'
+import type { LogShape, OffsetAndEpoch, SnapshotId } from './log-shape.ts'
 import type { ControlRecords, Destination, DurableVote, RaftAction } from './raft-actions.ts'
 import type {
   BatchShape,
@@ -103,8 +104,8 @@ const ASK_AGAIN_MS = 200
  * - A resigned node has led this epoch and must not do so again. After an election timeout it
  *   becomes prospective in the next epoch.
  *
- * A node that learns of a higher epoch becomes unattached in it, whatever its role; only fetch
- * requests are not trusted in this. An observer is a replica outside the voter set, and only ever
+ * A node that learns of a higher epoch becomes unattached in it, whatever its role; of fetch
+ * requests, only a leader heeds some. An observer is a replica outside the voter set, and only ever
  * unattached or follower. A leader that is removed from the voters leads until its removal is
  * committed.
  */
@@ -156,6 +157,8 @@ export class Raft {
    * anything.
    */
   #wasAlone = false
+  /** The last epoch that this process has led. It knows exactly what it has committed in it. */
+  #ledEpoch = -1
   #probed = 0
   #stopped = false
 
@@ -208,6 +211,11 @@ export class Raft {
 
   get highWatermark(): number {
     return this.#highWatermark
+  }
+
+  /** The offset below which this node has seen its log committed, in this run or the last. */
+  get committedOffset(): number {
+    return Math.max(this.#highWatermark, this.log.storedHighWatermark)
   }
 
   /** The fetch timeout: a replica that is silent for longer counts as gone. */
@@ -417,8 +425,13 @@ export class Raft {
   }
 
   /** Called when the snapshot has replaced the log. The voters it names take effect. */
-  snapshotLoaded(id: SnapshotId, voters: VoterSet | undefined, nowMs: number): RaftAction[] {
-    this.log.replaced(id)
+  snapshotLoaded(
+    id: SnapshotId,
+    voters: VoterSet | undefined,
+    nowMs: number,
+    epochs?: readonly IdentifiedEpoch[],
+  ): RaftAction[] {
+    this.log.replaced(id, epochs)
     this.voterHistory.truncate(0)
     if (voters !== undefined) this.voterHistory.add(id.endOffset - 1, voters)
     this.#highWatermark = Math.max(this.#highWatermark, id.endOffset)
@@ -552,9 +565,8 @@ export class Raft {
 
   #win(tally: Tally, nowMs: number): void {
     if (!tally.isPreVote) this.#becomeLeader(tally, nowMs)
-    else if (this.#wait.isOver(tally, this.voters, nowMs)) {
-      this.#becomeCandidate(nowMs, tally.isCertain(this.voters) ? 1 : SKIPPED_EPOCHS)
-    } else this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + ASK_AGAIN_MS)
+    else if (this.#wait.isOver(tally, this.voters, nowMs)) this.#becomeCandidate(nowMs)
+    else this.#deadlineMs = Math.min(this.#deadlineMs, nowMs + ASK_AGAIN_MS)
   }
 
   #leaveProspective(nowMs: number): void {
@@ -569,8 +581,8 @@ export class Raft {
     this.#becomeUnattached(this.#epoch, nowMs)
   }
 
-  #becomeCandidate(nowMs: number, epochs = 1): void {
-    this.#epoch += epochs
+  #becomeCandidate(nowMs: number): void {
+    this.#epoch++
     this.#voted = this.self
     this.#leaderId = NOBODY
     this.#leaderEndpoint = undefined
@@ -590,6 +602,7 @@ export class Raft {
         lastEpoch: this.log.lastEpoch,
         endOffset: this.log.endOffset,
         preVote,
+        epochs: this.log.history.entries,
       })
     }
   }
@@ -629,6 +642,14 @@ export class Raft {
     const { lastEpoch, endOffset } = this.log
     const ahead = request.lastEpoch - lastEpoch || request.endOffset - endOffset
     const { candidate } = request
+    const { epochs = [] } = request
+    if (
+      ahead >= 0 &&
+      this.log.history.isLackedBy(epochs, request.endOffset, this.committedOffset)
+    ) {
+      this.#actions.push({ type: 'otherHistory', nodeId: candidate.id })
+      return respond(ErrorCode.NONE)
+    }
     if (request.preVote) return respond(ErrorCode.NONE, this.#preVote(candidate, ahead, nowMs))
     const voted = this.#voted
     if (voted !== undefined) {
@@ -688,6 +709,7 @@ export class Raft {
 
   #becomeLeader({ granting }: Tally, nowMs: number): void {
     this.#wasAlone = this.#isAlone
+    this.#ledEpoch = this.#epoch
     this.#wait.ownMs = 0
     this.#wait.reset()
     this.#leaderId = this.self.id
@@ -701,7 +723,7 @@ export class Raft {
     const voters = isFirst
       ? this.voters.pinned(this.self)
       : this.voterHistory.afterMove(this.self, this.endpoint)
-    const leaderChange = { leaderId: this.self.id, granting }
+    const leaderChange = { leaderId: this.self.id, granting, epochId: newEpochId(this.#random) }
     this.#appendControl(voters === undefined ? { leaderChange } : { leaderChange, voters })
     this.#deadlineMs = this.#resignAtMs
     this.#nextSendMs = nowMs
@@ -712,7 +734,7 @@ export class Raft {
     const { log } = this
     const baseOffset = log.endOffset
     const count = (records.leaderChange === undefined ? 0 : 1) + (records.voters ? 1 : 0)
-    log.appended(this.#epoch, count)
+    log.appended(this.#epoch, count, records.leaderChange?.epochId)
     if (records.voters !== undefined) this.voterHistory.add(baseOffset + count - 1, records.voters)
     this.#actions.push({ type: 'appendControl', baseOffset, epoch: this.#epoch, records })
   }
@@ -779,12 +801,17 @@ export class Raft {
   #handleFetch(request: FetchRequest, token: number, nowMs: number): FetchResponse | undefined {
     const { replica, epoch, offset } = request
     const leader = this.#leader
-    // No reason to step down, since the sender may have made up the epoch. A real leader would
-    // announce itself.
-    if (epoch > this.#epoch) return this.emptyFetch(ErrorCode.UNKNOWN_LEADER_EPOCH)
+    if (epoch > this.#epoch) {
+      // A real leader would announce itself, but a replica of another history would wait for ever.
+      if (leader !== undefined && request.lastEpochId) {
+        this.#becomeUnattached(Math.min(epoch, this.#epoch + MAX_EPOCHS_AHEAD), nowMs)
+        if (this.#isAlone) this.#deadlineMs = nowMs
+      }
+      return this.emptyFetch(ErrorCode.UNKNOWN_LEADER_EPOCH)
+    }
     if (epoch < this.#epoch) return this.emptyFetch(ErrorCode.FENCED_LEADER_EPOCH)
     if (leader === undefined) return this.emptyFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-    const standing = this.log.standingOf(offset, request.lastEpoch)
+    const standing = this.log.standingOf(offset, request.lastEpoch, request.lastEpochId)
     if (standing.kind !== 'valid') {
       leader.heard(replica, nowMs)
       const hint =
@@ -867,7 +894,8 @@ export class Raft {
     if (epoch < this.#epoch) return
     if (epoch > this.#epoch) this.#becomeUnattached(epoch, nowMs)
     if (leaderId === NOBODY || leaderId === this.self.id) return
-    assert(this.#role !== 'leader', 'one epoch has one leader')
+    // The epoch had that leader in another history.
+    if (this.#role === 'leader') return
     if (this.#role === 'follower' && this.#leaderId === leaderId) return
     // This node asked for votes because that leader was silent. Only the leader's own message ends
     // that.
@@ -934,6 +962,7 @@ export class Raft {
       epoch: this.#epoch,
       offset: this.log.endOffset,
       lastEpoch: this.log.lastEpoch,
+      lastEpochId: this.log.history.entries.at(-1)?.id,
       highWatermark: this.#highWatermark,
       endpoint: this.isVoter ? this.endpoint : undefined,
       followedAtMs: this.#leaderSentAtMs,
@@ -985,8 +1014,9 @@ export class Raft {
     this.#leaderHighWatermark = response.highWatermark
     this.#nextSendMs = nowMs
     if (response.diverging !== undefined) {
-      const own = this.log.endOf(response.diverging.epoch)
-      this.#truncate(Math.min(response.diverging.endOffset, own.endOffset))
+      // What this log has committed may be other records than those below the leader's offset.
+      this.#leaderHighWatermark = -1
+      this.#truncate(response.diverging)
     } else if (response.snapshot !== undefined) {
       this.#loadSnapshot(response.snapshot)
     } else if (this.#areInOrder(request, response.batches)) {
@@ -1000,19 +1030,23 @@ export class Raft {
     }
   }
 
-  /** Truncates the log. Committed records are never truncated: the node stops instead. */
-  #truncate(endOffset: number): void {
-    if (endOffset < this.#highWatermark) {
-      const reason = `the leader's log ends at ${endOffset}, but ${this.#highWatermark} is committed`
+  /** Truncates the log. Records that are applied are never truncated: the node stops instead. */
+  #truncate(diverging: OffsetAndEpoch): void {
+    const { log } = this
+    const endOffset = Math.min(diverging.endOffset, log.endOf(diverging.epoch).endOffset)
+    const { snapshot = { endOffset: 0, epoch: 0 } } = log
+    const isInSnapshot = endOffset < snapshot.endOffset || diverging.epoch < snapshot.epoch
+    if (isInSnapshot || endOffset < this.#highWatermark) {
+      const reason = `the leader lacks metadata that was committed below offset ${this.#highWatermark}`
       this.#stopped = true
-      this.#actions.push({ type: 'fatal', reason })
+      this.#actions.push({ type: 'fatal', reason, isInSnapshot })
       return
     }
-    const mayBeCommitted =
-      this.voters.size === 1 || this.#epoch - this.log.epochAt(endOffset - 1) >= SKIPPED_EPOCHS
-    this.log.truncated(endOffset)
+    const isOwn = log.epochAt(endOffset) === this.#ledEpoch
+    const committed = endOffset < log.storedHighWatermark ? 'yes' : isOwn ? 'no' : 'unknown'
+    log.truncated(endOffset)
     this.voterHistory.truncate(endOffset)
-    this.#actions.push({ type: 'truncate', endOffset, mayBeCommitted })
+    this.#actions.push({ type: 'truncate', endOffset, committed })
   }
 
   #loadSnapshot(id: SnapshotId): void {
@@ -1037,8 +1071,8 @@ export class Raft {
 
   #appendFetched(batches: readonly BatchShape[]): void {
     if (batches.length === 0) return
-    for (const { baseOffset, endOffset, epoch, voters } of batches) {
-      this.log.appended(epoch, endOffset - baseOffset)
+    for (const { baseOffset, endOffset, epoch, epochId, voters } of batches) {
+      this.log.appended(epoch, endOffset - baseOffset, epochId)
       if (voters !== undefined) this.voterHistory.add(voters.offset, new VoterSet(voters.set))
     }
     this.#actions.push({ type: 'append', batches })

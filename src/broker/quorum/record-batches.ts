@@ -98,7 +98,7 @@ function controlRecords(bytes: Buffer, where: string): ControlRecord[] {
     if (key === null || key.length < 4 || value === null || value.length < 2) {
       throw new MetadataLogError(`${where}, offset ${offset}: a broken control record`)
     }
-    records.push({ offset, type: key.readInt16BE(2), value })
+    records.push({ offset, type: key.readInt16BE(2), value, headers: cursor.headers() })
   }
   return records
 }

@@ -4,7 +4,15 @@ import { pushAll } from '../../base/push-all.ts'
 import type { Clock, Disk, Logger } from '../../env/env.ts'
 import { endOfTurn } from '../../env/pause.ts'
 import { buildBatch, type RecordToBuild } from '../../records/build.ts'
-import { ControlType, keyOf, votersOf, votersRecord } from './control-records.ts'
+import type { IdentifiedEpoch } from '../log/checkpoints/epoch-ids.ts'
+import {
+  ControlType,
+  epochsHeader,
+  epochsOf,
+  keyOf,
+  votersOf,
+  votersRecord,
+} from './control-records.ts'
 import type { SnapshotId } from './log-shape.ts'
 import { MetadataLogError } from './metadata-log-error.ts'
 import { metadataBatch, metadataBatches } from './record-batches.ts'
@@ -22,6 +30,8 @@ export interface SnapshotContent {
   readonly records: readonly MetadataRecord[]
   /** The voters, or undefined if the log had not named any when the snapshot was taken. */
   readonly voters: VoterSet | undefined
+  /** The last epochs before its end. Formats before 13 list none. */
+  readonly epochs: readonly IdentifiedEpoch[]
 }
 
 export interface SnapshotFilesOptions {
@@ -71,10 +81,16 @@ export class SnapshotFiles {
   }
 
   /** Resolves when the snapshot is durable. */
-  async write(id: SnapshotId, records: Iterable<MetadataRecord>, voters?: VoterSet): Promise<void> {
+  async write(
+    id: SnapshotId,
+    records: Iterable<MetadataRecord>,
+    voters?: VoterSet,
+    epochs: readonly IdentifiedEpoch[] = [],
+  ): Promise<void> {
     const timestampMs = this.#clock.now()
+    const headers = epochs.length === 0 ? [] : [epochsHeader(epochs)]
     const head: RecordToBuild[] = [
-      { key: keyOf(ControlType.snapshotHeader), value: headerValue(timestampMs) },
+      { key: keyOf(ControlType.snapshotHeader), value: headerValue(timestampMs), headers },
     ]
     if (voters !== undefined) head.push(votersRecord(voters))
     const batches = [buildBatch({ records: head, timestampMs, control: true })]
@@ -181,6 +197,7 @@ function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {
   const name = fileName(id)
   const all: MetadataRecord[] = []
   let voters: VoterSet | undefined
+  let epochs: IdentifiedEpoch[] = []
   let nextOffset = 0
   let isWhole = false
   for (const batch of metadataBatches(bytes, name)) {
@@ -190,13 +207,14 @@ function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {
       throw new MetadataLogError(`${name} is damaged: batches are missing or out of order`)
     }
     for (const record of batch.control) voters = votersOf(record) ?? voters
+    if (isHeader) epochs = batch.control.flatMap(epochsOf)
     isWhole = types.includes(ControlType.snapshotFooter)
     nextOffset = batch.endOffset
     // The records of an empty log's snapshot are skipped: Kafka writes them in its own format.
     if (id.endOffset > 0) pushAll(all, batch.records())
   }
   if (!isWhole) throw new MetadataLogError(`${name} is damaged: its end is missing`)
-  return { records: all, voters }
+  return { records: all, voters, epochs }
 }
 
 function fileName({ endOffset, epoch }: SnapshotId): string {

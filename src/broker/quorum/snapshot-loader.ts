@@ -90,7 +90,7 @@ export class SnapshotLoader {
     }
   }
 
-  async #replaceLog(id: SnapshotId, { records, voters }: SnapshotContent): Promise<void> {
+  async #replaceLog(id: SnapshotId, { records, voters, epochs }: SnapshotContent): Promise<void> {
     const { env, raft, actions, storage, schedule, pending, listener } = this.#options
     await schedule.idle()
     await storage.replaceLog(id)
@@ -98,6 +98,6 @@ export class SnapshotLoader {
     schedule.newBytes = 0
     listener.load(records, id.endOffset)
     env.logger.info({ ...id }, 'snapshot loaded from the leader')
-    actions.add(raft.snapshotLoaded(id, voters, env.clock.monotonicMs()))
+    actions.add(raft.snapshotLoaded(id, voters, env.clock.monotonicMs(), epochs))
   }
 }

@@ -70,7 +70,8 @@ export class SnapshotSchedule {
       if (log.recoveryPoint < endOffset) await log.flush()
       // The log's origin is stored now, since no later start reads the first batch, which gives it.
       await origin.commit()
-      await snapshots.write(id, records, raft.voterHistory.below(endOffset))
+      const epochs = raft.log.history.below(endOffset)
+      await snapshots.write(id, records, raft.voterHistory.below(endOffset), epochs)
     } catch (error) {
       // A `KafkaError` is not thrown on, since a log that has failed for good reports that itself.
       if (!(error instanceof KafkaError) && !isRetriable(error)) throw error

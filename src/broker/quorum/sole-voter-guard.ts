@@ -186,7 +186,8 @@ function contradicts(request: RaftRequest, { self, log, voters, ...last }: Store
       ? [request.candidate, request.endOffset]
       : [request.replica, request.offset]
   if (voters.mayCount(0).some((set) => set.has(sender))) return false
-  return log.standingOf(endOffset, request.lastEpoch).kind === 'diverging'
+  const id = request.type === 'vote' ? request.epochs?.at(-1)?.id : request.lastEpochId
+  return log.standingOf(endOffset, request.lastEpoch, id).kind === 'diverging'
 }
 
 /** Reports whether the sender has metadata, and takes this node for a voter. */

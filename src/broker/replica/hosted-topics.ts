@@ -1,10 +1,11 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
+import { isAlone } from '../../config/node-roles.ts'
 import { recoveryTimeoutMs } from '../../config/recovery-timeout.ts'
 import type { TopicConfig } from '../../config/topic-config.ts'
 import { coalescedMs } from '../../env/coalescing.ts'
-import type { Clock, Logger, Timer } from '../../env/env.ts'
+import type { Clock, Logger, Random, Timer } from '../../env/env.ts'
 import { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
@@ -19,6 +20,7 @@ import type { PartitionAlterations } from './leader/isr-changes.ts'
 import { IsrChanges } from './leader/isr-changes.ts'
 import { type FollowerReports, SilentFollowers } from './leader/silent-followers.ts'
 import { handOverUnopened } from './leader/unopened-leader.ts'
+import { askForUnusedEpoch, hasUsedEpoch } from './leader/used-epoch.ts'
 import { Partition } from './partition.ts'
 import { PartitionEvents } from './partition-events.ts'
 import type { Replication } from './replication.ts'
@@ -42,6 +44,7 @@ const FETCHES_PER_SESSION = FETCH_PAUSES + 1
 
 export interface ReplicaManagerOptions {
   readonly clock: Clock
+  readonly random: Random
   readonly logger: Logger
   readonly config: BrokerConfig
   readonly logs: LogManager
@@ -156,6 +159,8 @@ export class HostedTopics {
       othersDueMs: () => this.#othersDueMs ?? Number.POSITIVE_INFINITY,
       comparisonTimeoutMs: () => recoveryTimeoutMs(config),
       truncated: this.truncated,
+      random: options.random,
+      isAlone: isAlone(config),
     }
     const { followerReports: reports } = options
     this.#silentFollowers = reports && new SilentFollowers(this.#replication, reports)
@@ -272,7 +277,11 @@ export class HostedTopics {
    * Gives the partition its role from the latest metadata. It has none while its log is being
    * truncated or moved.
    */
-  #giveRole(topic: HostedTopic, partition: Partition): void {
+  #giveRole(
+    topic: HostedTopic,
+    partition: Partition,
+    mayReuseEpoch = this.#replication.isAlone,
+  ): void {
     const image = topic.image.partitions[partition.index]
     if (image === undefined || partition.closed) return
     const { leaderId, leaderEpoch } = image
@@ -283,6 +292,19 @@ export class HostedTopics {
       partition.resign(leaderEpoch)
       this.fetchers.unfollow(partition)
       void partition.changing.then(() => this.#giveRole(topic, partition))
+    } else if (
+      leads &&
+      !hasSameRole &&
+      !mayReuseEpoch &&
+      hasUsedEpoch(partition.log, leaderEpoch)
+    ) {
+      this.fetchers.unfollow(partition)
+      partition.resign(leaderEpoch)
+      askForUnusedEpoch(this.#replication, partition, image, {
+        usedEpoch: partition.log.latestEpoch,
+        isWanted: () => !partition.closed && topic.image.partitions[partition.index] === image,
+        onIgnored: () => this.#giveRole(topic, partition, true),
+      })
     } else if (leads) {
       this.fetchers.unfollow(partition)
       partition.lead(image)
@@ -418,7 +440,8 @@ export class HostedTopics {
       onProgress: (progressed, isBehindAcks) => this.#wakeups.mark(progressed, isBehindAcks),
     })
     if (index < topic.countAtStart) {
-      partition.leaderState.completeness = this.wasClean ? 'stopped' : 'unknown'
+      partition.leaderState.isComplete = false
+      partition.truncation.owedCopy = this.truncated.owedCopy
     }
     topic.partitions[index] = partition
     partition.remoteLog = this.#remoteLogOf(partition)

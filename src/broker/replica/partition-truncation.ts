@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { TopicConfig } from '../../config/topic-config.ts'
+import type { CopyKind } from '../log/deletion/truncated-records.ts'
 import type { Log } from '../log/log.ts'
 import type { RemoteHistory } from '../log/remote-part.ts'
 import type { Replication } from './replication.ts'
@@ -20,8 +21,18 @@ interface Follower {
   followHighWatermark(offset: number): void
 }
 
+const LOST =
+  'the leader lacks records that may have been acknowledged; they are set aside; see docs/operating/recovery.md'
+const UNCONFIRMED =
+  'the leader lacks records that are not known to be acknowledged; they are set aside; see docs/operating/recovery.md'
+
 /** Truncates or restarts the log of one replica, and takes its high watermark along. */
 export class PartitionTruncation {
+  /**
+   * The copy that any truncation keeps until the log is in sync again: it is from a history that the
+   * cluster has lost, or has made way for another log as leader.
+   */
+  owedCopy: CopyKind | undefined
   readonly #replication: Replication
   readonly #partition: Follower
 
@@ -45,7 +56,8 @@ export class PartitionTruncation {
    * Removes the records from `offset` on, which the leader lacks. Rejects with the log's errors.
    */
   async truncateTo(offset: number): Promise<void> {
-    if (this.#mayBeAcknowledged(offset)) await this.#setAside(offset)
+    const kind = this.#kindOfCopy(offset)
+    if (kind !== undefined) await this.#setAside(offset, kind)
     if (this.#partition.changing !== undefined) await this.#mayChange()
     const { logStartOffset, localLogStartOffset } = this.#partition.log
     // The producer state at an offset in the bucket is unknown here, so the log restarts empty, and
@@ -58,7 +70,8 @@ export class PartitionTruncation {
 
   /** Discards the log and restarts it, empty, at `offset`. Rejects with the errors of the log. */
   async restartAt(offset: number, history?: RemoteHistory): Promise<void> {
-    if (this.#mayBeAcknowledged(offset)) await this.#setAside(offset)
+    const kind = this.#kindOfCopy(offset)
+    if (kind !== undefined) await this.#setAside(offset, kind)
     if (this.#partition.changing !== undefined) await this.#mayChange()
     await this.#restartAt(offset, history)
   }
@@ -71,23 +84,24 @@ export class PartitionTruncation {
     this.#partition.followHighWatermark(offset)
   }
 
-  /** Reports whether a producer with acks=all may rely on records from `offset` on. */
-  #mayBeAcknowledged(offset: number): boolean {
+  /** Returns undefined if no producer with acks=all can rely on records from `offset` on. */
+  #kindOfCopy(offset: number): CopyKind | undefined {
     const { config, isUncompared, highWatermark, log } = this.#partition
-    if (config['unclean.leader.election.enable'] || log.sizeBytes === 0) return false
-    return offset < (isUncompared ? log.logEndOffset : highWatermark)
+    const isEmpty = log.sizeBytes === 0 || offset >= log.logEndOffset
+    if (isEmpty || config['unclean.leader.election.enable']) return undefined
+    if (offset < highWatermark) return 'truncated'
+    return this.owedCopy ?? (isUncompared ? 'unconfirmed' : undefined)
   }
 
   /** Copies the records from `offset` on. Throws if the replica has another role by then. */
-  async #setAside(offset: number): Promise<void> {
+  async #setAside(offset: number, kind: CopyKind): Promise<void> {
     await this.#mayChange()
     const { topic, index: partition, log, leaderId, leaderEpoch } = this.#partition
-    const copying = this.#replication.truncated.setAside(log, offset).then((folder) => {
+    const copying = this.#replication.truncated.setAside(log, offset, kind).then((folder) => {
       if (folder === undefined) return
-      this.#replication.logger.error(
-        { topic, partition, offset, logEndOffset: log.logEndOffset, leaderId, folder },
-        'the leader lacks records that may have been acknowledged; they are set aside; see docs/operating/recovery.md',
-      )
+      const fields = { topic, partition, offset, logEndOffset: log.logEndOffset, leaderId, folder }
+      if (kind === 'truncated') this.#replication.logger.error(fields, LOST)
+      else this.#replication.logger.warn(fields, UNCONFIRMED)
     })
     await this.#partition.untilDone(copying)
     await this.#mayChange(leaderEpoch)

@@ -11,6 +11,7 @@ import {
 } from '../../records/batch.ts'
 import { buildMarker } from '../../records/transaction-marker.ts'
 import type { MarkerToAppend } from '../coordinator/partition-store.ts'
+import { newEpochId } from '../log/checkpoints/epoch-ids.ts'
 import type { KeySource } from '../log/keys/indexed-log.ts'
 import type { KeyPage, KeyQuery } from '../log/keys/key-query.ts'
 import type { FlushPolicy, Log, ProducerSnapshot } from '../log/log.ts'
@@ -180,6 +181,8 @@ export class Partition {
     this.leaderEpoch = leaderEpoch
     this.leaderEpochStartOffset = this.log.logEndOffset
     this.log.startEpoch(leaderEpoch)
+    const id = this.#replication.isAlone ? 0 : newEpochId(this.#replication.random)
+    this.log.epochIds.adopt([{ epoch: leaderEpoch, id }], this.log.logEndOffset)
     this.leaderState.begin(image)
     this.inSyncChanged()
     // Wakes parked fetches that carry the previous epoch, so that they are fenced.
@@ -188,6 +191,7 @@ export class Partition {
 
   /** Called when the ISR, or the set of replicas that the high watermark waits for, changes. */
   inSyncChanged(): void {
+    if (this.isLeader && !this.isComparing) this.truncation.owedCopy = undefined
     this.leaderState.inSyncChanged()
     this.#progressed()
   }
@@ -199,6 +203,7 @@ export class Partition {
   follow({ leaderId, leaderEpoch, inSyncReplicas, elr, uncomparedReplicas }: PartitionImage): void {
     const { brokerId } = this.#replication
     this.isElectable = inSyncReplicas.includes(brokerId) || elr.includes(brokerId)
+    if (inSyncReplicas.includes(brokerId)) this.truncation.owedCopy = undefined
     this.isUncompared = uncomparedReplicas.includes(brokerId)
     if (this.leaderId === leaderId && this.leaderEpoch === leaderEpoch) return
     this.resign(leaderEpoch)

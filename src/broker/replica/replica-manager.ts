@@ -106,8 +106,9 @@ export class ReplicaManager {
   }
 
   /** Must be called before the first image if the disks are older than this broker's last run. */
-  distrustCleanStop(): void {
+  noteOldCopy(): void {
     this.#topics.wasClean = false
+    this.truncated.owedCopy ??= 'unconfirmed'
   }
 
   get truncated(): TruncatedRecords {

@@ -1,5 +1,5 @@
 import type { ReplicaRules } from '../../config/like/rules/replicas.ts'
-import type { Clock, Logger } from '../../env/env.ts'
+import type { Clock, Logger, Random } from '../../env/env.ts'
 import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { IsrChanges } from './leader/isr-changes.ts'
 import type { PartitionEvents } from './partition-events.ts'
@@ -45,4 +45,7 @@ export interface Replication {
   /** Returns how long a leader waits for a running follower, to compare their logs. */
   readonly comparisonTimeoutMs: () => number
   readonly truncated: TruncatedRecords
+  readonly random: Random
+  /** A broker that is alone keeps its epochs through a clean stop, and needs no ids for them. */
+  readonly isAlone: boolean
 }

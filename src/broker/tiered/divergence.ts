@@ -1,8 +1,10 @@
-import type { EpochStart } from '../log/checkpoints/leader-epochs.ts'
+import { type EpochIds, type IdentifiedEpoch, idsDiffer } from '../log/checkpoints/epoch-ids.ts'
 
 interface History {
   readonly logStartOffset: number
-  readonly epochs: readonly EpochStart[]
+  readonly epochs: readonly IdentifiedEpoch[]
+  /** A log has the ids of its epochs here, and a manifest in `epochs`. */
+  readonly epochIds?: EpochIds
 }
 
 /** Returns the leader epoch at `offset`, or -1 before the first known epoch. */
@@ -20,10 +22,13 @@ export function divergenceOf(one: History, other: History): number {
   if (first === undefined || second === undefined) return Infinity
   const starts = [one.logStartOffset, other.logStartOffset, first.startOffset, second.startOffset]
   const endOf = ({ epochs }: History, at: number) => epochs[at + 1]?.startOffset ?? Infinity
+  const idOf = ({ epochs, epochIds }: History, at: number) =>
+    epochs[at]!.id ?? epochIds?.of(epochs[at]!.epoch)
   let [at, otherAt] = [one.epochs.length - 1, other.epochs.length - 1]
   while (at >= 0 && otherAt >= 0) {
     const distance = one.epochs[at]!.epoch - other.epochs[otherAt]!.epoch
-    if (distance === 0) return Math.max(Math.min(endOf(one, at), endOf(other, otherAt)), ...starts)
+    const isShared = distance === 0 && !idsDiffer(idOf(one, at), idOf(other, otherAt))
+    if (isShared) return Math.max(Math.min(endOf(one, at), endOf(other, otherAt)), ...starts)
     if (distance > 0) at--
     else otherAt--
   }

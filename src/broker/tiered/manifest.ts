@@ -3,7 +3,7 @@
 import { isObject } from '../../base/json/json.ts'
 import { compareAndSwap, type ObjectStore } from '../../env/object-store.ts'
 import { crc32c } from '../../records/crc32c.ts'
-import type { EpochStart } from '../log/checkpoints/leader-epochs.ts'
+import type { IdentifiedEpoch } from '../log/checkpoints/epoch-ids.ts'
 import type { RemotePart } from '../log/remote-part.ts'
 import { manifestKey, OBJECT_ID, type PartitionPlace } from './object-keys.ts'
 import { UnreadableObject } from './owner.ts'
@@ -63,7 +63,7 @@ export interface Manifest extends PartitionPlace {
   /** All that was acknowledged before this time is below `endOffset`. -1 if unknown. */
   readonly completeMs: number
   /** All leader epochs that the writer knew, also those beyond `endOffset`. */
-  readonly epochs: readonly EpochStart[]
+  readonly epochs: readonly IdentifiedEpoch[]
   readonly aborts: readonly RestoreAbort[]
   /** The segments and pages, in order and without gaps. The first may begin below the log start. */
   readonly entries: readonly ManifestEntry[]
@@ -213,7 +213,7 @@ function isEntry(value: unknown): value is ManifestEntry {
   return hasNumbers(value, ENTRY_NUMBERS) && isText(value['id']) && OBJECT_ID.test(value['id'])
 }
 
-function isEpochStart(value: unknown): value is EpochStart {
+function isEpochStart(value: unknown): value is IdentifiedEpoch {
   return hasNumbers(value, ['epoch', 'startOffset'])
 }
 

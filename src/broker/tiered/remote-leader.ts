@@ -150,6 +150,10 @@ export class RemoteLeader {
       return this.#replace(found, await repair.rebuild(defect), -1)
     }
     if (manifest.leaderEpoch > this.leaderEpoch || manifest.isDeleted || remote.isTakenOver) {
+      // The epoch may be one of a history that the cluster has lost.
+      if (!manifest.isDeleted && !remote.isTakenOver) {
+        remote.partition.leaderState?.passEpoch(manifest.leaderEpoch)
+      }
       const reason = `${manifestKey(manifest)} was written in leader epoch ${manifest.leaderEpoch}, and this broker leads in ${this.leaderEpoch}`
       throw new ObjectStoreError('condition', reason)
     }
@@ -372,7 +376,7 @@ export class RemoteLeader {
       metadataOffset: bucket.metadata.current.offset,
       isDeleted: false,
       topic: this.#describeTopic(),
-      ...{ logStartOffset, endOffset, completeMs, epochs: [...log.epochs] },
+      ...{ logStartOffset, endOffset, completeMs, epochs: log.epochIds.from(0) },
       aborts: aborts.filter(({ lastOffset }) => lastOffset >= logStartOffset),
       entries,
     }

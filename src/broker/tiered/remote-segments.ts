@@ -22,6 +22,7 @@ export interface TieredPartition {
   readonly isComparing?: boolean
   readonly leaderEpoch: number
   readonly leaderEpochStartOffset: number
+  readonly leaderState?: { passEpoch(usedEpoch: number): void }
   readonly closed: boolean
   wakeReaders(): void
 }

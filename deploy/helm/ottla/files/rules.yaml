@@ -165,6 +165,17 @@ groups:
             {{ $labels.directory }} on {{ $labels.instance }} has records that the cluster has lost.
             Read its *.truncated_* folders with ottla logs dump, and then remove them.
 
+      - alert: OttlaRecordsUnconfirmed
+        expr: |
+          ottla_log_directory_unconfirmed_logs{job="ottla"} > 0
+            or on (instance, directory) ottla:kept_alerts{job="ottla", alertname="OttlaRecordsUnconfirmed"}
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.directory }} on {{ $labels.instance }} has *.unconfirmed_* folders from a crash.
+            Remove them, unless a disk was restored or has dropped writes.
+
       # A rolling change of a setting is usually over within this time.
       - alert: OttlaSettingsDiffer
         expr: |

@@ -124,6 +124,7 @@ function refusal(target: PartitionFetch): PartitionFetched {
     logStartOffset: -1,
     cleanedOffset: -1,
     divergingEpoch: undefined,
+    epochIds: undefined,
     currentLeader: undefined,
     preferredReadReplica: HERE,
     abortedTransactions: null,

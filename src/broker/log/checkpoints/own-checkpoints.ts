@@ -10,10 +10,15 @@ import type { LogBounds } from './log-summary.ts'
 /** File in the log's folder with the recovery point and the log start offset. */
 export const OWN_CHECKPOINT = 'own-offsets-checkpoint'
 
-/** Formats the two offsets, and an entry with their checksum, which earlier releases ignore. */
-export function formatOwnCheckpoint({ logStartOffset, recoveryPoint }: LogBounds): Buffer {
-  const line = `${logStartOffset} ${recoveryPoint}`
-  return formatCheckpoint([line, `${checksumOf(line)} 0`])
+/**
+ * Formats the two offsets, an entry with their checksum, and one with the committed offset and its
+ * checksum. A release ignores the entries that it does not know.
+ */
+export function formatOwnCheckpoint(bounds: LogBounds, committedOffset = 0): Buffer {
+  const line = `${bounds.logStartOffset} ${bounds.recoveryPoint}`
+  const committed = `${committedOffset} ${checksumOf(String(committedOffset))}`
+  const entries = [line, `${checksumOf(line)} 0`]
+  return formatCheckpoint(committedOffset > 0 ? [...entries, committed] : entries)
 }
 
 /** Parses the two offsets. Returns undefined if the file is missing or damaged. */
@@ -37,6 +42,8 @@ const BYTES_BETWEEN_NOTES = 256 * 1024
  * write, which is above the recovery point.
  */
 export class OwnCheckpoints implements LogHome {
+  /** The offset below which the owner knows the log to be committed. Checkpoints take it along. */
+  committedOffset = 0
   readonly #env: LogEnv
   readonly #directory: string
   readonly #path: string
@@ -59,7 +66,10 @@ export class OwnCheckpoints implements LogHome {
 
   /** Reads the checkpoint. `wasClean` means that the folder is as the closed log left it. */
   read(wasClean = false): LogHints {
-    const bounds = parseOwnCheckpoint(this.#env.disk.readWhole(this.#path))
+    const content = this.#env.disk.readWhole(this.#path)
+    const bounds = parseOwnCheckpoint(content)
+    const [committed = 0, checksum] = parsePairs(content)?.[2] ?? []
+    this.committedOffset = checksum === checksumOf(String(committed)) ? committed : 0
     const { logStartOffset = 0, recoveryPoint = 0 } = bounds ?? {}
     this.#recoveryPoint = recoveryPoint
     this.#logStartOffset = logStartOffset
@@ -115,7 +125,8 @@ export class OwnCheckpoints implements LogHome {
   #write(): Promise<void> {
     return this.#turns.run(() => {
       const bounds = { logStartOffset: this.#logStartOffset, recoveryPoint: this.#recoveryPoint }
-      return this.#env.disk.replaceWhole(this.#path, formatOwnCheckpoint(bounds))
+      const committed = Math.min(this.committedOffset, this.#recoveryPoint)
+      return this.#env.disk.replaceWhole(this.#path, formatOwnCheckpoint(bounds, committed))
     })
   }
 }

@@ -9,13 +9,21 @@ import { fileName, strayFolderName } from '../segments/file-names.ts'
 const READ_BYTES = 1024 * 1024
 /** A copy goes on in another file at this size, as a log does. */
 const SEGMENT_BYTES = 1024 * READ_BYTES
-const FOLDER = /\.truncated_[0-9a-f]+-stray$/
+const FOLDER = /\.(truncated|unconfirmed)_[0-9a-f]+-stray$/
+
+/**
+ * The name that the folder of a copy gets. The cluster has lost `truncated` records, while
+ * `unconfirmed` ones may only have been on their way in a crash.
+ */
+export type CopyKind = 'truncated' | 'unconfirmed'
 
 /**
  * The copies of records that may have been acknowledged, and that logs of this node had to truncate.
  * Each is a folder with segments beside its log. Only the operator removes it.
  */
 export class TruncatedRecords {
+  /** The copy that all logs of this start owe, if the disks have another history or are old. */
+  owedCopy: CopyKind | undefined
   readonly #disk: Disk
   readonly #paths = new Set<string>()
 
@@ -29,9 +37,9 @@ export class TruncatedRecords {
   }
 
   /** Returns the number of copies in a log directory. It asks the disk only if there were any. */
-  countIn(directory: string): number {
-    return [...this.#paths].filter((path) => dirname(path) === directory && this.#exists(path))
-      .length
+  countIn(directory: string, kind: CopyKind): number {
+    const paths = [...this.#paths].filter((path) => FOLDER.exec(path)?.[1] === kind)
+    return paths.filter((path) => dirname(path) === directory && this.#exists(path)).length
   }
 
   #exists(path: string): boolean {
@@ -48,14 +56,14 @@ export class TruncatedRecords {
    * undefined if there are none. Rejects with the errors of the log and the disk. Another attempt
    * writes the same bytes to the same place.
    */
-  async setAside(log: Log, offset: number): Promise<string | undefined> {
+  async setAside(log: Log, offset: number, kind: CopyKind): Promise<string | undefined> {
     const disk = this.#disk
     const directory = dirname(log.directory)
     let folder: string | undefined
     let [name, position] = ['', SEGMENT_BYTES]
     await log.written()
     for await (const bytes of intactBatches(log, offset)) {
-      const unique = `truncated_${crcOf(bytes, 0).toString(16)}`
+      const unique = `${kind}_${crcOf(bytes, 0).toString(16)}`
       folder ??= `${directory}/${strayFolderName(basename(log.directory), unique)}`
       if (position >= SEGMENT_BYTES)
         [name, position] = [fileName(baseOffsetOf(bytes, 0), '.log'), 0]

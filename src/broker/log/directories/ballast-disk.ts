@@ -6,8 +6,8 @@ import type { Ballast } from './ballast.ts'
 
 /** The first release for a write is one block. Each further one is twice the one before. */
 const BLOCK_BYTES = 4 * 1024
-/** The files of a partition that are written piecewise, and that syncs and truncations wait for. */
-const SMALL_FILE = /\.(index|timeindex|txnindex|metadata)$/
+/** The small files that are written piecewise, and that syncs and truncations wait for. */
+const SMALL_FILE = /(\.(index|timeindex|txnindex|metadata)|leader-epoch-ids)$/
 /** Files that are too many or too large to get all of the ballast. Most deletions need none. */
 const INESSENTIAL_FILE = /(index|leader-epoch-checkpoint|\.checkpoint)$/
 

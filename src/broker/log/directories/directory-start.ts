@@ -46,6 +46,7 @@ export async function beginStart(
   const wal = directory.createWal(context, config.get('ottla.log.wal.max.bytes'))
   const settings = { flushPolicy: config.get('ottla.flush.policy'), hasWal: wal.isEnabled }
   directory.lastRun = new LastRun(disk, path, new Checkpoints(disk, path), settings)
+  directory.epochIds.read()
   const { checkpoints, markers, plan, logged } = directory.lastRun
   for (const file of checkpoints.damagedFiles) {
     logger.warn({ directory: path, file }, 'a damaged checkpoint is ignored')

@@ -34,6 +34,7 @@ export async function stopDirectory(
     defersSyncs ? (directory.checkpoints.recoveryPoints.get(folder) ?? 0) : undefined
   await Promise.all(logs.map(([folder, log]) => log.close(checkpointed(folder)).then(onClosed)))
   await wal?.close()
+  await directory.epochIds.idle()
   await directory.ballast.close()
   try {
     if (directory.offline === undefined) await recordStop(disk, directory, logs, brokerEpoch)

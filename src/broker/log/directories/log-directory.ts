@@ -6,6 +6,7 @@ import { endOfTurn } from '../../../env/pause.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { CheckpointWriter } from '../checkpoints/checkpoint-writer.ts'
 import type { Checkpoints } from '../checkpoints/checkpoints.ts'
+import { EpochIdFile } from '../checkpoints/epoch-id-file.ts'
 import { OWN_CHECKPOINT } from '../checkpoints/own-checkpoints.ts'
 import { isRetriable } from '../disk-errors.ts'
 import type { Log } from '../log.ts'
@@ -49,6 +50,7 @@ export class LogDirectory implements LogHome {
   /** The logs that `DiskWatch` has to look at. It removes those that do not wait for the disk. */
   readonly activeLogs = new Set<Log>()
   readonly folders: LogFolders
+  readonly epochIds: EpochIdFile
   wal: WriteAheadLog | undefined
   offline: DiskError | undefined = undefined
   /** True while `DiskWatch` finds that the disk does not respond. */
@@ -85,6 +87,7 @@ export class LogDirectory implements LogHome {
     this.#env = env
     this.path = path
     this.folders = new LogFolders(env, path)
+    this.epochIds = new EpochIdFile(env.disk, path)
     this.remover = new FolderRemover(env.clock, (name) => this.#removeFolder(name))
     this.ballast = ballast
     this.space = new FreeSpace(env, config, path, (error) => {
@@ -332,6 +335,7 @@ export class LogDirectory implements LogHome {
     if (this.offline !== undefined) return
     try {
       this.folders.renameAway(folder, target)
+      this.epochIds.set(keyOfPartition(log.topicId ?? '', log.partition))
       onRenamed?.()
       this.#notingRemovals ??= this.#removals.run(() => this.#noteRemovals())
       await this.#notingRemovals

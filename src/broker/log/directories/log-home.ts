@@ -1,4 +1,5 @@
 import type { DiskError } from '../../../env/env.ts'
+import type { EpochIdFile } from '../checkpoints/epoch-id-file.ts'
 import type { WriteAheadLog } from '../wal/write-ahead-log.ts'
 import type { FreeSpace } from './free-space.ts'
 
@@ -16,6 +17,8 @@ export interface CheckpointedLog {
 export interface LogHome {
   /** The write-ahead log. A standalone log has none, as no other log shares its syncs. */
   readonly wal?: WriteAheadLog | undefined
+  /** The ids of leader epochs. The metadata log has them in its records instead. */
+  readonly epochIds?: EpochIdFile
   /** A log adds itself here when it gets an owner, appends, writes or syncs. */
   readonly activeLogs?: { add(log: CheckpointedLog): void }
   /** The free space of the directory. A standalone log keeps no reserve. */

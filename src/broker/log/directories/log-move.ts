@@ -1,5 +1,6 @@
 import { KafkaError } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
+import { keyOfPartition } from '../../../base/partition-key.ts'
 import { pause } from '../../../env/pause.ts'
 import { baseOffsetOf, sizeOf } from '../../../records/batch.ts'
 import { OwnCheckpoints } from '../checkpoints/own-checkpoints.ts'
@@ -262,6 +263,9 @@ export class LogMove {
     const { topic, partition, owner } = source
     const folder = folderName(topic, partition)
     await to.forgetEarlier(topic, partition, source.topicId)
+    const key = keyOfPartition(source.topicId ?? '', partition)
+    to.epochIds.set(key, from.epochIds.get(key))
+    await to.epochIds.store(key)
     this.#throwIfStopped()
     await to.renameFolder(futureFolder, folder)
     let log: Log

@@ -22,7 +22,7 @@ export interface WrittenBatches {
 }
 
 export interface AppenderHost extends SegmentWriter {
-  /** Resolves once the folder has its topic id, and may get a segment; undefined if it has. */
+  /** Resolves once the ids of the topic and its epochs are durable; undefined if they are. */
   prepareFolder(): Promise<void> | undefined
   /** Returns the file of a segment, open for writing. Creates it if necessary. */
   fileOf(segment: Segment): DiskFile

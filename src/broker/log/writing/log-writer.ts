@@ -3,6 +3,7 @@ import { assert } from '../../../base/assert.ts'
 import type { TopicConfig } from '../../../config/topic-config.ts'
 import { DiskError, type DiskFile, type Timer } from '../../../env/env.ts'
 import { lastOffsetOf } from '../../../records/batch.ts'
+import { allDone } from '../all-done.ts'
 import { isDueToRoll } from '../deletion/retention.ts'
 import { isRetriable, RETRY_MS, storageError } from '../disk-errors.ts'
 import type { LogContext } from '../log-context.ts'
@@ -24,6 +25,8 @@ export interface WriterHost {
   readonly isAbandoned: () => boolean
   /** False while a failed write should wait even if there is space. */
   readonly mayRetry: () => boolean
+  /** Makes the ids of the leader epochs durable. Returns undefined if they are. */
+  readonly storeEpochIds: () => Promise<void> | undefined
   /** Encodes the producer state as of the last accepted batch. */
   readonly snapshot: () => Buffer
   /** Called when the recovery point has advanced. */
@@ -90,7 +93,11 @@ export class LogWriter {
     this.writtenOffset = endOffset
     this.endOffset = endOffset
     this.#appender = new Appender(context, {
-      prepareFolder: () => files.folder.prepare(host.isOpen() ? this.wal : undefined),
+      prepareFolder: () => {
+        const folder = files.folder.prepare(host.isOpen() ? this.wal : undefined)
+        const ids = host.storeEpochIds()
+        return ids === undefined ? folder : allDone([folder, ids])
+      },
       fileOf: (segment) => this.#fileOf(segment),
       written: (batches) => this.#written(batches),
       writesDone: () => this.#writesDone(),

@@ -3,6 +3,7 @@ import { bigBuffers } from '../../../base/big-buffers.ts'
 import { type Clock, DiskError } from '../../../env/env.ts'
 import { othersTurn } from '../../../env/pause.ts'
 import { BULK_SHARE } from '../../../env/scheduler.ts'
+import type { EpochId } from '../../log/checkpoints/epoch-ids.ts'
 import { storageError } from '../../log/disk-errors.ts'
 import type { AbortedTransaction, SendableSlice } from '../../log/log.ts'
 import { isRemote } from '../../tiered/reading/whole-log.ts'
@@ -30,6 +31,8 @@ export interface PartitionFetched {
   /** The offset below which all replicas have compacted their logs; -1 for consumers. */
   readonly cleanedOffset: number
   readonly divergingEpoch: EpochEndOffset | undefined
+  /** The ids of the epochs that a follower is about to append, or to truncate. */
+  epochIds: readonly EpochId[] | undefined
   currentLeader: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
   /** Broker nearer to the consumer, from which it should read instead, or `HERE`. */
   readonly preferredReadReplica: number
@@ -228,6 +231,7 @@ export class FetchResponseBuilder {
     target.readyBytes = slice.sizeBytes
     const response = this.#partitionResponse(target, partition, undefined)
     response.records = slice.chunks
+    response.epochIds = this.#epochIdsFor(target, partition)
     this.#fetched.push(response)
     if (!this.options.readCommitted) return undefined
     const aborted =
@@ -330,7 +334,16 @@ export class FetchResponseBuilder {
 
   addDivergingEpoch(target: PartitionFetch, partition: Partition, end: EpochEndOffset): void {
     this.#urgent = true
-    this.#fetched.push(this.#partitionResponse(target, partition, end))
+    const epochIds = this.#epochIdsFor(target, partition)
+    this.#fetched.push({ ...this.#partitionResponse(target, partition, end), epochIds })
+  }
+
+  /** A follower that knows the id of the leader's epoch needs none, and one that names none all. */
+  #epochIdsFor(target: PartitionFetch, { log, leaderEpoch }: Partition): EpochId[] | undefined {
+    const { lastFetchedEpoch, lastFetchedEpochId: id } = target
+    if (this.options.follower === undefined) return undefined
+    if (lastFetchedEpoch === leaderEpoch && id === log.epochIds.of(leaderEpoch)) return undefined
+    return log.epochIds.from(id === 0 ? 0 : lastFetchedEpoch)
   }
 
   /** Sends the consumer to a nearer broker. */
@@ -374,6 +387,7 @@ export class FetchResponseBuilder {
       logStartOffset: partition?.log.logStartOffset ?? -1,
       cleanedOffset: this.#cleanedOffsetOf(partition),
       divergingEpoch,
+      epochIds: undefined,
       currentLeader: undefined,
       preferredReadReplica: HERE,
       abortedTransactions: this.options.readCommitted ? NONE_ABORTED : null,

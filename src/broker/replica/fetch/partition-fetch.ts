@@ -1,5 +1,5 @@
-import type { EpochStart } from '../../log/checkpoints/leader-epochs.ts'
-import { MAX_RECENT_EPOCHS } from '../leader/log-comparison.ts'
+import type { IdentifiedEpoch } from '../../log/checkpoints/epoch-ids.ts'
+import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
 import type { Partition } from '../partition.ts'
 import type { FollowerIdentity } from '../replication.ts'
 import type { ParkedFetch, WaitingFetch } from './waiting-fetches.ts'
@@ -16,6 +16,8 @@ export interface FetchPosition {
   /** The offset below which the follower has synced its log, or -1 if that is `fetchOffset`. */
   readonly durableOffset: number
   readonly lastFetchedEpoch: number
+  /** The id of that epoch, if a follower knows it. */
+  readonly lastFetchedEpochId?: number
   /** Start of the follower's log; -1 for consumers. */
   readonly logStartOffset: number
   /** The follower's high watermark (KIP-1166), or the largest value if the request has none. */
@@ -23,11 +25,11 @@ export interface FetchPosition {
   /** The offset below which the follower has compacted its log; -1 for consumers. */
   readonly cleanedOffset: number
   /** The follower's last epochs; see `FetchedLog`. */
-  readonly recentEpochs?: readonly EpochStart[]
+  readonly recentEpochs?: readonly IdentifiedEpoch[]
   readonly partitionMaxBytes: number
 }
 
-const NO_EPOCHS: readonly EpochStart[] = []
+const NO_EPOCHS: readonly IdentifiedEpoch[] = []
 
 /**
  * One partition as requested by one client or follower. It lives as long as its request or, in a
@@ -47,6 +49,7 @@ export class PartitionFetch implements WaitingFetch {
   maxBytes = 0
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
+  lastFetchedEpochId = 0
   logStartOffset = -1
   cleanedOffset = -1
   highWatermark = -1
@@ -112,6 +115,7 @@ export class PartitionFetch implements WaitingFetch {
     if (position.currentLeaderEpoch !== this.currentLeaderEpoch) this.sentCleanedOffset = -1
     this.currentLeaderEpoch = position.currentLeaderEpoch
     this.lastFetchedEpoch = position.lastFetchedEpoch
+    this.lastFetchedEpochId = position.lastFetchedEpochId ?? 0
     this.logStartOffset = position.logStartOffset
     this.cleanedOffset = position.cleanedOffset
     this.highWatermark = position.highWatermark > fetchOffset ? 0 : position.highWatermark

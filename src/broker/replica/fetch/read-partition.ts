@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol'
 import { bigBuffers } from '../../../base/big-buffers.ts'
 import { pushAll } from '../../../base/push-all.ts'
 import { sizeOf } from '../../../records/batch.ts'
+import { idsDiffer } from '../../log/checkpoints/epoch-ids.ts'
 import type { LogSlice } from '../../log/log.ts'
 import { isRemote } from '../../tiered/reading/whole-log.ts'
 import type { FollowerState } from '../leader/follower-state.ts'
@@ -129,8 +130,8 @@ function diverges(
   target: PartitionFetch,
   partition: Partition,
 ): boolean {
-  if (target.lastFetchedEpoch < 0) return false
-  const { epoch, endOffset } = partition.log.endOffsetForEpoch(target.lastFetchedEpoch)
+  if (target.lastFetchedEpoch < 0 && !hasSkippedRecords(fetch, target, partition)) return false
+  const { epoch, endOffset } = partition.log.endOffsetForEpoch(lastSharedEpoch(target, partition))
   if (epoch === -1 || target.fetchOffset < partition.log.logStartOffset) {
     reportOutOfRange(fetch, target, partition)
     return true
@@ -138,6 +139,23 @@ function diverges(
   if (epoch === target.lastFetchedEpoch && endOffset >= target.fetchOffset) return false
   fetch.addDivergingEpoch(target, partition, { epoch, endOffset })
   return true
+}
+
+/** Returns the highest epoch that the sender's log can have in common with this one. */
+function lastSharedEpoch(target: PartitionFetch, { log, leaderEpoch }: Partition): number {
+  const { lastFetchedEpoch: epoch, lastFetchedEpochId: id } = target
+  if (id !== 0 && epoch > leaderEpoch) return leaderEpoch - 1
+  return idsDiffer(id, log.epochIds.of(epoch)) ? epoch - 1 : epoch
+}
+
+/** Reports whether an empty follower may have got its log start in another history. */
+function hasSkippedRecords(
+  { options: { follower } }: FetchResponseBuilder,
+  { fetchOffset, logStartOffset }: PartitionFetch,
+  { log, leaderState }: Partition,
+): boolean {
+  const startsLater = fetchOffset === logStartOffset && logStartOffset > log.logStartOffset
+  return follower !== undefined && startsLater && leaderState.isUncompared(follower)
 }
 
 /**

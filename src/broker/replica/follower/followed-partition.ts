@@ -1,6 +1,6 @@
 import type { FetchRequestPartitionDraft } from '#protocol'
-import type { EpochStart } from '../../log/checkpoints/leader-epochs.ts'
-import { MAX_RECENT_EPOCHS } from '../leader/log-comparison.ts'
+import { type EpochId, type IdentifiedEpoch, idsDiffer } from '../../log/checkpoints/epoch-ids.ts'
+import { MAX_RECENT_EPOCHS } from '../leader/log-relation.ts'
 import type { Partition } from '../partition.ts'
 
 const FIRST_RETRY_MS = 20
@@ -39,6 +39,7 @@ export class FollowedPartition {
   #lackedRoom = false
   /** The monotonic times of the appends that are not durable yet, oldest first. */
   readonly #unsyncedMs: number[] = []
+  #hasAdoptedIds = false
 
   constructor(partition: Partition) {
     this.partition = partition
@@ -177,7 +178,7 @@ export class FollowedPartition {
    * being durable here by the flush policy.
    */
   tell(maxBytes: number): FetchRequestPartitionDraft {
-    const { index, highWatermark } = this.partition
+    const { index, highWatermark, log } = this.partition
     const told = this.#position()
     this.told = told
     this.#lackedRoom = this.lacksRoom
@@ -187,16 +188,34 @@ export class FollowedPartition {
       // The first batch of a response is sent whatever its size.
       partitionMaxBytes: this.#lackedRoom ? 1 : maxBytes,
       highWatermark,
+      lastFetchedEpochId: log.epochIds.of(told.lastFetchedEpoch),
       recentEpochs: this.#recentEpochs(),
       ...told,
     }
   }
 
-  /** Returns the epochs from the last committed record on, until the leader accepts this log. */
-  #recentEpochs(): readonly EpochStart[] {
+  /** Returns the epochs that a comparison needs, until the leader accepts this log. */
+  #recentEpochs(): readonly IdentifiedEpoch[] {
     if (this.#leaderHighWatermark < Number.POSITIVE_INFINITY) return []
-    const { log, highWatermark } = this.partition
-    const first = log.epochAt(highWatermark - 1)
-    return log.epochs.slice(-MAX_RECENT_EPOCHS).filter(({ epoch }) => epoch >= first)
+    const { log, highWatermark, isUncompared } = this.partition
+    const first = isUncompared ? 0 : log.epochAt(highWatermark - 1)
+    return log.epochIds.from(first).slice(-MAX_RECENT_EPOCHS)
+  }
+
+  /** Takes the ids that come with records. A leader that sends none must not inherit stale ones. */
+  adoptIds(epochIds: readonly EpochId[]): void {
+    const { log } = this.partition
+    if (epochIds.length > 0 || !this.#hasAdoptedIds) log.epochIds.adopt(epochIds, log.logEndOffset)
+    this.#hasAdoptedIds = true
+  }
+
+  /** Called with the ids in an answer that makes the log truncate. */
+  diverged(epochIds: readonly EpochId[]): void {
+    const { log, truncation } = this.partition
+    const { latestEpoch } = log
+    const theirs = epochIds.find(({ epoch }) => epoch === latestEpoch)?.id
+    const isOther =
+      latestEpoch > this.leaderEpoch || idsDiffer(theirs, log.epochIds.of(latestEpoch))
+    if (isOther) truncation.owedCopy = 'truncated'
   }
 }

@@ -336,6 +336,7 @@ export class FollowerFetcher {
       return undefined
     }
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && fetched.logStartOffset >= 0) {
+      followed.diverged(fetched.epochIds)
       return this.#change(followed, () =>
         startOver(this.#options, followed, fetched.logStartOffset),
       )
@@ -350,6 +351,7 @@ export class FollowerFetcher {
       return undefined
     }
     if (divergingEpoch.epoch >= 0) {
+      followed.diverged(fetched.epochIds)
       return this.#change(followed, () => truncateToLeader(this.#options, followed, divergingEpoch))
     }
     const { logEndOffset } = followed.partition.log
@@ -377,6 +379,7 @@ export class FollowerFetcher {
     const { partition } = followed
     const { records } = fetched
     this.#options.throttle.copied(partition, records)
+    if (records?.[0]?.length) followed.adoptIds(fetched.epochIds)
     // Batches that exceed this budget for decompression are left, and fetched again.
     const workEnd = codecWork() + CODEC_WORK_PER_TURN
     for (const chunk of records ?? []) {

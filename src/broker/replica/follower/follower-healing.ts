@@ -136,9 +136,10 @@ export class FollowerHealing {
   /** Fetches outside the session. It names no log start, which keeps this replica out of the ISR. */
   async #fetch(followed: FollowedPartition, fetchOffset: number, lastFetchedEpoch = -1) {
     const { config, connect, leaderId, brokerId, brokerEpoch } = this.#options
-    const { topicId, index: partition } = followed.partition
+    const { topicId, index: partition, log } = followed.partition
     const maxBytes = config.get('replica.fetch.max.bytes')
-    const position = { fetchOffset, lastFetchedEpoch, logStartOffset: -1, cleanedOffset: -1 }
+    const last = { lastFetchedEpoch, lastFetchedEpochId: log.epochIds.of(lastFetchedEpoch) }
+    const position = { fetchOffset, ...last, logStartOffset: -1, cleanedOffset: -1 }
     const currentLeaderEpoch = followed.leaderEpoch
     const partitions = [{ partition, currentLeaderEpoch, partitionMaxBytes: maxBytes, ...position }]
     const replicaState = { replicaId: brokerId, replicaEpoch: brokerEpoch() }

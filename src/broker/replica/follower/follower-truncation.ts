@@ -31,6 +31,11 @@ export async function truncateToLeader(
   const { logger, events, leaderId } = options
   logger.debug({ ...fields, logEndOffset: log.logEndOffset }, 'log truncated')
   events.add('info', partition, { leaderId }, 'logs truncated to match their leader')
+  // A leader that has copied a compacted log does not know the epochs of which no record was left.
+  const { highWatermark, config } = partition
+  const isCompactedAway =
+    config['cleanup.policy'].includes('compact') && diverging.endOffset >= highWatermark
+  if (isCompactedAway && offset < highWatermark) partition.lowerHighWatermark(offset)
   if (offset < log.logStartOffset) await partition.truncation.restartAt(offset)
   else await partition.truncation.truncateTo(offset)
 }

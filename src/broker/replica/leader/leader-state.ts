@@ -3,16 +3,20 @@ import type { TopicConfig } from '../../../config/topic-config.ts'
 import { DiskError } from '../../../env/env.ts'
 import { within } from '../../../env/pause.ts'
 import type { PartitionImage } from '../../metadata/image.ts'
+import type { PartitionTruncation } from '../partition-truncation.ts'
 import { PendingAppends } from '../produce/pending-appends.ts'
 import type { FollowerIdentity, Replication } from '../replication.ts'
 import type { FollowerOffsets, FollowerState } from './follower-state.ts'
-import { type Completeness, type FetchedLog, LogComparison } from './log-comparison.ts'
+import { LogComparison } from './log-comparison.ts'
+import type { FetchedLog } from './log-relation.ts'
 import type { LeaderPartition } from './remote-replicas.ts'
 import { RemoteReplicas } from './remote-replicas.ts'
+import { askForUnusedEpoch } from './used-epoch.ts'
 
 interface LedPartition extends LeaderPartition {
   readonly config: TopicConfig
   readonly isLeader: boolean
+  readonly truncation: Pick<PartitionTruncation, 'owedCopy'>
   requireLeader(): void
   followHighWatermark(offset: number): void
 }
@@ -30,11 +34,13 @@ export class LeaderState {
    * On a follower, the offset below which all replicas are compacted, as the leader last sent it.
    */
   toldCleanedOffset = -1
-  /** What this replica knows of its log, in any role. */
-  completeness: Completeness = 'complete'
+  /** True, in any role, if this process has had the log in the ISR, and nothing was missed since. */
+  isComplete = true
   /** Exists on a leader whose followers may have acknowledged records that it lacks. */
   #comparison: LogComparison | undefined
   #isTrimming = false
+  /** The partition's metadata, while this replica leads. */
+  #image: PartitionImage | undefined
   readonly awaitingDeletion = new PendingAppends()
   readonly #replication: Replication
   readonly #partition: LedPartition
@@ -47,26 +53,23 @@ export class LeaderState {
   /** Called at the start of a leader epoch. */
   begin(image: PartitionImage): void {
     this.end()
+    this.#image = image
     this.#replicas = countedReplicas(image)
     this.#inSyncReplicas = image.inSyncReplicas.length
     this.remote =
       image.replicas.length === 1
         ? undefined
         : new RemoteReplicas(this.#replication, this.#partition, image)
-    if (this.remote === undefined || image.inSyncReplicas.length > 1) this.completeness = 'complete'
-    else if (image.recovering) this.completeness = 'unknown'
-    if (this.completeness === 'complete' && image.uncomparedReplicas.length === 0) return
-    this.#comparison = new LogComparison(
-      this.#replication,
-      this.#partition,
-      image,
-      this.completeness,
-    )
+    if (this.remote === undefined || image.inSyncReplicas.length > 1) this.isComplete = true
+    else if (image.recovering) this.isComplete = false
+    if (this.isComplete && image.uncomparedReplicas.length === 0) return
+    this.#comparison = new LogComparison(this.#replication, this.#partition, image, this.isComplete)
     this.compare()
   }
 
   /** Called when this replica no longer leads in its epoch. */
   end(): void {
+    this.#image = undefined
     this.remote = undefined
     this.#comparison?.end()
     this.#comparison = undefined
@@ -75,12 +78,13 @@ export class LeaderState {
   /** Called for new metadata in which this replica does not lead. */
   follows({ inSyncReplicas, elr }: PartitionImage): void {
     const { brokerId } = this.#replication
-    if (inSyncReplicas.includes(brokerId)) this.completeness = 'complete'
-    else if (!elr.includes(brokerId)) this.completeness = 'unknown'
+    if (inSyncReplicas.includes(brokerId)) this.isComplete = true
+    else if (!elr.includes(brokerId)) this.isComplete = false
   }
 
   /** Called for new metadata of the same epoch. */
   update(image: PartitionImage): void {
+    this.#image = image
     this.#replicas = countedReplicas(image)
     if (this.remote === undefined || image.replicas.length === 1) this.begin(image)
     else this.remote.update(image)
@@ -161,6 +165,19 @@ export class LeaderState {
     return isHeld
   }
 
+  /** Asks for an epoch above one that the bucket has. A leader that was replaced gets none. */
+  passEpoch(usedEpoch: number): void {
+    const image = this.#image
+    if (image === undefined || this.#replication.isAlone) return
+    const isWanted = () => this.#image === image
+    askForUnusedEpoch(this.#replication, this.#partition, image, { usedEpoch, isWanted })
+  }
+
+  /** Reports whether the partition has gone on without comparing this follower's log. */
+  isUncompared({ brokerId }: FollowerIdentity): boolean {
+    return this.#image?.uncomparedReplicas.includes(brokerId) ?? false
+  }
+
   /** Takes the next step of the comparison, if one is pending. */
   compare(): void {
     const [comparison, remote] = [this.#comparison, this.remote]
@@ -169,7 +186,7 @@ export class LeaderState {
     const serve = () => {
       if (comparison !== this.#comparison) return
       comparison.end()
-      this.completeness = 'complete'
+      this.isComplete = true
       this.#partition.inSyncChanged()
     }
     const step = comparison.next()
@@ -177,6 +194,7 @@ export class LeaderState {
     else if (step.type === 'record') remote.recordUncompared(step.uncompared, serve)
     else if (step.type === 'trim') void this.#trim(step.logStartOffset)
     else if (step.type === 'hand over') {
+      this.#partition.truncation.owedCopy ??= 'unconfirmed'
       const follower = remote.find(step.brokerId)
       const epoch = this.#replication.eligibleEpoch(step.brokerId, true) ?? -1
       if (follower === undefined || epoch > follower.brokerEpoch) comparison.forget(step.brokerId)

@@ -271,7 +271,7 @@ export class RemoteReplicas {
   recordUncompared(uncompared: readonly number[], onIgnored: () => void): void {
     if (!this.#mayPropose) return
     this.#replication.events.add(
-      'warn',
+      'info',
       this.#partition,
       { brokerIds: uncompared },
       'this leader goes on without having compared its logs with all replicas',

@@ -1,6 +1,7 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { Checkpoints, HIGH_WATERMARKS } from '../../../../src/broker/log/checkpoints/checkpoints.ts'
 import { RETRY_MS } from '../../../../src/broker/log/disk-errors.ts'
+import { markCacheUntrusted } from '../../../../src/broker/log/recovery/markers.ts'
 import { SimulatedDisk } from '../../../sim/disk.ts'
 import { append, TOPIC_ID } from './harness.ts'
 import { Machine, SEGMENT, SYNC_MS, written } from './timed-machine.ts'
@@ -102,4 +103,24 @@ it('a checkpoint whose sync has failed is written again, by this process or the 
   await store(next, 3)
   disk.cutPower('lost')
   expect(stored()).toBe(3)
+})
+
+it('the marker of a clean stop does not return with a power cut after the next start', async () => {
+  const machine = await written(1)
+  await machine.stop()
+  expect(machine.disk.files()).toContain('/data/.kafka_cleanshutdown')
+  await machine.start()
+  machine.disk.cutPower('lost')
+  expect(machine.disk.files()).not.toContain('/data/.kafka_cleanshutdown')
+})
+
+it('a start after a failed sync stores the checkpoints again, although they look right', async () => {
+  const machine = await written(1)
+  await machine.stop()
+  markCacheUntrusted(machine.disk, '/data')
+  const replaced = vi.spyOn(machine.disk, 'replaceWhole')
+  await machine.start()
+  expect(replaced.mock.calls.map(([path]) => path)).toContain(
+    '/data/recovery-point-offset-checkpoint',
+  )
 })

@@ -1,0 +1,83 @@
+import type { Random } from '../../../env/env.ts'
+import type { EpochIdFile } from './epoch-id-file.ts'
+import type { EpochStart, LeaderEpochs } from './leader-epochs.ts'
+
+/** A leader epoch, with the random id that its leader drew; see `docs/internals/histories.md`. */
+export interface EpochId {
+  readonly epoch: number
+  /** Missing or 0 if it is unknown. */
+  readonly id?: number | undefined
+}
+
+export type IdentifiedEpoch = EpochStart & EpochId
+
+const ID_BYTES = 6
+
+export function newEpochId(random: Random): number {
+  return random.bytes(ID_BYTES).readUIntBE(0, ID_BYTES) || 1
+}
+
+/** Reports whether two ids of one epoch show that it was led twice. */
+export function idsDiffer(one: number | undefined, other: number | undefined): boolean {
+  return Boolean(one && other) && one !== other
+}
+
+export function isSameEpoch(one: EpochId | undefined, other: EpochId | undefined): boolean {
+  return one !== undefined && one.epoch === other?.epoch && !idsDiffer(one.id, other.id)
+}
+
+/** Returns the epoch of the record before `offset`, if the list goes back that far. */
+export function epochBefore(
+  epochs: readonly IdentifiedEpoch[],
+  offset: number,
+): IdentifiedEpoch | undefined {
+  return epochs.findLast(({ startOffset }) => startOffset < offset)
+}
+
+/** The ids of one partition's leader epochs. A log without a `file` keeps none. */
+export class EpochIds {
+  readonly #epochs: LeaderEpochs
+  readonly #file: EpochIdFile | undefined
+  #key = ''
+
+  constructor(epochs: LeaderEpochs, file: EpochIdFile | undefined) {
+    this.#epochs = epochs
+    this.#file = file
+  }
+
+  /** Called once the log has a topic id, with the partition's key in the file. */
+  open(key: string): void {
+    this.#key = key
+  }
+
+  /** Returns the id of an epoch, or 0 if it is unknown. */
+  of(epoch: number): number {
+    return this.#file?.get(this.#key)?.get(epoch) ?? 0
+  }
+
+  /** Returns the epochs of the log from `firstEpoch` on, with the ids that are known. */
+  from(firstEpoch: number): IdentifiedEpoch[] {
+    const { entries } = this.#epochs
+    const later = entries.slice(entries.findLastIndex(({ epoch }) => epoch < firstEpoch) + 1)
+    return later.map((start) => {
+      const id = this.of(start.epoch)
+      return id === 0 ? start : { ...start, id }
+    })
+  }
+
+  /**
+   * Takes the ids of the epochs that are about to be appended, and those that were unknown. Of the
+   * other ids, only those stay whose epochs have records below `endOffset`.
+   */
+  adopt(given: readonly EpochId[], endOffset: number): void {
+    const own = this.from(0).filter(({ startOffset }) => startOffset < endOffset)
+    const ids = new Map<number, number>()
+    for (const { epoch, id } of [...given, ...own]) if (id) ids.set(epoch, id)
+    this.#file?.set(this.#key, ids)
+  }
+
+  /** Makes the ids durable. Returns undefined if they are. Rejects with `DiskError`. */
+  store(): Promise<void> | undefined {
+    return this.#file?.store(this.#key)
+  }
+}

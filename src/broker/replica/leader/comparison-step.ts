@@ -1,0 +1,76 @@
+import type { FetchedLog, Relation } from './log-relation.ts'
+
+// `docs/internals/replication.md` gives the reasons for these rules.
+
+export interface Report
+  extends Pick<FetchedLog, 'fetchOffset' | 'lastFetchedEpoch' | 'logStartOffset'> {
+  readonly relation: Relation
+  /** When the follower first reported this relation. */
+  readonly sinceMs: number
+}
+
+export interface ComparedFollower {
+  readonly brokerId: number
+  readonly isInService: boolean
+  readonly isEligible: boolean
+  /** True if the partition has gone on without this follower already. */
+  readonly isRecorded: boolean
+  /** Undefined until it has fetched. */
+  readonly report: Report | undefined
+}
+
+export interface ComparingLeader {
+  /** True if this process has had the log in the ISR, or has compared it before. */
+  readonly isComplete: boolean
+  readonly logStartOffset: number
+  readonly electedMs: number
+  /** How long a follower in service may take to fetch, and one with a longer log to register. */
+  readonly timeoutMs: number
+  /** Until when followers that are down are waited for. */
+  readonly othersDueMs: number
+}
+
+/** What the leader must do next. */
+export type ComparisonStep =
+  | { readonly type: 'wait' }
+  | { readonly type: 'hand over'; readonly brokerId: number }
+  | { readonly type: 'record'; readonly uncompared: readonly number[] }
+  | { readonly type: 'trim'; readonly logStartOffset: number }
+  | { readonly type: 'serve' }
+
+export function nextStep(
+  leader: ComparingLeader,
+  followers: readonly ComparedFollower[],
+  nowMs: number,
+): ComparisonStep {
+  const compared = leader.isComplete ? [] : followers.filter(({ isRecorded }) => !isRecorded)
+  // If a second replica that should be complete has no more, both are complete or both disks bad.
+  const isConfirmed = followers.some((each) => each.isEligible && hasNoMore(each))
+  const isAwaited = ({ isInService }: ComparedFollower) =>
+    isInService
+      ? nowMs < leader.electedMs + leader.timeoutMs
+      : nowMs < leader.othersDueMs && !isConfirmed
+  if (compared.some((each) => each.report === undefined && isAwaited(each))) return { type: 'wait' }
+
+  const [longest] = followers
+    .flatMap(({ report, ...rest }) => (report?.relation === 'longer' ? { ...report, ...rest } : []))
+    .filter(({ isInService, sinceMs }) => isInService || nowMs < sinceMs + leader.timeoutMs)
+    .sort((a, b) => b.lastFetchedEpoch - a.lastFetchedEpoch || b.fetchOffset - a.fetchOffset)
+  if (longest !== undefined) return { type: 'hand over', brokerId: longest.brokerId }
+
+  const uncompared = compared.filter((each) => !hasNoMore(each)).map(({ brokerId }) => brokerId)
+  if (uncompared.length > 0) return { type: 'record', uncompared }
+
+  // Records that were deleted on another replica must not come back.
+  const starts = compared.map(({ report }) =>
+    report?.relation === 'prefix' ? report.logStartOffset : 0,
+  )
+  const logStartOffset = Math.max(...starts)
+  return logStartOffset > leader.logStartOffset
+    ? { type: 'trim', logStartOffset }
+    : { type: 'serve' }
+}
+
+function hasNoMore({ report }: ComparedFollower): boolean {
+  return report?.relation === 'prefix' || report?.relation === 'replaced'
+}
