@@ -270,6 +270,7 @@ export const GUARDS: Readonly<Record<string, readonly string[]>> = {
   'sim-power-cuts': CRASHES,
   'sim-damage': CRASHES,
   'sim-blackouts': CRASHES,
+  'sim-restores': CRASHES,
   'sim-services': [...SERVICES, ...GATEWAYS, 'test/sim/'],
   'sim-appends': CRASHES,
   'disk-kill': REAL_FILES,

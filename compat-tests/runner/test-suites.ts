@@ -89,6 +89,7 @@ export const testSuites: readonly Suite[] = [
     'a bad disk in a power cut',
     '--cluster --blackouts --seeds 8 --duration 2000',
   ),
+  simulation('restores', 'old copies and late nodes', '--restores --seeds 12'),
   simulation('services', 'services', '--services --seeds 5'),
   simulation(
     'appends',

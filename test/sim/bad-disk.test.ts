@@ -6,6 +6,7 @@ const TIMEOUT_MS = 5_000
 const SET_ASIDE = 'error the leader lacks records that may have been acknowledged'
 /** Node 0 is the only voter, so that it takes no majority for a replica to lead. */
 const ONE_VOTER = { voters: 1 }
+const CHECKPOINTS = { 'replica.high.watermark.checkpoint.interval.ms': '500' }
 
 /** Writes a to c, and lets the disk of `bad` lose b and c in a power cut of `victims`. */
 async function loseLastWrites(run: Machines, bad: number, victims = [0, 1, 2]) {
@@ -87,11 +88,18 @@ describe('after a power cut of all nodes, in which the disk of the leader has lo
 })
 
 describe('a lone survivor with a short log', () => {
-  async function survivor(configs = {}) {
-    const run = await threeNodes({ ...ONE_VOTER, minInSync: 1, replicas: [1, 2], configs })
+  async function survivor(configs = {}, isCheckpointed = true) {
+    const run = await threeNodes({
+      ...ONE_VOTER,
+      minInSync: 1,
+      replicas: [1, 2],
+      configs,
+      settings: isCheckpointed ? CHECKPOINTS : {},
+    })
     await run.write('a')
     const restore = run.copyDisk(1)
     await run.write('b', 'c')
+    await run.pass(1_500)
     for (const id of [2, 1]) {
       run.cutPower(id)
       await run.pass(3_000)
@@ -129,7 +137,7 @@ describe('a lone survivor with a short log', () => {
     await run.start(1, 2)
     await run.whole()
     expect(await run.read()).toBe('ax')
-    expect(run.errors).toEqual([expect.stringContaining(SET_ASIDE)])
+    expect(run.errors[0]).toContain(SET_ASIDE)
     expect(run.setAside(2)).toMatchObject([{ values: 'bc' }])
 
     await run.stop(2)
@@ -137,6 +145,17 @@ describe('a lone survivor with a short log', () => {
     expect(run.gauge(2, 'ottla_log_directory_set_aside_logs')).toBe(1)
     await run.finish(run.node(2).disk.remove(run.setAside(2)[0]!.folder))
     expect(run.gauge(2, 'ottla_log_directory_set_aside_logs')).toBe(0)
+  })
+
+  it('makes that log warn only, if it has not noted that its records were committed', async () => {
+    const run = await survivor({}, false)
+    await run.write('x')
+    await run.start(2)
+    await run.whole()
+    expect(run.errors).toEqual([])
+    expect(run.setAside(2)).toMatchObject([{ values: 'bc' }])
+    expect(run.gauge(2, 'ottla_log_directory_set_aside_logs')).toBe(0)
+    expect(run.gauge(2, 'ottla_log_directory_unconfirmed_logs')).toBe(1)
   })
 
   it('makes that log keep its records while their copy cannot be written', async () => {

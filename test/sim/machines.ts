@@ -2,10 +2,11 @@ import { dirname } from 'node:path'
 import { ErrorCode } from '#protocol'
 import { directoryFamilies } from '../../src/broker/metrics/log-families.ts'
 import { buildBatch } from '../../src/records/build.ts'
-import { type Settings, SimBroker } from './broker.ts'
-import { Client } from './client.ts'
+import { type Settings, SimBroker, type SimBrokerOptions } from './broker.ts'
+import { Client, type Partition } from './client.ts'
 import { SimClock } from './clock.ts'
 import { SimInternet } from './network.ts'
+import { valuesIn } from './replica-contents.ts'
 import { World } from './world.ts'
 
 export const ORDERS = { topic: 'orders', index: 0 }
@@ -16,21 +17,33 @@ export const controllerOf = (id: number) => `${HOST}:${9192 + id}`
 
 /** Nodes with settings of their own, and one partition, for tests that script each fault. */
 export class Machines {
-  readonly world = new World(1)
-  readonly internet = new SimInternet(this.world)
+  readonly world: World
+  readonly internet: SimInternet
   readonly nodes: SimBroker[] = []
-  readonly client = new Client({
-    network: this.internet.networkOf('client'),
-    clock: new SimClock(this.world, 'client'),
-    addressOf: () => (this.#leader ?? this.nodes.find(({ isUp }) => isUp) ?? this.node(0)).address,
-    name: 'client',
-    timeoutMs: 5_000,
-    generation: 'new',
-    isStale: false,
-    seesUncommitted: false,
-  })
+  readonly client: Client
 
-  add(settings: Settings): void {
+  constructor(seed = 1) {
+    this.world = new World(seed)
+    this.internet = new SimInternet(this.world)
+    this.client = this.clientOf(ORDERS)
+  }
+
+  /** Returns a client that talks to the leader of a partition, or else to any node. */
+  clientOf(partition: Partition): Client {
+    const anybody = () => this.nodes.find(({ isUp }) => isUp) ?? this.node(0)
+    return new Client({
+      network: this.internet.networkOf('client'),
+      clock: new SimClock(this.world, 'client'),
+      addressOf: () => (this.#leaderOf(partition) ?? anybody()).address,
+      name: 'client',
+      timeoutMs: 5_000,
+      generation: 'new',
+      isStale: false,
+      seesUncommitted: false,
+    })
+  }
+
+  add(settings: Settings, storeFor?: SimBrokerOptions['storeFor']): void {
     const { world, internet } = this
     const id = this.nodes.length
     const address = { host: HOST, port: 9092 + id }
@@ -44,7 +57,14 @@ export class Machines {
     }
     const name = `node ${id}`
     this.nodes.push(
-      new SimBroker({ world, internet, name, address, settings: { ...usual, ...settings } }),
+      new SimBroker({
+        world,
+        internet,
+        name,
+        address,
+        storeFor,
+        settings: { ...usual, ...settings },
+      }),
     )
   }
 
@@ -52,8 +72,8 @@ export class Machines {
     return this.nodes[id]!
   }
 
-  get #leader(): SimBroker | undefined {
-    return this.nodes.find((node) => node.replicaOf(ORDERS)?.refusal(-1) === ErrorCode.NONE)
+  #leaderOf(partition: Partition): SimBroker | undefined {
+    return this.nodes.find((node) => node.replicaOf(partition)?.refusal(-1) === ErrorCode.NONE)
   }
 
   get errors(): string[] {
@@ -141,16 +161,19 @@ export class Machines {
 
   /** Returns the values of the first leader that serves clients, joined. */
   async read(): Promise<string> {
-    await this.until(() => this.#leader !== undefined)
-    const { log } = this.#leader!.replicaOf(ORDERS)!
+    await this.until(() => this.#leaderOf(ORDERS) !== undefined)
+    const { log } = this.#leaderOf(ORDERS)!.replicaOf(ORDERS)!
     const reading = log.read(log.logStartOffset, 1 << 20, log.logEndOffset, true)
-    return valuesIn(Buffer.concat((await this.finish(Promise.resolve(reading))).chunks))
+    return valuesIn(Buffer.concat((await this.finish(Promise.resolve(reading))).chunks)).join('')
   }
 
   setAside(id: number): { folder: string; values: string }[] {
     const { disk } = this.node(id)
-    const files = disk.files().filter((file) => file.includes('.truncated_'))
-    return files.map((file) => ({ folder: dirname(file), values: valuesIn(disk.readWhole(file)!) }))
+    const files = disk.files().filter((file) => /\.(truncated|unconfirmed)_/.test(file))
+    return files.map((file) => ({
+      folder: dirname(file),
+      values: valuesIn(disk.readWhole(file)!).join(''),
+    }))
   }
 
   gauge(id: number, name: string): number | undefined {
@@ -165,6 +188,7 @@ export async function threeNodes(options: {
   readonly replicas: readonly number[]
   readonly minInSync?: number
   readonly configs?: Record<string, string>
+  readonly settings?: Settings
 }): Promise<Machines> {
   const run = new Machines()
   const voters = Array.from({ length: options.voters }, (_, id) => `${id}@${controllerOf(id)}`)
@@ -173,6 +197,7 @@ export async function threeNodes(options: {
       'process.roles': id < voters.length ? 'broker,controller' : 'broker',
       'controller.quorum.voters': voters.join(),
       'min.insync.replicas': String(options.minInSync ?? 2),
+      ...options.settings,
     })
   }
   await run.start(0, 1, 2)
@@ -186,8 +211,4 @@ function batchOf(value: string): Buffer {
     records: [{ key: null, value: Buffer.from(`<<${value}>>`) }],
     timestampMs: 0,
   })
-}
-
-function valuesIn(bytes: Buffer): string {
-  return [...bytes.toString('latin1').matchAll(/<<(\w)>>/g)].map(([, value]) => value).join('')
 }

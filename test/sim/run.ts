@@ -5,6 +5,7 @@ import { tryAllPoints } from './enumeration/all-points.ts'
 import { SERVICE_NAMES, type ServicesResult, simulateServices } from './services/simulate.ts'
 import { simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
+import { simulateRestores } from './simulate-restores.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
 import { groups } from './workload/groups.ts'
@@ -43,6 +44,8 @@ const { values, positionals } = parseArgs({
     damage: { type: 'boolean', default: false },
     /** With `--cluster`, the only fault is a power cut of all nodes, one of which has a bad disk. */
     blackouts: { type: 'boolean', default: false },
+    /** Restarts all nodes up to minutes apart, any number of them on old copies of their disks. */
+    restores: { type: 'boolean', default: false },
     /** Runs services on three nodes: all, or those in the list that follows. A seed has one. */
     services: { type: 'boolean', default: false },
     /** With `--services`, each seed has all of them. */
@@ -107,7 +110,7 @@ for (let seed = first; seed < first + count; seed++) {
     ? await simulateServices({ seed, services: ofSeed, ...durationMs })
     : values.cluster
       ? await simulateCluster({ upkeep, crashes, damage, blackouts, ...options })
-      : await simulate(options)
+      : await (values.restores ? simulateRestores : simulate)(options)
   events += result.events
   virtualMs += result.virtualMs
   for (const machine of result.replays) {

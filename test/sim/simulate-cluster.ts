@@ -221,7 +221,6 @@ class ClusterSimulation {
       topicConfigs: tiering?.topicConfigs,
       release: like === null ? undefined : factsOf(like),
     })
-    if (blows.includes('blackout')) this.#scene.leastInSync = 2
     const recorder = new Recorder(world, this.#history)
     const copies = new CopyWatch(world, [...cast.partitions, ...cast.coordinators])
     for (const broker of cluster.brokers) {
@@ -292,10 +291,9 @@ class ClusterSimulation {
     const lines = this.#hasDamaged ? [] : brokers.flatMap(({ logger }) => logger.lines)
     const alarm = lines.find((line) => line.includes('stored batches are damaged'))
     if (alarm !== undefined) throw new Error(`no-false-damage: ${alarm}`)
-    // With the other faults, a node may be away for longer than a leader waits.
     // A damaged log cannot be compared, so it keeps a copy even of an end that was not committed.
     const good = brokers.filter((broker) => !this.#hadBadDisk.has(broker))
-    const files = this.#isQuick ? good.flatMap(({ disk }) => disk.files()) : []
+    const files = good.flatMap(({ disk }) => disk.files())
     const aside = files.find((file) => file.includes('.truncated_'))
     if (aside !== undefined) throw new Error(`nothing-set-aside: ${aside}`)
   }
@@ -451,7 +449,11 @@ class ClusterSimulation {
 
   async #blackout(bad: SimBroker): Promise<void> {
     const note = (text: string) => this.#faults.push(`${this.world.nowMs.toFixed(1)} ms: ${text}`)
+    // A record that was acknowledged with one copy need not survive a bad disk.
+    this.#scene.leastInSync = 2
+    while (this.#scene.tunedInSync < 2 || !this.#cluster.isWhole) await this.world.sleep(100)
     await blackout(this.world, this.#cluster, { bad, damage: this.#damage.get(bad)! }, note)
+    this.#scene.leastInSync = 1
     this.#hadBadDisk.add(bad)
     // After the last fault, more records would only cost time.
     this.#scene.isEnding ||= this.#isHealing && this.#tiering === undefined

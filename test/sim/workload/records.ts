@@ -88,10 +88,14 @@ async function writeUnclean(scene: Scene, random: SeededRandom): Promise<void> {
 
 async function changeMinInSync(scene: Scene, random: SeededRandom): Promise<void> {
   const client = scene.client('tuner', random)
-  const change = (count: number) =>
-    scene.attempt(() =>
+  const change = async (count: number) => {
+    scene.tunedInSync = Math.min(scene.tunedInSync, count)
+    const errorCode = await scene.attempt(() =>
       client.configure('topic', STEADY.topic, { 'min.insync.replicas': String(count) }),
     )
+    if (errorCode === ErrorCode.NONE) scene.tunedInSync = count
+    return errorCode
+  }
   while (!scene.isEnding) {
     await change(random.between(scene.leastInSync, 3))
     await scene.pause(random, 4_000)

@@ -44,6 +44,8 @@ export class Scene {
   isEnding = false
   /** The lowest `min.insync.replicas` that clients may set. With 1, a bad disk may have the only copy. */
   leastInSync = 1
+  /** The lowest `min.insync.replicas` that may be in force. */
+  tunedInSync = 2
   readonly #options: SceneOptions
   readonly #clients: Client[] = []
 
