@@ -133,6 +133,19 @@ it('a late node that has deleted beyond the new records gets them all', async ()
   expect(stored(run)).toEqual(ALL.map(() => 'axyz'))
 })
 
+it('a producer that has kept running does not share its id with a new one', async () => {
+  const run = await cluster()
+  const restores = ALL.map((id) => run.copyDisk(id))
+  const ids = []
+  for (let life = 0; life < 3; life++) {
+    ids.push((await run.finish(run.client.initProducerId())).producerId)
+    run.cutPower(...ALL)
+    for (const restore of restores) restore()
+    await run.start(...ALL)
+  }
+  expect(new Set(ids.filter((id) => id >= 0)).size).toBe(3)
+})
+
 describe('with sound disks, nothing counts as lost', () => {
   it('if the leader had a record on its way, and comes late', async () => {
     const run = await cluster()

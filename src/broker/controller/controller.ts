@@ -46,6 +46,7 @@ import { MetadataWriter } from './metadata-writer.ts'
 import { decideMirrorChange } from './mirrors.ts'
 import {
   decideProducerIdBlock,
+  MAX_SKIPPED_BLOCKS,
   MIRRORING_PRODUCER_IDS,
   type ProducerIdOwner,
   ProducerIds,
@@ -77,6 +78,7 @@ export class Controller {
   readonly #writer: MetadataWriter
   readonly #remote: RemoteController | undefined
   #lastGivenNodeId = -1
+  #hasGivenProducerIds = false
 
   constructor(options: ControllerOptions) {
     this.#clock = options.clock
@@ -379,7 +381,12 @@ export class Controller {
 
   /** Allocates a block of producer ids to a broker, and resolves to the first id. */
   async allocateProducerIds(owner: ProducerIdOwner): Promise<number> {
-    return this.#writer.write((image) => decideProducerIdBlock(image, owner))
+    const hasRestarted = this.#remote !== undefined && this.#metadataLog.storedEndOffset > 0
+    const skips = hasRestarted && !this.#hasGivenProducerIds
+    const skipped = skips ? this.#random.below(MAX_SKIPPED_BLOCKS) : 0
+    const first = await this.#writer.write((image) => decideProducerIdBlock(image, owner, skipped))
+    this.#hasGivenProducerIds = true
+    return first
   }
 
   #takeProducerIdBlock(): Promise<number> {

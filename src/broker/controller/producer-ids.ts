@@ -12,6 +12,12 @@ export const PRODUCER_ID_BLOCK_SIZE = 1000
  */
 export const MIRRORING_PRODUCER_IDS = 2 ** 32
 
+/**
+ * A controller that has restarted skips up to this many blocks, at random. The disks may have
+ * forgotten ids that producers still use, and whose batches would pass for each other's duplicates.
+ */
+export const MAX_SKIPPED_BLOCKS = 4096
+
 /** The broker that gets a block of producer ids. */
 export interface ProducerIdOwner {
   readonly brokerId: number
@@ -22,9 +28,10 @@ export interface ProducerIdOwner {
 export function decideProducerIdBlock(
   image: MetadataImage,
   owner: ProducerIdOwner,
+  skippedBlocks = 0,
 ): Decision<number> {
   livingBroker(image, owner)
-  const first = image.nextProducerId
+  const first = image.nextProducerId + skippedBlocks * PRODUCER_ID_BLOCK_SIZE
   const nextProducerId = first + PRODUCER_ID_BLOCK_SIZE
   assert(Number.isSafeInteger(nextProducerId), 'producer ids last for ever')
   return { records: [{ type: 'ProducerIdsRecord', ...owner, nextProducerId }], response: first }

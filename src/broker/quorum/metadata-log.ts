@@ -13,6 +13,8 @@ export interface MetadataLog {
   /** Address of the leader for other nodes; undefined while there is no leader. */
   readonly leaderEndpoint: { readonly host: string; readonly port: number } | undefined
   readonly leaderEpoch: number
+  /** Where the log on disk ended at the start. */
+  readonly storedEndOffset: number
   /** Ids of all voters and followers, as far as this node knows. */
   readonly nodeIds: readonly number[]
   /** True if this node leads and the listener has received everything that was committed before. */

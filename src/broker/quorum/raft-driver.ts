@@ -52,7 +52,6 @@ const APPEND_RETRY_MS = 200
  */
 export class RaftDriver implements MetadataLog {
   readonly activity: QuorumActivity
-  /** Where the log on disk ended at the start. */
   storedEndOffset = 0
   /** True once this node has had all that the quorum had committed. */
   hasCaughtUp = false
