@@ -274,7 +274,8 @@ class RestoreSimulation {
     const promised = lost.filter((value) => this.#promised.has(value))
     if (promised.length > 0) throw new Error(`acknowledged-records-stay: ${promised} are lost`)
     for (const node of nodes) {
-      const aside = new Set(segmentsOn(node, /-stray\//).flatMap(valuesIn))
+      const copies = [...segmentsOn(node, /-stray\//), ...(this.#tiering?.segmentsAside ?? [])]
+      const aside = new Set(copies.flatMap(valuesIn))
       const dropped = lost.filter((value) => this.#held.get(node)!.has(value) && !aside.has(value))
       if (dropped.length > 0) throw new Error(`losses-are-reported: ${node.name} had ${dropped}`)
     }

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path'
 import { loadTiering } from '../../src/broker/remote-storage.ts'
 import { manifestKey } from '../../src/broker/tiered/object-keys.ts'
 import type { Clock } from '../../src/env/env.ts'
@@ -85,6 +86,18 @@ export class Tiering {
   }
 
   readonly storeFor = (clock: Clock): ObjectStore => this.#bucket.connect(clock)
+
+  /** The segments of the partitions for which the bucket has a manifest that is set aside. */
+  get segmentsAside(): Buffer[] {
+    const keys = this.#bucket.keys()
+    const folders = keys
+      .filter((key) => key.includes('/stray-manifest'))
+      .map((key) => `${dirname(key)}/`)
+    const kept = keys.filter(
+      (key) => key.endsWith('.log') && folders.some((it) => key.startsWith(it)),
+    )
+    return kept.map((key) => this.#bucket.get(key)!.body)
+  }
 
   get figures(): TieringFigures {
     return { rangesRead: this.#bucket.fetchedRanges }

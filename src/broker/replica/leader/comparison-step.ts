@@ -12,7 +12,6 @@ export interface Report
 export interface ComparedFollower {
   readonly brokerId: number
   readonly isInService: boolean
-  readonly isEligible: boolean
   /** True if the partition has gone on without this follower already. */
   readonly isRecorded: boolean
   /** Undefined until it has fetched. */
@@ -44,12 +43,8 @@ export function nextStep(
   nowMs: number,
 ): ComparisonStep {
   const compared = leader.isComplete ? [] : followers.filter(({ isRecorded }) => !isRecorded)
-  // If a second replica that should be complete has no more, both are complete or both disks bad.
-  const isConfirmed = followers.some((each) => each.isEligible && hasNoMore(each))
   const isAwaited = ({ isInService }: ComparedFollower) =>
-    isInService
-      ? nowMs < leader.electedMs + leader.timeoutMs
-      : nowMs < leader.othersDueMs && !isConfirmed
+    nowMs < (isInService ? leader.electedMs + leader.timeoutMs : leader.othersDueMs)
   if (compared.some((each) => each.report === undefined && isAwaited(each))) return { type: 'wait' }
 
   const [longest] = followers

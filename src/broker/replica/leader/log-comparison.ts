@@ -115,6 +115,8 @@ export class LogComparison {
     const last = log.hasLostEnd ? damage.at(-1) : undefined
     const intactEnd = last !== undefined && last.to >= logEndOffset ? last.from : logEndOffset
     const epochs = log.epochIds.from(0)
-    return { leaderEpoch, epochs, logStartOffset, highWatermark, intactEnd, logEndOffset, damage }
+    const isCompacted = log.config['cleanup.policy'].includes('compact')
+    const offsets = { logStartOffset, highWatermark, intactEnd, logEndOffset }
+    return { leaderEpoch, epochs, damage, isCompacted, ...offsets }
   }
 }

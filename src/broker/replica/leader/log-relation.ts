@@ -16,6 +16,7 @@ export interface OwnLog {
   readonly intactEnd: number
   readonly logEndOffset: number
   readonly damage: readonly OffsetRange[]
+  readonly isCompacted: boolean
 }
 
 /** A follower's log, as its fetch describes it. */
@@ -87,9 +88,11 @@ function mayReplace(own: OwnLog, fetched: FetchedLog, standing: Standing): boole
   return standing.isEligible && (isCovered || sharesUpTo(own.highWatermark))
 }
 
-/** Reports whether the follower has seen records committed where the leader has only later ones. */
+/** Reports whether the follower has seen records committed where the leader has others. */
 function hasOtherCommitted(own: OwnLog, fetched: FetchedLog): boolean {
   const { highWatermark, recentEpochs } = fetched
   const [ours, theirs] = [own.epochs, recentEpochs].map((all) => epochBefore(all, highWatermark))
-  return highWatermark > own.highWatermark && (ours?.epoch ?? -1) > (theirs?.epoch ?? Infinity)
+  if (highWatermark <= own.highWatermark || ours === undefined || theirs === undefined) return false
+  // A replica that has copied a compacted log takes a removed epoch for the one before.
+  return own.isCompacted ? ours.epoch > theirs.epoch : ours.epoch !== theirs.epoch
 }

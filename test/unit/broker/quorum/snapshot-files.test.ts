@@ -38,10 +38,12 @@ describe('snapshots', () => {
     'with %i records are read as they were written',
     async (count) => {
       const { snapshots } = files()
-      await snapshots.write({ endOffset: 7, epoch: 2 }, records(count))
+      const epochs = [{ epoch: 2, startOffset: 3, id: 2 ** 47 }]
+      await snapshots.write({ endOffset: 7, epoch: 2 }, records(count), undefined, epochs)
       expect(snapshots.readNewest()).toEqual({
         id: { endOffset: 7, epoch: 2 },
         records: records(count),
+        epochs,
       })
     },
   )

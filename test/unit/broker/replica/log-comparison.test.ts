@@ -29,7 +29,7 @@ describe('with one bad disk, of all small logs of three replicas', () => {
           const relation = relationOf(replicas[leader].own, fetched, { isEligible })
           const { fetchOffset, lastFetchedEpoch } = fetched
           const report = { fetchOffset, lastFetchedEpoch, relation, logStartOffset: 0 }
-          return { brokerId, isEligible, isInService: true, report }
+          return { brokerId, isInService: true, report }
         })
       const step = nextStep(LEADER, followers, 100)
       if (step.type !== 'hand over')
@@ -76,6 +76,7 @@ describe('with one bad disk, of all small logs of three replicas', () => {
 })
 
 const lostEnd = (from: number, to: number) => ({ logEndOffset: to, damage: [{ from, to }] })
+const COMPACTED = { isCompacted: true }
 const OLD_RELEASE = { lastFetchedEpochId: 0, recentEpochs: [] }
 
 // biome-ignore format: a table
@@ -93,7 +94,8 @@ it.each([
   ['has that, and is eligible', 'unclear', ownLog('12'), fetchedLog('111', 1), ELIGIBLE],
   ['has committed that', 'longer', ownLog('12', 1), fetchedLog('111', 2), ELIGIBLE],
   ['has committed that, as has the leader', 'unclear', ownLog('12', 2), fetchedLog('111', 2), ELIGIBLE],
-  ['has committed an epoch that compaction has removed', 'unclear', ownLog('113'), fetchedLog('12', 2), ELIGIBLE],
+  ['has committed an epoch that compaction has removed', 'unclear', ownLog('113', 0, COMPACTED), fetchedLog('12', 2), ELIGIBLE],
+  ['has committed others than a compacted log has', 'longer', ownLog('12', 0, COMPACTED), fetchedLog('11', 2), ELIGIBLE],
   ['does not say what it has committed', 'unclear', ownLog('12'), fetchedLog('111', 1, OLD_RELEASE), ELIGIBLE],
   ['has a later epoch in place of records', 'unclear', ownLog('11'), fetchedLog('12', 1)],
   ['has that after an unclean election', 'longer', ownLog('11'), fetchedLog('12'), { isUnclean: true }],
@@ -137,12 +139,11 @@ const record = (...uncompared: number[]) => ({ type: 'record', uncompared })
 // biome-ignore format: a table
 it.each([
   ['serves if no log has more', 110, [says('prefix'), says('replaced')], SERVE],
-  ['waits for a follower in service', 149, [says('prefix', '1', ELIGIBLE), {}], WAIT],
+  ['waits for a follower in service', 149, [says('prefix'), {}], WAIT],
   ['records it after the timeout', 150, [says('prefix'), {}], record(2)],
   ['waits for one that is down', 199, [says('prefix'), DOWN], WAIT],
-  ['waits for it before it hands over', 199, [says('longer', '1', ELIGIBLE), DOWN], WAIT],
+  ['waits for it before it hands over', 199, [says('longer'), DOWN], WAIT],
   ['records it when it is overdue', 200, [says('prefix'), DOWN], record(2)],
-  ['records it at once if an eligible log has no more', 110, [says('prefix', '1', ELIGIBLE), DOWN], record(2)],
   ['records an unclear log', 110, [says('unclear'), says('prefix')], record(1)],
   ['neither awaits nor records one again', 110, [says('unclear', '1', RECORDED), RECORDED], SERVE],
   ['hands over to the later epoch', 500, [says('longer', '111'), says('longer', '12')], handOver(2)],
@@ -170,7 +171,12 @@ describe('the reports of followers', () => {
       comparisonTimeoutMs: () => 50,
       othersDueMs: () => 0,
     }
-    const log = { ...own, epochIds: { from: () => own.epochs }, ...ofLog }
+    const log = {
+      ...own,
+      config: { 'cleanup.policy': [] },
+      epochIds: { from: () => own.epochs },
+      ...ofLog,
+    }
     const partition = { ...own, log, leaderEpochStartOffset: log.logEndOffset }
     const image = { replicas: [0, 1, 2], elr: [], uncomparedReplicas: [2] }
     return { world, log, comparison: new LogComparison(replication, partition, image, isComplete) }

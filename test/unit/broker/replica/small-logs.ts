@@ -17,7 +17,7 @@ function epochsOf(log: string) {
 export function ownLog(log: string, highWatermark = 0, more: Partial<OwnLog> = {}): OwnLog {
   const offsets = { logStartOffset: log.lastIndexOf('-') + 1, highWatermark }
   const ends = { intactEnd: log.length, logEndOffset: log.length, damage: [] }
-  return { leaderEpoch: 5, epochs: epochsOf(log), ...offsets, ...ends, ...more }
+  return { leaderEpoch: 5, isCompacted: false, epochs: epochsOf(log), ...offsets, ...ends, ...more }
 }
 
 export function fetchedLog(log: string, highWatermark = 0, more: Partial<FetchedLog> = {}) {
