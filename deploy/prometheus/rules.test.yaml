@@ -238,7 +238,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: { job: ottla, instance: a, directory: /d, severity: warning }
-            exp_annotations: { summary: '/d on a has *.unconfirmed_* folders from a crash. Remove them, unless a disk was restored or has dropped writes.' }
+            exp_annotations: { summary: '/d on a has *.unconfirmed_* folders from a crash. See docs/operating/recovery.md before you remove them.' }
       - { alertname: OttlaRecordsUnconfirmed, eval_time: 14m, exp_alerts: [] }
 
   - name: disks that are low or falling raise an alert, those that are steady or roomy none

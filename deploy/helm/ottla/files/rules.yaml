@@ -174,7 +174,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.directory }} on {{ $labels.instance }} has *.unconfirmed_* folders from a crash.
-            Remove them, unless a disk was restored or has dropped writes.
+            See docs/operating/recovery.md before you remove them.
 
       # A rolling change of a setting is usually over within this time.
       - alert: OttlaSettingsDiffer
