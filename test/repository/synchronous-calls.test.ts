@@ -34,6 +34,7 @@ const REMAINING: Record<string, Record<string, string>> = {
   },
   'A write waits for them, and the page cache is faster than a thread. See `DiskPace`.': {
     'log/writing/appender.ts': 'writeSync',
+    'log/checkpoints/epoch-id-file.ts': 'close open readWhole sizeBytes',
     'log/wal/file.ts': 'close open truncate writeSync',
   },
   'A read waits for them: a fetch, a lookup, or an upload.': {

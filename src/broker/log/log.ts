@@ -32,7 +32,7 @@ import { SegmentChanges } from './segments/segment-changes.ts'
 import { SegmentList } from './segments/segment-list.ts'
 import type { Admission } from './writing/append-check.ts'
 import { hasFailed, isClosed, isPaused, isReserved, noSpace } from './writing/append-refusals.ts'
-import type { AppendResult } from './writing/append-result.ts'
+import type { AppendOrigin, AppendResult } from './writing/append-result.ts'
 import { LogAppends } from './writing/log-appends.ts'
 import { LogWriter } from './writing/log-writer.ts'
 
@@ -41,17 +41,11 @@ export type { ProducerSnapshot } from './producers/producer-state.ts'
 export type { AbortedTransaction } from './producers/transaction-index.ts'
 export type { LogSlice, SendableSlice } from './reading/batch-reader.ts'
 export type { TimestampOffset } from './reading/timestamp-lookup.ts'
-export type { AppendResult } from './writing/append-result.ts'
+export type { AppendOrigin, AppendResult } from './writing/append-result.ts'
 export { ADOPTED_FROM_BYTES } from './writing/appender.ts'
 
 export type LogOwner = OwnerOf<Log>
 export type LogOptions = LogOwner & LogLocation
-
-/**
- * Where a batch comes from: a `client`, whose batches are fully validated, a `coordinator` of this
- * broker, or `replication` from the leader.
- */
-export type AppendOrigin = 'client' | 'coordinator' | 'replication'
 
 /**
  * The log of one partition.

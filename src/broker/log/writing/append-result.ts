@@ -1,6 +1,12 @@
 import { ErrorCode } from '#protocol'
 import type { BatchDefect } from '../../../records/validate.ts'
 
+/**
+ * Where a batch comes from: a `client`, whose batches are fully validated, a `coordinator` of this
+ * broker, or `replication` from the leader.
+ */
+export type AppendOrigin = 'client' | 'coordinator' | 'replication'
+
 /** The result of an append. All results have the same properties in the same order. */
 export interface AppendResult {
   readonly errorCode: ErrorCode

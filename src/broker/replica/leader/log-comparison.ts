@@ -20,7 +20,9 @@ export class LogComparison {
   pending: Promise<void> | undefined
   image: PartitionImage
   #end: (() => void) | undefined
-  #isComplete: boolean
+  /** True if the log was known to be complete when the epoch began. */
+  readonly #isComplete: boolean
+  #hasServed = false
   readonly #reports = new Map<number, Report>()
   readonly #replication: Replication
   readonly #partition: ComparedPartition
@@ -48,7 +50,7 @@ export class LogComparison {
 
   /** Called when the leader serves, or leads no more. A longer log may still turn up afterwards. */
   end(): void {
-    this.#isComplete = true
+    this.#hasServed = true
     this.pending = undefined
     this.#end?.()
   }
@@ -81,7 +83,7 @@ export class LogComparison {
   next(): ComparisonStep {
     const { brokerId, clock, comparisonTimeoutMs, othersDueMs } = this.#replication
     const leader = {
-      isComplete: this.#isComplete,
+      isComplete: this.#isComplete || this.#hasServed,
       logStartOffset: this.#partition.log.logStartOffset,
       electedMs: this.#electedMs,
       timeoutMs: comparisonTimeoutMs(),

@@ -70,6 +70,24 @@ describe('leader election', () => {
     })
   })
 
+  it.each([
+    [{ uncompared: [3] }, 105],
+    [{ usedEpoch: 5 }, 105],
+    [{ usedEpoch: 300 }, 400],
+    [{ usedEpoch: 4 }, 5],
+    [{ usedEpoch: 2 ** 31 - 1 }, 5],
+  ])('gives a leader in epoch 5 that reports %o the epoch %i', (report, expected) => {
+    const cluster = three()
+    cluster.fence(3)
+    const { leaderEpoch, partitionEpoch } = cluster.partition
+    const newIsr = [1, 2].map((brokerId) => ({ brokerId, brokerEpoch: -1 }))
+    const place = { topicId: TOPIC, index: 0, leaderEpoch, partitionEpoch }
+    const partitions = [{ ...place, newIsr, recoveryState: 0, ...report }]
+    const request = { brokerId: 1, brokerEpoch: cluster.epochOf(1), partitions }
+    cluster.apply(decideAlterPartition(cluster.image, cluster.config, request))
+    expect(cluster.partition).toMatchObject({ leaderId: 1, leaderEpoch: expected })
+  })
+
   it('clears the eligible replicas when enough replicas are in sync again', () => {
     const cluster = three()
     cluster.fence(1, 2, 3)

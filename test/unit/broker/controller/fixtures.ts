@@ -1,7 +1,7 @@
 import { ErrorCode, KafkaError, type MetadataRecord, randomUuid } from '#protocol'
 import { Controller } from '../../../../src/broker/controller/controller.ts'
 import type { RemoteController } from '../../../../src/broker/controller/controller-options.ts'
-import { supportedFeatures } from '../../../../src/broker/controller/features.ts'
+import { registeredFeatures } from '../../../../src/broker/controller/features.ts'
 import type { NewTopic } from '../../../../src/broker/controller/new-topic.ts'
 import type { PartitionsReady } from '../../../../src/broker/controller/partitions-ready.ts'
 import type { Registration } from '../../../../src/broker/controller/registration.ts'
@@ -201,7 +201,7 @@ export function registration(brokerId: number, change: Partial<Registration> = {
     endpoints: [
       { name: 'PLAINTEXT', host: `b${brokerId}`, port: 9092, securityProtocol: 'PLAINTEXT' },
     ],
-    supportedFeatures,
+    supportedFeatures: registeredFeatures,
     directoryIds: [Buffer.alloc(16, 100 + brokerId).toString('base64url')],
     mayHaveLost: false,
     ...change,

@@ -79,7 +79,6 @@ const lostEnd = (from: number, to: number) => ({ logEndOffset: to, damage: [{ fr
 const COMPACTED = { isCompacted: true }
 const OLD_RELEASE = { lastFetchedEpochId: 0, recentEpochs: [] }
 
-// biome-ignore format: a table
 it.each([
   ['is equal', 'prefix', ownLog('112'), fetchedLog('112')],
   ['is shorter', 'prefix', ownLog('112'), fetchedLog('11')],
@@ -93,36 +92,128 @@ it.each([
   ['has more of an earlier epoch', 'replaced', ownLog('12'), fetchedLog('111', 1)],
   ['has that, and is eligible', 'unclear', ownLog('12'), fetchedLog('111', 1), ELIGIBLE],
   ['has committed that', 'longer', ownLog('12', 1), fetchedLog('111', 2), ELIGIBLE],
-  ['has committed that, as has the leader', 'unclear', ownLog('12', 2), fetchedLog('111', 2), ELIGIBLE],
-  ['has committed an epoch that compaction has removed', 'unclear', ownLog('113', 0, COMPACTED), fetchedLog('12', 2), ELIGIBLE],
-  ['has committed others than a compacted log has', 'longer', ownLog('12', 0, COMPACTED), fetchedLog('11', 2), ELIGIBLE],
-  ['does not say what it has committed', 'unclear', ownLog('12'), fetchedLog('111', 1, OLD_RELEASE), ELIGIBLE],
+  [
+    'has committed that, as has the leader',
+    'unclear',
+    ownLog('12', 2),
+    fetchedLog('111', 2),
+    ELIGIBLE,
+  ],
+  [
+    'has committed an epoch that compaction has removed',
+    'unclear',
+    ownLog('113', 0, COMPACTED),
+    fetchedLog('12', 2),
+    ELIGIBLE,
+  ],
+  [
+    'has committed others than a compacted log has',
+    'longer',
+    ownLog('12', 0, COMPACTED),
+    fetchedLog('11', 2),
+    ELIGIBLE,
+  ],
+  [
+    'does not say what it has committed',
+    'unclear',
+    ownLog('12'),
+    fetchedLog('111', 1, OLD_RELEASE),
+    ELIGIBLE,
+  ],
   ['has a later epoch in place of records', 'unclear', ownLog('11'), fetchedLog('12', 1)],
-  ['has that after an unclean election', 'longer', ownLog('11'), fetchedLog('12'), { isUnclean: true }],
+  [
+    'has that after an unclean election',
+    'longer',
+    ownLog('11'),
+    fetchedLog('12'),
+    { isUnclean: true },
+  ],
   ['has committed a later epoch', 'longer', ownLog('111'), fetchedLog('12', 2)],
   ['has committed up to the end', 'longer', ownLog('11'), fetchedLog('--2', 2)],
   ['has not committed up to deleted offsets', 'unclear', ownLog('--'), fetchedLog('111', 1)],
-  ['is eligible, and shares what is committed', 'longer', ownLog('11', 1), fetchedLog('12'), ELIGIBLE],
-  ['is eligible, and has committed as much', 'longer', ownLog('11', 1), fetchedLog('-2', 1), ELIGIBLE],
-  ['is eligible, and nothing committed is left', 'longer', ownLog('-1', 1), fetchedLog('12'), ELIGIBLE],
-  ['is eligible, and lacks what is committed', 'unclear', ownLog('11', 2), fetchedLog('12', 1), ELIGIBLE],
+  [
+    'is eligible, and shares what is committed',
+    'longer',
+    ownLog('11', 1),
+    fetchedLog('12'),
+    ELIGIBLE,
+  ],
+  [
+    'is eligible, and has committed as much',
+    'longer',
+    ownLog('11', 1),
+    fetchedLog('-2', 1),
+    ELIGIBLE,
+  ],
+  [
+    'is eligible, and nothing committed is left',
+    'longer',
+    ownLog('-1', 1),
+    fetchedLog('12'),
+    ELIGIBLE,
+  ],
+  [
+    'is eligible, and lacks what is committed',
+    'unclear',
+    ownLog('11', 2),
+    fetchedLog('12', 1),
+    ELIGIBLE,
+  ],
   ['comes late, and continues the log', 'longer', ownLog('11'), fetchedLog('11b'), RECORDED],
-  ['comes late, with other committed records', 'unclear', ownLog('12'), fetchedLog('11c', 3), RECORDED],
-  ['comes late, but is eligible', 'longer', ownLog('12'), fetchedLog('113', 3), { ...RECORDED, ...ELIGIBLE }],
+  [
+    'comes late, with other committed records',
+    'unclear',
+    ownLog('12'),
+    fetchedLog('11c', 3),
+    RECORDED,
+  ],
+  [
+    'comes late, but is eligible',
+    'longer',
+    ownLog('12'),
+    fetchedLog('113', 3),
+    { ...RECORDED, ...ELIGIBLE },
+  ],
   ['has more of an epoch with another id', 'unclear', ownLog('12'), fetchedLog('1bb', 3), RECORDED],
   ['has as much of an epoch with another id', 'replaced', ownLog('12'), fetchedLog('1b')],
   ['has reached the epoch of the leader', 'longer', ownLog('1'), fetchedLog('15')],
   ['has reached it without ids', 'unclear', ownLog('1'), fetchedLog('15', 2, OLD_RELEASE)],
   ['is deleted up to the end', 'prefix', ownLog('11'), fetchedLog('--')],
   ['is deleted beyond the end', 'longer', ownLog('11'), fetchedLog('---')],
-  ['is deleted beyond the end, and comes late', 'unclear', ownLog('11'), fetchedLog('---'), RECORDED],
+  [
+    'is deleted beyond the end, and comes late',
+    'unclear',
+    ownLog('11'),
+    fetchedLog('---'),
+    RECORDED,
+  ],
   ['has failed', 'unclear', ownLog('11'), fetchedLog('', 0, { fetchOffset: -1 })],
   ['is healing', 'unclear', ownLog('11'), fetchedLog('1', 0, { logStartOffset: -1 })],
   ['has all but a lost end', 'longer', ownLog('11', 2, lostEnd(2, 4)), fetchedLog('11')],
-  ['lacks committed records of a lost end', 'unclear', ownLog('11', 4, lostEnd(2, 4)), fetchedLog('111')],
-  ['has the committed records of a lost end', 'longer', ownLog('11', 3, lostEnd(2, 4)), fetchedLog('111')],
-  ['ends in damage', 'unclear', ownLog('113', 0, { damage: [{ from: 1, to: 2 }] }), fetchedLog('12')],
-  ['ends before damage', 'replaced', ownLog('113', 0, { damage: [{ from: 2, to: 3 }] }), fetchedLog('12')],
+  [
+    'lacks committed records of a lost end',
+    'unclear',
+    ownLog('11', 4, lostEnd(2, 4)),
+    fetchedLog('111'),
+  ],
+  [
+    'has the committed records of a lost end',
+    'longer',
+    ownLog('11', 3, lostEnd(2, 4)),
+    fetchedLog('111'),
+  ],
+  [
+    'ends in damage',
+    'unclear',
+    ownLog('113', 0, { damage: [{ from: 1, to: 2 }] }),
+    fetchedLog('12'),
+  ],
+  [
+    'ends before damage',
+    'replaced',
+    ownLog('113', 0, { damage: [{ from: 2, to: 3 }] }),
+    fetchedLog('12'),
+  ],
 ])('a log that %s counts as %s', (_, relation, own, fetched, standing = {}) => {
   expect(relationOf(own, fetched, { ...PLAIN, ...standing })).toBe(relation)
 })
@@ -136,7 +227,6 @@ const [WAIT, SERVE] = [{ type: 'wait' }, { type: 'serve' }]
 const handOver = (brokerId: number) => ({ type: 'hand over', brokerId })
 const record = (...uncompared: number[]) => ({ type: 'record', uncompared })
 
-// biome-ignore format: a table
 it.each([
   ['serves if no log has more', 110, [says('prefix'), says('replaced')], SERVE],
   ['waits for a follower in service', 149, [says('prefix'), {}], WAIT],
@@ -146,16 +236,47 @@ it.each([
   ['records it when it is overdue', 200, [says('prefix'), DOWN], record(2)],
   ['records an unclear log', 110, [says('unclear'), says('prefix')], record(1)],
   ['neither awaits nor records one again', 110, [says('unclear', '1', RECORDED), RECORDED], SERVE],
-  ['hands over to the later epoch', 500, [says('longer', '111'), says('longer', '12')], handOver(2)],
-  ['hands over to the higher offset', 500, [says('longer', '11'), says('longer', '111')], handOver(2)],
+  [
+    'hands over to the later epoch',
+    500,
+    [says('longer', '111'), says('longer', '12')],
+    handOver(2),
+  ],
+  [
+    'hands over to the higher offset',
+    500,
+    [says('longer', '11'), says('longer', '111')],
+    handOver(2),
+  ],
   ['hands over to a node that is starting', 159, [says('longer', '1', DOWN)], handOver(1)],
   ['records a longer log whose node stays away', 160, [says('longer', '1', DOWN)], record(1)],
-  ['deletes what a prefix has deleted', 110, [says('prefix', '-1'), says('prefix', '--1')], { type: 'trim', logStartOffset: 2 }],
-  ['deletes nothing for other logs', 110, [says('replaced', '-1'), says('prefix', '-1', RECORDED)], SERVE],
+  [
+    'deletes what a prefix has deleted',
+    110,
+    [says('prefix', '-1'), says('prefix', '--1')],
+    { type: 'trim', logStartOffset: 2 },
+  ],
+  [
+    'deletes nothing for other logs',
+    110,
+    [says('replaced', '-1'), says('prefix', '-1', RECORDED)],
+    SERVE,
+  ],
   ['awaits nobody if it is complete', 110, [{}], SERVE, { isComplete: true }],
-  ['hands over to a late log even then', 110, [{}, says('longer', '1', RECORDED)], handOver(2), { isComplete: true }],
+  [
+    'hands over to a late log even then',
+    110,
+    [{}, says('longer', '1', RECORDED)],
+    handOver(2),
+    { isComplete: true },
+  ],
 ])('a leader %s', (_, nowMs, others, step, own = {}) => {
-  const followers = others.map((each, at) => ({ brokerId: at + 1, isInService: true, ...PLAIN, ...each }))
+  const followers = others.map((each, at) => ({
+    brokerId: at + 1,
+    isInService: true,
+    ...PLAIN,
+    ...each,
+  }))
   expect(nextStep({ ...LEADER, ...own }, followers, nowMs)).toEqual(step)
 })
 
@@ -191,11 +312,13 @@ describe('the reports of followers', () => {
     comparison.end()
     await pending
     expect(comparison.report(2, fetchedLog('11'))).toBe(false)
-    expect(comparison.report(1, fetchedLog('122'))).toBe(false)
+    comparison.forget(1)
+    expect(comparison.next()).toEqual(SERVE)
   })
 
   it('let a late log take over, unless the leader has written', () => {
     const [idle, busy] = [leading(true), leading(true)]
+    expect(idle.comparison.report(1, fetchedLog('1222'))).toBe(false)
     busy.log.logEndOffset++
     expect(busy.comparison.report(2, fetchedLog('1222'))).toBe(false)
     expect(busy.comparison.pending).toBeUndefined()
