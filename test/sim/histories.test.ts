@@ -25,13 +25,14 @@ const asideOn = (run: Machines, id: number) =>
   [...run.setAside(id).flatMap(({ values }) => [...values])].sort().join('')
 
 /** Writes a. Nodes 0 and 2 then write b and c in each of `lives` runs, which node 0 forgets. */
-async function forget(run: Machines, lives = 1): Promise<void> {
+async function forget(run: Machines, lives = 1, restMs = 0): Promise<void> {
   await run.write('a')
   for (const id of [1, 2, 0]) await run.stop(id)
   const restore = run.copyDisk(0)
   for (let life = 0; life < lives; life++) {
     await run.start(0, 2)
     await run.write('b', 'c')
+    await run.pass(restMs)
     run.cutPower(0, 2)
   }
   restore()
@@ -94,6 +95,36 @@ describe.each([3, 1])(
       expect(asideOn(run, 2)).toBe('bc')
       expect(exits(run)).toEqual([0, 0, 1])
     })
+  },
+)
+
+it.each([1, 3])(
+  'the bucket and a late node follow the new history after %i lost runs',
+  async (lives) => {
+    const configs = {
+      'remote.storage.enable': 'true',
+      'segment.bytes': '100',
+      'local.retention.ms': '1',
+    }
+    const run = await cluster({ isTiered: true, configs })
+    await forget(run, lives, 1_000)
+    await run.write('x', 'y', 'z')
+    await run.until(() =>
+      [0, 1].every((id) => run.node(id).replicaOf(ORDERS)!.log.localLogStartOffset === 4),
+    )
+    await run.start(2)
+    await run.whole()
+    const { records } = await run.finish(run.client.fetch({ ...ORDERS, offset: 1 }, 1_000))
+    expect(valuesIn(Buffer.concat(records))[0]).toBe('x')
+    const ids = ALL.map(
+      (id) =>
+        run
+          .node(id)
+          .replicaOf(ORDERS)!
+          .log.epochIds.from(0)
+          .find((it) => it.startOffset === 1).id,
+    )
+    expect(ids).toEqual([expect.any(Number), ids[0], ids[0]])
   },
 )
 

@@ -7,6 +7,7 @@ import { Client, type Partition } from './client.ts'
 import { SimClock } from './clock.ts'
 import { SimInternet } from './network.ts'
 import { valuesIn } from './replica-contents.ts'
+import { Tiering } from './tiering.ts'
 import { World } from './world.ts'
 
 export const ORDERS = { topic: 'orders', index: 0 }
@@ -189,16 +190,22 @@ export async function threeNodes(options: {
   readonly minInSync?: number
   readonly configs?: Record<string, string>
   readonly settings?: Settings
+  readonly isTiered?: boolean
 }): Promise<Machines> {
   const run = new Machines()
+  const tiering = options.isTiered ? new Tiering(run.world) : undefined
   const voters = Array.from({ length: options.voters }, (_, id) => `${id}@${controllerOf(id)}`)
   for (const id of [0, 1, 2]) {
-    run.add({
-      'process.roles': id < voters.length ? 'broker,controller' : 'broker',
-      'controller.quorum.voters': voters.join(),
-      'min.insync.replicas': String(options.minInSync ?? 2),
-      ...options.settings,
-    })
+    run.add(
+      {
+        'process.roles': id < voters.length ? 'broker,controller' : 'broker',
+        'controller.quorum.voters': voters.join(),
+        'min.insync.replicas': String(options.minInSync ?? 2),
+        ...tiering?.settings,
+        ...options.settings,
+      },
+      tiering?.storeFor,
+    )
   }
   await run.start(0, 1, 2)
   await run.createTopic(ORDERS.topic, options.configs)

@@ -1033,7 +1033,9 @@ export class Raft {
   /** Truncates the log. Records that are applied are never truncated: the node stops instead. */
   #truncate(diverging: OffsetAndEpoch): void {
     const { log } = this
-    const endOffset = Math.min(diverging.endOffset, log.endOf(diverging.epoch).endOffset)
+    const ownEnd = log.endOf(diverging.epoch).endOffset
+    // Only the last epoch was compared by its id. The leader's end of another may be inside a batch.
+    const endOffset = ownEnd < log.endOffset ? ownEnd : Math.min(diverging.endOffset, ownEnd)
     const { snapshot = { endOffset: 0, epoch: 0 } } = log
     const isInSnapshot = endOffset < snapshot.endOffset || diverging.epoch < snapshot.epoch
     if (isInSnapshot || endOffset < this.#highWatermark) {

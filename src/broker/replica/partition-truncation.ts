@@ -80,8 +80,12 @@ export class PartitionTruncation {
     const isEmpty = this.#partition.log.logStartOffset === this.#partition.log.logEndOffset
     if (isEmpty) this.#partition.lowerHighWatermark(Math.min(offset, this.#partition.highWatermark))
     else if (offset < this.#partition.highWatermark) this.#giveUpCommitted(offset)
-    await this.#change(this.#partition.log.restartAt(offset, history))
+    const { log } = this.#partition
+    // The bucket's epochs must not inherit the ids of those that were discarded.
+    const adoptIds = () => log.epochIds.adopt(history?.part.epochs ?? [], 0)
+    await this.#change(log.restartAt(offset, history).then(adoptIds))
     this.#partition.followHighWatermark(offset)
+    await log.epochIds.store()
   }
 
   /** Returns undefined if no producer with acks=all can rely on records from `offset` on. */

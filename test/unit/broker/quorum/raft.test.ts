@@ -305,6 +305,18 @@ describe('a follower', () => {
     expect(bench.sent('fetch').at(-1)?.request.offset).toBe(2)
   })
 
+  it('cuts into an epoch only once the leader has compared its id', () => {
+    const bench = new Bench(1, [1, 2, 3], { epochs: [1, 1, 1, 2] })
+    bench.hears(leads(3))
+    const leader = { epoch: 3, leaderId: 2, endpoint: undefined }
+    const head = { type: 'fetch', error: ErrorCode.NONE, leader, highWatermark: 5 } as const
+    const response = { ...head, batches: [], diverging: { endOffset: 2, epoch: 1 } }
+    for (const endOffset of [3, 2]) {
+      bench.note(bench.raft.response(2, bench.sent('fetch').at(-1)!.request, response, bench.nowMs))
+      expect(bench.log.endOffset).toBe(endOffset)
+    }
+  })
+
   it('stops rather than truncate committed records', () => {
     const bench = new Bench(1, [1, 2, 3])
     bench.hears(leads(3))
