@@ -65,6 +65,14 @@ class BigBuffers {
     this.#surplus = undefined
   }
 
+  /** Leaves all free blocks to the garbage collector, so that the memory in use can be measured. */
+  clear(): void {
+    this.#free.length = 0
+    this.#freeBytes = 0
+    this.#surplus &&= []
+    this.#surplusBytes = 0
+  }
+
   /** Adds a reference to the block that contains `bytes`. Memory from elsewhere is ignored. */
   retain({ buffer: memory }: MaybePooled): void {
     const users = memory && this.#users.get(memory)

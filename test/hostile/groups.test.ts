@@ -38,5 +38,5 @@ test('JoinGroup requests of 10 MiB that wait for other members keep no memory of
   }
   await expect.poll(members, { timeout: 20_000 }).toBe(5)
   await collectGarbage()
-  expect(heldBytes() - beforeBytes).toBeLessThan(frames.length * 5 * MIB)
+  expect(heldBytes() - beforeBytes).toBeLessThan(frames[0]!.length / 2)
 })

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { bigBuffers } from '../../src/base/big-buffers.ts'
 
 // Test files share a process, so the cost of a garbage collection depends on which of them have run
 // before. It must not count as work of the broker.
@@ -23,10 +24,15 @@ export function cpuMs(): number {
   return (HAS_THREAD_STAT ? threadCpuMs() : processCpuMs()) - collectingMs
 }
 
-/** Collects twice, with a turn in between, because another thread frees memory outside the heap. */
+/**
+ * Frees all that nothing uses. That includes the free blocks of the pool, which has its own limits,
+ * and whose size depends on earlier tests and on how requests overlap.
+ */
 export async function collectGarbage(): Promise<void> {
-  collect()
   await new Promise((resolve) => setImmediate(resolve))
+  bigBuffers.clear()
+  collect()
+  // Memory outside the heap counts as freed only at the next collection.
   collect()
 }
 
