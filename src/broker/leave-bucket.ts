@@ -48,10 +48,11 @@ export async function leaveBucket(
   await within(clock, leaseMs, remoteLogs.leave(), () => undefined)
 }
 
-/** Reports whether the metadata still shows this broker in service, beside others. */
+/** Reports whether the metadata has yet to show this broker fenced, while others serve. */
 function isBehind(context: BrokerContext): boolean {
-  const ids = inService(context)
-  return ids.length > 1 && ids.includes(context.brokerId)
+  const { metadata, brokerId } = context
+  const isFenced = metadata.current.brokers.get(brokerId)?.fenced ?? true
+  return !isFenced && inService(context).some((id) => id !== brokerId)
 }
 
 function inService({ metadata }: BrokerContext): number[] {

@@ -6,9 +6,10 @@ import type { ClusterImage, TopicImage } from '../metadata/image.ts'
 import type { MetadataStore } from '../metadata/metadata-store.ts'
 import type { Partition } from '../replica/partition.ts'
 import type { ReplicaManager } from '../replica/replica-manager.ts'
-import { lastLedEpoch } from '../tiered/last-leader.ts'
+import { formerEpoch, lastLedEpoch } from '../tiered/last-leader.ts'
 import { generationOf } from '../tiered/owner.ts'
 import { brokerPart } from './broker-part.ts'
+import type { Content } from './format.ts'
 import { BackupKeys } from './keys.ts'
 import { isInBackup, LogPart } from './log-part.ts'
 import { metadataPart } from './metadata-part.ts'
@@ -36,7 +37,7 @@ const MAX_KEPT_BYTES = 128 * MIB
  */
 export class BackupUploads {
   readonly keys: BackupKeys
-  /** True once the broker stops. It then also uploads former parts that no other broker has got. */
+  /** True once the broker stops. It then also uploads former parts that the bucket lacks. */
   isStopping = false
   readonly #options: BackupUploadsOptions
   readonly #ofBroker: Upload
@@ -108,17 +109,33 @@ export class BackupUploads {
     for (const { topicId, partitions } of this.#topics) {
       for (const index of partitions.keys()) {
         const partition = replicas.find(topicId, true, index)
-        const epoch = partition && this.#epochOf(partition)
-        if (partition === undefined || epoch === undefined) continue
+        if (partition === undefined) continue
+        const lastEpoch = this.#epochOf(partition)
+        const epoch = lastEpoch ?? (this.isStopping ? formerEpoch(partition) : undefined)
+        if (epoch === undefined) continue
         const key = this.keys.log(topicId, index)
         const known = before.get(key)
         const upload = known?.part.isOf(partition, epoch)
           ? known
           : new Upload(new LogPart(key, partition, epoch, shared), clock)
+        if (this.isStopping) {
+          upload.isCoveredBy = (stored) =>
+            lastEpoch === undefined && stored.epoch > epoch
+              ? stored.offset >= partition.lastStableOffset
+              : isFurtherInLog(stored, partition)
+        }
         this.#ofLogs.set(key, upload)
         if (keptBytes + upload.part.keptBytes > MAX_KEPT_BYTES) upload.part.forget()
         keptBytes += upload.part.keptBytes
       }
     }
   }
+}
+
+/** Reports whether an earlier leader knew more of this log to be committed than this replica does. */
+function isFurtherInLog(
+  { epoch, offset }: Pick<Content, 'epoch' | 'offset'>,
+  { log, lastStableOffset }: Partition,
+): boolean {
+  return offset > lastStableOffset && offset <= log.logEndOffset && log.epochAt(offset - 1) <= epoch
 }

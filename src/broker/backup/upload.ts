@@ -34,6 +34,8 @@ interface Stored {
 /** Keeps the object of one part up to date. */
 export class Upload<Of extends Part = Part> {
   readonly part: Of
+  /** Set at a stop, when several brokers may write: reports whether the object needs no upload. */
+  isCoveredBy: ((stored: Pick<Content, 'epoch' | 'offset'>) => boolean) | undefined
   readonly #clock: Clock
   #stored: Stored | undefined
   #uploadedVersion: number | undefined
@@ -73,6 +75,10 @@ export class Upload<Of extends Part = Part> {
   async run(store: ObjectStore, nowMs: number, intervalMs: number): Promise<number> {
     const version = this.part.version()
     if (version === undefined) return 0
+    if (this.isCoveredBy !== undefined) {
+      this.#stored = await this.#read(store)
+      if (this.#stored.content && this.isCoveredBy(this.#stored.content)) return 0
+    }
     this.#notBeforeMs = this.#clock.monotonicMs() + this.#pauseMs
     this.#pauseMs = Math.min(intervalMs, Math.max(FIRST_PAUSE_MS, 2 * this.#pauseMs))
     const budget = new TimeBudget(this.#clock)

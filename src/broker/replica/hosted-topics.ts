@@ -11,6 +11,7 @@ import type { FlushPolicy, Log } from '../log/log.ts'
 import type { LogManager } from '../log/log-manager.ts'
 import { folderName } from '../log/segments/file-names.ts'
 import type { BrokerImage, ImageDelta, MetadataView, TopicImage } from '../metadata/image.ts'
+import { noteLeadership } from '../tiered/last-leader.ts'
 import { FetchWakeups } from './fetch/fetch-wakeups.ts'
 import { FolderQueue } from './folder-queue.ts'
 import { FollowerFetchers } from './follower/follower-fetchers.ts'
@@ -286,6 +287,7 @@ export class HostedTopics {
     if (image === undefined || partition.closed) return
     const { leaderId, leaderEpoch } = image
     const leads = leaderId === this.#options.brokerId
+    noteLeadership(partition)
     if (!leads) partition.leaderState.follows(image)
     const hasSameRole = partition.leaderId === leaderId && partition.leaderEpoch === leaderEpoch
     if (partition.changing !== undefined && !hasSameRole) {

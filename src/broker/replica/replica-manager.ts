@@ -4,6 +4,7 @@ import { DiskError } from '../../env/env.ts'
 import { pause } from '../../env/pause.ts'
 import type { TruncatedRecords } from '../log/deletion/truncated-records.ts'
 import type { Scrubber } from '../log/scrub/scrubber.ts'
+import { noteLeadership } from '../tiered/last-leader.ts'
 import type { RemoteLogManager } from '../tiered/remote-log-manager.ts'
 import { ReaderStarts } from './backlog/reader-starts.ts'
 import { FetchMemory } from './fetch/fetch-memory.ts'
@@ -156,6 +157,7 @@ export class ReplicaManager {
    */
   leaveFollowers(): void {
     for (const partition of this.partitions()) {
+      noteLeadership(partition)
       if (partition.leaderState.inSyncFollowers.length > 0) partition.resign(partition.leaderEpoch)
     }
   }

@@ -10,13 +10,15 @@ const AT_ONCE = 64
 /** The rounds of uploads at a stop. The store retries by itself, so more would only add delay. */
 const ATTEMPTS = 3
 const RETRY_MS = 100
+/** How long a replaced leader leaves the upload to the next one, so that it is not done twice. */
+const SUCCESSOR_MS = 3_000
 const PROGRESS_MS = 2_000
 const NAMES_PER_LINE = 100
 
 export interface CompletionOptions {
   readonly clock: Clock
   readonly logger: Logger
-  /** Returns the tasks of the partitions that no other broker uploads. */
+  /** Returns the tasks of the partitions that no other broker is sure to upload. */
   readonly tasks: () => readonly TieringTask[]
   readonly limitMs: number
 }
@@ -39,13 +41,24 @@ export async function completeBucket(options: CompletionOptions): Promise<void> 
   }
   if (first.partitions > 0) tell()
   let isLate = false
-  const work = async () => {
-    for (let attempt = 0; attempt < ATTEMPTS && !isLate; attempt++) {
-      const due = tasks().filter(({ isComplete }) => !isComplete)
-      if (due.length === 0) return
+  const due = () => (isLate ? [] : tasks().filter(({ isComplete }) => !isComplete))
+  const onEach = (some: readonly TieringTask[], step: (task: TieringTask) => Promise<void>) =>
+    sideBySide(some, AT_ONCE, async (task) => (isLate ? undefined : step(task)))
+  const upload = async (chosen: () => readonly TieringTask[]) => {
+    for (let attempt = 0; attempt < ATTEMPTS && chosen().length > 0; attempt++) {
       if (attempt > 0) await pause(clock, RETRY_MS)
-      await sideBySide(due, AT_ONCE, async (task) => (isLate ? undefined : task.complete()))
+      await onEach(chosen(), (task) => (task.isReplaced ? task.append() : task.complete()))
     }
+  }
+  const replaced = () => due().filter(({ isReplaced }) => isReplaced)
+  const work = async () => {
+    await upload(() => due().filter(({ isReplaced }) => !isReplaced))
+    const untilMs = startMs + Math.min(SUCCESSOR_MS, limitMs / 4)
+    while (replaced().length > 0 && clock.monotonicMs() < untilMs) {
+      await pause(clock, RETRY_MS)
+      await onEach(replaced(), (task) => task.refresh())
+    }
+    await upload(replaced)
   }
   await within(clock, limitMs, work(), () => {
     isLate = true
@@ -69,7 +82,9 @@ export async function completeBucket(options: CompletionOptions): Promise<void> 
 function reasonOf({ failure, lacking, remote }: TieringTask, isLate: boolean): string {
   const { stableOffset, highWatermark } = remote.partition.log
   if (lacking !== undefined && lacking.from >= stableOffset) {
-    return stableOffset < highWatermark ? 'a transaction is open' : 'they are not committed yet'
+    return stableOffset < highWatermark
+      ? 'a transaction is open'
+      : 'they are not known to be committed'
   }
   if (failure !== undefined) return failure.message
   return isLate ? 'ottla.remote.stop.timeout.ms has run out' : 'the leader has not taken over yet'

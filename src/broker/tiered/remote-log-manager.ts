@@ -1,4 +1,3 @@
-import { getOrMake } from '../../base/get-or-make.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import { HOUR_MS } from '../../config/keys/row.ts'
 import { isTiering } from '../../config/tiering.ts'
@@ -10,7 +9,7 @@ import { BucketWriter } from './bucket-writer.ts'
 import { completeBucket } from './completion.ts'
 import { deleteTopic, unknownTopicIds } from './deleted-topics.ts'
 import { Fence, type FenceOptions } from './fence.ts'
-import { asLeader, lastLedEpoch } from './last-leader.ts'
+import { asLeader, formerEpoch, hasSuccessor, lastLedEpoch } from './last-leader.ts'
 import { Lease } from './lease.ts'
 import { Pages } from './pages.ts'
 import { readOnly } from './read-only-store.ts'
@@ -144,21 +143,27 @@ export class RemoteLogManager {
     const { writer, connectionClock: clock } = this.#host
     writer.isStopping = true
     const standIns = new Map<TieringTask, TieringTask>()
+    const { metadata } = this.bucket
+    const brokerId = this.#config.get('node.id')
     const uploaderOf = (task: TieringTask) => {
       const { partition } = task.remote
-      const ledEpoch = () =>
-        lastLedEpoch(partition, this.bucket.metadata.current, this.#config.get('node.id'))
+      if (partition.isLeader) return task
+      const lastEpoch = () => lastLedEpoch(partition, metadata.current, brokerId)
+      const ledEpoch = () => lastEpoch() ?? formerEpoch(partition)
       const epoch = ledEpoch()
       if (epoch === undefined) return []
-      if (partition.isLeader) return task
-      return getOrMake(standIns, task, () => {
-        const remote = new RemoteLog(
-          this.bucket,
-          asLeader(partition, epoch, () => ledEpoch() === epoch),
-        )
-        if (task.remote.endOffset !== undefined) remote.adopt(task.remote.stored)
-        return new TieringTask(this.#host, remote)
-      })
+      let standIn = standIns.get(task)
+      if (standIn?.remote.partition.leaderEpoch !== epoch) {
+        const isReplaced = () => lastEpoch() === undefined
+        const view = asLeader(partition, epoch, () => ledEpoch() === epoch, isReplaced)
+        standIn = new TieringTask(this.#host, new RemoteLog(this.bucket, view))
+        if (task.remote.endOffset !== undefined) standIn.remote.adopt(task.remote.stored)
+        standIns.set(task, standIn)
+      }
+      const { partition: led, stored } = standIn.remote
+      return hasSuccessor(led, metadata.current, brokerId, stored?.manifest.leaderEpoch)
+        ? []
+        : standIn
     }
     const tasks = () => [...this.tasks()].flatMap(uploaderOf)
     await completeBucket({ clock, logger: writer.logger, tasks, limitMs })

@@ -20,6 +20,8 @@ export interface TieredPartition {
   readonly isLeader: boolean
   /** True while the leader's log may turn out to be too short. The bucket must not follow it. */
   readonly isComparing?: boolean
+  /** True if this broker stops, and acts for an epoch after which another one was elected. */
+  readonly isReplaced?: boolean
   readonly leaderEpoch: number
   readonly leaderEpochStartOffset: number
   readonly leaderState?: { passEpoch(usedEpoch: number): void }

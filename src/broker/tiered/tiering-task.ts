@@ -1,5 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
+import { appendCommitted } from './append-committed.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { checkedEndOf } from './local-copies.ts'
 import { RemoteLeader } from './remote-leader.ts'
@@ -54,13 +55,21 @@ export class TieringTask {
   }
 
   /**
-   * True if a stop has nothing to upload. This leader must have written the manifest, since one
-   * that was only read may be that of another log.
+   * True if a stop has nothing to upload. The last leader must have written the manifest, since
+   * one that was only read may be that of another log.
    */
   get isComplete(): boolean {
     const { config, log } = this.remote.partition
     if (!isCopying(config) || log.localLogStartOffset === log.logEndOffset) return true
-    return this.#leader?.hasClaimed === true && this.#uploadedUpTo >= log.stableOffset
+    const isKnown = this.isReplaced || this.#leader?.hasClaimed === true
+    return isKnown && this.#uploadedUpTo >= log.stableOffset
+  }
+
+  /** True if the metadata or the manifest shows a later leader. */
+  get isReplaced(): boolean {
+    const { partition, stored, isTakenOver } = this.remote
+    const isLater = !isTakenOver && (stored?.manifest.leaderEpoch ?? -1) > partition.leaderEpoch
+    return partition.isReplaced === true || isLater
   }
 
   get #uploadedUpTo(): number {
@@ -73,6 +82,18 @@ export class TieringTask {
   async complete(): Promise<void> {
     await this.run()
     await this.#running?.ended
+  }
+
+  /** Reads what later leaders have uploaded. Never rejects. */
+  async refresh(): Promise<void> {
+    this.failure = await this.#attempt(() => this.remote.refresh())
+  }
+
+  /** Replaces `complete` if this leader `isReplaced`. Never rejects. */
+  async append(): Promise<void> {
+    const { writer } = this.#host
+    const work = () => appendCommitted(writer, this.remote)
+    this.failure = await this.#attempt(() => writer.copies.run(work))
   }
 
   /**
