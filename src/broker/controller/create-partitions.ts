@@ -12,7 +12,7 @@ import {
 } from './decision.ts'
 import { MAX_CHANGES_PER_REQUEST, requireFewChanges } from './limits.ts'
 import { newPartitionRecord } from './partition-records.ts'
-import { checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
+import { checkAssignments, checkRoom, minInServiceOf, placeReplicas } from './replica-placement.ts'
 
 export interface MorePartitions {
   readonly name: string
@@ -53,7 +53,7 @@ export function decideCreatePartitions(
         const reason = `the topic has the partitions of its source until the mirror ${topic.mirrored.mirrorName} is stopped`
         throw new KafkaError(ErrorCode.POLICY_VIOLATION, reason)
       }
-      const assignments = assignmentsOf(image, random, topic, requested)
+      const assignments = assignmentsOf(image, config, random, topic, requested)
       if (config.topicConfig(topic.configs)['ottla.key.index'] && followsSource !== true) {
         const reason =
           'a topic with ottla.key.index=true gets no more partitions: most keys would move to ' +
@@ -77,10 +77,13 @@ export function decideCreatePartitions(
     const { topic, assignments } = outcome.value
     outcomes.set(requested.name, { value: topic.topicId })
     const leaderEpoch = firstEpoch(topic)
+    const factor = replicationFactorOf(topic)
     for (const [index, replicas] of assignments.entries()) {
       const partitionIndex = topic.partitions.length + index
       const { topicId } = topic
-      records.push(newPartitionRecord(image, topicId, partitionIndex, replicas, leaderEpoch))
+      records.push(
+        newPartitionRecord(image, topicId, partitionIndex, replicas, leaderEpoch, factor),
+      )
     }
   }
   return { records: validateOnly ? [] : records, response: outcomes }
@@ -88,6 +91,7 @@ export function decideCreatePartitions(
 
 function assignmentsOf(
   image: MetadataImage,
+  config: BrokerConfig,
   random: Random,
   topic: TopicImage,
   { partitionCount, assignments }: MorePartitions,
@@ -108,7 +112,8 @@ function assignmentsOf(
   }
   if (assignments === null) {
     const firstBroker = random.below(Math.max(image.brokers.size, 1))
-    return placeReplicas(image, added, replicationFactor, firstBroker)
+    const minInService = minInServiceOf(image, config, topic.configs)
+    return placeReplicas(image, added, replicationFactor, firstBroker, minInService)
   }
   if (assignments.length !== added) {
     throw new KafkaError(

@@ -34,7 +34,13 @@ import { MAX_CHANGES_PER_REQUEST, MAX_CONFIG_VALUE_BYTES, requireFewChanges } fr
 import type { NewTopic } from './new-topic.ts'
 import { newPartitionRecord } from './partition-records.ts'
 import { checkRelease } from './release-configs.ts'
-import { cappedReplicas, checkAssignments, checkRoom, placeReplicas } from './replica-placement.ts'
+import {
+  cappedReplicas,
+  checkAssignments,
+  checkRoom,
+  minInServiceOf,
+  placeReplicas,
+} from './replica-placement.ts'
 
 export interface CreatedTopic {
   /** The id of the new topic, or `ZERO_UUID` if the request was only validated. */
@@ -105,7 +111,7 @@ function create(
 ): { created: CreatedTopic; topicRecords: MetadataRecord[] } {
   const { config, random, formerEpochs } = rules
   const configs = configsOf(topic, rules)
-  const assignments = assignmentsOf(image, rules, request, topic)
+  const { assignments, replicationFactor } = assignmentsOf(image, rules, request, topic, configs)
   checkRoom(image, assignments, request.placed, config.get('ottla.partitions.per.broker.max'))
   const { name } = topic
   request.taken(name)
@@ -117,10 +123,11 @@ function create(
   }
   const leaderEpoch = formerEpochs.firstEpoch(name)
   for (const [partitionIndex, replicas] of assignments.entries()) {
-    topicRecords.push(newPartitionRecord(image, topicId, partitionIndex, replicas, leaderEpoch))
+    topicRecords.push(
+      newPartitionRecord(image, topicId, partitionIndex, replicas, leaderEpoch, replicationFactor),
+    )
   }
   const partitionCount = assignments.length
-  const replicationFactor = assignments[0]?.length ?? 0
   return { created: { topicId, partitionCount, replicationFactor, configs }, topicRecords }
 }
 
@@ -150,8 +157,12 @@ function assignmentsOf(
   { config, random }: TopicRules,
   request: RequestedTopics,
   topic: NewTopic,
-): readonly (readonly number[])[] {
-  if (topic.assignments.length > 0) return assignedByHand(image, request, topic)
+  configs: ReadonlyMap<string, string>,
+): { assignments: readonly (readonly number[])[]; replicationFactor: number } {
+  if (topic.assignments.length > 0) {
+    const assignments = assignedByHand(image, request, topic)
+    return { assignments, replicationFactor: assignments[0]?.length ?? 0 }
+  }
   const { partitionCount, replicationFactor } = topic
   if (partitionCount !== -1 && partitionCount < 1) {
     throw new KafkaError(
@@ -169,12 +180,12 @@ function assignmentsOf(
   request.checkSize(count)
   const asked =
     replicationFactor === -1 ? config.get('default.replication.factor') : replicationFactor
-  return placeReplicas(
-    image,
-    count,
-    config.get('ottla.replication.factor.cap.enable') ? cappedReplicas(image, asked) : asked,
-    random.below(Math.max(image.brokers.size, 1)),
-  )
+  const isCapped = config.get('ottla.replication.factor.cap.enable')
+  const factor = isCapped ? cappedReplicas(image, asked) : asked
+  const firstBroker = random.below(Math.max(image.brokers.size, 1))
+  const minInService = minInServiceOf(image, config, configs)
+  const assignments = placeReplicas(image, count, factor, firstBroker, minInService)
+  return { assignments, replicationFactor: factor }
 }
 
 /** State shared by the topics of one request. */

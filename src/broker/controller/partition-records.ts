@@ -18,7 +18,8 @@ export function preferRoom(image: MetadataImage, brokerIds: readonly number[]): 
 
 /**
  * Creates a partition. Its ISR contains all replicas that are in service and have disk space; the
- * first one is the leader.
+ * first one is the leader. Replicas beyond `replicationFactor` are temporary: the partition begins
+ * in a reassignment from them to those that are away, which ends when these are in sync.
  */
 export function newPartitionRecord(
   image: MetadataImage,
@@ -26,9 +27,13 @@ export function newPartitionRecord(
   partitionIndex: number,
   replicas: readonly number[],
   leaderEpoch = 0,
+  replicationFactor = replicas.length,
 ): PartitionRecord {
   const living = replicas.filter((brokerId) => isInService(image.brokers.get(brokerId)))
   const inSyncReplicas = preferRoom(image, living)
+  const removingReplicas = replicas.slice(replicationFactor)
+  const away = replicas.filter((brokerId) => !inSyncReplicas.includes(brokerId))
+  const addingReplicas = away.slice(0, removingReplicas.length)
   return {
     type: 'PartitionRecord',
     topicId,
@@ -38,5 +43,6 @@ export function newPartitionRecord(
     leaderId: inSyncReplicas[0] ?? -1,
     leaderEpoch,
     partitionEpoch: 0,
+    ...(removingReplicas.length > 0 ? { addingReplicas, removingReplicas } : undefined),
   }
 }

@@ -1,6 +1,9 @@
 import { ErrorCode, KafkaError, Phrase, phrased } from '#protocol'
+import { getOrMake } from '../../base/get-or-make.ts'
 import { groupBy } from '../../base/group-by.ts'
-import type { BrokerImage } from '../metadata/image.ts'
+import { lacksRack } from '../../base/racks.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { BrokerImage, ClusterImage } from '../metadata/image.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { isInService, preferRoom } from './partition-records.ts'
 
@@ -18,14 +21,19 @@ const CAP_ADVICE = 'for tests, ottla.replication.factor.cap.enable=true accepts 
 /**
  * Distributes new partitions over the brokers. Those in service become leaders in turn, and each
  * partition uses as many racks as possible before two of its replicas share one. Brokers that are
- * out of service or disk space get replicas only if there are too few others, and cordoned ones get
- * none. `firstBroker` rotates the start, so that topics with a single partition are spread, too.
+ * out of service get replicas only if the others or their racks are too few, those without disk
+ * space only if the others are, and cordoned ones get none. `firstBroker` rotates the start, so that
+ * topics with a single partition are spread, too.
+ *
+ * A partition with fewer than `minInService` replicas in service gets further ones, which
+ * `newPartitionRecord` makes temporary.
  */
 export function placeReplicas(
   image: MetadataImage,
   partitionCount: number,
   replicationFactor: number,
   firstBroker: number,
+  minInService = 1,
 ): ReplicaAssignment[] {
   const { openCount, living, others } = candidatesIn(image)
   if (replicationFactor < 1 || replicationFactor > 32_767) {
@@ -48,6 +56,7 @@ export function placeReplicas(
           )
     throw new KafkaError(ErrorCode.INVALID_REPLICATION_FACTOR, reason)
   }
+  const spare = living.length < replicationFactor ? others : inAbsentRacks(image)
   const counts = new Map<number, number>()
   const countOf = (brokerId: number) => counts.get(brokerId) ?? 0
   return Array.from({ length: partitionCount }, (_, partition) => {
@@ -63,11 +72,64 @@ export function placeReplicas(
       const excess = (brokerId: number) => Math.max(countOf(brokerId), tolerated)
       followers.sort((left, right) => excess(left) - excess(right))
     }
-    const spare = living.length < replicationFactor ? rotated(others, position) : []
-    const replicas = overRacks(image, [leader, ...followers, ...spare], replicationFactor)
+    const all = [leader, ...followers, ...rotated(spare, position)]
+    const replicas = overRacks(image, all, replicationFactor)
     for (const brokerId of replicas) counts.set(brokerId, countOf(brokerId) + 1)
-    return replicas
+    const inService = replicas.filter((brokerId) => !spare.includes(brokerId)).length
+    const missing = Math.min(minInService, replicationFactor) - inService
+    if (missing <= 0) return replicas
+    return [...replicas, ...followers.filter((id) => !replicas.includes(id)).slice(0, missing)]
   })
+}
+
+/**
+ * Returns how many replicas of a new partition should be in service: enough for acks=all, and more
+ * than one. A controller that is no broker may lack the brokers' setting, and then asks for all.
+ */
+export function minInServiceOf(
+  image: MetadataImage,
+  config: BrokerConfig,
+  topicConfigs: ReadonlyMap<string, string>,
+): number {
+  const key = 'min.insync.replicas'
+  const isKnown =
+    topicConfigs.has(key) || config.isSet(key) || image.brokers.has(config.get('node.id'))
+  return isKnown ? Math.max(2, config.topicConfig(topicConfigs)[key]) : Infinity
+}
+
+const absent = new WeakMap<MetadataImage, readonly number[]>()
+
+/**
+ * Returns the brokers that are expected back in racks where none takes replicas now. One without
+ * replicas is not, if partitions do without its rack: it was drained when it could not be cordoned.
+ */
+function inAbsentRacks(image: MetadataImage): readonly number[] {
+  return getOrMake(absent, image, () => {
+    const { living, others } = candidatesIn(image)
+    const present = new Set(living.map((brokerId) => rackOf(image, brokerId)))
+    return others.filter((brokerId) => {
+      const { rack, lacksRoom } = image.brokers.get(brokerId)!
+      if (rack === null || lacksRoom || present.has(rackOf(image, brokerId))) return false
+      return (image.replicaCounts.get(brokerId) ?? 0) > 0 || countLackingRacks(image, [rack]) === 0
+    })
+  })
+}
+
+/** Counts the partitions that, after their moves, could still gain one of these racks. */
+export function countLackingRacks(
+  { topicsById, brokers }: ClusterImage,
+  racks: readonly (string | null)[],
+): number {
+  if (racks.every((rack) => rack === null)) return 0
+  let count = 0
+  for (const { partitions } of topicsById.values()) {
+    for (const { replicas, removingReplicas } of partitions) {
+      const staying = replicas.filter((id) => !removingReplicas.includes(id))
+      const used = staying.map((id) => brokers.get(id)?.rack)
+      if (lacksRack(used, racks)) count++
+    }
+  }
+  return count
 }
 
 export function takesReplicas(broker: BrokerImage): boolean {
@@ -76,7 +138,7 @@ export function takesReplicas(broker: BrokerImage): boolean {
 
 /**
  * Appends brokers to the replicas of a partition until it has `count`, or none is left that takes
- * replicas. Racks without a replica come first. `position` rotates the choice.
+ * replicas. Racks without a replica come first, even absent ones. `position` rotates the choice.
  */
 export function withMoreReplicas(
   image: MetadataImage,
@@ -86,7 +148,8 @@ export function withMoreReplicas(
 ): ReplicaAssignment {
   const isNew = (brokerId: number) => !replicas.includes(brokerId)
   const able = [...image.brokers.values()].filter(takesReplicas).map(({ brokerId }) => brokerId)
-  const all = [...replicas, ...rotated(rackByRack(image, able.filter(isNew)), position)]
+  const lists = [rackByRack(image, able.filter(isNew)), inAbsentRacks(image).filter(isNew)]
+  const all = [...replicas, ...lists.flatMap((list) => rotated(list, position))]
   const added = overRacks(image, all, all.length).filter(isNew)
   return [...replicas, ...added.slice(0, Math.max(0, count - replicas.length))]
 }

@@ -1,4 +1,5 @@
 import type { BrokerContext } from '../api/request-context.ts'
+import { countLackingRacks } from '../controller/replica-placement.ts'
 import type { PartitionImage, TopicImage } from '../metadata/image.ts'
 import type { Partition } from '../replica/partition.ts'
 import { counter, type Family, gauge, type Sample } from './exposition.ts'
@@ -22,6 +23,7 @@ export function clusterFamilies({ metadata, controller }: BrokerContext): readon
   )
   if (!controller.isActive) return [isActive, unclean]
   const live = [...brokers].filter(([, { fenced }]) => !fenced)
+  const racks = new Set(live.flatMap(([, { rack, isCordoned }]) => (isCordoned ? [] : [rack])))
   return [
     isActive,
     unclean,
@@ -51,6 +53,11 @@ export function clusterFamilies({ metadata, controller }: BrokerContext): readon
       'kafka_controller_kafkacontroller_offlinepartitionscount',
       'Partitions without a leader.',
       one(offline),
+    ),
+    gauge(
+      'ottla_partitions_in_too_few_racks',
+      'Partitions with two replicas in one rack, and none in another rack that could take one.',
+      one(countLackingRacks(metadata.current, [...racks])),
     ),
     gauge(
       'kafka_topic_partitions',

@@ -1,6 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs'
 import { expect, it } from 'vitest'
 import type { Broker } from '../../../src/broker/broker.ts'
+import { clusterFamilies } from '../../../src/broker/metrics/cluster-families.ts'
 import { MemoryDisk } from '../../../src/env/memory/memory-disk.ts'
 import { connected } from '../../connected.ts'
 import { HOST } from '../../host.ts'
@@ -19,7 +20,7 @@ async function newCluster(ofController = {}) {
   const quorum = `${HOST}:${await freePort()}`
   const voters = { 'controller.quorum.voters': `9@${quorum}` }
   const listeners = `CONTROLLER://${quorum}`
-  await startNode({
+  const controller = await startNode({
     'node.id': '9',
     'process.roles': 'controller',
     listeners,
@@ -35,6 +36,8 @@ async function newCluster(ofController = {}) {
   return {
     brokers,
     ottla,
+    metric: (name: string) =>
+      [...clusterFamilies(controller.context).find((it) => it.name === name)!.samples][0]!.value,
     log: () => logger.lines.join('\n'),
     info: async () => JSON.parse((await ottla('cluster info -o json')).stdout),
     admin: () => connected(new Kafka({ brokers: [address()], logLevel: logLevel.NOTHING }).admin()),
@@ -115,6 +118,45 @@ it('--replicas adds copies in other racks, takes none away, and says what is lef
   await cluster.ottla('topic create later')
   for (const topic of ['orders', 'later'])
     expect(cluster.inSync(topic).join()).toMatch(/^[01],2,3$/)
+})
+
+/** Nodes 0 and 1 are in rack a. Node 2, in rack b, has stopped before `orders` was created. */
+async function withAbsentRack() {
+  const cluster = await newCluster()
+  const start = (id: number) =>
+    cluster.start(id, { 'broker.rack': 'aab'[id], 'min.insync.replicas': '2' })
+  for (const id of [0, 1, 2]) await start(id)
+  await cluster.brokers[2].stop()
+  await cluster.ottla('kafka-topics --create --topic orders --partitions 2 --replication-factor 2')
+  expect(cluster.inSync('orders')).toEqual(['0,1'])
+  return { ...cluster, start }
+}
+
+it('a topic that began without a rack moves there when the rack is back', async () => {
+  const cluster = await withAbsentRack()
+  await cluster.start(2)
+  await expect.poll(() => cluster.inSync('orders')).toEqual(['0,2', '1,2'])
+})
+
+it('an absent rack can be drained, and what lacks it is shown while it could be used', async () => {
+  const cluster = await withAbsentRack()
+  const counts = async () => [
+    (await cluster.info()).partitionsInTooFewRacks.length,
+    cluster.metric('ottla_partitions_in_too_few_racks'),
+  ]
+  expect((await cluster.ottla('cluster rebalance --yes')).stderr).toContain('node 2 is down')
+  expect(await cluster.ottla('cluster drain 2 --yes')).toMatchObject({ code: 0 })
+  await cluster.ottla('kafka-topics --alter --topic orders --partitions 3')
+  expect(await counts()).toEqual([0, 0])
+  await cluster.start(2)
+  expect(await counts()).toEqual([3, 3])
+  expect((await cluster.ottla('cluster info')).stdout).toMatch(
+    /3 partitions have .*\n +orders\n.*cluster rebalance/,
+  )
+  expect(await cluster.ottla('cluster rebalance --yes')).toMatchObject({ code: 0 })
+  expect(await counts()).toEqual([0, 0])
+  expect(await cluster.ottla('cluster drain 2 --yes')).toMatchObject({ code: 0 })
+  expect(await counts()).toEqual([0, 0])
 })
 
 it('a replication factor that is set stays as it is', async () => {

@@ -1,7 +1,7 @@
 import { getOrMake } from '../../../base/get-or-make.ts'
 import { countWithNoun } from '../../../base/plural.ts'
 import type { PlannedMove } from '../../../client/balance/mover.ts'
-import { isSameList, plan } from '../../../client/balance/planner.ts'
+import { addedBy, isSameList, plan } from '../../../client/balance/planner.ts'
 import type { Survey, SurveyedNode, SurveyedPartition } from '../../../client/balance/survey.ts'
 import type { Throttle } from '../../../client/balance/throttle.ts'
 import { partitionKey, type TopicPartition } from '../../../client/topic-partition.ts'
@@ -140,13 +140,15 @@ function withoutSurplus({ topic, replicas }: SurveyedPartition, staying: readonl
 }
 
 /**
- * A plan takes over the moves of an earlier run, those by which internal topics grow, and cancelled
- * ones that still keep their new replicas.
+ * A plan takes over the moves of an earlier run, those by which internal topics grow, those that wait
+ * for a node that is down, and cancelled ones that still keep their new replicas.
  */
 function requireNoOtherMoves({ nodes, partitions }: Survey, throttle: Throttle): void {
   const others = partitions.filter((each) => {
     if (each.movesFrom === undefined || throttle.covers(each)) return false
     if (isSameList(each.replicas, each.movesFrom)) return false
+    const added = addedBy({ ...each, replicas: each.movesFrom, target: each.replicas })
+    if (added.some((id) => !nodes.some((node) => node.id === id))) return false
     return !isInternal(nodes, each.topic) || each.replicas.length === each.movesFrom.length
   })
   const [first] = others

@@ -2,7 +2,7 @@ import { describeCluster, describeFeatures } from '../../../client/cluster-info.
 import type { KafkaClient, Node } from '../../../client/kafka-client.ts'
 import { lacksController } from '../../../client/quorum.ts'
 import { listTopics } from '../../../client/topics.ts'
-import { differingSettings, singleCopies } from './cluster-warnings.ts'
+import { differingSettings, singleCopies, tooFewRacks } from './cluster-warnings.ts'
 import type { ClientCommand } from './command.ts'
 import { warnOfGaps } from './gaps.ts'
 import { openPorts } from './open-ports.ts'
@@ -52,6 +52,12 @@ export const command: ClientCommand = {
           openPorts: await openPorts(client, brokerIds),
           differingSettings: await differingSettings(client, brokerIds),
           singleCopyTopics: await singleCopies(client, context, brokerIds),
+          partitionsInTooFewRacks: await tooFewRacks(
+            client,
+            context,
+            brokers,
+            !isLeaderless && failures.size === 0,
+          ),
         })
       },
     },

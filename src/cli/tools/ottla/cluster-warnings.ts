@@ -1,9 +1,12 @@
 // The parts of `ottla cluster info` that appear only if something needs the operator's attention.
 
 import { countWithNoun, nounFor } from '../../../base/plural.ts'
-import { ledPartitions } from '../../../client/balance/survey.ts'
+import { lacksRack } from '../../../base/racks.ts'
+import { ledPartitions, surveyCluster } from '../../../client/balance/survey.ts'
+import type { BrokerInfo } from '../../../client/cluster-info.ts'
 import type { KafkaClient } from '../../../client/kafka-client.ts'
 import { describeDifferences } from '../../../client/node-settings.ts'
+import type { Assigned } from '../../../client/reassignments.ts'
 import { inOrder } from '../../../client/topic-partition.ts'
 import { paragraph } from '../../columns.ts'
 import type { ToolContext } from '../context.ts'
@@ -48,14 +51,60 @@ export async function singleCopies(
   if (single.length === 0) return NOTHING
   const topics = [...new Set(single.map(({ topic }) => topic))]
   const count = `${countWithNoun(topics.length, 'topic')} ${nounFor(topics.length, 'has', 'have')}`
-  const more = topics.length > MAX_NAMED_TOPICS ? ' and more, which -o json lists' : ''
   return {
     json: topics,
     text: (style) =>
       [
         style.bold(`${count} only one copy, which is lost with its disk:`),
-        paragraph(style, style.shown(topics.slice(0, MAX_NAMED_TOPICS).join(', ') + more), '  '),
+        paragraph(style, style.shown(listOf(topics)), '  '),
         `To add replicas: ${forCluster(`ottla cluster rebalance --replicas ${Math.min(REPLICAS, brokerIds.length)}`)}\n`,
       ].join('\n'),
   }
+}
+
+/** Names the topics whose partitions could be in more racks, with the remedy. */
+export async function tooFewRacks(
+  client: KafkaClient,
+  { forCluster }: ToolContext,
+  brokers: readonly BrokerInfo[],
+  doAllAnswer: boolean,
+): Promise<Output> {
+  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
+  if (new Set(racks.values()).size < 2) return NOTHING
+  const among = (partitions: readonly Assigned[], cordoned: readonly number[]) => {
+    const open = brokers.filter(({ id, isFenced }) => !isFenced && !cordoned.includes(id))
+    const usable = open.map(({ rack }) => rack)
+    const racksOf = ({ replicas }: Assigned) => replicas.map((id) => racks.get(id))
+    return partitions.filter((each) => lacksRack(racksOf(each), usable))
+  }
+  const suspects = among(await ledPartitions(client), [])
+  if (suspects.length === 0) return NOTHING
+  // Only a survey shows cordons and moves. It needs all nodes, and the right to describe them.
+  const survey = doAllAnswer ? await surveyCluster(client).catch(ignoreRefusal) : undefined
+  const cordoned = survey?.nodes.filter(({ isCordoned }) => isCordoned).map(({ id }) => id) ?? []
+  const found = inOrder(among(survey?.partitions ?? suspects, cordoned))
+  if (found.length === 0) return NOTHING
+  const topics = [...new Set(found.map(({ topic }) => topic))]
+  const count = `${countWithNoun(found.length, 'partition')} ${nounFor(found.length, 'has', 'have')}`
+  const toDrain = cordoned.filter((id) => found.some(({ replicas }) => replicas.includes(id)))
+  const drain = `Replicas on cordoned nodes move only with: ${forCluster(`ottla cluster drain ${toDrain.join(' ')}`)}\n`
+  return {
+    json: found.map(({ topic, partition, replicas }) => ({ topic, partition, replicas })),
+    text: (style) =>
+      [
+        style.bold(`${count} several replicas in one rack and none in another, in:`),
+        paragraph(style, style.shown(listOf(topics)), '  '),
+        `To spread the replicas: ${forCluster('ottla cluster rebalance')}`,
+        toDrain.length > 0 ? drain : '',
+      ].join('\n'),
+  }
+}
+
+function ignoreRefusal(error: unknown): undefined {
+  if (reasonOf(error) === undefined) throw error
+}
+
+function listOf(topics: readonly string[]): string {
+  const more = topics.length > MAX_NAMED_TOPICS ? ' and more, which -o json lists' : ''
+  return topics.slice(0, MAX_NAMED_TOPICS).join(', ') + more
 }
