@@ -97,7 +97,7 @@ export class LogPart implements Part {
   }
 
   async #content(budget: TimeBudget): Promise<Content> {
-    const { topic: name, index, topicId, log, lastStableOffset: endOffset } = this.#partition
+    const { topic: name, index, topicId, log } = this.#partition
     const { logStartOffset: startOffset } = log
     const atMs = this.#options.clock.now()
     const latest = new LatestRecords(`${name}-${index}`)
@@ -106,7 +106,7 @@ export class LogPart implements Part {
       latest.add(batch, 0)
       if (budget.isOver(true)) await budget.pause()
     }
-    await this.#read(earlier?.endOffset ?? startOffset, endOffset, latest, budget)
+    const endOffset = await this.#readToEnd(earlier?.endOffset ?? startOffset, latest, budget)
     const batches = await packBatches(latest.what, latest.records(), budget)
     this.#reading = { batches, sizeBytes: latest.sizeBytes, startOffset, endOffset, atMs }
     const { offset: metadataOffset, topicsById } = this.#options.metadata.current
@@ -128,6 +128,18 @@ export class LogPart implements Part {
     const reading = this.#reading
     if (reading?.startOffset !== log.logStartOffset) return undefined
     return nowMs - reading.atMs < config['delete.retention.ms'] ? reading : undefined
+  }
+
+  /**
+   * Reads to the last stable offset, and returns it. Reads on if later records are in a sealed
+   * segment by then, since compaction may have removed those that they replace.
+   */
+  async #readToEnd(from: number, latest: LatestRecords, budget: TimeBudget): Promise<number> {
+    const to = this.#partition.lastStableOffset
+    await this.#read(from, to, latest, budget)
+    const { log, lastStableOffset } = this.#partition
+    const isWhole = lastStableOffset <= to || log.tiering.segmentsFrom(to).length <= 1
+    return isWhole ? to : this.#readToEnd(to, latest, budget)
   }
 
   async #read(from: number, to: number, latest: LatestRecords, budget: TimeBudget): Promise<void> {
