@@ -52,9 +52,14 @@ export class LogCompaction {
    * records would cause a new segment at every call.
    */
   async sealIfOlder(ms: number): Promise<void> {
-    const { segments, files, writer, reader, changes } = this.#parts
-    const { active } = segments
-    if (active === undefined || active.sizeBytes === 0 || active.oldestMs >= ms) return
+    const { active } = this.#parts.segments
+    if (active !== undefined && active.sizeBytes > 0 && active.oldestMs < ms) await this.seal()
+  }
+
+  /** Starts a new segment, unless the active one is empty. */
+  async seal(): Promise<void> {
+    const { context, files, writer, reader, changes } = this.#parts
+    await context.env.disk.whenWritable?.(this.#log.directory)
     files.areOutdated = true
     // The seal takes turns with truncations, since a follower may be about to truncate its log.
     await reader.translated(changes.run(() => writer.seal()))

@@ -20,6 +20,7 @@ import {
 } from './cleanable.ts'
 import { Cleaning } from './cleaning.ts'
 import { type Cleaned, CleaningEnded } from './cleaning-job.ts'
+import { EarlyRolls } from './early-rolls.ts'
 import { areDue, type Expiry, type KeptTombstones, UNKNOWN_TOMBSTONES } from './kept-tombstones.ts'
 import { CleanerThread, NoThread, runBesides, ThreadFailed } from './run-job.ts'
 
@@ -68,6 +69,7 @@ export class LogCleaner {
   /** What the last compaction of each log has kept, and how long the longest one took. */
   readonly #history = new WeakMap<Log, { tombstones: KeptTombstones; longestMs: number }>()
   readonly #compactions = new SerialQueue()
+  readonly #earlyRolls: EarlyRolls
   #timer: Timer | undefined
   #running: Promise<void> | undefined
   #stopped = false
@@ -75,6 +77,7 @@ export class LogCleaner {
 
   constructor(options: LogCleanerOptions) {
     this.#options = options
+    this.#earlyRolls = new EarlyRolls(options.context.env.clock, options.config)
     const { startThread } = options
     this.#thread =
       startThread === undefined
@@ -181,6 +184,7 @@ export class LogCleaner {
           context.env.clock.now() - log.config['max.compaction.lag.ms'],
         )
       }
+      await this.#earlyRolls.rollIfDue(log)
       const cleanable = this.#duePartOf(log, {
         segments: log.compaction.segmentsToClean(),
         config: log.config,
@@ -203,7 +207,9 @@ export class LogCleaner {
   #duePartOf(log: Log, input: CleanableInput): Cleanable | undefined {
     const dirty = cleanableOf(input)
     const minRatio = input.config['min.cleanable.dirty.ratio']
-    if (dirty !== undefined && (dirty.isOverdue || dirty.dirtyRatio > minRatio)) return dirty
+    if (dirty?.isOverdue) return dirty
+    if (dirty && dirty.dirtyRatio > minRatio && !this.#earlyRolls.holdsBack(log, dirty))
+      return dirty
     const tombstones = this.#history.get(log)?.tombstones ?? UNKNOWN_TOMBSTONES
     // Only clean segments are compacted for their tombstones: dirty ones would bring new
     // tombstones, and so cause another compaction each time.

@@ -1,0 +1,158 @@
+import { afterEach, describe, expect, it, vi } from 'vitest'
+import { keyedRecords } from '../../../../src/broker/backup/batches.ts'
+import { LogPart } from '../../../../src/broker/backup/log-part.ts'
+import { internalTopicConfigs } from '../../../../src/broker/controller/internal-topic-settings.ts'
+import { SerialQueue } from '../../../../src/broker/log/serial-queue.ts'
+import { InternalTopicStore } from '../../../../src/broker/replica/internal-topic-store.ts'
+import {
+  isInternalTopic,
+  OFFSETS_TOPIC,
+  SHARE_STATE_TOPIC,
+  TRANSACTIONS_TOPIC,
+} from '../../../../src/config/internal-topics.ts'
+import { KIB, MIB } from '../../../../src/config/keys/row.ts'
+import { OWN_TOPICS, QUERY_STATE_PREFIX, stateConfigs } from '../../../../src/config/own-topics.ts'
+import { TimeBudget } from '../../../../src/env/time-budget.ts'
+import { World } from '../replica/world.ts'
+
+const VALUE_BYTES = 32 * KIB
+const config = { 'log.cleaner.enable': 'false' }
+const STATE_TOPICS = [
+  ...Object.values(OWN_TOPICS).map(({ name }) => name),
+  `${QUERY_STATE_PREFIX}q`,
+].filter((name) => stateConfigs(name).get('cleanup.policy') === 'compact')
+
+afterEach(() => void vi.restoreAllMocks())
+
+/** A partition with the topic's usual configs. The cleaner runs only when the test says so. */
+async function created(topic: string, configs: Record<string, string> = {}) {
+  const world = await World.with({}, { config })
+  const usual = isInternalTopic(topic)
+    ? internalTopicConfigs(topic, world.config)
+    : stateConfigs(topic)
+  await world.create(topic, 1, { ...Object.fromEntries(usual), ...configs })
+  const store = new InternalTopicStore(topic, world.replicas, world.clock)
+  const { log } = world.partition(topic)
+  const written = new Map<string, number>()
+  const write = async (count: number, keyOf = (index: number) => `key ${index % 2}`) => {
+    for (let index = 0; index < count; index++) {
+      const value = Buffer.alloc(VALUE_BYTES)
+      value.writeInt32BE(log.logEndOffset)
+      written.set(keyOf(index), log.logEndOffset)
+      await store.append(0, 0, [{ key: Buffer.from(keyOf(index)), value }])
+    }
+  }
+  const clean = async (afterMs = 0) => {
+    await world.clock.advance(afterMs)
+    while (await world.logs.cleanOne());
+  }
+  /** Loads the partition, checks its state, and returns the bytes that were read. */
+  const loadedBytes = async () => {
+    const reads = vi.spyOn(log, 'read').mockClear()
+    const state = new Map<string, number>()
+    await store.load(0, 0, ({ key, value }) => state.set(`${key}`, value!.readInt32BE()))
+    expect(state).toEqual(written)
+    const slices = await Promise.all(reads.mock.results.map(({ value }) => value))
+    return slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+  }
+  return { world, store, log, write, clean, loadedBytes }
+}
+
+describe('a load', () => {
+  it.each([OFFSETS_TOPIC, TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC, ...STATE_TOPICS])(
+    'of %s reads as much after ten times the history',
+    async (topic) => {
+      const { write, clean, loadedBytes } = await created(topic)
+      const bytesAfter = async (records: number) => {
+        await write(records)
+        await clean(15_000)
+        await clean(60_000)
+        return loadedBytes()
+      }
+      const first = await bytesAfter(10)
+      expect(first).toBeLessThan(3 * VALUE_BYTES)
+      expect(await bytesAfter(90)).toBe(first)
+    },
+  )
+})
+
+describe('an early roll', () => {
+  it.each([
+    ['orders', 100 * MIB],
+    ['_schemas', 100 * MIB],
+    [OFFSETS_TOPIC, 50 * MIB],
+    [OWN_TOPICS.pubsub.name, 50 * MIB],
+  ])('spares %s with segments of %i bytes', async (topic, bytes) => {
+    const { log, write, clean } = await created(topic, { 'segment.bytes': `${bytes}` })
+    await write(10)
+    await clean()
+    expect(log.segmentCount).toBe(1)
+  })
+
+  it('waits until as much was written as is alive', async () => {
+    const { log, write, clean } = await created(OFFSETS_TOPIC)
+    await write(7, String)
+    await clean()
+    expect(log.segmentCount).toBe(1)
+    await write(30, String)
+    await clean()
+    await write(29, String)
+    await clean(15_000)
+    expect(log.compaction.cleanedOffset).toBe(37)
+    await write(2, String)
+    await clean()
+    expect(log.compaction.cleanedOffset).toBe(68)
+  })
+
+  it('happens once in a backoff of the cleaner', async () => {
+    const { log, write, clean } = await created(OFFSETS_TOPIC)
+    await write(10)
+    await clean()
+    await write(10)
+    await clean(14_000)
+    expect(log.compaction.cleanedOffset).toBe(10)
+    await clean(1_000)
+    expect(log.compaction.cleanedOffset).toBe(20)
+  })
+
+  it('leaves the records of a service for a minute', async () => {
+    const { write, clean, loadedBytes } = await created(OWN_TOPICS.pubsub.name)
+    await write(10)
+    await clean()
+    await write(20)
+    await clean(59_000)
+    expect(await loadedBytes()).toBeGreaterThan(30 * VALUE_BYTES)
+    await clean(1_000)
+    expect(await loadedBytes()).toBeLessThan(23 * VALUE_BYTES)
+  })
+
+  it('makes few segments in a log that cannot be compacted', async () => {
+    const { log, write, clean } = await created(OFFSETS_TOPIC, {
+      'min.compaction.lag.ms': '3600000',
+    })
+    for (let round = 0; round < 12; round++) {
+      await write(10)
+      await clean(15_000)
+    }
+    expect(log.segmentCount).toBe(4)
+  })
+
+  it('takes no key from a backup that is reading the log', async () => {
+    const { world, log, write, clean } = await created(OFFSETS_TOPIC)
+    await write(10)
+    await write(1, () => 'replaced')
+    const { metadata, clock } = world
+    const options = { metadata, clock, turns: new SerialQueue(), isStopping: () => false }
+    const part = new LogPart('offsets', world.partition(OFFSETS_TOPIC), 0, options)
+    vi.spyOn(log, 'read').mockImplementationOnce(async (...request) => {
+      const slice = await log.read(...request)
+      await write(1, () => 'replaced')
+      await clean()
+      return slice
+    })
+    const { batches, offset } = await part.content(new TimeBudget(clock))
+    const keys = batches.flatMap((batch) => [...keyedRecords(batch, 0)].map(({ key }) => `${key}`))
+    expect(keys).toEqual(['key 0', 'key 1', 'replaced'])
+    expect(offset).toBe(12)
+  })
+})
