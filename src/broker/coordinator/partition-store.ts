@@ -27,7 +27,10 @@ export interface MarkerToAppend extends TransactionMarker {
   readonly transactionVersion: number
 }
 
-/** Receives a stored record. With `producer`, it takes effect when that transaction commits. */
+/**
+ * Receives a stored record. With `producer`, it takes effect when that transaction commits. Bytes
+ * that are kept must be copied, or they would keep all that was read with them in memory.
+ */
 export type VisitRecord = (
   record: StoredRecord,
   timestampMs: number,

@@ -1,6 +1,6 @@
 import { ErrorCode, KafkaError } from '#protocol'
 import type { Clock } from '../../env/env.ts'
-import { TimeBudget } from '../../env/time-budget.ts'
+import type { TimeBudget } from '../../env/time-budget.ts'
 import {
   baseOffsetOf,
   baseTimestampOf,
@@ -25,6 +25,7 @@ import type {
   TransactionMarker,
   VisitRecord,
 } from '../coordinator/partition-store.ts'
+import { LoadQueue } from './load-queue.ts'
 import type { Partition } from './partition.ts'
 import { awaitAppend } from './produce/pending-appends.ts'
 
@@ -44,11 +45,13 @@ export class InternalTopicStore implements PartitionStore {
   readonly #topic: string
   readonly #partitions: OpenPartitions
   readonly #clock: Clock
+  readonly #loads: LoadQueue
 
   constructor(topic: string, partitions: OpenPartitions, clock: Clock) {
     this.#topic = topic
     this.#partitions = partitions
     this.#clock = clock
+    this.#loads = new LoadQueue(clock)
   }
 
   leads(index: number, leaderEpoch: number): boolean {
@@ -112,7 +115,7 @@ export class InternalTopicStore implements PartitionStore {
     // Records from the previous leader may not be written yet, and only written records can be
     // read.
     await log.flush()
-    const reader = new SlicedReader(this.#clock, visit, visitMarker)
+    const reader = new SlicedReader(this.#loads.budget, visit, visitMarker)
     let offset = log.logStartOffset
     for (;;) {
       requireEpoch(partition, leaderEpoch)
@@ -123,7 +126,9 @@ export class InternalTopicStore implements PartitionStore {
       if (slice.sizeBytes === 0 && offset >= writtenOffset) {
         throw new KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, `nothing to read at offset ${offset}`)
       }
-      for (const chunk of slice.chunks) await reader.read(chunk, offset)
+      await this.#loads.run(log.sizeBytes, async () => {
+        for (const chunk of slice.chunks) await reader.read(chunk, offset)
+      })
       // An imported log may end with offsets that compaction has left without a batch.
       offset = slice.sizeBytes === 0 ? writtenOffset : slice.nextOffset
     }
@@ -136,8 +141,8 @@ class SlicedReader {
   readonly #visit: VisitRecord
   readonly #visitMarker: VisitMarker
 
-  constructor(clock: Clock, visit: VisitRecord, visitMarker: VisitMarker) {
-    this.#slice = new TimeBudget(clock)
+  constructor(slice: TimeBudget, visit: VisitRecord, visitMarker: VisitMarker) {
+    this.#slice = slice
     this.#visit = visit
     this.#visitMarker = visitMarker
   }
@@ -170,9 +175,7 @@ class SlicedReader {
       if (baseOffset + cursor.offsetDelta < fromOffset) continue
       const key = cursor.key()
       if (key === null) throw corrupt(`a record without a key in the batch at ${baseOffset}`)
-      const value = cursor.value()
-      // The value is copied, so that the coordinator does not keep the whole read buffer alive.
-      const record = { key, value: value === null ? null : Buffer.from(value) }
+      const record = { key, value: cursor.value() }
       this.#visit(record, appendTimeMs ?? baseTimestampMs + cursor.timestampDelta, producer)
     }
     if (cursor.defect !== undefined) {

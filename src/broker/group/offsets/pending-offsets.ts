@@ -94,8 +94,8 @@ export class PendingOffsets {
     partition: number,
     before = Number.POSITIVE_INFINITY,
   ): void {
+    if (!this.has(groupId, topic, partition)) return
     const key = keyOf(groupId, topic, partition)
-    if (!this.#counts.get(groupId)?.has(key)) return
     for (const [producerId, offsets] of this.#byProducer) {
       const pending = offsets.get(key)
       if (pending === undefined || pending.order >= before) continue

@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { groupRecordCodec } from '../../../../src/broker/group/group-records.ts'
 import { InternalTopicStore } from '../../../../src/broker/replica/internal-topic-store.ts'
 import { PendingAppend } from '../../../../src/broker/replica/produce/pending-appends.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
@@ -151,6 +152,29 @@ describe('InternalTopicStore', () => {
     expect(seen).toBeLessThan(1000)
   })
 
+  it('loads small partitions first, and all within one time slice per turn', async () => {
+    const counts = [40, 40, 40, 40, 40, 40, 10]
+    const { world, store } = await opened(new GatedDisk(), counts.length)
+    for (const [index, length] of counts.entries()) {
+      const append = () => store.append(index, 0, [record('k', 'v'.repeat(60_000))])
+      await Promise.all(Array.from({ length }, append))
+    }
+    let [seen, seenInTurn, mostInTurn] = [0, 0, 0]
+    const visit = () => {
+      seen++
+      if (seenInTurn === 0) setImmediate(() => (seenInTurn = 0))
+      mostInTurn = Math.max(mostInTurn, ++seenInTurn)
+    }
+    // Each record takes a millisecond.
+    vi.spyOn(world.clock, 'monotonicMs').mockImplementation(() => seen)
+    const readyMs = await Promise.all(
+      counts.map((_, index) => store.load(index, 0, visit).then(() => seen)),
+    )
+    expect(mostInTurn).toBeLessThan(5)
+    expect(readyMs.at(-1)).toBeLessThan(30)
+    expect(readyMs.filter((ms) => ms < 0.75 * seen).length).toBeGreaterThan(3)
+  })
+
   it('reads compressed batches and skips control batches', async () => {
     const { world, store } = await opened()
     const partition = world.partition(TOPIC)
@@ -178,14 +202,22 @@ describe('InternalTopicStore', () => {
     expect(records[0]![2]).toBe(7)
   })
 
-  it('copies values, so that they do not keep the read buffer alive', async () => {
+  it('loads groups that do not keep the read buffer alive', async () => {
     const { store } = await opened()
-    await store.append(0, 0, [record('a', 'v'.repeat(100)), record('b', 'w'.repeat(200_000))])
+    const bytes = Buffer.alloc(100)
+    const names = { memberId: 'm', groupInstanceId: null, clientId: 'c', clientHost: 'h' }
+    const timeouts = { rebalanceTimeoutMs: 1, sessionTimeoutMs: 1 }
+    const members = [{ subscription: bytes, assignment: bytes, ...names, ...timeouts }]
+    const protocol = { protocolType: 'consumer', protocolName: 'range', leaderId: 'm' }
+    const group = { generation: 1, stateTimestampMs: 0, members, ...protocol }
+    await store.append(0, 0, [groupRecordCodec.encode({ type: 'group', groupId: 'g', group })])
     const kept: Buffer[] = []
-    await store.load(0, 0, ({ value }) => {
-      if (value !== null && value.length === 100) kept.push(value)
+    await store.load(0, 0, (stored) => {
+      const read = groupRecordCodec.decode(stored)
+      const member = read?.type === 'group' ? read.group?.members[0] : undefined
+      if (member) kept.push(member.subscription, member.assignment)
     })
-    expect(kept[0]!.buffer.byteLength).toBeLessThan(100_000)
+    expect(kept.map(({ buffer }) => buffer.byteLength)).toEqual([100, 100])
   })
 
   it('settles an append only after it has returned', async () => {
