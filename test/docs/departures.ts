@@ -153,6 +153,8 @@ export const KEPT = {
     'The metadata log stays',
     'missing beside an empty directory',
     'Retention runs as soon',
+    'Internal topics with the default',
+    'Leaders are balanced at once',
     '`max.compaction.lag.ms`',
     'Folders in a log directory',
     "Partitions have Kafka's files",

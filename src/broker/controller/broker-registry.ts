@@ -11,7 +11,7 @@ import type { BrokerPresence } from './broker-presence.ts'
 import { BrokerSessions } from './broker-sessions.ts'
 import type { ControllerOptions } from './controller-options.ts'
 import type { Decision } from './decision.ts'
-import { decideBalancing } from './elect-leaders.ts'
+import { arePreferredInSync, decideBalancing } from './elect-leaders.ts'
 import { initialFeatureLevels } from './features.ts'
 import {
   type BrokerHeartbeat,
@@ -56,6 +56,11 @@ export class BrokerRegistry {
   readonly #takenForGone = new Map<number, number>()
   /** True if this node has registered as the only broker of its cluster. */
   #isAlone = false
+  /**
+   * The brokers' epochs when this controller took over, by broker id. Cleared once the leaders are
+   * balanced.
+   */
+  #inheritedEpochs = new Map<number, number>()
 
   constructor(options: ControllerOptions, writer: MetadataWriter) {
     this.#clock = options.clock
@@ -71,6 +76,7 @@ export class BrokerRegistry {
     this.#periodicTasks = new PeriodicTasks(this.#clock, this.#logger, {
       sessionMs: () => this.#sessionMs,
       balanceMs: () => this.#config.get('leader.imbalance.check.interval.seconds') * 1_000,
+      balancesEarly: () => this.#haveAllRestarted(),
       fenceSilentBrokers: () => this.#fenceSilentBrokers(),
       balanceLeaders: () => this.#balanceLeaders(),
       paused: (pausedMs) => this.#sessions.forgive(pausedMs, this.#clock.monotonicMs()),
@@ -198,6 +204,9 @@ export class BrokerRegistry {
     const { current } = this.#store
     const nowMs = this.#clock.monotonicMs()
     this.#sessions.begin(current, this.#inheritedMs, (id) => nowMs - this.#missedMs(id))
+    this.#inheritedEpochs = new Map(
+      [...current.brokers].map(([id, each]) => [id, each.brokerEpoch]),
+    )
     const others = [...current.brokers.keys()].filter((brokerId) => brokerId !== this.#brokerId)
     if (others.length > 0) this.#periodicTasks.begin()
     // The previous controller may have been a broker as well, and others may have died with it.
@@ -294,9 +303,25 @@ export class BrokerRegistry {
     }
   }
 
+  /**
+   * Reports whether all brokers in service have started since this controller took over. One of them
+   * then leads nearly all partitions, since it was the only one in sync.
+   */
+  #haveAllRestarted(): boolean {
+    const epochs = this.#inheritedEpochs
+    if (epochs.size === 0) return false
+    return [...this.#store.current.brokers.values()].every(
+      ({ brokerId, brokerEpoch, fenced }) => fenced || brokerEpoch !== epochs.get(brokerId),
+    )
+  }
+
   async #balanceLeaders(): Promise<void> {
     if (!this.#config.get('auto.leader.rebalance.enable')) return
-    const moved = await this.#writer.write((image) => decideBalancing(image, this.#config))
+    const moved = await this.#writer.write((image) => {
+      const decision = decideBalancing(image, this.#config)
+      if (decision.response === 0 && arePreferredInSync(image)) this.#inheritedEpochs.clear()
+      return decision
+    })
     if (moved > 0) this.#logger.info({ partitions: moved }, 'leaders moved to preferred replicas')
   }
 }

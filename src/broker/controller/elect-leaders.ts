@@ -99,6 +99,16 @@ function elected(
   return record?.leaderId !== undefined && record.leaderId === preferred ? record : NOT_PREFERRED
 }
 
+/** Reports whether each partition has a leader, and its preferred replica is in sync. */
+export function arePreferredInSync(image: MetadataImage): boolean {
+  return [...image.topicsById.values()].every(({ partitions }) =>
+    partitions.every(
+      ({ leaderId, replicas: [first = -1], inSyncReplicas }) =>
+        leaderId !== -1 && inSyncReplicas.includes(first),
+    ),
+  )
+}
+
 /** The most leaderships that one run of the periodic balancing moves. */
 const MOVES_PER_STEP = 1_000
 

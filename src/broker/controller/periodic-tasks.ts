@@ -4,6 +4,8 @@ import type { Clock, Logger, Timer } from '../../env/env.ts'
 export interface ControllerTasks {
   readonly sessionMs: () => number
   readonly balanceMs: () => number
+  /** Reports whether leaders are to be balanced now, although the first interval has not passed. */
+  balancesEarly(): boolean
   fenceSilentBrokers(): Promise<void>
   balanceLeaders(): Promise<void>
   /** Called after the process was suspended for this long. */
@@ -20,6 +22,7 @@ export class PeriodicTasks {
   readonly #work: ControllerTasks
   #timer: Timer | undefined
   #nextBalanceMs = 0
+  #isFirstInterval = true
   /** A counter of the calls of `begin` and `end`, so that an outdated step schedules no other. */
   #shift = 0
 
@@ -33,6 +36,7 @@ export class PeriodicTasks {
     if (this.#timer !== undefined) return
     this.#shift++
     this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
+    this.#isFirstInterval = true
     this.#later()
   }
 
@@ -61,8 +65,10 @@ export class PeriodicTasks {
   async #step(): Promise<void> {
     try {
       await this.#work.fenceSilentBrokers()
-      if (this.#clock.monotonicMs() < this.#nextBalanceMs) return
-      this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
+      if (this.#clock.monotonicMs() >= this.#nextBalanceMs) {
+        this.#nextBalanceMs = this.#clock.monotonicMs() + this.#work.balanceMs()
+        this.#isFirstInterval = false
+      } else if (!this.#isFirstInterval || !this.#work.balancesEarly()) return
       await this.#work.balanceLeaders()
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
