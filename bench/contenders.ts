@@ -102,7 +102,8 @@ export async function startContender(
   { hasTls = false, hasMetrics = false } = {},
 ): Promise<Cluster> {
   const home = temporaryFolder('contender')
-  process.once('exit', () => rmSync(home, { recursive: true, force: true }))
+  const removeHome = () => rmSync(home, { recursive: true, force: true })
+  process.once('exit', removeHome)
   const certificate = join(home, 'certificate.pem')
   const tlsSettings = hasTls ? certify(certificate) : {}
   const freeAddress = async () => `${HOST}:${await freePort()}`
@@ -162,6 +163,8 @@ export async function startContender(
     // Node writes a profile only if it is not killed.
     if (contender.command !== undefined) await Promise.all(nodes.map((node) => node.stop()))
     await Promise.all(nodes.map((node) => node.dispose()))
+    process.off('exit', removeHome)
+    removeHome()
   }
   const tls = hasTls
     ? { address: places.map(({ secure }) => secure).join(','), certificate }

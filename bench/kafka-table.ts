@@ -1,3 +1,4 @@
+import type { Durations } from './aged-rows.ts'
 import { COMPARISONS, type Footprint, type Start } from './kafka-results.ts'
 import { allRows } from './kafka-rows.ts'
 import { median } from './measuring.ts'
@@ -46,6 +47,7 @@ export interface Turn {
   readonly contender: string
   readonly figures?: Figures
   readonly start?: Start
+  readonly durations?: Durations
   readonly failure?: string
 }
 
@@ -238,6 +240,17 @@ function latencyTable(title: string, ofRow: readonly Turn[], names: readonly str
   return lines.length === 0 ? [] : markdown(head, lines)
 }
 
+function agedTable(turns: readonly Turn[], names: readonly string[]): string[] {
+  const titles = distinct(turns.flatMap(({ durations }) => Object.keys(durations ?? {})))
+  const cell = (title: string, name: string) => {
+    const own = turns.flatMap((turn) => (turn.contender === name && turn.durations?.[title]) || [])
+    return own.length === 0 ? '' : digits(median(own))
+  }
+  const lines = titles.map((title) => [title, ...names.map((name) => cell(title, name))])
+  const head = turns[0]!.isTrial ? 'seconds (trial, with less history)' : 'seconds'
+  return lines.length === 0 ? [] : markdown([head, ...names.map(titleOf)], lines)
+}
+
 /** Returns the medians in Markdown. Either all turns are trials, or none is. */
 export function table(turns: readonly Turn[]): string {
   const names = distinct(turns.map(({ contender }) => contender))
@@ -247,6 +260,7 @@ export function table(turns: readonly Turn[]): string {
   return [
     ...ratioTable(turns, names),
     ...latencies,
+    ...agedTable(turns, names),
     ...footprintsOf(turns).map(
       (one) =>
         `${titleOf(one.contender)} starts in ${one.startMs} ms, with ${one.idleMegabytes} MB.`,

@@ -4,7 +4,8 @@
  * Lets Ottla and Apache Kafka take turns at the same loads. README.md has the method.
  *
  * --rows NAME,NAME        names from kafka-rows.ts; franz-go, java or librdkafka for all its rows;
- *                         start for the start time and the memory of a new node
+ *                         start for the start time and the memory of a new node;
+ *                         names from aged-rows.ts, or aged for all of them
  * --contenders TEXT,TEXT  by default kafka,sync,flushed,os, or with --rows only kafka,sync.
  *                         contenders.ts says what may follow a name, as in
  *                         'os,os checkout=../release --cpu-prof'.
@@ -26,6 +27,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { kafkaVersion } from '../compat-tests/runner/toolchains.ts'
+import { type AgedRow, agedRows, measureAged } from './aged-rows.ts'
 import { type Contender, parseContender, startContender } from './contenders.ts'
 import { DiskLimit } from './disk-limit.ts'
 import { RESULTS_FILE } from './kafka-results.ts'
@@ -46,6 +48,7 @@ import { progress, Turns } from './turns.ts'
 /** A turn is repeated while Kafka's JVM is still compiling. */
 const MAX_TRIES = 8
 const START = 'start'
+const AGED = 'aged'
 const IDLE_MS = 1_000
 
 const { values: options } = parseArgs({
@@ -63,7 +66,11 @@ const [rounds, seconds] = [Number(options.rounds), Number(options.seconds)]
 if (!Number.isInteger(rounds) || rounds < 0) throw new Error('--rounds must be 0 or more')
 if (!Number.isInteger(seconds) || seconds < 1) throw new Error('--seconds must be 1 or more')
 const rowNames = options.rows?.split(',')
-const rows = rowNames ? rowsNamed(rowNames.filter((name) => name !== START)) : defaultRows
+const aged = agedRows.filter(({ name }) => rowNames?.includes(AGED) || rowNames?.includes(name))
+const otherNames = [START, AGED, ...agedRows.map(({ name }) => name)]
+const rows = rowNames
+  ? rowsNamed(rowNames.filter((name) => !otherNames.includes(name)))
+  : defaultRows
 const isTrial = seconds < FULL_SECONDS
 const clients = new OrderClients()
 const diskLimit = new DiskLimit()
@@ -159,6 +166,23 @@ async function takeStarts(contenders: readonly Contender[]): Promise<void> {
   }
 }
 
+/** Each turn has a cluster of its own. A trial has a hundredth of the history for each second. */
+async function takeAged(row: AgedRow, contenders: readonly Contender[]): Promise<void> {
+  for (let round = 1; round <= rounds; round++) {
+    for (const contender of contenders) {
+      progress(`round ${round} of ${rounds}, ${row.name}, ${contender.name}`)
+      const outcome = await measureAged(row, contender, isTrial ? seconds / 100 : 1).then(
+        (durations) => ({ durations }),
+        (error: Error) => ({ failure: error.message.trim() }),
+      )
+      const place = { isTrial, round, row: row.name, contender: contender.name }
+      const turn: Turn = { ...current!, ...place, ...outcome }
+      appendFileSync(options.file, `${JSON.stringify(turn)}\n`)
+      if (turn.failure !== undefined) process.exitCode = 1
+    }
+  }
+}
+
 async function stopClusters(keepsKafka: boolean): Promise<void> {
   const isKept = ({ cluster }: Turns) => keepsKafka && cluster.nodes[0]!.kind === 'kafka'
   const ending = [...running].filter(([, turns]) => !isKept(turns))
@@ -171,9 +195,10 @@ async function runRows(names: string): Promise<void> {
   const git = spawnSync('git', ['describe', '--always', '--dirty', '--exclude=*'])
   const commit = git.status === 0 ? `${git.stdout}`.trim() : 'an unknown commit'
   current = { run: new Date().toISOString(), commit }
-  const count = rounds * rows.length * contenders.length
+  const count = rounds * (rows.length + aged.length) * contenders.length
   progress(`${count} turns of ${seconds} s go to ${options.file}`)
   if (rounds > 0 && (rowNames?.includes(START) ?? true)) await takeStarts(contenders)
+  for (const row of aged) await takeAged(row, contenders)
   for (const [index, row] of rows.entries()) {
     await takeRounds(row, contenders)
     if (rows[index + 1]?.nodes === row.nodes) continue
