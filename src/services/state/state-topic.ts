@@ -70,6 +70,11 @@ const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
 /** The pauses between checks for the commit marker, which comes sooner than a client's retry. */
 const MARKER_PAUSES_MS = [0, 2, 4, 8]
+/**
+ * A read that has taken this long goes on to the new end. The cleaner may have removed records that
+ * later ones replace, which it does a minute after it has rolled their segment early.
+ */
+const LONG_READ_MS = 30_000
 
 /**
  * A compacted topic with the state of a service. Any number of nodes may use it at the same
@@ -260,7 +265,7 @@ export class StateTopic {
     }
   }
 
-  /** Resolves to false if the state was cleared, so that reading has to start over. */
+  /** Resolves to false if reading has to go on, or to start over because the state was cleared. */
   async #tryToRead(): Promise<boolean> {
     const { client, topic, state } = this.#options
     const beganMs = client.world.clock.now()
@@ -298,7 +303,8 @@ export class StateTopic {
       return false
     }
     this.#state = 'loaded'
-    return true
+    const hasRead = ranges.some(({ start, end }) => start < end)
+    return !hasRead || client.world.clock.now() - beganMs < LONG_READ_MS
   }
 
   async #unread(leaderId: number, partition: number): Promise<PartitionRange> {
