@@ -26,7 +26,7 @@ export async function appendCommitted(writer: BucketWriter, remote: RemoteLog): 
     }
     const { manifest } = stored
     const leaderEpoch = Math.max(manifest.leaderEpoch, partition.leaderEpoch)
-    const epochs = leaderEpoch > partition.leaderEpoch ? manifest.epochs : [...log.epochs]
+    const epochs = leaderEpoch > partition.leaderEpoch ? manifest.epochs : log.epochIds.from(0)
     const id = newObjectId(leaderEpoch, writer.random)
     const content = { batches: batchesOf(log, range), ...range }
     await writer.requireWritable()
