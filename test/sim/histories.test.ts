@@ -10,6 +10,11 @@ const SHORT_WAITS = {
   'ottla.unclean.recovery.timeout.ms': '1000',
   'broker.session.timeout.ms': '2000',
 }
+const TIERED = {
+  'remote.storage.enable': 'true',
+  'segment.bytes': '100',
+  'local.retention.ms': '1',
+}
 const CRITICAL = 'ottla_log_directory_set_aside_logs'
 
 const cluster = (more = {}, settings = {}) =>
@@ -101,12 +106,7 @@ describe.each([3, 1])(
 it.each([1, 3])(
   'the bucket and a late node follow the new history after %i lost runs',
   async (lives) => {
-    const configs = {
-      'remote.storage.enable': 'true',
-      'segment.bytes': '100',
-      'local.retention.ms': '1',
-    }
-    const run = await cluster({ isTiered: true, configs })
+    const run = await cluster({ isTiered: true, configs: TIERED })
     await forget(run, lives, 1_000)
     await run.write('x', 'y', 'z')
     await run.until(() =>
@@ -127,6 +127,30 @@ it.each([1, 3])(
     expect(ids).toEqual([expect.any(Number), ids[0], ids[0]])
   },
 )
+
+it('disks that return to a history get its records from the bucket, not those of the other', async () => {
+  const run = await cluster({ voters: 1, replicas: [1], isTiered: true, configs: TIERED })
+  const copyAll = async () => {
+    for (const id of [2, 1, 0]) await run.stop(id)
+    return ALL.map((id) => run.copyDisk(id))
+  }
+  const startFrom = (restores) => {
+    for (const restore of restores) restore()
+    return run.start(...ALL)
+  }
+  await run.write('a')
+  const [common, histories] = [await copyAll(), []]
+  for (const value of ['b', 'x']) {
+    await startFrom(common)
+    await run.write(value)
+    await run.until(() => run.node(1).replicaOf(ORDERS)!.log.localLogStartOffset === 2)
+    histories.push(await copyAll())
+  }
+  await startFrom(histories[0])
+  await run.until(() => run.node(1).replicaOf(ORDERS)!.remoteLog!.endOffset === 2)
+  const { records } = await run.finish(run.client.fetch({ ...ORDERS, offset: 1 }, 1_000))
+  expect(valuesIn(Buffer.concat(records))).toEqual(['b'])
+})
 
 it('a node that kept running with the lost history stops once, and then follows', async () => {
   const run = await cluster()

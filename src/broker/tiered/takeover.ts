@@ -1,9 +1,18 @@
+import { pagesOf } from '../../env/object-store.ts'
+import { epochBefore } from '../log/checkpoints/epoch-ids.ts'
 import type { BucketWriter } from './bucket-writer.ts'
 import { divergenceOf, epochAt } from './divergence.ts'
 import { splitAt } from './entry-tree.ts'
 import { setAside } from './foreign-objects.ts'
-import { encodeManifest, type Manifest, type ManifestEntry, remotePartOf } from './manifest.ts'
+import {
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  type ManifestEntry,
+  remotePartOf,
+} from './manifest.ts'
 import { strayManifestPrefix } from './object-keys.ts'
+import { UnreadableObject } from './owner.ts'
 import { LackingOffsets, type RemoteLog } from './remote-log.ts'
 import type { Repair } from './repair.ts'
 import { prefixOf } from './segment-prefix.ts'
@@ -49,6 +58,22 @@ export async function takeOver(
   }
   if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
 
+  // The old manifest is kept: neither an election nor a lost disk decides to delete records.
+  const keepManifest = async () => {
+    if ((isRelated && goodEnd >= manifest.endOffset) || manifest.entries.length === 0) return
+    const name = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
+    const key = await setAside(store, name, encodeManifest(manifest))
+    repair.reportSetAside({ tieredEnd: manifest.endOffset, offset: goodEnd, key })
+  }
+  const hasOtherHistory = Math.max(divergence, logStartOffset) < localStart
+  const former = hasOtherHistory ? await formerManifest(remote) : undefined
+  if (former !== undefined) {
+    await keepManifest()
+    // Retention may have deleted pages that both manifests had.
+    const entries = await repair.mend(former.entries)
+    return takeOver(writer, remote, { ...former, entries }, knownEnd, repair, upload)
+  }
+
   const read = (page: ManifestEntry) => pages.entriesOf(manifest, page)
   const { before, after } = await splitAt(isRelated ? manifest.entries : [], goodEnd, read)
   const cut = await pages.first(manifest, after, () => true)
@@ -61,12 +86,7 @@ export async function takeOver(
           throw error
         })
       : undefined
-  // The old manifest is kept: neither an election nor a lost disk decides to delete records.
-  if ((!isRelated || goodEnd < manifest.endOffset) && manifest.entries.length > 0) {
-    const name = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
-    const key = await setAside(store, name, encodeManifest(manifest))
-    repair.reportSetAside({ tieredEnd: manifest.endOffset, offset: goodEnd, key })
-  }
+  await keepManifest()
   if (unlisted !== undefined) return [...kept, ...unlisted]
   if (baseOffset >= localStart || logStartOffset === localStart) return kept
   if (goodEnd < localStart) {
@@ -81,4 +101,30 @@ export async function takeOver(
     ...kept,
     await upload({ baseOffset, endOffset: localStart, appendedMs, producers, ...prefix }),
   ]
+}
+
+/**
+ * Returns a manifest that was set aside, and has the records that this log keeps only in the bucket.
+ * Segments name no ids of epochs, so a listing could take those of another history for them.
+ */
+async function formerManifest({
+  store,
+  place,
+  partition: { log },
+}: RemoteLog): Promise<Manifest | undefined> {
+  const offset = log.localLogStartOffset
+  const id = log.epochIds.of(log.epochAt(offset - 1))
+  for await (const { objects } of pagesOf(store, strayManifestPrefix(place))) {
+    for (const { key } of objects) {
+      try {
+        const former = decodeManifest(place, (await store.read(key))?.body ?? Buffer.alloc(0))
+        const sharedEnd = Math.min(former.endOffset, divergenceOf(former, log))
+        const covers = former.logStartOffset <= log.logStartOffset && sharedEnd >= offset
+        if (covers && epochBefore(former.epochs, offset)?.id === id) return former
+      } catch (error) {
+        if (!(error instanceof UnreadableObject)) throw error
+      }
+    }
+  }
+  return undefined
 }
