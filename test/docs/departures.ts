@@ -133,6 +133,7 @@ export const KEPT = {
   'it concerns operators or tools': [
     'JMX',
     'A cancelled reassignment',
+    'While a rack is down',
     'one private API',
     'UnregisterController',
     'client telemetry',

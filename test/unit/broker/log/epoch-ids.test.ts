@@ -53,6 +53,14 @@ it('an epoch that was truncated does not pass its id on', async () => {
   expect(divergenceOf(manifest, await machine.start('lost'))).toBe(1)
 })
 
+it('a line of format 13 is read', async () => {
+  const { disk } = opened()
+  const line = 'BXkslIK2QJWjXg9FGKQVAw:0 4=90211547301121 105=17730412288650 4064993614'
+  await disk.replaceWhole(FILE, Buffer.from(line))
+  const ids = opened(disk).file.get('BXkslIK2QJWjXg9FGKQVAw:0')!
+  expect(Object.fromEntries(ids)).toEqual({ 4: 90211547301121, 105: 17730412288650 })
+})
+
 it('a thousand partitions share one write', async () => {
   const { disk, store } = opened()
   await store('first', idsOf(1))
