@@ -37,7 +37,7 @@ const DRAWN_SEEDS = 1_000_000
 const READING_TURNS = 4
 
 /** The latest warnings, so that the same advice is not printed for each test of a file. */
-const warned = new Set<string>()
+export const warned = new Set<string>()
 const REMEMBERED_WARNINGS = 100
 
 const EMPTY_REPORT = { hasFailed: false, findings: [], notes: [], untested: [], acls: [] }

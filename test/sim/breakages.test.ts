@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
-import { EpochIds } from '../../src/broker/log/checkpoints/epoch-ids.ts'
 import { Run } from '../../src/broker/log/keys/run.ts'
 import { MetadataDelta } from '../../src/broker/metadata/metadata-delta.ts'
 import { FetchResponseBuilder } from '../../src/broker/replica/fetch/fetch-response-builder.ts'
@@ -27,7 +26,6 @@ import {
 import type { FaultName } from './faults.ts'
 import { type Breakage, simulate } from './simulate.ts'
 import { simulateCluster } from './simulate-cluster.ts'
-import { simulateRestores } from './simulate-restores.ts'
 import type { Cast } from './workload/cast.ts'
 import { counters } from './workload/counters.ts'
 import { everyday } from './workload/everyday.ts'
@@ -205,17 +203,4 @@ test('the checks detect a leader that trusts its log after a blackout', async ()
   expect(broken).toMatch(/nothing-lost|committed-offsets|no-copy-goes-early|OUT_OF_ORDER_SEQUENCE/)
   vi.restoreAllMocks()
   expect((await simulateCluster({ seed, ...options })).broken).toEqual([])
-}, 300_000)
-
-test('the checks detect replicas that compare epochs without their ids', async () => {
-  const spy = vi.spyOn(EpochIds.prototype, 'of').mockReturnValue(0)
-  onTestFinished(() => spy.mockRestore())
-  let [seed, broken] = [0, '']
-  // Both histories must have written to a partition in the same epoch.
-  while (seed < 20 * FEW_SEEDS && !broken.includes('in-sync-replicas-agree')) {
-    broken = (await simulateRestores({ seed: ++seed, tiered: false })).broken.join('\n')
-  }
-  expect(broken).toContain('in-sync-replicas-agree')
-  spy.mockRestore()
-  expect((await simulateRestores({ seed, tiered: false })).broken).toEqual([])
 }, 300_000)

@@ -2,6 +2,7 @@ import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { startBroker, startCluster } from '../../../src/embed/index.ts'
 import { HOST } from '../../host.ts'
+import { nextWarning } from './next-warning.ts'
 
 async function sendWithoutAcks(kafka) {
   const client = new Kafka({ brokers: kafka.brokers, logLevel: logLevel.NOTHING })
@@ -53,7 +54,7 @@ it('a broker without the check refuses to give findings, which would look like n
 
 it('a broker that has drawn its seed says it when it closes', async () => {
   const broker = await startBroker({ host: HOST, chaos: true })
-  const warned = new Promise((resolve) => process.once('warning', resolve))
+  const warned = nextWarning()
   await broker.close()
   expect((await warned).message).toContain(`--seed ${broker.chaos().seed}`)
 })

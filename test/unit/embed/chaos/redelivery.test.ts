@@ -7,6 +7,7 @@ import { connected } from '../../../connected.ts'
 import { ShareConsumer } from '../../../share-consumer.ts'
 import { clientOf as ownClientOf, take } from '../../client/with-client.ts'
 import { Consumer } from '../check/scene.ts'
+import { nextWarning } from '../next-warning.ts'
 import { COUNT, copyNumbers } from './copy-numbers.ts'
 import { clientOf, consuming, started, valuesIn, WAIT } from './scene.ts'
 
@@ -179,7 +180,7 @@ describe('redelivery', { timeout: 60_000 }, () => {
     [[], /No member of a chosen group was sent a record/],
   ])('warns if it has reached nobody with the patterns %j', async (patterns, warning) => {
     const kafka = await started(['redelivery'], 1, 1, patterns)
-    const warned = new Promise((resolve) => process.once('warning', resolve))
+    const warned = nextWarning()
     await kafka.close()
     expect((await warned).message).toMatch(warning)
   })

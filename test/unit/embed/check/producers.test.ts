@@ -11,6 +11,7 @@ import { buildBatch } from '../../../../src/records/build.ts'
 import { connected } from '../../../connected.ts'
 import { HOST } from '../../../host.ts'
 import { RawClient, requestFrame } from '../../../raw-client.ts'
+import { nextWarning } from '../next-warning.ts'
 import { adviceOf, Consumer, checked, faultsOf, kafkajs } from './scene.ts'
 
 const producerOf = (kafka: EmbeddedKafka, clientId = 'app', config: ProducerConfig = {}) =>
@@ -94,7 +95,7 @@ describe('split-key', () => {
     const partitionData = [{ index: 0, records: buildBatch({ records, timestampMs: 0 }) }]
     const request = { acks: -1, timeoutMs: 5_000, topicData: [{ name: 'orders', partitionData }] }
     await (await Consumer.of(broker)).send('Produce', 7, request)
-    const warning = new Promise((resolve) => process.once('warning', resolve))
+    const warning = nextWarning()
     expect(await faultsOf(broker)).toEqual([])
     expect(String(await warning)).toContain('its limit of 100,000 keys')
   })
@@ -308,7 +309,7 @@ it('counts neither services nor the library as a client', async () => {
 
 it('allows by kind and name, and notes an allowance that matched nothing', async () => {
   const broker = await checked({ check: { allow: ['acks-zero:metrics', 'no-idempotence'] } })
-  const warning = new Promise((resolve) => process.once('warning', resolve))
+  const warning = nextWarning()
   for (const clientId of ['metrics', 'shop\u001b[2J']) {
     const options = { clientId, acks: 0 }
     await send(broker, [{ value: 'x' }], options)
