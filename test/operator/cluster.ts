@@ -115,6 +115,8 @@ export class Cluster {
       cwd: this.#folder,
       env: { ...process.env, OTTLA_BROKERS: this.addresses.join() },
       timeout: LIMIT_MS,
+      // The records that a check reads grow with the length of the run.
+      maxBuffer: Number.POSITIVE_INFINITY,
     })
     // The exit code tells of a command that ends without reading.
     running.child.stdin?.on('error', () => undefined).end(input)

@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ErrorCode } from '#protocol'
+import { EpochIds } from '../../src/broker/log/checkpoints/epoch-ids.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import { type Machines, ORDERS, threeNodes } from './machines.ts'
-import { segmentsOn, valuesIn } from './replica-contents.ts'
+import { requireAgreement, segmentsOn, valuesIn } from './replica-contents.ts'
 import { simulateRestores } from './simulate-restores.ts'
 
 const ALL = [0, 1, 2]
@@ -150,6 +151,18 @@ it('disks that return to a history get its records from the bucket, not those of
   await run.until(() => run.node(1).replicaOf(ORDERS)!.remoteLog!.endOffset === 2)
   const { records } = await run.finish(run.client.fetch({ ...ORDERS, offset: 1 }, 1_000))
   expect(valuesIn(Buffer.concat(records))).toEqual(['b'])
+})
+
+it('without the ids, the check of the simulation finds in-sync replicas that differ', async () => {
+  const spy = vi.spyOn(EpochIds.prototype, 'of').mockReturnValue(0)
+  onTestFinished(() => spy.mockRestore())
+  const run = await cluster()
+  await forget(run)
+  await run.write('x', 'y')
+  await run.start(2)
+  await run.whole()
+  await run.pass(100)
+  expect(() => requireAgreement(run.nodes, ORDERS)).toThrow('in-sync-replicas-agree')
 })
 
 it('a node that kept running with the lost history stops once, and then follows', async () => {
