@@ -49,7 +49,10 @@ export class Clients {
       retry: RETRY,
     })
     const retry = { ...RETRY, restartOnFailure: async () => !this.#isEnding }
-    this.#consumer = this.#kafka.consumer({ groupId: 'shop', maxWaitTimeInMs: 200, retry })
+    // After a change of leaders, kafkajs may join twice at once, and wait for its own second member
+    // to expire. That can repeat several times.
+    const times = { maxWaitTimeInMs: 200, sessionTimeout: 6_000, heartbeatInterval: 1_500 }
+    this.#consumer = this.#kafka.consumer({ groupId: 'shop', retry, ...times })
   }
 
   async start(): Promise<void> {
