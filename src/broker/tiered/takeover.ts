@@ -58,17 +58,11 @@ export async function takeOver(
   }
   if (isRelated && goodEnd >= Math.max(manifest.endOffset, localStart)) return manifest.entries
 
-  // The old manifest is kept: neither an election nor a lost disk decides to delete records.
-  const keepManifest = async () => {
-    if ((isRelated && goodEnd >= manifest.endOffset) || manifest.entries.length === 0) return
-    const name = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
-    const key = await setAside(store, name, encodeManifest(manifest))
-    repair.reportSetAside({ tieredEnd: manifest.endOffset, offset: goodEnd, key })
-  }
+  const isAllShared = isRelated && goodEnd >= manifest.endOffset
   const hasOtherHistory = Math.max(divergence, logStartOffset) < localStart
   const former = hasOtherHistory ? await formerManifest(remote) : undefined
   if (former !== undefined) {
-    await keepManifest()
+    if (!isAllShared) await keepManifest(remote, repair, manifest, goodEnd)
     // Retention may have deleted pages that both manifests had.
     const entries = await repair.mend(former.entries)
     return takeOver(writer, remote, { ...former, entries }, knownEnd, repair, upload)
@@ -86,7 +80,7 @@ export async function takeOver(
           throw error
         })
       : undefined
-  await keepManifest()
+  if (!isAllShared) await keepManifest(remote, repair, manifest, goodEnd)
   if (unlisted !== undefined) return [...kept, ...unlisted]
   if (baseOffset >= localStart || logStartOffset === localStart) return kept
   if (goodEnd < localStart) {
@@ -101,6 +95,19 @@ export async function takeOver(
     ...kept,
     await upload({ baseOffset, endOffset: localStart, appendedMs, producers, ...prefix }),
   ]
+}
+
+/** Sets the old manifest aside: neither an election nor a lost disk decides to delete records. */
+async function keepManifest(
+  { store }: RemoteLog,
+  repair: Repair,
+  manifest: Manifest,
+  offset: number,
+): Promise<void> {
+  if (manifest.entries.length === 0) return
+  const name = `${strayManifestPrefix(manifest)}${manifest.leaderEpoch}-${manifest.sequence}`
+  const key = await setAside(store, name, encodeManifest(manifest))
+  repair.reportSetAside({ tieredEnd: manifest.endOffset, offset, key })
 }
 
 /**
