@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeEach, describe, expect, it } from 'vitest'
 import { ErrorCode, errorName } from '#protocol'
 import { CHECKPOINTS } from '../../../src/broker/log/checkpoints/checkpoints.ts'
 import { markCacheUntrusted } from '../../../src/broker/log/recovery/markers.ts'
@@ -92,6 +92,14 @@ function newHome({ bucket }: State): string {
   cpSync(bucket, join(home, 'bucket'), { recursive: true, filter })
   return home
 }
+
+// Removing the copies of all tests at the end can take over a minute.
+beforeEach(() => {
+  const first = runs
+  return () => {
+    for (let run = first; run < runs; run++) rmSync(join(folder, `run-${run}`), { recursive: true })
+  }
+})
 
 function stateOf(name: 'stopped' | 'killed'): State {
   const [image, earlier] = [full, full.earlier].map((node) => imageOf(join(node[name], 'data')))
