@@ -266,9 +266,10 @@ export class MetadataStorage {
   /**
    * Drops the part of the log that the older snapshot covers, or the one that ends at `atLeast`.
    * Returns that snapshot, at whose end the log now starts, or undefined if nothing was dropped.
+   * `keptFrom` is for `SnapshotFiles.prune`.
    */
-  async dropPrefix(atLeast = 0): Promise<SnapshotId | undefined> {
-    const neededFrom = Math.max(atLeast, await this.snapshots.prune())
+  async dropPrefix(atLeast = 0, keptFrom?: number): Promise<SnapshotId | undefined> {
+    const neededFrom = Math.max(atLeast, await this.snapshots.prune(keptFrom))
     const older = this.snapshots.list().find(({ endOffset }) => endOffset === neededFrom)
     if (older === undefined || neededFrom <= this.log.logStartOffset) return undefined
     try {

@@ -22,7 +22,7 @@ import {
   notController,
 } from './metadata-log.ts'
 import { MetadataStorage } from './metadata-storage.ts'
-import { otherHistoryError } from './other-history.ts'
+import { refuseOtherHistory } from './other-history.ts'
 import { OutboundRequests } from './outbound-requests.ts'
 import { PendingBatches } from './pending-batches.ts'
 import { QuorumActivity } from './quorum-activity.ts'
@@ -392,7 +392,7 @@ export class RaftDriver implements MetadataLog {
         if (action.leaderId !== this.#options.nodeId) this.#stoppedLeading()
         return undefined
       case 'fatal':
-        return Promise.reject(otherHistoryError(action, this.#storage.log.directory))
+        return refuseOtherHistory(action, this.#snapshots, this.#storage.log.directory)
     }
   }
 

@@ -47,6 +47,8 @@ export interface SnapshotFilesOptions {
  * batch. A file without the footer is not a valid snapshot.
  */
 export class SnapshotFiles {
+  /** The size of the snapshot that was last read or stored, or 0. */
+  latestBytes = 0
   readonly #disk: Disk
   readonly #clock: Clock
   readonly #logger: Logger
@@ -71,7 +73,9 @@ export class SnapshotFiles {
   readNewest(): ({ id: SnapshotId } & SnapshotContent) | undefined {
     for (const id of this.list()) {
       try {
-        return { id, ...read(this.#disk, this.#directory, id) }
+        const bytes = read(this.#disk, this.#directory, id)
+        this.latestBytes = bytes.length
+        return { id, ...contentOf(bytes, id) }
       } catch (error) {
         if (!(error instanceof MetadataLogError)) throw error
         this.#logger.error({ snapshot: fileName(id), reason: error.message }, 'snapshot is damaged')
@@ -112,18 +116,38 @@ export class SnapshotFiles {
     if (slice.length > 0) closeSlice()
     const footer = { key: keyOf(ControlType.snapshotFooter), value: footerValue() }
     batches.push(buildBatch({ records: [footer], timestampMs, control: true, baseOffset: offset }))
-    await this.#disk.replaceWhole(join(this.#directory, fileName(id)), Buffer.concat(batches))
+    await this.#store(id, Buffer.concat(batches))
+  }
+
+  async #store(id: SnapshotId, bytes: Buffer): Promise<void> {
+    await this.#disk.replaceWhole(join(this.#directory, fileName(id)), bytes)
+    this.latestBytes = bytes.length
   }
 
   /**
    * Removes all but the latest two snapshots. Returns the offset from which the log is still
    * needed: the end of the older snapshot, so that damage to the latest one loses nothing, or 0
-   * while there is only one.
+   * while there is only one. Further ones stay, so that the result is at most `keptFrom`.
    */
-  async prune(): Promise<number> {
+  async prune(keptFrom = Number.POSITIVE_INFINITY): Promise<number> {
     const ids = this.list()
-    for (const id of ids.slice(KEPT)) await this.#disk.remove(join(this.#directory, fileName(id)))
-    return ids[KEPT - 1]?.endOffset ?? 0
+    const count = Math.max(KEPT, 1 + ids.filter(({ endOffset }) => endOffset > keptFrom).length)
+    for (const id of ids.slice(count)) await this.#disk.remove(join(this.#directory, fileName(id)))
+    return ids[count - 1]?.endOffset ?? 0
+  }
+
+  /**
+   * Removes the snapshots that a start can do without, if the log has all records from
+   * `logStartOffset` on. Resolves to false if there are none.
+   */
+  async removeRedundant(logStartOffset: number): Promise<boolean> {
+    const whole = checkSnapshots(this.#disk, this.#directory).filter(({ damage }) => !damage)
+    const first = whole.findLast(({ endOffset }) => endOffset >= logStartOffset)
+    const from = logStartOffset === 0 ? 0 : (first?.endOffset ?? Number.POSITIVE_INFINITY)
+    const ids = this.list().filter(({ endOffset }) => endOffset > from)
+    for (const id of ids) await this.#disk.remove(join(this.#directory, fileName(id)))
+    await this.#disk.syncDirectory(this.#directory)
+    return ids.length > 0
   }
 
   /**
@@ -153,7 +177,7 @@ export class SnapshotFiles {
    */
   async adopt(id: SnapshotId, bytes: Buffer): Promise<SnapshotContent> {
     const content = contentOf(bytes, id)
-    await this.#disk.replaceWhole(join(this.#directory, fileName(id)), bytes)
+    await this.#store(id, bytes)
     return content
   }
 }
@@ -180,7 +204,7 @@ export function checkSnapshots(disk: Disk, directory: string): CheckedSnapshot[]
   return snapshotsIn(disk, directory).map((id) => {
     const snapshot = { file: fileName(id), endOffset: id.endOffset }
     try {
-      read(disk, directory, id)
+      contentOf(read(disk, directory, id), id)
       return snapshot
     } catch (error) {
       if (!(error instanceof MetadataLogError)) throw error
@@ -189,8 +213,8 @@ export function checkSnapshots(disk: Disk, directory: string): CheckedSnapshot[]
   })
 }
 
-function read(disk: Disk, directory: string, id: SnapshotId): SnapshotContent {
-  return contentOf(disk.readWhole(join(directory, fileName(id))) ?? Buffer.alloc(0), id)
+function read(disk: Disk, directory: string, id: SnapshotId): Buffer {
+  return disk.readWhole(join(directory, fileName(id))) ?? Buffer.alloc(0)
 }
 
 function contentOf(bytes: Buffer, id: SnapshotId): SnapshotContent {

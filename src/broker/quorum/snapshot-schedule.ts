@@ -1,10 +1,14 @@
 import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../config/broker-config.ts'
+import { MIB } from '../../config/keys/row.ts'
 import type { Logger } from '../../env/env.ts'
 import { isRetriable } from '../log/disk-errors.ts'
 import type { MetadataListener } from './metadata-log.ts'
 import type { MetadataStorage } from './metadata-storage.ts'
 import type { Raft } from './raft.ts'
+
+const BETWEEN_SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots'
+const MIN_DUE_BYTES = MIB
 
 /**
  * Writes a snapshot whenever enough metadata has been committed, and drops the part of the log that
@@ -31,10 +35,9 @@ export class SnapshotSchedule {
    * more.
    */
   writeWhenDue(raft: Raft, listener: MetadataListener, failed: (error: unknown) => void): void {
-    const dueBytes = this.#config.get('metadata.log.max.record.bytes.between.snapshots')
     if (this.#writing !== undefined) return
     const heals = this.#canHeal(listener)
-    if (this.newBytes < dueBytes && !heals) return
+    if (this.newBytes < this.#dueBytes && !heals) return
     this.newBytes = 0
     this.#writing = this.#write(raft, listener, heals)
       .catch(failed)
@@ -45,6 +48,40 @@ export class SnapshotSchedule {
 
   async idle(): Promise<void> {
     await this.#writing
+  }
+
+  /**
+   * Takes back the early snapshots of a node that is stopping, so that its next start can truncate
+   * their records. Resolves to false if there are none.
+   */
+  async removeEarly(): Promise<boolean> {
+    this.newBytes = 0
+    await this.idle()
+    const { log, snapshots } = this.#storage
+    if (this.#config.isSet(BETWEEN_SNAPSHOTS) || log.damage.length > 0) return false
+    return snapshots.removeRedundant(log.logStartOffset)
+  }
+
+  /** By default, a snapshot is due once a start would read more of the log than of the last one. */
+  get #dueBytes(): number {
+    const maxBytes = this.#config.get(BETWEEN_SNAPSHOTS)
+    if (this.#config.isSet(BETWEEN_SNAPSHOTS)) return maxBytes
+    return Math.min(maxBytes, Math.max(MIN_DUE_BYTES, this.#storage.snapshots.latestBytes))
+  }
+
+  /**
+   * Returns the offset from which the log stays in spite of such early snapshots. Only the log tells
+   * a node that was away which topics were deleted, and whether its own records were lost.
+   */
+  #keptFrom(): number | undefined {
+    if (this.#config.isSet(BETWEEN_SNAPSHOTS)) return undefined
+    const { tiering, logStartOffset } = this.#storage.log
+    let bytes = 0
+    for (const { baseOffset, sizeBytes } of tiering.segmentsFrom(logStartOffset).reverse()) {
+      bytes += sizeBytes
+      if (bytes >= this.#config.get(BETWEEN_SNAPSHOTS)) return Math.max(baseOffset, logStartOffset)
+    }
+    return logStartOffset
   }
 
   /** Reports whether a snapshot would cover damage in the log, and has not been tried yet. */
@@ -82,7 +119,10 @@ export class SnapshotSchedule {
       return
     }
     raft.log.snapshot = id
-    const start = await this.#storage.dropPrefix(heals ? endOffset : 0).catch((error: unknown) => {
+    const dropping = heals
+      ? this.#storage.dropPrefix(endOffset)
+      : this.#storage.dropPrefix(0, this.#keptFrom())
+    const start = await dropping.catch((error: unknown) => {
       // The next snapshot drops this part of the log too.
       if (!isRetriable(error)) throw error
     })

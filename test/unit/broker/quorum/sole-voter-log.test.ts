@@ -1,11 +1,13 @@
 import { join } from 'node:path'
-import { afterEach, describe, expect, it } from 'vitest'
+import { afterEach, describe, expect, it, vi } from 'vitest'
 import { ErrorCode, type MetadataRecord } from '#protocol'
+import { Log } from '../../../../src/broker/log/log.ts'
 import type { MetadataImage } from '../../../../src/broker/metadata/metadata-image.ts'
 import { MetadataStore } from '../../../../src/broker/metadata/metadata-store.ts'
 import { MetadataLogError } from '../../../../src/broker/quorum/metadata-log-error.ts'
 import type { RaftDriver } from '../../../../src/broker/quorum/raft-driver.ts'
 import { BrokerConfig, type BrokerKey } from '../../../../src/config/broker-config.ts'
+import { MIB } from '../../../../src/config/keys/row.ts'
 import type { Disk, Env, Timer } from '../../../../src/env/env.ts'
 import { MemoryDisk } from '../../../../src/env/memory/memory-disk.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
@@ -206,6 +208,35 @@ describe('the metadata log of a single voter', () => {
     const again = await start(disk, between)
     expect(namesIn(again.store.current)).toEqual(['topic-0'])
     expect(content(again)).toEqual(content(last))
+  })
+
+  it('reads as little after ten times the history, and keeps 20 MiB of it', {
+    tags: 'system',
+  }, async () => {
+    const disk = new MemoryDisk()
+    const resource = { resourceType: 2, resourceName: 'topic-0', key: 'k' }
+    let node = await start(disk)
+    await node.metadataLog.append(creation(0)).committed
+    const bytesReadAfter = async (count: number) => {
+      for (let index = 0; index < count; index++) {
+        const value = `${index}`.padEnd(30_000)
+        await node.metadataLog.append([{ type: 'ConfigRecord', value, ...resource }]).committed
+      }
+      await stop(node)
+      const before = content(node)
+      using reads = vi.spyOn(Log.prototype, 'read')
+      node = await start(disk)
+      expect(content(node)).toEqual(before)
+      const slices = await Promise.all(reads.mock.results.map(({ value }) => value))
+      return slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+    }
+    expect(await bytesReadAfter(240)).toBeLessThan(1.1 * MIB)
+    expect(await bytesReadAfter(2_160)).toBeLessThan(1.1 * MIB)
+    const snapshots = disk.list(logFolder).filter(({ name }) => name.endsWith('.checkpoint'))
+    const logStart = Math.min(...snapshots.map(({ name }) => Number.parseInt(name, 10)))
+    const keptBytes = (node.metadataLog.endOffset - logStart) * 30_000
+    expect(keptBytes).toBeGreaterThan(20 * MIB)
+    expect(keptBytes).toBeLessThan(42 * MIB)
   })
 
   it('restores the same content from a snapshot and the log after it as from the whole log', async () => {
