@@ -55,7 +55,10 @@ export class KeptRecords {
     const target = Buffer.allocUnsafe(this.bytes)
     let filled = 0
     for (let record = 0; record < this.count; record++) {
-      filled += source.copy(target, filled, this.#starts[record]!, this.#ends[record]!)
+      const start = this.#starts[record]!
+      // Adjacent records share a copy, since the call costs more than their bytes.
+      while (record + 1 < this.count && this.#starts[record + 1] === this.#ends[record]) record++
+      filled += source.copy(target, filled, start, this.#ends[record]!)
     }
     return target
   }

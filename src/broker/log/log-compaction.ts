@@ -18,6 +18,8 @@ export interface Replacement {
 }
 
 export class LogCompaction {
+  /** The coordinators that are loading the log. They need the markers of what they have read. */
+  runningLoads = 0
   readonly #log: LogState
   readonly #parts: LogParts
   #cleanedOffset = -1

@@ -111,11 +111,21 @@ export class InternalTopicStore implements PartitionStore {
     visitMarker: VisitMarker = () => undefined,
   ): Promise<void> {
     const partition = await this.#partitions.whenOpen(this.#topic, index)
+    const reader = new SlicedReader(this.#loads.budget, visit, visitMarker)
+    const { compaction } = partition.log
+    compaction.runningLoads++
+    try {
+      await this.#replay(partition, leaderEpoch, reader)
+    } finally {
+      compaction.runningLoads--
+    }
+  }
+
+  async #replay(partition: Partition, leaderEpoch: number, reader: SlicedReader): Promise<void> {
     const { log } = partition
     // Records from the previous leader may not be written yet, and only written records can be
     // read.
     await log.flush()
-    const reader = new SlicedReader(this.#loads.budget, visit, visitMarker)
     let offset = log.logStartOffset
     for (;;) {
       requireEpoch(partition, leaderEpoch)

@@ -72,7 +72,7 @@ const LOOK_PAUSE_MS = 25
 const MARKER_PAUSES_MS = [0, 2, 4, 8]
 /**
  * A read that has taken this long goes on to the new end. The cleaner may have removed records that
- * later ones replace, which it does a minute after it has rolled their segment early.
+ * later ones replace, which it does once those are a minute old.
  */
 const LONG_READ_MS = 30_000
 

@@ -19,6 +19,7 @@ import {
   withoutHorizon,
 } from '../../../records/filter-batch.ts'
 import type { RecordCursor } from '../../../records/record-cursor.ts'
+import { readMarker } from '../../../records/transaction-marker.ts'
 import type { LastBatch } from '../producers/producer-state.ts'
 import { levelOf } from '../writing/append-check.ts'
 import type { Expiry, KeptTombstones } from './kept-tombstones.ts'
@@ -52,6 +53,8 @@ export interface FilterRules extends Expiry {
  *   horizon into the batch (KIP-534). Slower consumers miss the deletion. Markers expire in the
  *   same way once no record of their transaction is left. Neither expires while a replica is not in
  *   sync.
+ * - With `dropsCommits`, a commit marker is removed as soon as no replica has a record of its
+ *   transaction. Kafka Streams writes ten a second, and each load would read those of a day.
  * - A horizon that came with a copied batch is dropped. Another replica or cluster wrote it when it
  *   removed its own values, which says nothing of the values here.
  * - The last record of the log is kept, as in Kafka, where the active segment has it. Without it,
@@ -85,16 +88,30 @@ export class BatchFilter {
   }
 
   #filtered(bytes: Buffer, at: number, keepHeader: boolean): Buffer | 'all' | undefined {
-    const { transactions, lastStableOffset } = this.#rules
+    const { map, transactions, lastStableOffset, dropsCommits } = this.#rules
     const keepsHeader = keepHeader || this.#isLastOfProducer(bytes, at)
     const control = isControl(bytes, at)
     if (!control && transactions.isAborted(bytes, at)) return this.#without(bytes, at, keepsHeader)
     const isSpent =
       control && transactions.isSpent(bytes, at) && lastOffsetOf(bytes, at) < lastStableOffset - 1
     if (isSpent && this.#hasExpired(bytes, at)) return this.#without(bytes, at, keepsHeader)
+    if (control && dropsCommits && readMarker(bytes, at)?.committed) {
+      return this.#keepsCommit(bytes, at, isSpent) ? 'all' : this.#without(bytes, at, keepsHeader)
+    }
     if (recordCountOf(bytes, at) === 0) return keepsHeader ? 'all' : undefined
-    if (control && !isSpent) return 'all'
+    if (control ? !isSpent : baseOffsetOf(bytes, at) > map.latestOffset) return 'all'
     return this.#filterRecords(bytes, at, keepsHeader, isSpent)
+  }
+
+  /**
+   * Reports whether a commit marker stays for now. Its records are gone everywhere once the others
+   * have compacted as far as this replica had. The clean segments are then compacted again.
+   */
+  #keepsCommit(bytes: Buffer, at: number, isSpent: boolean): boolean {
+    const { firstDirtyOffset, cleanedByAll, map, tombstones } = this.#rules
+    const waits = lastOffsetOf(bytes, at) >= firstDirtyOffset || cleanedByAll < firstDirtyOffset
+    if (waits) tombstones.lastWaitingOffset = map.latestOffset
+    return waits || !isSpent
   }
 
   #hasExpired(bytes: Buffer, at: number): boolean {
@@ -165,7 +182,7 @@ export class BatchFilter {
       const offset = baseOffset + cursor.offsetDelta
       if (!control && offset <= map.latestOffset && offset < lastStableOffset - 1) {
         if (cursor.keyStart < 0) continue
-        if (map.get(cursor.bytes, cursor.keyStart, cursor.keyEnd) > offset) continue
+        if (map.isReplaced(cursor.bytes, cursor.keyStart, cursor.keyEnd, offset)) continue
         if (cursor.valueStart < 0) {
           if (!tombstonesStay) continue
           this.#keepsTombstone = true

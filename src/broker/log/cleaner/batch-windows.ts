@@ -49,6 +49,12 @@ export class BatchWindows {
     this.size = 0
   }
 
+  /** Makes the current batch the last one. */
+  stop(): void {
+    this.#filled = this.at + this.size
+    this.#end = this.#position + this.#filled
+  }
+
   /** Position of the current batch in the file. */
   get position(): number {
     return this.#position + this.at

@@ -176,10 +176,11 @@ export class JobRun {
     const { firstDirtyOffset } = this.#job
     let isFull = false
     await this.#forEachBatch(segment, (bytes, at) => {
-      if (isFull || lastOffsetOf(bytes, at) < firstDirtyOffset) return
+      if (lastOffsetOf(bytes, at) < firstDirtyOffset) return
       if (isControl(bytes, at)) transactions.isSpent(bytes, at)
       else if (!transactions.isAborted(bytes, at)) isFull = !this.#mapBatch(bytes, at)
-      if (!isFull) this.#map.latestOffset = lastOffsetOf(bytes, at)
+      if (isFull) this.#windows.stop()
+      else this.#map.latestOffset = lastOffsetOf(bytes, at)
     })
     return isFull
   }

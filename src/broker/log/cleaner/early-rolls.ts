@@ -10,12 +10,13 @@ import { KIB, MINUTE_MS } from '../../../config/keys/row.ts'
 import { ownTopic } from '../../../config/own-topics.ts'
 import type { Clock } from '../../../env/env.ts'
 import type { Log } from '../log.ts'
-import type { Cleanable } from './cleanable.ts'
+import type { Segment } from '../segments/segment.ts'
+import { hasMaxLag } from './cleanable.ts'
 
 /** A smaller segment is loaded in less time than the syncs of a compaction take. */
 const MIN_ROLL_BYTES = 256 * KIB
 /**
- * The time for which a service's records stay after an early roll. Services need recent history:
+ * The time for which a service's record replaces no earlier one. Services need recent history:
  * they read up to an offset that they have asked for before, look for a record whose response was
  * lost, and pass changes on to clients.
  */
@@ -35,7 +36,7 @@ const SEGMENT_KEYS = new Map([
 export class EarlyRolls {
   readonly #clock: Clock
   readonly #config: BrokerConfig
-  readonly #last = new WeakMap<Log, { readonly atMs: number; readonly baseOffset: number }>()
+  readonly #rolledAtMs = new WeakMap<Log, number>()
 
   constructor(clock: Clock, config: BrokerConfig) {
     this.#clock = clock
@@ -50,16 +51,21 @@ export class EarlyRolls {
     // Without this pause, a busy log would keep the cleaner at work all the time.
     const pauseMs = lagMsOf(log) + this.#config.get('log.cleaner.backoff.ms')
     const atMs = this.#clock.monotonicMs()
-    if (atMs < (this.#last.get(log)?.atMs ?? Number.NEGATIVE_INFINITY) + pauseMs) return
-    this.#last.set(log, { atMs, baseOffset: active.baseOffset })
+    if (atMs < (this.#rolledAtMs.get(log) ?? Number.NEGATIVE_INFINITY) + pauseMs) return
+    this.#rolledAtMs.set(log, atMs)
     await log.compaction.seal()
   }
 
-  /** Reports whether the last segment to compact was rolled early, and is too recent for that. */
-  holdsBack(log: Log, { segments }: Cleanable): boolean {
-    const last = this.#last.get(log)
-    if (last === undefined || last.baseOffset !== segments.at(-1)?.baseOffset) return false
-    return this.#clock.monotonicMs() < last.atMs + lagMsOf(log)
+  /** Returns the start of the first segment that is too recent to be compacted, or infinity. */
+  firstRecentOffset(log: Log): number {
+    if (!hasDefaultSegments(log) || hasMaxLag(log.config)) return Number.POSITIVE_INFINITY
+    const nowMs = this.#clock.now()
+    // The clock may have been set back.
+    const isRecent = ({ appendedMs }: Segment) => Math.abs(nowMs - appendedMs) < lagMsOf(log)
+    const segments = log.compaction.segmentsToClean()
+    // A start takes a segment's time from its file, which compaction has written.
+    const dirty = segments.filter(({ baseOffset }) => baseOffset >= log.compaction.cleanedOffset)
+    return dirty.find(isRecent)?.baseOffset ?? Number.POSITIVE_INFINITY
   }
 }
 

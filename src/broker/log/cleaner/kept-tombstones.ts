@@ -21,8 +21,13 @@ export const UNKNOWN_TOMBSTONES: KeptTombstones = { ...noKeptTombstones(), first
 
 /** The limits within which tombstones and markers expire. */
 export interface Expiry {
-  /** The offset below which all replicas have compacted their logs; -1 if one is not in sync. */
+  /**
+   * The offset below which all replicas have compacted their logs. It is -1 while one is not in
+   * sync, or a coordinator is loading the log.
+   */
   readonly cleanedByAll: number
+  /** True if commit markers need no delete horizon, since only coordinators depend on them. */
+  readonly dropsCommits: boolean
   /** New delete horizons count from this time. */
   readonly nowMs: number
   /** Delete horizons up to this time have passed. */

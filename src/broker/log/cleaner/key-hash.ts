@@ -7,31 +7,24 @@ import type { Random } from '../../../env/env.ts'
  * call into native code costs five times as much. bench/log-life.ts measures compaction.
  */
 export class KeyHash {
-  /** The last hash, as four int32. */
-  a = 0
-  b = 0
-  c = 0
-  d = 0
-  readonly #keys: readonly number[]
-  #high = 0
-  #low = 0
+  /** The last hash. */
+  readonly words = new Int32Array(4)
+  readonly #keys: Int32Array
 
   constructor(random: Random) {
     const seed = random.bytes(16)
-    this.#keys = [0, 4, 8, 12].map((at) => seed.readInt32LE(at))
+    this.#keys = Int32Array.from([0, 4, 8, 12], (at) => seed.readInt32LE(at))
   }
 
   update(bytes: Buffer, start: number, end: number): void {
-    const [k0, k1, k2, k3] = this.#keys
-    this.#halfSip(bytes, start, end, k0!, k1!)
-    this.a = this.#high
-    this.b = this.#low
-    this.#halfSip(bytes, start, end, k2!, k3!)
-    this.c = this.#high
-    this.d = this.#low
+    this.#halfSip(bytes, start, end, 0)
+    this.#halfSip(bytes, start, end, 2)
   }
 
-  #halfSip(bytes: Buffer, start: number, end: number, k0: number, k1: number): void {
+  /** Computes two words of the hash, from the two words of the secret at the same index. */
+  #halfSip(bytes: Buffer, start: number, end: number, index: number): void {
+    const k0 = this.#keys[index]!
+    const k1 = this.#keys[index + 1]!
     let v0 = k0
     let v1 = k1 ^ 0xee
     let v2 = k0 ^ 0x6c796765
@@ -51,7 +44,7 @@ export class KeyHash {
       } else if (step === words + 1) {
         v2 ^= 0xee
       } else if (step === words + 5) {
-        this.#high = v1 ^ v3
+        this.words[index] = v1 ^ v3
         v1 ^= 0xdd
       }
       v3 ^= word
@@ -70,6 +63,6 @@ export class KeyHash {
       }
       v0 ^= word
     }
-    this.#low = v1 ^ v3
+    this.words[index + 1] = v1 ^ v3
   }
 }

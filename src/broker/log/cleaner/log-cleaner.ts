@@ -1,5 +1,6 @@
 import { KafkaError } from '#protocol'
 import type { BrokerConfig } from '../../../config/broker-config.ts'
+import { OFFSETS_TOPIC } from '../../../config/internal-topics.ts'
 import { DiskError, type StartThread, type Timer } from '../../../env/env.ts'
 import { TimeBudget } from '../../../env/time-budget.ts'
 import { HEADER_BYTES, maxTimestampOf } from '../../../records/batch.ts'
@@ -191,7 +192,7 @@ export class LogCleaner {
         nowMs: context.env.clock.now(),
         logStartOffset: log.localLogStartOffset,
         cleanedOffset: directory.cleanedOffset(log),
-        stableOffset: log.stableOffset,
+        stableOffset: Math.min(log.stableOffset, this.#earlyRolls.firstRecentOffset(log)),
         firstTimestampOf: (segment) => this.#firstTimestampOf(segment),
       })
       // A damaged part is not compacted, since it may have the latest record of some key.
@@ -207,9 +208,7 @@ export class LogCleaner {
   #duePartOf(log: Log, input: CleanableInput): Cleanable | undefined {
     const dirty = cleanableOf(input)
     const minRatio = input.config['min.cleanable.dirty.ratio']
-    if (dirty?.isOverdue) return dirty
-    if (dirty && dirty.dirtyRatio > minRatio && !this.#earlyRolls.holdsBack(log, dirty))
-      return dirty
+    if (dirty && (dirty.isOverdue || dirty.dirtyRatio > minRatio)) return dirty
     const tombstones = this.#history.get(log)?.tombstones ?? UNKNOWN_TOMBSTONES
     // Only clean segments are compacted for their tombstones: dirty ones would bring new
     // tombstones, and so cause another compaction each time.
@@ -222,9 +221,10 @@ export class LogCleaner {
     // Delete horizons are extended by the longest compaction: they count from its start, and it may
     // remove the deleted values only at its end.
     const longestMs = this.#history.get(log)?.longestMs ?? 0
+    const keepsAll = areAllInSync?.() === false || log.compaction.runningLoads > 0
     return {
-      cleanedByAll:
-        areAllInSync?.() === false ? -1 : (cleanedByAll?.() ?? Number.POSITIVE_INFINITY),
+      cleanedByAll: keepsAll ? -1 : (cleanedByAll?.() ?? Number.POSITIVE_INFINITY),
+      dropsCommits: log.topic === OFFSETS_TOPIC,
       nowMs,
       expiredUpToMs: nowMs - longestMs,
     }

@@ -76,6 +76,84 @@ describe('a load', () => {
   )
 })
 
+describe('the markers of committed offsets', () => {
+  async function withTransactions() {
+    const partition = await created(OFFSETS_TOPIC)
+    const { store, world } = partition
+    vi.spyOn(world.partition(OFFSETS_TOPIC), 'needsVerification').mockReturnValue(false)
+    const transact = async (count: number, producerId = 1, committed = true) => {
+      for (let index = 0; index < count; index++) {
+        const producer = { producerId, producerEpoch: 0 }
+        const record = { key: Buffer.from(`key ${producerId}`), value: Buffer.alloc(VALUE_BYTES) }
+        await store.appendTransactional(0, 0, producer, [record])
+        const marker = { ...producer, committed, coordinatorEpoch: 0, transactionVersion: 1 }
+        await store.appendMarker(0, 0, marker)
+      }
+    }
+    /** Returns what a load finds: r for a record, C and A for markers, each with its producer. */
+    const loaded = async () => {
+      const seen: string[] = []
+      await store.load(
+        0,
+        0,
+        (_record, _timeMs, producer) => seen.push(`r${producer!.producerId}`),
+        ({ committed, producerId }) => seen.push(`${committed ? 'C' : 'A'}${producerId}`),
+      )
+      return seen.join(' ')
+    }
+    return { ...partition, transact, loaded }
+  }
+
+  it('go with their records, while those of aborts stay', async () => {
+    const { log, transact, clean, loaded } = await withTransactions()
+    await transact(1, 2)
+    await transact(1, 1, false)
+    await transact(10)
+    await clean()
+    expect(await loaded()).toBe('r2 C2 A1 r1 C1')
+    const { sizeBytes } = log
+    await transact(90)
+    await clean(15_000)
+    expect([await loaded(), log.sizeBytes]).toEqual(['r2 C2 A1 r1 C1', sizeBytes])
+  })
+
+  it('stay until every replica has compacted as far', async () => {
+    const { log, transact, clean, loaded } = await withTransactions()
+    const cleanedByAll = vi.spyOn(log.owner, 'cleanedByAll').mockReturnValue(0)
+    await transact(10)
+    await clean()
+    cleanedByAll.mockReturnValue(19)
+    await transact(10)
+    await clean(15_000)
+    expect(await loaded()).toBe(`${'C1 '.repeat(19)}r1 C1`)
+    cleanedByAll.mockReturnValue(40)
+    await clean()
+    expect(await loaded()).toBe('r1 C1')
+  })
+
+  it('stay for a load that has read their records', async () => {
+    const { log, transact, clean, loaded } = await withTransactions()
+    await transact(10)
+    vi.spyOn(log, 'read').mockImplementationOnce(async (offset, _bytes, ...rest) => {
+      const slice = await log.read(offset, 1, ...rest)
+      await clean()
+      return slice
+    })
+    expect(await loaded()).toBe(`r1 ${'C1 '.repeat(9)}r1 C1`)
+    await clean()
+    expect(await loaded()).toBe('r1 C1')
+  })
+})
+
+it('a full segment of a service is compacted only after a minute', async () => {
+  const { log, write, clean } = await created(OWN_TOPICS.queries.name)
+  await write(130)
+  await clean(59_000)
+  expect([log.segmentCount, log.compaction.cleanedOffset]).toEqual([2, -1])
+  await clean(1_000)
+  expect(log.compaction.cleanedOffset).toBe(127)
+})
+
 describe('an early roll', () => {
   it.each([
     ['orders', 100 * MIB],
