@@ -88,7 +88,7 @@ export function jitCompilerMs(pid: number): number {
   return ms
 }
 
-function processorMsIn(stat: string, first = 11): number {
+export function processorMsIn(stat: string, first = 11): number {
   const fields = stat.split(') ')[1]!.split(' ')
   return (Number(fields[first]) + Number(fields[first + 1])) * 10
 }

@@ -5,6 +5,7 @@ import { Consumer } from '../../src/client/consumer.ts'
 import type { KafkaClient } from '../../src/client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../src/client/offsets.ts'
 import { Producer } from '../../src/client/producer.ts'
+import type { Position } from '../../src/client/topic-partition.ts'
 import { createTopic } from '../../src/client/topics.ts'
 import { TransactionalProducer } from '../../src/client/transactional-producer.ts'
 import { clusterClient } from '../../test/cluster-client.ts'
@@ -91,10 +92,13 @@ export const reader = (topic: string, more: Partial<Workload> = {}) =>
   })
 
 /** A probe that makes progress when the offset of each partition has risen. */
-function rising(name: string, offsetOf: (client: KafkaClient, at: number) => Promise<number>) {
+function rising(
+  name: string,
+  offsetOf: (client: KafkaClient, partition: number, last: number) => Promise<number>,
+) {
   let last = PARTITIONS.map(() => 0)
   return ofKafka({ name, everyMs: 5_000 }, (client) => async () => {
-    const offsets = await Promise.all(PARTITIONS.map((partition) => offsetOf(client, partition)))
+    const offsets = await Promise.all(PARTITIONS.map((at) => offsetOf(client, at, last[at]!)))
     const haveRisen = offsets.every((offset, at) => offset > last[at]!)
     if (haveRisen) last = offsets
     return haveRisen
@@ -104,9 +108,13 @@ function rising(name: string, offsetOf: (client: KafkaClient, at: number) => Pro
 const listed = (topic: string, time: number) => async (client: KafkaClient, partition: number) =>
   (await listOffsets(client, [{ topic, partition, time }]))[0]!.offset
 
-/** Reads from the start to the first record with this id, or with any. -1 if there is none. */
-async function firstOffset(client: KafkaClient, topic: string, partition: number, id?: string) {
-  const options = { topics: [topic], partitions: [partition], start: 'earliest' } as const
+/** Reads from an offset to the first record with this id, or with any. -1 if there is none. */
+async function firstOffset(
+  client: KafkaClient,
+  { topic, partition, offset }: Position,
+  id?: string,
+) {
+  const options = { topics: [topic], partitions: [partition], start: { offset } }
   const consumer = new Consumer(client, options)
   try {
     for (;;) {
@@ -126,11 +134,15 @@ export const KAFKA_WORKLOADS: readonly Workload[] = [
   writer('tiered writer', 'tiered', 1_000, 1_000),
   rising('tiering', listed('tiered', OffsetTime.earliestLocal)),
   ofKafka({ name: 'reads from the bucket', everyMs: 5_000 }, (client) => async () => {
-    const reads = PARTITIONS.map((partition) => firstOffset(client, 'tiered', partition))
+    const reads = PARTITIONS.map((partition) =>
+      firstOffset(client, { topic: 'tiered', partition, offset: 0 }),
+    )
     return (await Promise.all(reads)).every((offset) => offset === 0)
   }),
   writer('compacted writer', 'compacted', 1_000, 0),
-  rising('compaction', (client, at) => firstOffset(client, 'compacted', at, OUTDATED)),
+  rising('compaction', (client, partition, offset) =>
+    firstOffset(client, { topic: 'compacted', partition, offset }, OUTDATED),
+  ),
   ofKafka({ name: 'transactions', writes: 'payments' }, async (client) => {
     const producer = new TransactionalProducer(client, { transactionalId: 'till' })
     await producer.init()

@@ -22,8 +22,6 @@
 //   - Garbage gathers for minutes and would hide a leak. So the broker and the services of node 1
 //     are made to collect it after each kill. The heap that remains may grow by 10 % and 2 MB.
 //   - The p99 of writes is the median over the fifths of a period. It may grow by half and 10 ms.
-//   - The 10 s after a recovery have a p99 of their own, which may also grow in step with the run.
-//     Coordinators and services then read their topics, which grow until a segment is compacted.
 //
 // Some growth is no leak: V8 goes on compiling functions, the registry gets a new subject every 5 s,
 // caches, the times of appends and the state of producers fill up to their limits, a heap gets more
@@ -52,10 +50,15 @@ import { pause, processorMs } from '../measuring.ts'
 import { Driver, type Node, type Surroundings, type Workload } from './driver.ts'
 import { createTopics, KAFKA_WORKLOADS } from './kafka-workloads.ts'
 import { describeMachine, type MachineSample, sampleMachine } from './machine.ts'
+import {
+  type ProcessorSample,
+  processorShares,
+  sampleProcessors,
+  scriptOf,
+} from './processor-shares.ts'
 import { createResources, serviceWorkloads } from './service-workloads.ts'
 import {
   LASTING_PROCESSES,
-  LOADING_SECONDS,
   p99Of,
   type Sample,
   type Sent,
@@ -192,7 +195,7 @@ const seconds = () => (performance.now() - beganMs) / 1000
 async function killInTurn(): Promise<void> {
   // Each kill is in the middle of its period, so that all periods are alike.
   for (let due = killSeconds / 2; Math.max(due, seconds()) < runSeconds; due += killSeconds) {
-    await pause(Math.max(LOADING_SECONDS * 1000 + 2 * SAMPLE_MS, (due - seconds()) * 1000))
+    await pause(Math.max(2 * SAMPLE_MS, (due - seconds()) * 1000))
     const { id, process } = cluster.nodes[1 + (kills++ % 2)]!
     calmSinceMs = Infinity
     log(`killing node ${id}`)
@@ -215,7 +218,7 @@ function usageOf(pid: number): { pid: number; script: string; usage: Usage }[] {
   try {
     const status = fs.readFileSync(`/proc/${pid}/status`, 'utf8')
     const field = (name: string) => Number.parseInt(status.split(`\n${name}:`)[1]!.trim(), 10)
-    const script = /([\w-]+)\.js/.exec(fs.readFileSync(`/proc/${pid}/cmdline`, 'utf8'))![1]!
+    const script = scriptOf(pid)
     const files = fs.readdirSync(`/proc/${pid}/fd`).length
     const usage = { megabytes: round(field('RssAnon') / 1024), files, threads: field('Threads') }
     const heap = join(folder, `heap-${pid}`)
@@ -250,8 +253,8 @@ function usageOfNodes(): Record<string, Usage> {
   return all
 }
 
-async function takeSamples(): Promise<Sample[]> {
-  const samples: (Sample & MachineSample)[] = []
+async function takeSamples(): Promise<(Sample & ProcessorSample)[]> {
+  const samples: (Sample & MachineSample & ProcessorSample)[] = []
   let [minute, usedMs, lastMs] = [1, 0, processorMs(process.pid)]
   while (seconds() < runSeconds) {
     await pause(SAMPLE_MS)
@@ -261,6 +264,7 @@ async function takeSamples(): Promise<Sample[]> {
       usage,
       writes: Object.fromEntries(writes),
       ...sampleMachine(),
+      ...sampleProcessors(cluster.nodes.map(({ process }) => process.pid)),
     })
     fs.appendFileSync(join(folder, 'samples.jsonl'), `${JSON.stringify(samples.at(-1))}\n`)
     writes = new Map()
@@ -328,6 +332,7 @@ async function soak(): Promise<void> {
     return [what, early, late, limit, isFlat ? 'flat' : 'NOT FLAT']
   })
   printTable([['workload', 'done', 'missing', 'errors', 'max gap, s', 'p99, ms'], ...rows])
+  printTable([['% of a core', 'early', 'late'], ...processorShares(samples)])
   printTable([['figure', 'early', 'late', 'limit'], ...trends])
 }
 

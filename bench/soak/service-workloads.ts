@@ -1,7 +1,8 @@
 // The workloads of the services and gateways.
 import { createHmac } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { connect } from 'mqtt'
@@ -180,7 +181,7 @@ function lakeReader(name: string, folder: string): Workload {
   const known = new Set<string>()
   return stateless({ name, reads: 'payments', everyMs: 5_000 }, async ({ seen }) => {
     if (!existsSync(folder)) return
-    for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
+    for (const file of await readdir(folder, { recursive: true })) {
       if (known.has(file) || !/payments\+[\d+]+\.json$/.test(file)) continue
       const lines = readFileSync(join(folder, file), 'utf8').trimEnd().split('\n')
       for (const [at, line] of lines.entries()) seen(idIn(line), `${file} ${at}`)
@@ -233,7 +234,8 @@ export const serviceWorkloads = (hook: Hook, lake: string): Workload[] => [
   ...JOBS.map((name) => reader(`query_${name}`, { name: `query ${name}`, reads: 'payments' })),
   ...JOBS.map((name) => lakeReader(`connector ${name}`, join(lake, name))),
   stateless({ name: 'ad hoc SQL', reads: 'payments', everyMs: 30_000 }, async ({ node, seen }) => {
-    const question = { sql: 'SELECT id FROM payments', maxRows: 100_000 }
+    const sql = 'SELECT id FROM payments WHERE timestamp > now() - INTERVAL 5 MINUTES'
+    const question = { sql, maxRows: 100_000 }
     for (const [id] of (await call('POST', `${node.sqlUrl}/sql`, question)).rows) seen(id)
   }),
   { name: 'IoT Hub telemetry', writes: 'iothub-telemetry', open: sendTelemetry },

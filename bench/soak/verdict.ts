@@ -28,8 +28,6 @@ export interface Trend {
 /** The steps of Kafka's producer are judged alone too, since gateways would hide them. */
 export const PRODUCER = 'Kafka bulk writer'
 export const LASTING_PROCESSES = ['node 1 main', 'node 1 services-main']
-/** For this long after a recovery, coordinators and services are taken to load their state. */
-export const LOADING_SECONDS = 10
 
 /** A late figure may be the early one times `factor`, plus `more`. */
 type Growth = readonly [factor: number, more: number]
@@ -37,8 +35,6 @@ type Growth = readonly [factor: number, more: number]
 const OF_PROCESS = { megabytes: [1.2, 10], files: [1, 15], threads: [1, 2] } as const
 const OF_NODE = { megabytes: [1.5, 0], files: [1.5, 0], threads: [1.5, 0] } as const
 const OF_P99 = [1.5, 10] as const
-/** The middle of the late period has 2.2 times as much history to load as that of the early one. */
-const OF_P99_WHILE_LOADING = [2.2 * OF_P99[0], OF_P99[1]] as const
 const RULES: Record<string, Record<string, Growth>> = Object.fromEntries([
   ...[1, 2, 3].map((id) => [`node ${id}`, OF_NODE]),
   ...LASTING_PROCESSES.map((name) => [name, { heap: [1.1, 2], ...OF_PROCESS }]),
@@ -52,25 +48,14 @@ export function p99Of(samples: readonly Sample[], workload?: string): number {
   return latencies.percentiles().p99Us / 1000
 }
 
-function samplesWhileLoading(samples: readonly Sample[]): Set<Sample> {
-  const loading = new Set<Sample>()
-  let endSeconds = Number.NEGATIVE_INFINITY
-  for (const sample of samples) {
-    if (Object.keys(sample.usage).length === 0) endSeconds = sample.seconds + LOADING_SECONDS
-    else if (sample.seconds <= endSeconds) loading.add(sample)
-  }
-  return loading
-}
-
-function medianP99Of(samples: readonly Sample[], workload?: string): number {
-  const size = samples.length / 5
-  const fifths = [0, 1, 2, 3, 4].map((at) => samples.slice(at * size, (at + 1) * size))
-  return median(fifths.map((fifth) => p99Of(fifth, workload)).filter(Number.isFinite))
+/** Returns the samples of the early and of the late period. */
+export function periodsOf<S extends Sample>(samples: readonly S[]): S[][] {
+  const sixth = ({ seconds }: Sample) => Math.ceil((seconds / samples.at(-1)!.seconds) * 6)
+  return [3, 6].map((number) => samples.filter((each) => sixth(each) === number))
 }
 
 export function trendsOf(samples: readonly Sample[]): Trend[] {
-  const sixth = ({ seconds }: Sample) => Math.ceil((seconds / samples.at(-1)!.seconds) * 6)
-  const periods = [3, 6].map((number) => samples.filter((each) => sixth(each) === number))
+  const periods = periodsOf(samples)
   const trend = (what: string, [factor, more]: Growth, of: (period: Sample[]) => number) => {
     const [early = 0, late = 0] = periods.map(of)
     const limit = early * factor + more
@@ -90,21 +75,13 @@ export function trendsOf(samples: readonly Sample[]): Trend[] {
       }),
     ),
   )
-  const loading = samplesWhileLoading(samples)
-  const isLoading = (sample: Sample) => loading.has(sample)
-  const isLoaded = (sample: Sample) => !loading.has(sample)
   const ofLatency = [PRODUCER, undefined].map((name) =>
-    trend(`${name ?? 'all writers'}: p99 in ms`, OF_P99, (period) =>
-      medianP99Of(period.filter(isLoaded), name),
-    ),
+    trend(`${name ?? 'all writers'}: p99 in ms`, OF_P99, (period) => {
+      const size = period.length / 5
+      const fifths = [0, 1, 2, 3, 4].map((at) => period.slice(at * size, (at + 1) * size))
+      return median(fifths.map((fifth) => p99Of(fifth, name)).filter(Number.isFinite))
+    }),
   )
-  if (periods.every((period) => period.some(isLoading))) {
-    ofLatency.push(
-      trend('all writers while state loads: p99 in ms', OF_P99_WHILE_LOADING, (period) =>
-        medianP99Of(period.filter(isLoading)),
-      ),
-    )
-  }
   return [...ofUsage, ...ofLatency]
 }
 

@@ -30,21 +30,6 @@ describe('the soak', () => {
     expect(notFlat((minute) => ({ [figure]: STEADY[figure] + growth * minute }))).toEqual([what])
   })
 
-  it.each([
-    ['in step with the run, for 10 s', 10, 1, []],
-    ['faster than the run, for 10 s', 10, 2, ['all writers while state loads']],
-    ['in step with the run, for 12 s', 12, 1, [PRODUCER, 'all writers']],
-  ])('judges latency that grows %s after each recovery', (_, slowSeconds, power, faults) => {
-    const samples = Array.from({ length: 900 }, (_, at) => {
-      const seconds = 2 * at
-      if (seconds % 60 === 0) return { seconds, usage: {}, writes: {} }
-      const ms = seconds % 60 <= slowSeconds ? 20 * (seconds / 60) ** power : 20
-      return { seconds, usage: { 'node 1': STEADY }, writes: { [PRODUCER]: [ms] } }
-    })
-    const rising = trendsOf(samples).filter(({ what, isFlat }) => what.includes('p99') && !isFlat)
-    expect(rising.map(({ what }) => what.split(':')[0])).toEqual(faults)
-  })
-
   it('calls nothing flat that it has not measured', () => {
     const trends = trendsOf([{ seconds: 60, usage: {}, writes: {} }])
     expect(new Set(trends.map(({ isFlat }) => isFlat))).toEqual(new Set([false]))
