@@ -2,6 +2,8 @@
 // `npm run docs` makes the chart and the tables of docs/benchmarks.md from it.
 
 export const RESULTS_FILE = new URL('kafka-results.json', import.meta.url)
+/** The rows of an aged cluster take long, so they are recorded apart. */
+export const AGED_RESULTS_FILE = new URL('aged-results.json', import.meta.url)
 
 /** The contender of Ottla and that of Kafka in each comparison. */
 export const COMPARISONS = {
@@ -52,6 +54,18 @@ export interface Footprint extends Start {
   readonly contender: string
   /** The most resident memory of a node at the end of any turn. */
   readonly loadedMegabytes?: number | undefined
+}
+
+export interface AgedResults {
+  readonly commit: string
+  /** The fewest rounds behind any figure. */
+  readonly rounds: number
+  /** The median seconds of both defaults. */
+  readonly lines: readonly {
+    readonly title: string
+    readonly sync: number
+    readonly kafka: number
+  }[]
 }
 
 export interface KafkaResults {

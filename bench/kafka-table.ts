@@ -240,10 +240,16 @@ function latencyTable(title: string, ofRow: readonly Turn[], names: readonly str
   return lines.length === 0 ? [] : markdown(head, lines)
 }
 
+export const agedTitlesOf = (turns: readonly Turn[]) =>
+  distinct(turns.flatMap(({ durations }) => Object.keys(durations ?? {})))
+
+export const durationsOf = (turns: readonly Turn[], title: string, contender: string) =>
+  turns.flatMap((turn) => (turn.contender === contender && turn.durations?.[title]) || [])
+
 function agedTable(turns: readonly Turn[], names: readonly string[]): string[] {
-  const titles = distinct(turns.flatMap(({ durations }) => Object.keys(durations ?? {})))
+  const titles = agedTitlesOf(turns)
   const cell = (title: string, name: string) => {
-    const own = turns.flatMap((turn) => (turn.contender === name && turn.durations?.[title]) || [])
+    const own = durationsOf(turns, title, name)
     return own.length === 0 ? '' : digits(median(own))
   }
   const lines = titles.map((title) => [title, ...names.map((name) => cell(title, name))])

@@ -1,4 +1,5 @@
 import {
+  type AgedResults,
   COMPARISONS,
   type KafkaResults,
   type Latency,
@@ -6,8 +7,10 @@ import {
   type Medians,
 } from './kafka-results.ts'
 import {
+  agedTitlesOf,
   commitsOf,
   compare,
+  durationsOf,
   figuresOf,
   footprintsOf,
   type Line,
@@ -16,6 +19,7 @@ import {
   pacedRowsOf,
   type Turn,
 } from './kafka-table.ts'
+import { median } from './measuring.ts'
 
 const CONTENDERS = ['sync', 'os', 'kafka', 'flushed']
 
@@ -56,4 +60,22 @@ export function resultsOf(all: readonly Turn[], kafkaVersion: string): KafkaResu
     .map(({ title, turns }) => ({ title, latencies: latenciesOf(turns) }))
     .filter(({ latencies }) => latencies.length > 0)
   return { commit: commitsOf(turns), kafkaVersion, footprints: footprintsOf(turns), loads, paced }
+}
+
+/** Returns the medians of the full turns on an aged cluster. Each row needs both defaults. */
+export function agedResultsOf(all: readonly Turn[]): AgedResults {
+  const turns = all.filter(({ isTrial, contender }) => !isTrial && CONTENDERS.includes(contender))
+  let rounds = Number.POSITIVE_INFINITY
+  const seconds = (title: string, contender: string) => {
+    const own = durationsOf(turns, title, contender)
+    if (own.length === 0) throw new Error(`${contender} has no full turn for "${title}"`)
+    rounds = Math.min(rounds, own.length)
+    return rounded(median(own))
+  }
+  const lines = agedTitlesOf(all).map((title) => ({
+    title,
+    sync: seconds(title, 'sync'),
+    kafka: seconds(title, 'kafka'),
+  }))
+  return { commit: commitsOf(turns), rounds, lines }
 }

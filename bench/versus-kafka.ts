@@ -14,7 +14,8 @@
  * --again                 keeps Kafka warm after the table. Each line of input starts a further
  *                         run, with Ottla's build of that time; the line may name other contenders.
  * --file PATH             gets a line of JSON for each turn
- * --record                replaces kafka-results.json with the medians of that file's full turns
+ * --record                replaces kafka-results.json with the medians of that file's full turns,
+ *                         and aged-results.json if it has such rows
  *
  * The table has all full turns of the file, or else the trials of its last run. The exit code is 1
  * if a turn has failed.
@@ -30,7 +31,7 @@ import { kafkaVersion } from '../compat-tests/runner/toolchains.ts'
 import { type AgedRow, agedRows, measureAged } from './aged-rows.ts'
 import { type Contender, parseContender, startContender } from './contenders.ts'
 import { DiskLimit } from './disk-limit.ts'
-import { RESULTS_FILE } from './kafka-results.ts'
+import { AGED_RESULTS_FILE, RESULTS_FILE } from './kafka-results.ts'
 import { defaultRows, type Row, rowsNamed } from './kafka-rows.ts'
 import {
   type Figures,
@@ -42,7 +43,7 @@ import {
 } from './kafka-table.ts'
 import { pause, residentMegabytes } from './measuring.ts'
 import { OrderClients } from './order-clients.ts'
-import { resultsOf } from './record-results.ts'
+import { agedResultsOf, resultsOf } from './record-results.ts'
 import { progress, Turns } from './turns.ts'
 
 /** A turn is repeated while Kafka's JVM is still compiling. */
@@ -220,8 +221,12 @@ for await (const line of options.again ? createInterface(process.stdin) : []) {
 }
 await stopClusters(false)
 if (options.record) {
-  const results = resultsOf(turnsInFile(), kafkaVersion)
-  writeFileSync(RESULTS_FILE, `${JSON.stringify(results, null, 2)}\n`)
+  const store = (file: URL, results: object) =>
+    writeFileSync(file, `${JSON.stringify(results, null, 2)}\n`)
+  const ofAged = turnsInFile().filter(({ durations, isTrial }) => durations && !isTrial)
+  const others = turnsInFile().filter(({ row }) => !row.startsWith(AGED))
+  if (ofAged.length > 0) store(AGED_RESULTS_FILE, agedResultsOf(ofAged))
+  if (ofAged.length === 0 || others.length > 0) store(RESULTS_FILE, resultsOf(others, kafkaVersion))
   progress('recorded; npm run docs writes the page and the chart')
 }
 process.exit()

@@ -2,6 +2,8 @@
 // sizing a cluster, from the recorded comparison with Kafka.
 import { readFileSync, writeFileSync } from 'node:fs'
 import {
+  AGED_RESULTS_FILE,
+  type AgedResults,
   type KafkaResults,
   type LoadResult,
   type Medians,
@@ -67,6 +69,12 @@ function footprintTable(footprints: KafkaResults['footprints']): string {
   return table(['a node', 'start, ms', 'idle, MB', 'most after a load, MB'], lines)
 }
 
+function agedTable({ commit, rounds, lines }: AgedResults): string {
+  const origin = `seconds at ${commit}, ${rounds} ${rounds === 1 ? 'round' : 'rounds'}`
+  const cells = lines.map(({ title, sync, kafka }) => [title, `${sync}`, `${kafka}`])
+  return table([origin, 'Ottla', 'Kafka'], cells)
+}
+
 /** docs/operating/deploying.md explains each row. */
 function sizingTable(loads: readonly LoadResult[]): string {
   const [RATES, REPLICAS] = [[10, 100, 1_000], 3]
@@ -126,6 +134,7 @@ function withPart(page: string, [name, text]: [string, string]): string {
 /** Returns the text of the pages and of the chart, by their names in docs/. */
 export function benchmarkFiles(
   results: KafkaResults = JSON.parse(readFileSync(RESULTS_FILE, 'utf8')),
+  aged: AgedResults = JSON.parse(readFileSync(AGED_RESULTS_FILE, 'utf8')),
 ): Record<string, string> {
   const { loads, paced } = results
   const parts = {
@@ -135,6 +144,7 @@ export function benchmarkFiles(
     p99: loadTable(loads, 'p99Ms', 'p99 ms'),
     paced: pacedTable(paced),
     footprint: footprintTable(results.footprints),
+    aged: agedTable(aged),
     processor: loadTable(loads, 'cpuSecondsPerGB', 's/GB'),
   }
   const page = Object.entries(parts).reduce(withPart, readFileSync(inDocs(PAGE), 'utf8'))

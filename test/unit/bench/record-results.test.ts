@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Figures, Turn } from '../../../bench/kafka-table.ts'
-import { resultsOf } from '../../../bench/record-results.ts'
+import { agedResultsOf, resultsOf } from '../../../bench/record-results.ts'
 import { benchmarkFiles } from '../../../scripts/benchmarks-page.ts'
 
 const VALID: Figures = {
@@ -95,4 +95,14 @@ it('shows the median start, and the most memory after a load', () => {
   const files = benchmarkFiles(resultsOf([...turnsOf('sync', 1), ...turnsOf('kafka', 5)], '9.9'))
   expect(files['benchmarks.md']).toContain('| 200 | 70 | 180 |\n| Kafka | 1,000 | 70 | 900 |')
   expect(files['benchmarks.svg']).toMatch(/#0969da.*\n.*>0.20</)
+})
+
+it('shows the median pauses of an aged cluster, and records none that Kafka lacks', () => {
+  const pauses = (contender: string, all: number[]) =>
+    all.map((restart, round) => ({ ...turn(round, contender, {}), durations: { restart } }))
+  const own = pauses('sync', [1, 2, 9, 2])
+  const aged = agedResultsOf([...own, ...pauses('kafka', [30, 10, 20])])
+  const page = benchmarkFiles(undefined, aged)['benchmarks.md']
+  expect(page).toMatch(/abc1234, 3 rounds \| Ottla \| Kafka \|\n.*\n\| restart \| 2 \| 20 \|/)
+  expect(() => agedResultsOf(own)).toThrow('kafka has no full turn for "restart"')
 })
