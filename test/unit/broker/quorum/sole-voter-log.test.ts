@@ -210,9 +210,7 @@ describe('the metadata log of a single voter', () => {
     expect(content(again)).toEqual(content(last))
   })
 
-  it('reads as little after ten times the history, and keeps 20 MiB of it', {
-    tags: 'system',
-  }, async () => {
+  it('reads as little after ten times the history, and keeps 20 MiB of it', async () => {
     const disk = new MemoryDisk()
     const resource = { resourceType: 2, resourceName: 'topic-0', key: 'k' }
     let node = await start(disk)
