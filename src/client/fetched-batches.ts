@@ -6,6 +6,7 @@ import {
   LENGTH_PREFIX_BYTES,
   lastOffsetOf,
   producerIdOf,
+  recordCountOf,
   sizeOf,
 } from '../records/batch.ts'
 import { DEFAULT_DECOMPRESSION_LIMITS } from '../records/codecs/codec.ts'
@@ -38,6 +39,18 @@ export function* fetchedBatches(fetched: FetchedPartition): Generator<FetchedPar
     const hasBegun = (own[0]?.firstOffset ?? Infinity) <= baseOffsetOf(batch, 0)
     if (hasBegun && isControl(batch, 0)) own.shift()
   }
+}
+
+/** Reports whether compaction has removed records from what was fetched at `position`. */
+export function hasGap(fetched: FetchedPartition, position: number): boolean {
+  let next = position
+  for (const { records } of fetchedBatches(fetched)) {
+    const batch = records![0]!
+    const first = Math.min(next, baseOffsetOf(batch, 0))
+    next = lastOffsetOf(batch, 0) + 1
+    if (recordCountOf(batch, 0) < next - first) return true
+  }
+  return false
 }
 
 /**

@@ -1,4 +1,5 @@
 import { pause, within } from '../env/pause.ts'
+import { hasGap } from './fetched-batches.ts'
 import { type Fetched, type FetchedPartition, type FetchPosition, fetchFrom } from './fetcher.ts'
 import { isRetriable, type KafkaClient } from './kafka-client.ts'
 import { LeaderFetches } from './leader-fetches.ts'
@@ -40,6 +41,8 @@ export interface ReaderOptions {
   readonly onReset?: (position: Position, offset: number) => void
   /** Called for a batch that cannot be read, which is then skipped. Without it, reading fails. */
   readonly onUnreadable?: ((batch: UnreadableBatch) => void) | undefined
+  /** Called for each response from which compaction has removed records. */
+  readonly onGap?: (() => void) | undefined
 }
 
 export interface Assignment extends Position {
@@ -227,8 +230,9 @@ export class Reader {
   }
 
   #take(position: Tracked, data: FetchedPartition): void {
-    const { onUnreadable = refuseUnreadable, partBytes } = this.#options
+    const { onUnreadable = refuseUnreadable, onGap, partBytes } = this.#options
     const { topic, offset, endOffset = Number.POSITIVE_INFINITY } = position
+    if (onGap !== undefined && hasGap(data, offset)) onGap()
     const onFault = (batch: UnreadableBatch) => batch.offset < endOffset && onUnreadable(batch)
     if (partBytes !== undefined) {
       const packed = new PackedRecords(data, position, endOffset, onFault)

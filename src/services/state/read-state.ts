@@ -2,11 +2,11 @@
 import { ErrorCode } from '#protocol'
 import { getOrMake } from '../../base/get-or-make.ts'
 import { BrokerError, errorOfLeader } from '../../client/broker-error.ts'
-import { fetchedBatches } from '../../client/fetched-batches.ts'
+import { fetchedBatches, hasGap } from '../../client/fetched-batches.ts'
 import { type FetchedPartition, Fetcher } from '../../client/fetcher.ts'
 import type { KafkaClient } from '../../client/kafka-client.ts'
 import { listOffsets, OffsetTime } from '../../client/offsets.ts'
-import { Reader } from '../../client/reader.ts'
+import { Reader, type ReaderOptions } from '../../client/reader.ts'
 import { type ReceivedRecord, recordsFrom } from '../../client/received-records.ts'
 import type { TopicPartition } from '../../client/topic-partition.ts'
 import { pause } from '../../env/pause.ts'
@@ -63,7 +63,7 @@ export async function* readState(
   client: KafkaClient,
   topic: string,
   { start, end, partition = 0 }: OffsetRange & { readonly partition?: number },
-  partitionMaxBytes = MAX_BYTES,
+  options: Pick<ReaderOptions, 'partitionMaxBytes' | 'onGap'> = {},
 ): AsyncGenerator<readonly ReceivedRecord[]> {
   if (start === end) return
   const { clock } = client.world
@@ -72,10 +72,11 @@ export async function* readState(
     isolation: 'read_committed',
     reset: 'earliest',
     maxWaitMs: 0,
-    partitionMaxBytes,
+    partitionMaxBytes: MAX_BYTES,
     onReset: ({ offset }) => {
       lost = lostOffset(topic, offset)
     },
+    ...options,
   })
   reader.assign([{ topic, partition, offset: start, endOffset: end }])
   try {
@@ -99,12 +100,13 @@ export async function* readState(
 /**
  * Like `readState`, for a topic in which each writer has keys of its own. It leaves open
  * transactions out, since that of one writer that has died would hold up all others. For that it
- * follows the markers, which a `Reader` does not show.
+ * follows the markers, which a `Reader` does not show. After a gap it reads on to the new end,
+ * since a record beyond the range may have replaced the one that is missing.
  */
 export async function* readOwnKeys(
   client: KafkaClient,
   topic: string,
-  { start, end }: OffsetRange,
+  range: OffsetRange,
   prefix: Buffer,
 ): AsyncGenerator<readonly ReceivedRecord[]> {
   const fetcher = new Fetcher(client, [topic], 'read_uncommitted', MAX_BYTES)
@@ -112,8 +114,10 @@ export async function* readOwnKeys(
   /** The records of open transactions, by producer id. */
   const open = new Map<number, ReceivedRecord[][]>()
   const committed: ReceivedRecord[][] = []
-  let offset = start
+  let { start: offset, end } = range
+  let hadGap = false
   const take = (fetched: FetchedPartition) => {
+    hadGap ||= hasGap(fetched, offset)
     for (const part of fetchedBatches(fetched)) {
       const [batch] = part.records ?? []
       if (batch === undefined) continue
@@ -132,6 +136,9 @@ export async function* readOwnKeys(
     const [moved] = await fetcher.next([{ topic, partition: 0, offset }], take)
     if (moved !== undefined && moved.offset !== offset) throw lostOffset(topic, offset)
     yield committed.splice(0).flat()
+    if (offset < end || !hadGap) continue
+    hadGap = false
+    end = await offsetAt(client, { topic, partition: 0 }, OffsetTime.latest)
   }
 }
 

@@ -70,11 +70,6 @@ const MAX_LOOKS = 20
 const LOOK_PAUSE_MS = 25
 /** The pauses between checks for the commit marker, which comes sooner than a client's retry. */
 const MARKER_PAUSES_MS = [0, 2, 4, 8]
-/**
- * A read that has taken this long goes on to the new end. The cleaner may have removed records that
- * later ones replace, which it does once those are a minute old.
- */
-const LONG_READ_MS = 30_000
 
 /**
  * A compacted topic with the state of a service. Any number of nodes may use it at the same
@@ -282,7 +277,11 @@ export class StateTopic {
     for (const { partition, start } of ranges) {
       if (start > 0 && !this.#nextOffsets[partition]) state.beginAt?.(start)
     }
-    for await (const records of this.#recordsIn(ranges)) {
+    let hadGap = false
+    const onGap = () => {
+      hadGap = true
+    }
+    for await (const records of this.#recordsIn(ranges, onGap)) {
       if (starts !== this.#starts) break
       for (const stored of records) {
         this.#apply(stored)
@@ -303,8 +302,8 @@ export class StateTopic {
       return false
     }
     this.#state = 'loaded'
-    const hasRead = ranges.some(({ start, end }) => start < end)
-    return !hasRead || client.world.clock.now() - beganMs < LONG_READ_MS
+    // A record beyond the ranges may have replaced one that compaction has removed.
+    return !hadGap
   }
 
   async #unread(leaderId: number, partition: number): Promise<PartitionRange> {
@@ -317,12 +316,15 @@ export class StateTopic {
     return { partition, start, end }
   }
 
-  async *#recordsIn(ranges: readonly PartitionRange[]): AsyncGenerator<readonly ReceivedRecord[]> {
+  async *#recordsIn(
+    ranges: readonly PartitionRange[],
+    onGap: () => void,
+  ): AsyncGenerator<readonly ReceivedRecord[]> {
     const { client, topic, state } = this.#options
     const unread = ranges.filter(({ start, end }) => start !== end)
     const parts: (readonly ReceivedRecord[])[] = []
     for (const range of unread) {
-      for await (const records of readState(client, topic, range)) {
+      for await (const records of readState(client, topic, range, { onGap })) {
         if (unread.length === 1) yield records
         else parts.push(records)
       }

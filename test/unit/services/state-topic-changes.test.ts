@@ -1,6 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { describeConfigs, ResourceType } from '../../../src/client/configs.ts'
-import { connectToLeader } from '../../../src/client/leaders.ts'
 import { createTopic, deleteTopics } from '../../../src/client/topics.ts'
 import { startBroker } from '../../../src/embed/index.ts'
 import { SchemaCache } from '../../../src/services/schemas/schema-cache.ts'
@@ -75,29 +74,4 @@ it.each([
   expect(configs).toContainEqual(
     expect.objectContaining({ name: 'cleanup.policy', value: 'compact' }),
   )
-})
-
-it('reads on after a read that has taken long enough for a compaction', async () => {
-  const broker = await startBroker({ topics: ['t'] })
-  const client = await clusterClient(broker.bootstrapServers)
-  onTestFinished(async () => {
-    vi.restoreAllMocks()
-    client.close()
-    await broker.close()
-  })
-  await broker.produce('t', [{ key: 'k', value: 'old' }])
-  const leader = await connectToLeader(client, (await client.nodes())[0]!.id)
-  const request = leader.request.bind(leader)
-  const delayed = vi.spyOn(leader, 'request').mockImplementation(async (api, ...rest) => {
-    const response = await request(api, ...rest)
-    if (api !== 'ListOffsets') return response
-    delayed.mockRestore()
-    await broker.produce('t', [{ key: 'k', value: 'new' }])
-    vi.spyOn(client.world.clock, 'now').mockReturnValue(Date.now() + 60_000)
-    return response
-  })
-  const values: string[] = []
-  const state = { apply: ({ value }) => values.push(value), clear: () => values.splice(0) }
-  await new StateTopic({ client, topic: 't', transactionalId: 't', state }).catchUp()
-  expect(values).toEqual(['old', 'new'])
 })

@@ -17,8 +17,7 @@ import { hasMaxLag } from './cleanable.ts'
 const MIN_ROLL_BYTES = 256 * KIB
 /**
  * The time for which a service's record replaces no earlier one. Services need recent history:
- * they read up to an offset that they have asked for before, look for a record whose response was
- * lost, and pass changes on to clients.
+ * they look for a record whose response was lost, and pass changes on to clients.
  */
 const SERVICE_LAG_MS = MINUTE_MS
 

@@ -96,6 +96,7 @@ export class QueryState {
   }
 
   async *#records(range: OffsetRange): AsyncGenerator<ReceivedRecord> {
-    for await (const records of readState(this.#client, this.#topic, range, 4 * MIB)) yield* records
+    const options = { partitionMaxBytes: 4 * MIB }
+    for await (const records of readState(this.#client, this.#topic, range, options)) yield* records
   }
 }
