@@ -186,28 +186,34 @@ it('a node that kept running with the lost history stops once, and then follows'
   expect(exits(run)).toEqual([0, 0, 1])
 })
 
-it('a late node with the lost history in an early snapshot stops once, and then follows', async () => {
-  const run = await cluster()
-  await run.write('a')
-  const restores = [0, 1].map((id) => run.copyDisk(id))
-  const replicas = Array.from({ length: 3_000 }, (_, partition) => `${partition}:100`).join()
-  for (let count = 0; count < 50; count++) {
-    await run.createTopic(`large-${count}`, { 'leader.replication.throttled.replicas': replicas })
-  }
-  await run.write('b')
-  await run.pass(200)
-  run.cutPower(...ALL)
-  for (const restore of restores) restore()
-  await run.start(0, 1)
-  await run.write('x')
-  run.node(2).start()
-  await run.until(() => run.node(2).exits > 0)
-  expect(run.errors.join()).toContain('To follow the cluster, start this node again')
-  await run.whole()
-  expect(stored(run)).toEqual(['ax', 'ax', 'ax'])
-  expect(asideOn(run, 2)).toBe('b')
-  expect(exits(run)).toEqual([0, 0, 1])
-})
+it.each(['whole', 'damaged'])(
+  'a late node with the lost history in an early snapshot and a %s log stops once, and then follows',
+  async (log) => {
+    const run = await cluster()
+    await run.write('a')
+    const restores = [0, 1].map((id) => run.copyDisk(id))
+    const replicas = Array.from({ length: 3_000 }, (_, partition) => `${partition}:100`).join()
+    for (let count = 0; count < 50; count++) {
+      await run.createTopic(`large-${count}`, { 'leader.replication.throttled.replicas': replicas })
+    }
+    await run.write('b')
+    await run.pass(200)
+    run.cutPower(...ALL)
+    for (const restore of restores) restore()
+    await run.start(0, 1)
+    await run.write('x')
+    const { disk } = run.node(2)
+    const segment = disk.files().find((file) => /__cluster_metadata-0\/0+\.log$/.test(file))!
+    if (log === 'damaged') disk.flipBit(segment, 100_000, 0)
+    run.node(2).start()
+    await run.until(() => run.node(2).exits > 0)
+    expect(run.errors.join()).toContain('To follow the cluster, start this node again')
+    await run.whole()
+    expect(stored(run)).toEqual(['ax', 'ax', 'ax'])
+    expect(asideOn(run, 2)).toBe('b')
+    expect(exits(run)).toEqual([0, 0, 1])
+  },
+)
 
 it('a late node that has deleted beyond the new records gets them all', async () => {
   const run = await cluster()
