@@ -16,6 +16,8 @@ import { countRecords, createTopic } from './topics.ts'
 /** Seconds, by what has taken them. */
 export type Durations = Readonly<Record<string, number>>
 
+type Commit = () => Promise<void>
+
 interface Subject {
   readonly cluster: Cluster
   readonly client: KafkaClient
@@ -99,7 +101,7 @@ async function commitPauses(subject: Subject, what: string, hours: number): Prom
   return { [`${what}, new`]: whenNew, [`${what} after ${hours} hours of commits`]: whenAged }
 }
 
-function committer(client: KafkaClient, groupId: string): () => Promise<void> {
+function committer(client: KafkaClient, groupId: string): Commit {
   let offset = 0
   return () => {
     offset++
@@ -113,8 +115,19 @@ function committer(client: KafkaClient, groupId: string): () => Promise<void> {
   }
 }
 
-/** Restarts the first node, and returns the longest time that a commit has taken meanwhile. */
-async function longestPause(subject: Subject, commits: readonly (() => Promise<void>)[]) {
+/** Restarts each node in turn, so that the controller and every group's coordinator are among them. */
+async function longestPause(subject: Subject, commits: readonly Commit[]): Promise<number> {
+  const pauses: number[] = []
+  for (const node of subject.cluster.nodes) pauses.push(await pauseBy(node, subject, commits))
+  return Math.max(...pauses)
+}
+
+/** Restarts a node, and returns the longest time that a commit has taken meanwhile. */
+async function pauseBy(
+  node: Cluster['nodes'][number],
+  subject: Subject,
+  commits: readonly Commit[],
+) {
   const { nodes } = subject.cluster
   await inSync(subject)
   await subject.client.send('ElectLeaders', { electionType: 0, topicPartitions: null })
@@ -126,12 +139,12 @@ async function longestPause(subject: Subject, commits: readonly (() => Promise<v
       longest = Math.max(await secondsOf(commit), longest)
   })
   const interrupt = async () => {
-    await nodes[0]!.stop()
-    await (nodes.length === 1 ? nodes[0]!.start() : pause(2 * COMMIT_PAUSE_MS))
+    await node.stop()
+    await (nodes.length === 1 ? node.start() : pause(2 * COMMIT_PAUSE_MS))
     isOver = true
   }
   await Promise.all([interrupt(), ...loops])
-  if (nodes.length > 1) await nodes[0]!.start()
+  if (nodes.length > 1) await node.start()
   return longest
 }
 
