@@ -228,13 +228,16 @@ describe('the metadata log of a single voter', () => {
       const slices = await Promise.all(reads.mock.results.map(({ value }) => value))
       return slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
     }
+    const keptBytes = () => {
+      const snapshots = disk.list(logFolder).filter(({ name }) => name.endsWith('.checkpoint'))
+      const logStart = Math.min(...snapshots.map(({ name }) => Number.parseInt(name, 10)))
+      return (node.metadataLog.endOffset - logStart) * 30_000
+    }
     expect(await bytesReadAfter(240)).toBeLessThan(1.1 * MIB)
+    expect(keptBytes()).toBeGreaterThan(5 * MIB)
     expect(await bytesReadAfter(2_160)).toBeLessThan(1.1 * MIB)
-    const snapshots = disk.list(logFolder).filter(({ name }) => name.endsWith('.checkpoint'))
-    const logStart = Math.min(...snapshots.map(({ name }) => Number.parseInt(name, 10)))
-    const keptBytes = (node.metadataLog.endOffset - logStart) * 30_000
-    expect(keptBytes).toBeGreaterThan(20 * MIB)
-    expect(keptBytes).toBeLessThan(42 * MIB)
+    expect(keptBytes()).toBeGreaterThan(20 * MIB)
+    expect(keptBytes()).toBeLessThan(42 * MIB)
   })
 
   it('restores the same content from a snapshot and the log after it as from the whole log', async () => {
