@@ -45,6 +45,8 @@ async function settle(consumer: LeaseConsumer, count: number, how = (_) => ({ ty
   const settled: LeasedRecord[] = []
   while (settled.length < count) {
     const records = await consumer.next(Math.min(2_000, count - settled.length))
+    // The consumer is closed after a timeout, and this loop would then block the event loop.
+    expect(records.length, `records after the first ${settled.length}`).toBeGreaterThan(0)
     const outcomes = await Promise.all(records.map((each) => consumer.settle(each, how(each))))
     settled.push(...records.filter((_, at) => outcomes[at]))
   }

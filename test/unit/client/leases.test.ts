@@ -177,6 +177,7 @@ it('a key that waits holds back its own records only, however many', async () =>
   const others = []
   while (others.length < 3_000) {
     const records = await consumer.next(1_000)
+    expect(records).not.toEqual([])
     others.push(...valuesOf(records))
     await Promise.all(records.map((record) => consumer.settle(record, ACCEPT)))
   }

@@ -92,28 +92,32 @@ it('delivers a released record again, but no accepted or rejected one', async ()
   expect(deliveries(await take(consumer, 2))).toEqual(['b:2', 'd:1'])
 })
 
-it.each([1, 2])('two consumers share the records of %i partitions', async (partitions) => {
-  const { client } = await setUp([], partitions)
-  const consumers = [0, 1].map(() => consumerOf(client, { maxRecords: 10 }))
-  for (const consumer of consumers) await consumer.next(0)
-  await expect.poll(() => membersOf(client)).toHaveLength(2)
-  await produce(client, 'jobs', numbers(100), partitions)
-  const seen: AcquiredRecord[][] = [[], []]
-  while (seen.flat().length < 100) {
-    for (const [index, consumer] of consumers.entries()) {
-      const records = await consumer.next(20)
-      expect(records.length).toBeLessThanOrEqual(10)
-      await acceptAll(consumer, records)
-      seen[index]?.push(...records)
+it.for([1, 2])(
+  'two consumers share the records of %i partitions',
+  async (partitions, { signal }) => {
+    const { client } = await setUp([], partitions)
+    const consumers = [0, 1].map(() => consumerOf(client, { maxRecords: 10 }))
+    for (const consumer of consumers) await consumer.next(0)
+    await expect.poll(() => membersOf(client)).toHaveLength(2)
+    await produce(client, 'jobs', numbers(100), partitions)
+    const seen: AcquiredRecord[][] = [[], []]
+    while (seen.flat().length < 100) {
+      signal.throwIfAborted()
+      for (const [index, consumer] of consumers.entries()) {
+        const records = await consumer.next(20)
+        expect(records.length).toBeLessThanOrEqual(10)
+        await acceptAll(consumer, records)
+        seen[index]?.push(...records)
+      }
     }
-  }
-  expect(deliveries(seen.flat()).sort()).toEqual(
-    numbers(100)
-      .map((each) => `${each}:1`)
-      .sort(),
-  )
-  expect(seen.map(({ length }) => length)).not.toContain(0)
-})
+    expect(deliveries(seen.flat()).sort()).toEqual(
+      numbers(100)
+        .map((each) => `${each}:1`)
+        .sort(),
+    )
+    expect(seen.map(({ length }) => length)).not.toContain(0)
+  },
+)
 
 it('a record whose lock has expired goes to another consumer, and fails alone', async () => {
   const { broker, client } = await setUp(['old'])
