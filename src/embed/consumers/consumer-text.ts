@@ -39,8 +39,8 @@ export function clientText(clientId: string | null): string {
 
 /** Returns a text if a consumer will not notice that its topic is there. */
 export function missedText(known: KnownConsumers, topic: string): string | undefined {
-  const caller = known.missedTopics.get(topic)
-  if (caller === undefined || caller.closed || !known.ofConsumers.has(caller)) return undefined
+  const sender = known.missedTopics.get(topic)
+  if (sender === undefined || sender.caller.closed || !known.isConsumer(sender)) return undefined
   return `a librdkafka consumer asked for ${shortLine(topic)} while that topic did not exist, and may ask again only in 5 minutes. Create the topic before you start the consumer, as with the option topics.`
 }
 

@@ -120,6 +120,11 @@ export class KnownGroup {
   }
 }
 
+interface Sender {
+  readonly caller: Caller
+  readonly clientId: string | null
+}
+
 /** What the requests of clients have shown of their consumers. */
 export class KnownConsumers {
   /** The machine's clock, which clients follow too. */
@@ -129,8 +134,10 @@ export class KnownConsumers {
   /** Until when a consumer may be about to join, by the group or client id that suggests it. */
   readonly expected = new NameMap<number>()
   /** The topics that librdkafka has asked for in vain, each with the connection that asked. */
-  readonly missedTopics = new NameMap<Caller>()
-  /** The connections that have looked for the coordinator of a group. */
+  readonly missedTopics = new NameMap<Sender>()
+  /** Who has last looked for the coordinator of each group. */
+  readonly lookups = new NameMap<Sender>()
+  /** The connections that have looked for the coordinator of a group, or joined one. */
   readonly ofConsumers = new WeakSet<Caller>()
   readonly fetchers = new Map<Caller, KnownFetcher>()
   /** The latest write to each topic. One of `produce` has no client id. */
@@ -157,6 +164,18 @@ export class KnownConsumers {
 
   clientOf(clientId: string | null): KnownClient {
     return newest(this.clients, clientId ?? '', () => new KnownClient(clientId ?? ''))
+  }
+
+  /**
+   * librdkafka may ask for a topic on its connection to the coordinator, and joins no group while
+   * it has no topic. Only the client id then shows that the connection is a consumer's.
+   */
+  isConsumer({ caller, clientId }: Sender): boolean {
+    const isWaiting = ([groupId, sender]: [string, Sender]) =>
+      sender.clientId === clientId &&
+      !sender.caller.closed &&
+      !this.groups.get(groupId)?.members.size
+    return this.ofConsumers.has(caller) || [...this.lookups].some(isWaiting)
   }
 
   expect(name: string, withinMs: number): void {

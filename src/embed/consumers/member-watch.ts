@@ -51,10 +51,13 @@ export class MemberWatch {
       Produce: ({ clientId }) => known.expected.delete(`client ${clientId}`),
       FindCoordinator: ({ caller, clientId }, { key, keyType, coordinatorKeys }) => {
         if (keyType !== GROUP_KEY) return
+        const groupId = coordinatorKeys[0] ?? key
         known.ofConsumers.add(caller)
+        known.lookups.set(groupId, { caller, clientId })
+        keepNewest(known.lookups, MAX_KNOWN)
         known.expected.delete(`client ${clientId}`)
         const withinMs = isLibrdkafka(caller) ? FIRST_JOIN_MS : NEXT_REQUEST_MS
-        known.expect(`group ${coordinatorKeys[0] ?? key}`, withinMs)
+        known.expect(`group ${groupId}`, withinMs)
       },
       DescribeGroups: (_, { groups }) => known.expected.delete(`group ${groups[0]}`),
       JoinGroup: this.#join,
@@ -81,7 +84,7 @@ export class MemberWatch {
       expectBlockingCalls()
       for (const name of request.allowAutoTopicCreation ? [] : names) {
         if (broker.metadata.current.topicsByName.has(name)) missedTopics.delete(name)
-        else missedTopics.set(name, caller)
+        else missedTopics.set(name, { caller, clientId })
       }
       keepNewest(missedTopics, MAX_KNOWN)
     }
@@ -93,6 +96,7 @@ export class MemberWatch {
   readonly #join: Watch<'JoinGroup'> = (context, request, onResponse) => {
     const [protocol] = request.protocols
     if (request.protocolType !== 'consumer' || protocol === undefined) return
+    this.#known.ofConsumers.add(context.caller)
     const member = this.#joining('classic', context, request)
     const { client } = member
     client.sessionTimeoutMs = Math.min(client.sessionTimeoutMs, request.sessionTimeoutMs)

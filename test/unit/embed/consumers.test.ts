@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { connected } from '../../connected.ts'
+import { HOST } from '../../host.ts'
 import { billing, clientOf, PATIENT, started } from './billing.ts'
+import { Consumer } from './check/scene.ts'
 
 const AT_ONCE = { timeoutMs: 0 }
 
@@ -61,6 +63,27 @@ describe('a wait that fails', () => {
     )
     await consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '1' }])
     await expect(broker.waitForRecords('invoices', AT_ONCE)).rejects.toThrow(/it is empty$/)
+  })
+
+  it('names a topic that librdkafka has missed on another connection, while its group waits', async () => {
+    const broker = await started({ host: HOST })
+    const [finder, asker, admin] = await Promise.all(
+      ['app', 'app', 'admin'].map((clientId) => Consumer.of(broker, clientId)),
+    )
+    const software = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }
+    for (const [name, client] of Object.entries({ refunds: asker, audits: admin })) {
+      await client.send('ApiVersions', 3, software)
+      await client.send('Metadata', 4, { topics: [{ name }], allowAutoTopicCreation: false })
+    }
+    const missed = () =>
+      broker
+        .waitForRecords('orders', AT_ONCE)
+        .catch(({ message }) => message.match(/asked for \w+/g))
+    expect(await missed()).toBeNull()
+    await finder.send('FindCoordinator', 1, { key: 'billing', keyType: 0 })
+    expect(await missed()).toEqual(['asked for refunds'])
+    await finder.join()
+    expect(await missed()).toBeNull()
   })
 
   it('names the groups that there are, also before it has ended', { tags: 'system' }, async () => {
