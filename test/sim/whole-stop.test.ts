@@ -33,6 +33,17 @@ it('after all nodes have stopped, the bucket has all that was acknowledged, or a
   expect(incompleteRuns).toBeLessThan(SEEDS.length / 10)
 })
 
+// With these seeds, a successor that knows a lower high watermark uploads before the former leader.
+it.each([120, 155, 179, 180, 185])(
+  'the backup has the last commit of a leader whose successor stops too, with seed %i',
+  { tags: 'system' },
+  async (seed) => {
+    const run = await new WholeStop(seed).start()
+    await run.stop()
+    expect(await run.backedUp()).toBeGreaterThanOrEqual(run.committed)
+  },
+)
+
 it.each([0, 1, 2])(
   'node %i alone stops without waiting for records to be uploaded',
   { tags: 'system' },

@@ -72,13 +72,18 @@ export class LogPart implements Part {
 
   version(): number | undefined {
     const partition = this.#partition
-    const { highWatermark, lastStableOffset, log } = partition
+    const { lastStableOffset, log } = partition
     if (!this.#options.isStopping()) {
       if (partition.refusal(this.#leaderEpoch) !== ErrorCode.NONE) return undefined
-      // A new leader does not know yet how much the last one has committed and uploaded.
-      if (highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset) return undefined
+      if (this.#isNewLeader) return undefined
     }
     return lastStableOffset === 0 ? undefined : lastStableOffset + log.logStartOffset
+  }
+
+  /** A new leader does not know yet how much the last one has committed and uploaded. */
+  get #isNewLeader(): boolean {
+    const { highWatermark, log } = this.#partition
+    return highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset
   }
 
   get keptBytes(): number {
@@ -106,7 +111,10 @@ export class LogPart implements Part {
       latest.add(batch, 0)
       if (budget.isOver(true)) await budget.pause()
     }
+    const isNewLeader = this.#isNewLeader
     const endOffset = await this.#readToEnd(earlier?.endOffset ?? startOffset, latest, budget)
+    // The epoch of a new leader that stops would keep out the last one, which may know more.
+    const epoch = isNewLeader ? Math.max(0, log.epochAt(endOffset - 1)) : this.#leaderEpoch
     const batches = await packBatches(latest.what, latest.records(), budget)
     this.#reading = { batches, sizeBytes: latest.sizeBytes, startOffset, endOffset, atMs }
     const { offset: metadataOffset, topicsById } = this.#options.metadata.current
@@ -119,7 +127,7 @@ export class LogPart implements Part {
       configs: [...image.configs],
       metadataOffset,
     }
-    return { epoch: this.#leaderEpoch, offset: endOffset, topic, batches }
+    return { epoch, offset: endOffset, topic, batches }
   }
 
   /** Returns the cached records, unless the log start has moved or tombstones may have expired. */

@@ -72,6 +72,7 @@ describe.runIf(process.platform === 'linux')('a secured cluster', { timeout: 1_2
     })
     await scene.step('a restore', async () => {
       await site.onAll((machine) => machine.process!.stop())
+      scene.notes.push(...site.machines.flatMap(({ log }) => log.match(/.*stopping with.*/g) ?? []))
       await site.type(`ottla restore ${bucket} --data-dir restored --node-ids 1,2,3 -c machine-1/server.properties
         for id in 1 2 3; do rm -r machine-$id/data; mv restored/node-$id/data machine-$id/data; done`)
       await site.onAll((machine) => machine.start())
