@@ -9,7 +9,7 @@ import type { BucketWriter } from '../tiered/bucket-writer.ts'
 import { beginsAs, ForeignObject, ownAmong } from '../tiered/foreign-objects.ts'
 import { BackupUploads, type BackupUploadsOptions } from './backup-uploads.ts'
 import { TooLarge } from './format.ts'
-import type { Upload } from './upload.ts'
+import { FirstConflict, type Upload } from './upload.ts'
 
 export interface ClusterBackupOptions extends BackupUploadsOptions {
   readonly logger: Logger
@@ -187,7 +187,7 @@ export class ClusterBackup {
     if (this.#isClosed) return
     this.failures++
     this.#lastFailure = errorText(error)
-    if (this.#isStopping) return
+    if (this.#isStopping || error instanceof FirstConflict) return
     const { clock, logger } = this.#options
     const isExpected = [ObjectStoreError, KafkaError, TooLarge, CodecError].some(
       (kind) => error instanceof kind,

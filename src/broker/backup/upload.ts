@@ -1,6 +1,12 @@
+import { errorText } from '../../base/error-text.ts'
 import { HOUR_MS, MINUTE_MS } from '../../config/keys/row.ts'
 import type { Clock } from '../../env/env.ts'
-import { compareAndSwap, type ObjectStore, ObjectStoreError } from '../../env/object-store.ts'
+import {
+  compareAndSwap,
+  isConflict,
+  type ObjectStore,
+  ObjectStoreError,
+} from '../../env/object-store.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import { requireOwn, setAside } from '../tiered/foreign-objects.ts'
 import { UnreadableObject } from '../tiered/owner.ts'
@@ -31,6 +37,12 @@ interface Stored {
   readonly content: Omit<StoredContent, 'batches'> | undefined
 }
 
+/**
+ * Another broker has written the object since this one read it. That is ordinary when a part is
+ * handed over, since the former writer uploads once more. A second conflict in a row is not.
+ */
+export class FirstConflict extends ObjectStoreError {}
+
 /** Keeps the object of one part up to date. */
 export class Upload<Of extends Part = Part> {
   readonly part: Of
@@ -43,6 +55,7 @@ export class Upload<Of extends Part = Part> {
   #yieldsSinceMs: number | undefined
   /** The tag of the object that was found to be newer than this broker's own content. */
   #newerEtag: string | undefined
+  #hadConflict = false
   #pauseMs = 0
   #notBeforeMs = 0
 
@@ -96,14 +109,25 @@ export class Upload<Of extends Part = Part> {
     const bytes = isSame ? undefined : await encodeContent(content, budget)
     if (bytes === undefined) this.#stored = stored
     else {
-      const etag = await compareAndSwap(store, this.part.key, bytes, stored.etag)
+      const etag = await this.#write(store, bytes, stored.etag)
       const { batches: _, ...header } = content
       this.#stored = { etag, content: header }
     }
     this.#uploadedVersion = version
     this.#yieldsSinceMs = undefined
     this.#newerEtag = undefined
+    this.#hadConflict = false
     return bytes?.length ?? 0
+  }
+
+  async #write(store: ObjectStore, bytes: Buffer, etag: string | undefined): Promise<string> {
+    try {
+      return await compareAndSwap(store, this.part.key, bytes, etag)
+    } catch (error) {
+      if (!isConflict(error) || this.#hadConflict) throw error
+      this.#hadConflict = true
+      throw new FirstConflict('condition', errorText(error))
+    }
   }
 
   async #read(store: ObjectStore): Promise<Stored> {

@@ -140,6 +140,30 @@ it.each(['lose answer', 'repeat'] as const)('goes on after the fault "%s"', asyn
   expect(site.bucket.get(`${FOLDER}metadata`)?.body.includes('second')).toBe(true)
 })
 
+it.each([
+  { conflicts: 1, warnings: [] },
+  { conflicts: 2, warnings: ['the backup of the cluster failed'] },
+])('says $warnings if another writer comes first $conflicts times', async (expected) => {
+  const { site, node, after } = await setUp()
+  const metadata = `${FOLDER}metadata`
+  const versions: Buffer[] = []
+  while (versions.length < expected.conflicts) {
+    versions.push(site.bucket.get(metadata)!.body)
+    await node.ask(`topic create topic-${versions.length}`)
+    await after(MINUTE_MS)
+  }
+  site.bucket.faultOf = ({ operation, key }) => {
+    const body = operation === 'write' && key === metadata && versions.pop()
+    if (body) site.bucket.set(key, body)
+    return undefined
+  }
+  await node.ask('topic create orders')
+  await after(10_000)
+  expect(metricsOf(node)['ottla_backup_failures_total']).toBe(expected.conflicts)
+  expect(site.bucket.get(metadata)?.body.includes('orders')).toBe(true)
+  expect(node.said('warn').filter((it) => it.includes('backup'))).toEqual(expected.warnings)
+})
+
 it('a stop uploads the rest', async () => {
   const { site, node } = await setUp()
   await node.ask('topic create orders')
