@@ -16,8 +16,10 @@ async function play(start, pattern) {
   }
 }
 
+// These run one at a time: once any test has ended, Jest refuses `require` until the next begins,
+// and kafkajs loads each request type at its first use.
 for (const [name, pattern] of Object.entries(ON_OWN_BROKER)) {
-  test.concurrent(name, () => play(startBroker, pattern))
+  test(name, () => play(startBroker, pattern))
 }
 
 test('a killed leader', () => play(startCluster, withKilledLeader))
