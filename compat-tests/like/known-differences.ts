@@ -18,6 +18,8 @@ const KNOWN: Readonly<Record<string, readonly RegExp[]>> = {
     /^kafka-3.* Produce .*later epoch\): .*Ottla INVALID_PRODUCER_EPOCH/,
     /^kafka-3.9 UpdateFeatures .*: Kafka NONE/,
     /^kafka-4.* \(type 4, log.message.format.version\): Kafka NONE/,
+    // Kafka also takes sizes below 14 bytes, into which no record fits.
+    /^kafka-4.4 .*[( ]internal.segment.bytes\): Kafka NONE, Ottla INVALID_CONFIG/,
   ],
   'Kafka answers for telemetry without advertising it': [
     /GetTelemetrySubscriptions: .*Ottla closed/,
