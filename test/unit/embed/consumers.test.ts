@@ -86,6 +86,19 @@ describe('a wait that fails', () => {
     expect(await missed()).toBeNull()
   })
 
+  it('names a topic that librdkafka has missed on the connection with which it has joined', async () => {
+    const broker = await started({ host: HOST })
+    const member = await Consumer.of(broker, 'app')
+    const software = { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '2' }
+    await member.send('ApiVersions', 3, software)
+    const request = { topics: [{ name: 'refunds' }], allowAutoTopicCreation: false }
+    await member.send('Metadata', 4, request)
+    const waiting = () => broker.waitForRecords('orders', AT_ONCE)
+    await expect(waiting()).rejects.not.toThrow('asked for refunds')
+    await member.join()
+    await expect(waiting()).rejects.toThrow('asked for refunds')
+  })
+
   it('names the groups that there are, also before it has ended', { tags: 'system' }, async () => {
     const broker = await started()
     await billing(broker, { groupId: 'billing-server' })
