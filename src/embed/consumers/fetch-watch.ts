@@ -143,10 +143,12 @@ export class FetchWatch {
   /** A fetch names no group. It counts for a member with its client id that lacks a connection. */
   #isOfGroup({ clientId, brokerId }: KnownFetcher, topic: string, name: string): boolean {
     const known = this.#known
+    const leftAtMs = known.clients.get(clientId)?.leftAtMs ?? Number.NEGATIVE_INFINITY
     const taken = [...known.fetchers.values()].filter((other) => {
       const position = other.positions.get(name)
       const isSame = other.clientId === clientId && other.brokerId === brokerId
-      return isSame && position?.isOfGroup && known.isReading(position)
+      const hasLeft = other.openFetches === 0 && other.answeredAtMs <= leftAtMs
+      return isSame && !hasLeft && position?.isOfGroup && known.isReading(position)
     })
     const members = known.membersWith(clientId).filter(({ topics }) => topics.includes(topic))
     return members.length > taken.length

@@ -20,6 +20,8 @@ export class KnownClient {
   /** How long the latest fetch could wait. kafkajs sends no heartbeat meanwhile. */
   fetchWaitMs = 0
   fetchedAtMs = Number.NEGATIVE_INFINITY
+  /** When one of them has last left its group. */
+  leftAtMs = Number.NEGATIVE_INFINITY
   /** The shortest session timeout with which one of them has joined. */
   sessionTimeoutMs = Number.POSITIVE_INFINITY
   /** For each partition from which records were fetched, its high watermark at that time. */

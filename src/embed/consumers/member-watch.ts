@@ -69,7 +69,7 @@ export class MemberWatch {
       LeaveGroup: (context, { groupId, memberId, members }) => {
         for (const leaving of members.length > 0 ? members : [{ memberId }]) {
           const member = this.#sender(context, { groupId, memberId: leaving.memberId })
-          if (member !== undefined) known.groupOf(groupId).members.delete(member)
+          if (member !== undefined) this.#leave(known.groupOf(groupId), member)
         }
       },
       ConsumerGroupHeartbeat: (...call) => this.#heartbeat('consumer', ...call),
@@ -137,7 +137,7 @@ export class MemberWatch {
     const member = isNew ? this.#joining(type, context, request) : this.#sender(context, request)
     if (member === undefined) return
     const group = this.#known.groupOf(groupId)
-    if (memberEpoch < 0) group.members.delete(member)
+    if (memberEpoch < 0) this.#leave(group, member)
     if (isNew) member.assigned.clear()
     member.isCooperative = true
     member.topics = subscribedTopicNames ?? member.topics
@@ -152,6 +152,11 @@ export class MemberWatch {
       )
       if (assignment !== undefined) this.#assign(group, member, assignment)
     })
+  }
+
+  #leave(group: KnownGroup, member: KnownMember): void {
+    group.members.delete(member)
+    member.client.leftAtMs = this.#known.clock.monotonicMs()
   }
 
   /** Returns the member that has sent a request, if it is known. */

@@ -95,8 +95,24 @@ describe('a wait that fails', () => {
     await member.send('Metadata', 4, request)
     const waiting = () => broker.waitForRecords('orders', AT_ONCE)
     await expect(waiting()).rejects.not.toThrow('asked for refunds')
-    await member.join()
+    await member.send('JoinGroup', 3, {
+      ...{ groupId: 'billing', memberId: '', protocolType: 'consumer' },
+      ...{ sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 30_000 },
+      protocols: [{ name: 'range', metadata: Buffer.alloc(10) }],
+    })
     await expect(waiting()).rejects.toThrow('asked for refunds')
+  })
+
+  it('finds no consumer after two members with one client id have left in turn', async () => {
+    const broker = await started({ host: HOST })
+    const [first, second] = await Promise.all([Consumer.of(broker), Consumer.of(broker)])
+    second.member.groupId = 'audit'
+    await Promise.all([first.join(), second.join()])
+    for (const member of [first, second]) {
+      await member.fetch(0)
+      await member.leave()
+    }
+    await expect(broker.waitForConsumer('orders', AT_ONCE)).rejects.toThrow('no consumer')
   })
 
   it('names the groups that there are, also before it has ended', { tags: 'system' }, async () => {
