@@ -1,5 +1,6 @@
 /** A clean status means that the events of each table add up to its rows. */
-import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict'
+import { Connection } from '../../src/services/connect/postgres/connection.ts'
 import { NEW_TOPICS } from '../../src/services/notices/choices.ts'
 import { until, within } from '../servers/until.ts'
 import { GAP_CASES, type GapCase } from './gap-cases.ts'
@@ -74,6 +75,25 @@ const caseChecks = Object.entries(GAP_CASES).flatMap(([name, each]) =>
 
 export const gapChecks: Checks = {
   ...Object.fromEntries(caseChecks),
+
+  async 'the status stays clean if a table is truncated again while its partitions are compared'(
+    pipeline,
+  ) {
+    const { tables, config } = GAP_CASES['truncates that events tell of']!
+    await stoppedAfter(pipeline, tables, config)
+    await pipeline.sql('truncate t')
+    const { run } = Connection.prototype
+    let truncated: Promise<unknown> | undefined
+    Connection.prototype.run = async function (query) {
+      if (query.text.includes('as bounds')) truncated ??= pipeline.sql('truncate t')
+      await truncated
+      return run.call(this, query)
+    }
+    await resume(pipeline).finally(() => Object.assign(Connection.prototype, { run }))
+    notEqual(truncated, undefined)
+    await untilChecked(pipeline)
+    deepEqual([pipeline.logged, storedGaps(pipeline)], [[], []])
+  },
 
   async 'the status names each key that no copy can follow, until it is mended and sent'(pipeline) {
     const tables = `create table late (id int primary key deferrable); create table bare (id int);

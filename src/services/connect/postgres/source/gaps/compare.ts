@@ -6,7 +6,7 @@ import { recordKeyOf } from '../patterns.ts'
 import { captures, type Settings } from '../settings.ts'
 import type { Feed, Gap } from './feed.ts'
 import type { Route, Stamp } from './routes.ts'
-import { hasOlderRows, rewriteOf } from './row-ages.ts'
+import { hasOlderRows, isEmptied, rewritesOf } from './row-ages.ts'
 
 export interface Comparison {
   readonly connection: Connection
@@ -97,6 +97,8 @@ async function compareLeaves(
   const lost: Route[] = []
   /** The transactions that have replaced the files, with undefined for a file that has stayed. */
   const rewriters = new Set<string | undefined>()
+  const rewritten = leaves.filter(({ oid, file }) => feeds.get(oid)?.file !== file)
+  const rewrites = await rewritesOf(connection, rewritten)
   for (const leaf of leaves) {
     const feed = feeds.get(leaf.oid)
     if (feed?.sentAs !== table.oid) {
@@ -104,9 +106,9 @@ async function compareLeaves(
       if (hasRows) gaps.push([table.oid, `attached ${nameOf(leaf)}`])
       continue
     }
-    const rewrite = feed.file === leaf.file ? undefined : await rewriteOf(connection, leaf, table)
+    const rewrite = rewrites.get(leaf.oid)
     rewriters.add(rewrite?.xid)
-    if (rewrite?.isEmptied) lost.push(leaf)
+    if (rewrite && (await isEmptied(connection, leaf, table, rewrite))) lost.push(leaf)
   }
   if (lost.length > 0 && rewriters.size === 1) emptied.push(table)
   else for (const leaf of lost) gaps.push([table.oid, `removed ${nameOf(leaf)}`])

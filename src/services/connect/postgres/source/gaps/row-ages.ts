@@ -18,15 +18,19 @@ const ACCESS = `
  * The transaction that has replaced a table's file has also written the rows of its indexes and its
  * TOAST table in pg_class. The oldest of them counts, since each may have been altered again.
  */
-const REWRITE = `
-  select xmin as xid,
-    exists (select from pg_attribute a where attrelid = $1 and a.xmin = c.xmin) as "isAltered",
-    (select reltuples < 0 from pg_class where oid = $1) or pg_stat_get_live_tuples($1)
-      < pg_stat_get_tuples_inserted($1) - pg_stat_get_tuples_deleted($1) as "hasLostRows"
-  from pg_class c
-  where oid = any (array(select indexrelid from pg_index where indrelid = $1)
-    || (select reltoastrelid from pg_class where oid = $1) || $1::oid)
-  order by age(xmin) desc limit 1`
+const REWRITES = `
+  select rewrite.* from unnest($1::oid[]) as id, lateral (
+    select id::int8 as oid, xmin as xid,
+      exists (select from pg_attribute a where attrelid = id and a.xmin = c.xmin) as "isAltered",
+      (select reltuples < 0 from pg_class where oid = id) or pg_stat_get_live_tuples(id)
+        < pg_stat_get_tuples_inserted(id) - pg_stat_get_tuples_deleted(id) as "hasLostRows"
+    from pg_class c
+    where oid = any (array(select indexrelid from pg_index where indrelid = id)
+      || (select reltoastrelid from pg_class where oid = id) || id)
+    order by age(xmin) desc limit 1) as rewrite`
+
+/** The transaction that has given a table its new file. */
+type Rewrite = { oid: number; xid: string; isAltered: boolean; hasLostRows: boolean }
 
 const isBefore = (xid: string) => `age(xmin) not between 0 and age('${xid}'::xid)`
 
@@ -69,21 +73,26 @@ export async function hasOlderRows(
   return (await hasRow(connection, table, root, condition)) ?? existed
 }
 
+/** Reads all in one query, so that a further TRUNCATE shows in all partitions or in none. */
+export async function rewritesOf(
+  connection: Connection,
+  tables: readonly Route[],
+): Promise<Map<number, Rewrite>> {
+  const oids = tables.map(({ oid }) => oid)
+  const rows = oids.length === 0 ? [] : await jsonRows<Rewrite>(connection, REWRITES, [oids])
+  return new Map(rows.map((row) => [row.oid, row]))
+}
+
 /**
- * Resolves to the transaction that has given a table its new file, and whether the former rows are
- * gone. VACUUM FULL and CLUSTER keep the age of rows, and the history names altered columns.
+ * Resolves to whether the rows from before a rewrite are gone. VACUUM FULL and CLUSTER keep the age
+ * of rows, and the history names altered columns.
  */
-export async function rewriteOf(
+export async function isEmptied(
   connection: Connection,
   table: Route,
   root: Route,
-): Promise<{ readonly xid: string; readonly isEmptied: boolean } | undefined> {
-  type Rewrite = { xid: string; isAltered: boolean; hasLostRows: boolean }
-  const [rewrite] = await jsonRows<Rewrite>(connection, REWRITE, [table.oid])
-  if (rewrite === undefined) return undefined
-  const { xid, isAltered, hasLostRows } = rewrite
-  const isKept = isAltered || (await hasRow(connection, table, root, isBefore(xid)))
-  const isEmptied =
-    !isKept && (hasLostRows || (await hasRow(connection, table, root, `xmin = '${xid}'`)) === true)
-  return { xid, isEmptied }
+  { xid, isAltered, hasLostRows }: Rewrite,
+): Promise<boolean> {
+  if (isAltered || (await hasRow(connection, table, root, isBefore(xid)))) return false
+  return hasLostRows || (await hasRow(connection, table, root, `xmin = '${xid}'`)) === true
 }
