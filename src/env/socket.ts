@@ -19,6 +19,8 @@ export interface Socket {
   /** Stops and resumes reading. No bytes are delivered from within `resume`. */
   pause(): void
   resume(): void
+  /** Set while reading waits for the scheduler after a large read. Bytes may be unread then. */
+  readonly readTurn?: Promise<void> | undefined
   /** Has TCP acknowledge the received bytes at once, where the system allows that. */
   acknowledge?(): void
   /**

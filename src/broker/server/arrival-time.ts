@@ -1,5 +1,5 @@
-import type { Clock } from '../../env/env.ts'
-import { othersTurn } from '../../env/pause.ts'
+import type { Clock, Socket } from '../../env/env.ts'
+import { endOfTurn, othersTurn } from '../../env/pause.ts'
 
 /**
  * The most bytes that count as having arrived together, which exceeds what Linux buffers for both
@@ -16,14 +16,16 @@ const QUIET_TURNS = 3
  */
 export class ArrivalTime {
   readonly #clock: Clock
+  readonly #socket: Pick<Socket, 'readTurn'>
   /** When the connection fell behind its client, or undefined if it reads bytes as they come. */
   #behindSinceMs: number | undefined
   #bytesBehind = 0
   /** Counts the changes of the connection, so that a turn without any can be recognized. */
   #changes = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, socket: Pick<Socket, 'readTurn'>) {
     this.#clock = clock
+    this.#socket = socket
   }
 
   /** Returns the earliest monotonic time at which the next request can have arrived. */
@@ -47,6 +49,9 @@ export class ArrivalTime {
   }
 
   async #endIfQuiet(changes: number): Promise<void> {
+    // The socket asks for its turn after it has delivered bytes, and gives none while it waits.
+    await endOfTurn(this.#clock)
+    await this.#socket.readTurn
     for (let turn = 0; turn < QUIET_TURNS; turn++) {
       await othersTurn(this.#clock)
       if (this.#changes !== changes) return

@@ -97,7 +97,7 @@ export class Connection implements SocketReceiver {
     const maxFrameBytes =
       this.#sasl === undefined ? host.maxFrameBytes : host.limits.beforeAuthenticationBytes
     this.#decoder = new FrameDecoder(host.scratch, maxFrameBytes, host.memory)
-    this.#arrival = new ArrivalTime(host.clock)
+    this.#arrival = new ArrivalTime(host.clock, socket)
     this.#lastActiveAtMs = host.nowMs
   }
 
@@ -185,7 +185,7 @@ export class Connection implements SocketReceiver {
 
   /** True if nothing has arrived that is not answered yet. */
   get isQuiet(): boolean {
-    return !this.#isBusy && !this.#flushDue && this.#decoder.partialBytes === 0
+    return !this.#isBusy && !this.#flushDue && !this.isReceivingFrame && !this.socket.readTurn
   }
 
   get #isBusy(): boolean {

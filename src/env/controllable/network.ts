@@ -166,6 +166,10 @@ class WatchedSocket implements Socket {
     if (!this.#isSuspended) this.#inner.resume()
   }
 
+  get readTurn(): Promise<void> | undefined {
+    return this.#inner.readTurn
+  }
+
   acknowledge(): void {
     this.#inner.acknowledge?.()
   }

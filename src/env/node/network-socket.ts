@@ -98,6 +98,7 @@ const overflow = Buffer.allocUnsafeSlow(16 * 1024)
 export class NodeSocket implements Socket {
   readonly addresses: SocketAddresses
   readonly peerCertificate: Buffer | undefined
+  readTurn: Promise<void> | undefined = undefined
   readonly #source: SocketSource
   #socket: net.Socket | undefined
   /** The handle of a socket that reads into buffers of the receiver. */
@@ -357,7 +358,10 @@ export class NodeSocket implements Socket {
         callback: (length: number) => {
           this.#received(length)
           const turn = length > BULK_BYTES ? scheduler.turn(length) : undefined
-          void turn?.then(() => this.#setReading(!this.#paused))
+          this.readTurn = turn?.then(() => {
+            this.readTurn = undefined
+            this.#setReading(!this.#paused)
+          })
           return !this.#paused && turn === undefined
         },
       },

@@ -16,6 +16,7 @@ import { type Env, NetworkError } from '../../../../src/env/env.ts'
 import { NodeClock } from '../../../../src/env/node/clock.ts'
 import { pause } from '../../../../src/env/pause.ts'
 import { quietLogger as logger } from '../../../../src/env/quiet-logger.ts'
+import { BULK_BYTES } from '../../../../src/env/scheduler.ts'
 import { partitionOfKey } from '../../../../src/records/key-partition.ts'
 import { RawClient, requestFrame } from '../../../raw-client.ts'
 import { startTestBroker } from '../../../start-broker.ts'
@@ -38,7 +39,26 @@ async function started(settings: Record<string, string>) {
   return { broker, clock, producer, partition: broker.context.replicas.find('t', false, 0)! }
 }
 
-it.each([10, 400_000])('throttles pipelined requests of %i bytes once, in order', async (bytes) => {
+/** Keeps the scheduler busy, as replays do. Returns a function that ends them. */
+function startBulkJobs({ scheduler }: ControllableClock, count: number) {
+  let isRunning = true
+  const jobs = Array.from({ length: count }, async () => {
+    while (isRunning) await scheduler.turn(64 * BULK_BYTES)
+  })
+  const stop = async () => {
+    isRunning = false
+    await Promise.all(jobs)
+  }
+  onTestFinished(stop)
+  return stop
+}
+
+it.each([
+  [[10], 0],
+  [[400_000], 0],
+  // After a small request, a large one starts as soon as it is read, and the next read has to wait.
+  [[400_000, 10], 10],
+])('throttles pipelined requests of %j bytes once, beside %i bulk jobs', async (sizes, jobs) => {
   const { broker, clock, producer, partition } = await started(THROTTLED)
   await producer.code('t', batchOf([Buffer.alloc(1)]))
   const { backPressure } = broker.context.replicas.checks!
@@ -47,7 +67,7 @@ it.each([10, 400_000])('throttles pipelined requests of %i bytes once, in order'
   clock.freeze()
   const frameOf = (baseSequence: number) => {
     // The first two are small, so that the broker reads them together.
-    const value = Buffer.alloc(baseSequence < 2 ? 1 : bytes)
+    const value = Buffer.alloc(baseSequence < 2 ? 1 : sizes[baseSequence % sizes.length]!)
     const records = batchOf([value], { producerId: 7, producerEpoch: 0, baseSequence })
     const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
     const request = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }
@@ -55,25 +75,29 @@ it.each([10, 400_000])('throttles pipelined requests of %i bytes once, in order'
   }
   const connection = await RawClient.connect(broker.port)
   onTestFinished(() => connection.destroy())
-  const numbers = [...Array(8).keys()]
+  const numbers = [...Array(32).keys()]
   connection.send(Buffer.concat(numbers.map(frameOf)))
   await expect.poll(held, soon).toBe(1)
   await clock.advance(4_990)
   expect(partition.log.logEndOffset).toBe(1)
+  const stopBulkJobs = startBulkJobs(clock, jobs)
   await clock.advance(20)
   await expect.poll(() => connection.correlationIds, soon).toEqual(numbers)
-  expect(partition.log.logEndOffset).toBe(9)
+  expect(partition.log.logEndOffset).toBe(33)
 
+  await stopBulkJobs()
+  // The socket is read again before this turn, and is then found empty.
+  await clock.scheduler.turn(0)
   await turns()
-  connection.send(frameOf(8))
-  await expect.poll(held, soon).toBe(9)
+  connection.send(frameOf(32))
+  await expect.poll(held, soon).toBe(33)
   await clock.advance(4_990)
-  expect(partition.log.logEndOffset).toBe(9)
+  expect(partition.log.logEndOffset).toBe(33)
 })
 
 it('makes a producer that never pauses wait again after a limited amount', () => {
   const clock = new ManualClock()
-  const arrival = new ArrivalTime(clock)
+  const arrival = new ArrivalTime(clock, {})
   arrival.fallBehind()
   clock.advance(5_000)
   const times = [1, 2, 3, 4].map(() => arrival.ofNext(MAX_BYTES_BEHIND / 2))
