@@ -15,7 +15,7 @@ import type { LogLocation, OwnerOf } from './log-owner.ts'
 import type { LogParts } from './log-parts.ts'
 import { LogTiering } from './log-tiering.ts'
 import { encodeProducers } from './producers/producer-snapshot.ts'
-import type { ProducerSnapshot } from './producers/producer-state.ts'
+import type { ProducerSnapshot, ProducerState } from './producers/producer-state.ts'
 import type { AbortedTransaction } from './producers/transaction-index.ts'
 import type { LocatedSlice, LogSlice } from './reading/batch-reader.ts'
 import { LogLookups } from './reading/log-lookups.ts'
@@ -84,6 +84,7 @@ export class Log {
   readonly healing: LogHealing
   readonly #writer: LogWriter
   readonly #trimmer: LogTrimmer
+  readonly #producers: ProducerState
   readonly #truncator: LogTruncator
   readonly #parts: LogParts
   readonly #keys: IndexLifecycle
@@ -129,6 +130,7 @@ export class Log {
     this.#trimmer = new LogTrimmer(this, found, parts)
     this.#truncator = new LogTruncator(this, this.#trimmer, parts)
     this.#parts = parts
+    this.#producers = producers
     this.#keys = new IndexLifecycle(context, this, found.hasKeyIndexFiles)
     this.appends = new LogAppends(this, parts, this.#keys, options.hints)
     this.lookups = new LogLookups(this, parts)
@@ -254,7 +256,7 @@ export class Log {
    * above the high watermark; the high watermark if there is none.
    */
   lastStableOffset(highWatermark: number): number {
-    const unstable = this.#parts.producers.firstUnstableOffset(highWatermark)
+    const unstable = this.#producers.firstUnstableOffset(highWatermark)
     if (unstable === undefined) return highWatermark
     // The log start is the lower limit, since records of an open transaction may be deleted.
     return Math.max(this.logStartOffset, Math.min(unstable, highWatermark))
@@ -266,11 +268,11 @@ export class Log {
   }
 
   hasOpenTransaction(producerId: number, epoch: number): boolean {
-    return this.#parts.producers.hasOpenTransaction(producerId, epoch)
+    return this.#producers.hasOpenTransaction(producerId, epoch)
   }
 
   producerEpochOf(producerId: number): number {
-    return this.#parts.producers.epochOf(producerId)
+    return this.#producers.epochOf(producerId)
   }
 
   /** The time of the last append. After a restart, it is that of the last segment's file. */
@@ -395,11 +397,11 @@ export class Log {
   }
 
   producers(): ProducerSnapshot[] {
-    return this.#parts.producers.snapshots()
+    return this.#producers.snapshots()
   }
 
   get producerCount(): number {
-    return this.#parts.producers.size
+    return this.#producers.size
   }
 
   // The key index.
@@ -453,7 +455,7 @@ export class Log {
   takeOver(source: Log): void {
     assert(source.logEndOffset === this.logEndOffset, 'the copy is complete')
     this.#parts.epochs.takeOver(source.#parts.epochs)
-    this.#parts.producers.takeOver(source.#parts.producers)
+    this.#producers.takeOver(source.#producers)
     this.#parts.files.areOutdated = true
   }
 
@@ -476,8 +478,8 @@ export class Log {
 
   /** Removes idempotent producers that have been inactive for `expirationMs`. */
   expireProducers(nowMs: number, expirationMs: number): void {
-    this.#parts.producers.expire(nowMs, expirationMs)
-    this.#parts.context.producerIds.limit(this.#parts.producers)
+    this.#producers.expire(nowMs, expirationMs)
+    this.#parts.context.producerIds.limit(this.#producers)
   }
 
   /**
@@ -578,7 +580,7 @@ export class Log {
     // Responses in progress must not reopen the files: another log may be there by then.
     this.#parts.reader.forgetHints()
     for (const segment of this.#parts.segments) this.#parts.context.openFiles.close(segment)
-    this.#parts.context.producerIds.forget(this.#parts.producers)
+    this.#parts.context.producerIds.forget(this.#producers)
   }
 
   /** Takes the log offline because its device failed under another log. */

@@ -130,6 +130,11 @@ export class ProducerState {
    * markers.
    */
   #ended: EndedTransaction[] = []
+  /**
+   * False while both of these have always been empty. A fetch asks each of its partitions for the
+   * last stable offset, and with a thousand of them, every further object is a cache miss.
+   */
+  #hasSeenTransactions = false
   /** Number of producers that `ProducerIds` has counted; undefined once the log has closed. */
   countedSize: number | undefined = 0
 
@@ -146,6 +151,7 @@ export class ProducerState {
     this.#entries = other.#entries
     this.#openTransactions = other.#openTransactions
     this.#ended = other.#ended
+    this.#hasSeenTransactions = other.#hasSeenTransactions
   }
 
   /**
@@ -154,6 +160,7 @@ export class ProducerState {
    */
   takeEndedOf(replayed: ProducerState): void {
     this.#ended = replayed.#ended
+    this.#hasSeenTransactions ||= replayed.#hasSeenTransactions
   }
 
   get firstOpenTransactionOffset(): number | undefined {
@@ -166,6 +173,7 @@ export class ProducerState {
    * watermark. Records from there on are not stable.
    */
   firstUnstableOffset(highWatermark: number): number | undefined {
+    if (!this.#hasSeenTransactions) return undefined
     let first = this.firstOpenTransactionOffset
     if (this.#ended.length === 0) return first
     this.forgetEndedBelow(highWatermark)
@@ -265,6 +273,11 @@ export class ProducerState {
     )
     if (!isTransactional(bytes, position) || entry.transactionStart !== NO_OFFSET) return
     entry.transactionStart = baseOffsetOf(bytes, position)
+    this.#addOpenTransaction(entry)
+  }
+
+  #addOpenTransaction(entry: ProducerEntry): void {
+    this.#hasSeenTransactions = true
     this.#openTransactions.set(entry.transactionStart, entry)
   }
 
@@ -310,7 +323,7 @@ export class ProducerState {
   loadOpenTransactions(): void {
     const open = [...this.#entries.values()].filter((entry) => entry.transactionStart !== NO_OFFSET)
     open.sort((a, b) => a.transactionStart - b.transactionStart)
-    for (const entry of open) this.#openTransactions.set(entry.transactionStart, entry)
+    for (const entry of open) this.#addOpenTransaction(entry)
   }
 
   /** Removes producers without an open transaction that have been inactive for `expirationMs`. */

@@ -154,8 +154,9 @@ function hasSkippedRecords(
   { fetchOffset, logStartOffset }: PartitionFetch,
   { log, leaderState }: Partition,
 ): boolean {
+  if (follower === undefined) return false
   const startsLater = fetchOffset === logStartOffset && logStartOffset > log.logStartOffset
-  return follower !== undefined && startsLater && leaderState.isUncompared(follower)
+  return startsLater && leaderState.isUncompared(follower)
 }
 
 /**

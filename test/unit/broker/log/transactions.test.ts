@@ -98,6 +98,17 @@ describe('the last stable offset', () => {
     expect(log.lastStableOffset(log.logEndOffset)).toBe(1)
   })
 
+  it('is held by a transaction whose marker is truncated after a restart', async () => {
+    const env = testEnv(new MemoryDisk())
+    const log = await openLog(env)
+    const first = write(log, 1, 0)
+    const marker = end(log, 1, 'commit')
+    await log.close()
+    const again = await openLog(env)
+    await again.truncateTo(marker)
+    expect(again.lastStableOffset(marker)).toBe(first)
+  })
+
   it('is that of the earliest of several transactions after a restart', async () => {
     const env = testEnv(new MemoryDisk())
     const log = await openLog(env)
