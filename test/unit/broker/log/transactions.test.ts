@@ -98,15 +98,17 @@ describe('the last stable offset', () => {
     expect(log.lastStableOffset(log.logEndOffset)).toBe(1)
   })
 
-  it('is held by a transaction whose marker is truncated after a restart', async () => {
-    const env = testEnv(new MemoryDisk())
-    const log = await openLog(env)
-    const first = write(log, 1, 0)
-    const marker = end(log, 1, 'commit')
-    await log.close()
-    const again = await openLog(env)
-    await again.truncateTo(marker)
-    expect(again.lastStableOffset(marker)).toBe(first)
+  it('is held in a copy by an open transaction whose records are deleted', async () => {
+    const source = await openLog(testEnv(new MemoryDisk()))
+    const copy = await openLog(testEnv(new MemoryDisk()))
+    write(source, 1, 0)
+    copy.append(batchOf(['deleted']), 'client', 0)
+    for (const log of [source, copy]) {
+      log.append(batchOf(['kept']), 'client', 0)
+      await log.advanceLogStart(1)
+    }
+    copy.takeOver(source)
+    expect(copy.lastStableOffset(2)).toBe(1)
   })
 
   it('is that of the earliest of several transactions after a restart', async () => {
