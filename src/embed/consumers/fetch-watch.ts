@@ -147,8 +147,9 @@ export class FetchWatch {
     const taken = [...known.fetchers.values()].filter((other) => {
       const position = other.positions.get(name)
       const isSame = other.clientId === clientId && other.brokerId === brokerId
-      const hasLeft = other.openFetches === 0 && other.answeredAtMs <= leftAtMs
-      return isSame && !hasLeft && position?.isOfGroup && known.isReading(position)
+      if (!isSame || !position?.isOfGroup) return false
+      // A fetch from before a member left may be that member's last, even if it still waits.
+      return position.askedAtMs > leftAtMs && known.isReading(position)
     })
     const members = known.membersWith(clientId).filter(({ topics }) => topics.includes(topic))
     return members.length > taken.length

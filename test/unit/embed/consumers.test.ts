@@ -115,6 +115,25 @@ describe('a wait that fails', () => {
     await expect(broker.waitForConsumer('orders', AT_ONCE)).rejects.toThrow('no consumer')
   })
 
+  it('finds no consumer either if the first has left while its fetch was waiting', async () => {
+    const broker = await started({ host: HOST })
+    const connect = () => Consumer.of(broker)
+    const [first, ofFetches, second] = await Promise.all([connect(), connect(), connect()])
+    second.member.groupId = 'audit'
+    await Promise.all([first.join(), second.join()])
+    await ofFetches.fetch(0)
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1e6 }]
+    const topics = [{ topic: 'orders', partitions }]
+    const fetching = ofFetches.send('Fetch', 11, { maxWaitMs: 30_000, minBytes: 1, topics })
+    await first.heartbeat()
+    await first.leave()
+    await second.fetch(0)
+    await second.leave()
+    await expect(broker.waitForConsumer('orders', AT_ONCE)).rejects.toThrow('no consumer')
+    await broker.produce('orders', ['tea'], { waitForConsumers: false })
+    await fetching
+  })
+
   it('names the groups that there are, also before it has ended', { tags: 'system' }, async () => {
     const broker = await started()
     await billing(broker, { groupId: 'billing-server' })
