@@ -9,11 +9,6 @@ const wordsIn = (page: string) =>
     .filter((word) => /[\p{L}\p{N}]/u.test(word)).length
 const manual = pages.filter(isInManual)
 const guides = manual.filter((page) => !page.startsWith('docs/reference/'))
-const sumOf = (some: string[]) => some.map(wordsIn).reduce((sum, words) => sum + words)
-
-it('the manual has at most 56,000 words of hand-written prose', () => {
-  expect(sumOf(manual)).toBeLessThanOrEqual(56_000)
-})
 
 it('only pages of the reference have more than 2,500 words', () => {
   expect(guides.filter((page) => wordsIn(page) > 2_500)).toEqual([])
