@@ -20,6 +20,8 @@ export interface Replacement {
 export class LogCompaction {
   /** The coordinators that are loading the log. They need the markers of what they have read. */
   runningLoads = 0
+  /** True while a compaction is due, and the last attempt failed or damage prevents one. */
+  isUncleanable = false
   readonly #log: LogState
   readonly #parts: LogParts
   #cleanedOffset = -1

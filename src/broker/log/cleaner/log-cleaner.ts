@@ -122,6 +122,7 @@ export class LogCleaner {
     const { log, directory, cutCount } = choice
     try {
       const cleaned = await this.#clean(choice)
+      log.compaction.isUncleanable = false
       // People set `max.compaction.lag.ms` to erase data, which the write-ahead log may have too.
       if (hasMaxLag(log.config)) directory.wal?.wipeWithin(log.config['file.delete.delay.ms'])
       // After a truncation, new records may have taken the place of cleaned ones.
@@ -172,7 +173,10 @@ export class LogCleaner {
     if (!isOwned(log) || !log.isOpen || log.isBeingCopied) return undefined
     // A disk that hangs is skipped: one log is compacted at a time, so the others would wait too.
     if (directory.isHung) return undefined
-    if (!log.config['cleanup.policy'].includes('compact')) return undefined
+    if (!log.config['cleanup.policy'].includes('compact')) {
+      log.compaction.isUncleanable = false
+      return undefined
+    }
     log.compaction.noteCleaned(directory.cleanedOffset(log) ?? -1)
     if (this.#uncleanable.get(log) === log.cutCount) return undefined
     if (log.keyIndex?.isReady === false) return undefined
@@ -195,10 +199,13 @@ export class LogCleaner {
         stableOffset: Math.min(log.stableOffset, this.#earlyRolls.firstRecentOffset(log)),
         firstTimestampOf: (segment) => this.#firstTimestampOf(segment),
       })
+      if (cleanable === undefined) log.compaction.isUncleanable = false
       // A damaged part is not compacted, since it may have the latest record of some key.
-      return cleanable !== undefined && log.compaction.hasDamageBelow(cleanable.endOffset)
-        ? undefined
-        : cleanable
+      else if (log.compaction.hasDamageBelow(cleanable.endOffset)) {
+        log.compaction.isUncleanable = true
+        return undefined
+      }
+      return cleanable
     } catch (error) {
       this.#tolerate(log, error)
       return undefined
@@ -312,9 +319,11 @@ export class LogCleaner {
     const { logger } = this.#options.context.env
     if (error instanceof ThreadFailed) {
       this.#uncleanable.set(log, cutCount)
+      log.compaction.isUncleanable = true
       logger.error(fields, 'the compaction thread failed; the log is unchanged')
     } else if (isDamage) {
       this.#uncleanable.set(log, cutCount)
+      log.compaction.isUncleanable = true
       logger.error(
         fields,
         'the log cannot be compacted; the next attempt is after a restart or truncation',
@@ -331,6 +340,7 @@ export class LogCleaner {
       log.fail(error)
       return
     }
+    log.compaction.isUncleanable = true
     const fields = { err: error, topic: log.topic, partition: log.partition }
     this.#options.context.env.logger.warn(fields, 'the log could not be compacted; will retry')
   }

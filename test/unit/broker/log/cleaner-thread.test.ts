@@ -76,15 +76,20 @@ it('a compaction thread that fails leaves the log unchanged', async () => {
   expect(await logs.cleanOne()).toBe(false)
   expect(env.lines.at(-1)?.message).toContain('the compaction thread failed')
   expect(await recordsIn(log)).toEqual(before)
+  expect(await logs.cleanOne()).toBe(false)
+  expect(log.compaction.isUncleanable).toBe(true)
   await logs.close()
 })
 
 it('a log is compacted later if an upgrade is replacing the script of the thread', async () => {
   const replaced = join(folder, 'replaced.js')
-  const { logs } = await openCompacted('upgrade', threadsOf(replaced))
+  const { logs, log } = await openCompacted('upgrade', threadsOf(replaced))
+  expect(log.compaction.isUncleanable).toBe(false)
   expect(await logs.cleanOne()).toBe(false)
+  expect(log.compaction.isUncleanable).toBe(true)
   copyFileSync(script, replaced)
   expect(await logs.cleanOne()).toBe(true)
+  expect(log.compaction.isUncleanable).toBe(false)
   await logs.close()
 })
 

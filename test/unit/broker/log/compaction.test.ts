@@ -485,6 +485,7 @@ describe('compaction', () => {
     expect(await compacted.logs.cleanOne()).toBe(false)
     expect(env.lines.at(-1)?.message).toContain('stored batches are damaged')
     expect(await compacted.logs.cleanOne()).toBe(false)
+    expect(compacted.log.compaction.isUncleanable).toBe(true)
     expect(env.disk.list('/data/t-0').filter(({ name }) => name.includes('.cleaned'))).toEqual([])
   })
 
