@@ -64,6 +64,11 @@ export class BackupUploads {
     return this.#ofMetadata !== undefined
   }
 
+  /** The logs that this broker uploads, as of the last call of `current`. */
+  get logs(): LogPart[] {
+    return [...this.#ofLogs.values()].map(({ part }) => part)
+  }
+
   current(): Upload[] {
     const { clock, metadata } = this.#options
     if (!this.#isFirstBroker()) this.#ofMetadata = undefined

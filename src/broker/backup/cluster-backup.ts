@@ -9,6 +9,7 @@ import type { BucketWriter } from '../tiered/bucket-writer.ts'
 import { beginsAs, ForeignObject, ownAmong } from '../tiered/foreign-objects.ts'
 import { BackupUploads, type BackupUploadsOptions } from './backup-uploads.ts'
 import { TooLarge } from './format.ts'
+import type { LogPart } from './log-part.ts'
 import { FirstConflict, type Upload } from './upload.ts'
 
 export interface ClusterBackupOptions extends BackupUploadsOptions {
@@ -22,6 +23,8 @@ const RETRY_MS = 10_000
 const UPLOADS_AT_ONCE = 8
 /** The same failure is logged again after this long. */
 const REMIND_MS = 600_000
+/** A log whose copy cannot advance is named after this long, which is before the alert fires. */
+const HELD_MS = 600_000
 
 /** Errors of a partition that another broker leads by now. */
 const MOVED: readonly ErrorCode[] = [
@@ -37,7 +40,7 @@ export class ClusterBackup {
   #uploads: BackupUploads | undefined
   #timer: Timer | undefined
   #running: Promise<void> = Promise.resolve()
-  /** When the last round of uploads began that brought every part up to date. */
+  /** When the bucket last had everything: the start of a round, or when a log was held back. */
   #completeMs: number
   #nextCompleteMs = 0
   /** True while the bucket fails. Only complete rounds of uploads are tried then. */
@@ -133,7 +136,7 @@ export class ClusterBackup {
       await sideBySide(due, UPLOADS_AT_ONCE, (upload) => this.#upload(store, upload))
       this.#isWaiting = false
       if (!isComplete || this.failures > failures) return
-      this.#completed(startMs)
+      this.#completed(startMs, uploads.logs)
       if (uploads.hasMetadata && this.#mayHaveStrays) await this.#deleteStrays(uploads)
     } catch (error) {
       this.#isWaiting = true
@@ -176,11 +179,28 @@ export class ClusterBackup {
     }
   }
 
-  #completed(startMs: number): void {
-    this.#completeMs = startMs
-    if (this.#reported !== undefined)
-      this.#options.logger.info({}, 'the backup is up to date again')
-    this.#reported = undefined
+  #completed(startMs: number, logs: readonly LogPart[]): void {
+    const { logger } = this.#options
+    const held = logs.map((log) => ({ log, sinceMs: log.heldSinceMs(startMs) ?? startMs }))
+    this.#completeMs = held.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), startMs)
+    const ends = held.flatMap(({ log, sinceMs }) => (startMs - sinceMs >= HELD_MS ? log.end : []))
+    if (ends.length === 0) {
+      if (this.#reported !== undefined) logger.info({}, 'the backup is up to date again')
+      this.#reported = undefined
+    } else if (this.#isNews('held')) {
+      logger.warn(
+        { ends, behindSeconds: Math.round(this.ageMs / 1_000) },
+        'the backup cannot advance: a transaction is open, or too few replicas are in sync',
+      )
+    }
+  }
+
+  /** Reports whether this reason for being behind is due to be logged, and notes that it is. */
+  #isNews(reason: string): boolean {
+    const atMs = this.#options.clock.monotonicMs()
+    if (this.#reported?.reason === reason && atMs - this.#reported.atMs < REMIND_MS) return false
+    this.#reported = { reason, atMs }
+    return true
   }
 
   #failed(error: unknown, key?: string): void {
@@ -188,14 +208,12 @@ export class ClusterBackup {
     this.failures++
     this.#lastFailure = errorText(error)
     if (this.#isStopping || error instanceof FirstConflict) return
-    const { clock, logger } = this.#options
+    const { logger } = this.#options
     const isExpected = [ObjectStoreError, KafkaError, TooLarge, CodecError].some(
       (kind) => error instanceof kind,
     )
     const reason = error instanceof ObjectStoreError ? error.failure : 'other'
-    const atMs = clock.monotonicMs()
-    if (this.#reported?.reason === reason && atMs - this.#reported.atMs < REMIND_MS) return
-    this.#reported = { reason, atMs }
+    if (!this.#isNews(reason)) return
     // If another cluster has the bucket, `Fence` or the lease has already logged why.
     if (this.isFenced || this.#options.writer.lease.isOut) return
     const cause = isExpected && error instanceof Error ? { reason: error.message } : { err: error }

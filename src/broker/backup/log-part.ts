@@ -56,6 +56,7 @@ export class LogPart implements Part {
   readonly #leaderEpoch: number
   readonly #options: LogPartOptions
   #reading: Reading | undefined
+  #held: { readonly offset: number; readonly sinceMs: number } | undefined
 
   constructor(key: string, partition: Partition, leaderEpoch: number, options: LogPartOptions) {
     this.key = key
@@ -84,6 +85,23 @@ export class LogPart implements Part {
   get #isNewLeader(): boolean {
     const { highWatermark, log } = this.#partition
     return highWatermark < log.endOffsetForEpoch(this.#leaderEpoch - 1).endOffset
+  }
+
+  /** The partition, and the offset at which its copy ends. */
+  get end(): { readonly partition: string; readonly offset: number } {
+    const { topic, index, lastStableOffset } = this.#partition
+    return { partition: `${topic}-${index}`, offset: lastStableOffset }
+  }
+
+  /**
+   * Returns the time of the first call since which the last stable offset has stood still below
+   * records that may be committed, or undefined if the copy can have them all.
+   */
+  heldSinceMs(nowMs: number): number | undefined {
+    const { lastStableOffset: offset, highWatermark } = this.#partition
+    if (offset >= highWatermark && !this.#isNewLeader) this.#held = undefined
+    else if (this.#held?.offset !== offset) this.#held = { offset, sinceMs: nowMs }
+    return this.#held?.sinceMs
   }
 
   get keptBytes(): number {

@@ -8,7 +8,7 @@ import { TransactionalProducer } from '../../../../src/client/transactional-prod
 import { TimeBudget } from '../../../../src/env/time-budget.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { SettlingClock } from '../../manual-clock.ts'
-import { CLUSTER_ID, Site, type SiteNode } from './site.ts'
+import { CLUSTER_ID, OFTEN, Site, type SiteNode } from './site.ts'
 
 const FOLDER = `${CLUSTER_ID}/backup/0/`
 const MINUTE_MS = 60_000
@@ -110,6 +110,46 @@ it('names a log that is too large, keeps its last version, and goes on with the 
   const reason = '_ottla_jobs-0 has more than 256 MiB, the limit for the backup'
   expect(node.log.filter(({ level }) => level === 'error')).toMatchObject([{ fields: { reason } }])
   expect(metricsOf(node)['ottla_backup_age_seconds']).toBeGreaterThan(120)
+})
+
+it('is behind while a transaction holds a log back, and not while transactions end', async () => {
+  const { node, after, logOf } = await setUp()
+  await node.ask('topic create _ottla_jobs -c cleanup.policy=compact')
+  const options = { transactionalId: 'job', transactionTimeoutMs: 15 * MINUTE_MS }
+  const producer = new TransactionalProducer(node.client, options)
+  await producer.init()
+  const begin = async () => {
+    await producer.begin()
+    const record = { topic: '_ottla_jobs', partition: 0, key: Buffer.from('a'), value: null }
+    await (await producer.send(record)).delivery
+  }
+  const commit = async () => {
+    await producer.commit()
+    const { log } = node.broker.context.replicas.find('_ottla_jobs', false, 0)!
+    await expect.poll(() => log.stableOffset - log.logEndOffset, OFTEN).toBe(0)
+  }
+  const ageSeconds = () => metricsOf(node)['ottla_backup_age_seconds']
+  const said = () => node.log.filter(({ message }) => message.includes('backup'))
+  for (let round = 0; round < 3; round++) {
+    await begin()
+    await after(MINUTE_MS)
+    expect(ageSeconds()).toBeLessThanOrEqual(60)
+    await commit()
+  }
+  await begin()
+  await node.ask('produce _ottla_jobs -k b -v 1')
+  await after(9 * MINUTE_MS)
+  expect(ageSeconds()).toBeGreaterThanOrEqual(8 * 60)
+  expect(said()).toEqual([])
+  await after(3 * MINUTE_MS)
+  const ends = [{ partition: '_ottla_jobs-0', offset: 6 }]
+  expect(said()).toMatchObject([{ level: 'warn', fields: { ends } }])
+
+  await commit()
+  await after(MINUTE_MS)
+  expect(await logOf('_ottla_jobs')).toEqual(['b=1'])
+  expect(ageSeconds()).toBeLessThanOrEqual(60)
+  expect(said()[1]?.message).toBe('the backup is up to date again')
 })
 
 it('says once that the bucket is away, shows its age, and catches up', async () => {
