@@ -215,6 +215,42 @@ tests:
           - exp_labels: { job: ottla, instance: b, directory: /d, severity: critical }
             exp_annotations: { summary: '2 logs in /d on b are damaged, and do not heal. The log names them.' }
 
+  - name: a log that cannot be compacted raises an alert unless a later attempt succeeds
+    interval: 1m
+    input_series:
+      - series: kafka_log_logcleanermanager_uncleanable_partitions_count{job="ottla",instance="a",logDirectory="/d"}
+        values: 1x10 0x20
+      - series: kafka_log_logcleanermanager_uncleanable_partitions_count{job="ottla",instance="b",logDirectory="/d"}
+        values: 2x20 0x10
+    alert_rule_test:
+      - { alertname: OttlaLogUncleanable, eval_time: 10m, exp_alerts: [] }
+      - alertname: OttlaLogUncleanable
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: { job: ottla, instance: b, logDirectory: /d, severity: warning }
+            exp_annotations:
+              summary: 2 logs in /d on b cannot be compacted, and keep growing. The log says why.
+      - { alertname: OttlaLogUncleanable, eval_time: 23m, exp_alerts: [] }
+
+  - name: a late transaction raises an alert, also if its partition gets another leader
+    interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_partitionswithlatetransactionscount{job="ottla",instance="a"}
+        values: 1x2 0x12
+      - series: kafka_server_replicamanager_partitionswithlatetransactionscount{job="ottla",instance="b"}
+        values: 0x2 1x6 0x5
+    alert_rule_test:
+      - { alertname: OttlaLateTransactions, eval_time: 4m, exp_alerts: [] }
+      - alertname: OttlaLateTransactions
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { job: ottla, severity: warning }
+            exp_annotations:
+              summary: >-
+                1 partitions have a transaction that does not end. ottla kafka-transactions
+                find-hanging names it.
+      - { alertname: OttlaLateTransactions, eval_time: 12m, exp_alerts: [] }
+
   - name: records that are set aside raise an alert until they are removed
     interval: 1m
     input_series:

@@ -1,7 +1,25 @@
+import { MINUTE_MS } from '../../config/keys/row.ts'
 import { TimeBudget } from '../../env/time-budget.ts'
 import type { BrokerContext } from '../api/request-context.ts'
 import type { HostingDirectory } from '../replica/replica-manager.ts'
 import { counter, type Family, gauge, type Sample } from './exposition.ts'
+
+/** How long after the longest timeout a transaction counts as late, as in Kafka (KIP-664). */
+const LATE_TRANSACTION_MS = 5 * MINUTE_MS
+
+export function transactionFamilies({ replicas, config, clock }: BrokerContext): readonly Family[] {
+  const sinceMs = clock.now() - config.get('transaction.max.timeout.ms') - LATE_TRANSACTION_MS
+  const late = [...replicas.partitions()].filter(
+    ({ isLeader, log }) => isLeader && log.appends.hasTransactionIdleSince(sinceMs),
+  )
+  return [
+    gauge(
+      'kafka_server_replicamanager_partitionswithlatetransactionscount',
+      'Partitions led by this broker with a transaction that is open far beyond any timeout.',
+      [{ value: late.length }],
+    ),
+  ]
+}
 
 export function directoryFamilies({ replicas }: BrokerContext): readonly Family[] {
   const directories = replicas.directories()
@@ -17,6 +35,14 @@ export function directoryFamilies({ replicas }: BrokerContext): readonly Family[
       'kafka_log_logmanager_offlinelogdirectorycount',
       'Log directories of this broker that have failed.',
       [{ value: directories.filter(({ isOffline }) => isOffline).length }],
+    ),
+    gauge(
+      'kafka_log_logcleanermanager_uncleanable_partitions_count',
+      'Logs that are due for compaction, and cannot be compacted.',
+      directories.map(({ path, partitions }) => ({
+        value: partitions.filter(({ log }) => log.compaction.isUncleanable).length,
+        labels: { logDirectory: path },
+      })),
     ),
     ofEach('size_bytes', 'Size of the volume.', ({ totalBytes }) => totalBytes),
     ofEach('free_bytes', 'Free space of the volume.', ({ usableBytes }) => usableBytes),

@@ -7,7 +7,7 @@ import type { ClusterBackup } from '../backup/cluster-backup.ts'
 import { clusterFamilies, partitionFamilies, quorumFamilies } from './cluster-families.ts'
 import { counter, exposition, type Family, gauge } from './exposition.ts'
 import { groupFamilies, shareFamilies } from './group-families.ts'
-import { directoryFamilies, keyIndexFamilies } from './log-families.ts'
+import { directoryFamilies, keyIndexFamilies, transactionFamilies } from './log-families.ts'
 import { mirrorFamilies } from './mirror-families.ts'
 import { producerCheckFamilies } from './producer-check-families.ts'
 import type { RequestTimes } from './request-times.ts'
@@ -33,6 +33,7 @@ export async function scrape(
     ...quorumFamilies(context),
     ...partitionFamilies(context),
     ...directoryFamilies(context),
+    ...transactionFamilies(context),
     ...tieredFamilies(context),
     ...remoteReadFamilies(context),
     ...backupFamilies(backup),

@@ -154,6 +154,35 @@ groups:
             {{ or $value "Some" }} logs in {{ $labels.directory }} on {{ $labels.instance }} are
             damaged, and do not heal. The log names them.
 
+      # A failed compaction is tried again, which succeeds once a full disk has room.
+      - alert: OttlaLogUncleanable
+        expr: |
+          kafka_log_logcleanermanager_uncleanable_partitions_count{job="ottla"} > 0
+            or on (instance, logDirectory)
+              ottla:kept_alerts{job="ottla", alertname="OttlaLogUncleanable"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ or $value "Some" }} logs in {{ $labels.logDirectory }} on {{ $labels.instance }}
+            cannot be compacted, and keep growing. The log says why.
+
+      # The metric itself waits for transaction.max.timeout.ms and five minutes more.
+      - alert: OttlaLateTransactions
+        expr: |
+          sum by (job) (
+            kafka_server_replicamanager_partitionswithlatetransactionscount{job="ottla"}
+          ) > 0
+            or on (job) ottla:kept_alerts{job="ottla", alertname="OttlaLateTransactions"}
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ or $value "Some" }} partitions have a transaction that does not end. ottla
+            kafka-transactions find-hanging names it.
+
       - alert: OttlaRecordsSetAside
         expr: |
           ottla_log_directory_set_aside_logs{job="ottla"} > 0
@@ -230,7 +259,7 @@ groups:
         annotations:
           summary: The bucket of {{ $labels.job }} is behind, so disks fill up. The log says why.
 
-      # It also rises while the cluster is fenced or locked out.
+      # It also rises while the cluster is fenced or locked out, or a transaction holds a log back.
       - alert: OttlaBackupBehind
         expr: |
           max by (job) (ottla_backup_age_seconds{job="ottla"}) > 900

@@ -168,6 +168,12 @@ export class ProducerState {
     return undefined
   }
 
+  /** When the earliest open transaction got its last batch, or undefined if none is open. */
+  get openTransactionSeenMs(): number | undefined {
+    for (const { seenMs } of this.#openTransactions.values()) return seenMs
+    return undefined
+  }
+
   /**
    * First offset of the earliest transaction that is open or whose marker is at or above the high
    * watermark. Records from there on are not stable.

@@ -69,6 +69,11 @@ export class LogAppends {
     return this.#parts.home.space?.admitsFetched ?? true
   }
 
+  /** Reports whether the earliest open transaction has got no batch since before `ms`. */
+  hasTransactionIdleSince(ms: number): boolean {
+    return (this.#parts.producers.openTransactionSeenMs ?? ms) < ms
+  }
+
   /** Returns the rules for a client's batch that arrives now. */
   currentRules(): AppendRules {
     return {

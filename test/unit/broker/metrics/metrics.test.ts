@@ -7,7 +7,10 @@ import { Broker } from '../../../../src/broker/broker.ts'
 import { partitionFamilies } from '../../../../src/broker/metrics/cluster-families.ts'
 import { exposition } from '../../../../src/broker/metrics/exposition.ts'
 import { groupFamilies } from '../../../../src/broker/metrics/group-families.ts'
-import { directoryFamilies } from '../../../../src/broker/metrics/log-families.ts'
+import {
+  directoryFamilies,
+  transactionFamilies,
+} from '../../../../src/broker/metrics/log-families.ts'
 import { ACKS_LEADER } from '../../../../src/broker/replica/partition.ts'
 import { AppendRequest } from '../../../../src/broker/replica/produce/append-request.ts'
 import { BrokerConfig } from '../../../../src/config/broker-config.ts'
@@ -18,6 +21,7 @@ import { NodeNetwork } from '../../../../src/env/node/network.ts'
 import { NodeRandom } from '../../../../src/env/node/random.ts'
 import { quietLogger } from '../../../../src/env/quiet-logger.ts'
 import { MetricsPort } from '../../../../src/launch/metrics-port.ts'
+import { buildMarker } from '../../../../src/records/transaction-marker.ts'
 import { BrokerClient } from '../../../broker-client.ts'
 import { connected } from '../../../connected.ts'
 import { noHttp } from '../../../no-http.ts'
@@ -230,6 +234,53 @@ describe('metrics', () => {
     appends.append(world.partition('events'), batchOf(['x']))
     await appends.whenSettled()
     expect(await report()).toContain('kafka_log_logmanager_offlinelogdirectorycount 1\n')
+  })
+
+  it('count a transaction as late five minutes after the longest timeout, on its leader', async () => {
+    const world = await World.with(
+      { events: 1 },
+      { config: { 'transaction.max.timeout.ms': '60000' } },
+    )
+    const late = () => [...transactionFamilies(world.call(0).broker)[0]!.samples][0]?.value
+    const { log } = world.partition('events')
+    const producer = { producerId: 7, producerEpoch: 0 }
+    // The producer's own timestamps do not count.
+    const fields = { ...producer, baseSequence: 0, transactional: true, timestampMs: 1 }
+    log.append(batchOf(['x'], fields), 'client', 0)
+    await world.clock.advance(360_000)
+    expect(late()).toBe(0)
+    await world.clock.advance(1)
+    expect(late()).toBe(1)
+    world.moveLeader('events', 0, 2)
+    expect(late()).toBe(0)
+    world.moveLeader('events', 0, 1)
+    expect(late()).toBe(1)
+    log.append(
+      buildMarker({ ...producer, committed: false, coordinatorEpoch: 0 }, 1),
+      'coordinator',
+      2,
+    )
+    expect(late()).toBe(0)
+  })
+
+  it('count a log that cannot be compacted, until it need not be', async () => {
+    const world = await World.with({})
+    await world.create('state', 1, { 'cleanup.policy': 'compact' })
+    const report = () => text(exposition(world.clock, directoryFamilies(world.call(0).broker)))
+    const name = 'kafka_log_logcleanermanager_uncleanable_partitions_count{logDirectory="/data"}'
+    const records = [{ key: Buffer.from('k'), value: Buffer.from('v') }]
+    await world.append('state', 0, batchOf([], { records }))
+    await world.partition('state').log.compaction.seal()
+    await world.partition('state').log.flush()
+    expect(await report()).toContain(`${name} 0\n`)
+    world.disk
+      .open('/data/state-0/00000000000000000000.log', 'existing')
+      .writeSync(Buffer.of(255), 65)
+    for (let attempt = 0; attempt < 2; attempt++) expect(await world.logs.cleanOne()).toBe(false)
+    expect(await report()).toContain(`${name} 1\n`)
+    world.setConfig('state', 'cleanup.policy', 'delete')
+    await world.logs.cleanOne()
+    expect(await report()).toContain(`${name} 0\n`)
   })
 
   it('omit groups while their coordinator is loading', async () => {
