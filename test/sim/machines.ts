@@ -1,9 +1,10 @@
 import { dirname } from 'node:path'
 import { ErrorCode } from '#protocol'
 import { directoryFamilies } from '../../src/broker/metrics/log-families.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../src/config/internal-topics.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import { type Settings, SimBroker, type SimBrokerOptions } from './broker.ts'
-import { Client, type Partition } from './client.ts'
+import { Client, type ClientOptions, type Partition, type Wanted } from './client.ts'
 import { SimClock } from './clock.ts'
 import { SimInternet } from './network.ts'
 import { valuesIn } from './replica-contents.ts'
@@ -11,6 +12,8 @@ import { Tiering } from './tiering.ts'
 import { World } from './world.ts'
 
 export const ORDERS = { topic: 'orders', index: 0 }
+export const OFFSETS = { topic: OFFSETS_TOPIC, index: 0 }
+export const TRANSACTIONS = { topic: TRANSACTIONS_TOPIC, index: 0 }
 const HOST = '127.0.0.1'
 const LIMIT_MS = 60_000
 
@@ -31,17 +34,22 @@ export class Machines {
 
   /** Returns a client that talks to the leader of a partition, or else to any node. */
   clientOf(partition: Partition): Client {
+    return new Client(this.clientOptions('client', () => partition))
+  }
+
+  /** By default, each request goes to the leader that it needs. Internal topics have one partition. */
+  clientOptions(name: string, placeOf = placeOfRequest): ClientOptions {
     const anybody = () => this.nodes.find(({ isUp }) => isUp) ?? this.node(0)
-    return new Client({
+    return {
       network: this.internet.networkOf('client'),
       clock: new SimClock(this.world, 'client'),
-      addressOf: () => (this.#leaderOf(partition) ?? anybody()).address,
-      name: 'client',
+      addressOf: (wanted) => (this.#leaderOf(placeOf(wanted)) ?? anybody()).address,
+      name,
       timeoutMs: 5_000,
       generation: 'new',
       isStale: false,
       seesUncommitted: false,
-    })
+    }
   }
 
   add(settings: Settings, storeFor?: SimBrokerOptions['storeFor']): void {
@@ -211,6 +219,12 @@ export async function threeNodes(options: {
   await run.createTopic(ORDERS.topic, options.configs)
   await run.place(options.replicas)
   return run
+}
+
+function placeOfRequest(wanted: Wanted | undefined): Partition {
+  if (wanted === undefined) return ORDERS
+  if ('partition' in wanted) return wanted.partition
+  return 'group' in wanted ? OFFSETS : TRANSACTIONS
 }
 
 function batchOf(value: string): Buffer {

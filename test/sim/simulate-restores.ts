@@ -5,10 +5,12 @@ import { buildBatch } from '../../src/records/build.ts'
 import type { Settings, SimBroker } from './broker.ts'
 import type { Partition } from './client.ts'
 import { History } from './history.ts'
-import { controllerOf, Machines } from './machines.ts'
+import { controllerOf, Machines, OFFSETS, TRANSACTIONS } from './machines.ts'
 import { requireAgreement, segmentsOn, valuesIn } from './replica-contents.ts'
+import { copiesAgainOn, requireSameState } from './replica-state.ts'
 import type { SimulationResult } from './simulate.ts'
 import { isTieredSeed, Tiering } from './tiering.ts'
+import { KeyedWriter } from './workload/keyed-writer.ts'
 
 const LAYOUTS = [
   { nodes: 3, voters: 3 },
@@ -16,19 +18,34 @@ const LAYOUTS = [
   { nodes: 4, voters: 3 },
   { nodes: 3, voters: 1 },
 ] as const
-const COMPACTED = {
-  'cleanup.policy': 'compact',
-  'segment.bytes': '600',
-  'min.cleanable.dirty.ratio': '0',
+const COMPACTED = { 'cleanup.policy': 'compact', 'segment.bytes': '600' }
+/** All compacted logs are cleaned often, and soon lose their tombstones and markers. */
+const COMPACTION: Settings = {
+  'offsets.topic.num.partitions': '1',
+  'offsets.topic.segment.bytes': '800',
+  'transaction.state.log.num.partitions': '1',
+  'transaction.state.log.segment.bytes': '1500',
+  'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
+  'transactional.id.expiration.ms': '4000',
+  'transaction.remove.expired.transaction.cleanup.interval.ms': '1000',
+  'log.cleaner.backoff.ms': '300',
+  'log.cleaner.min.cleanable.ratio': '0',
+  'log.cleaner.delete.retention.ms': '200',
 }
 /** The longest pause of each topic's producer. A quiet topic lets a late node take over. */
-const PAUSES_MS = { orders: 600, quiet: 8_000, compacted: 800, single: 3_000 }
+const PAUSES_MS = { orders: 600, quiet: 8_000, compacted: 800, single: 3_000, trimmed: 600 }
 const PARTITIONS = Object.keys(PAUSES_MS).map((topic) => ({ topic, index: 0 }))
+const TRIMMED = { topic: 'trimmed', index: 0 }
+/** A compacted topic with two replicas. It has unclean elections unless all disks are sound. */
+const UNCLEAN = { topic: 'unclean', index: 0 }
+const KEYED = [{ topic: 'compacted', index: 0 }, UNCLEAN]
+const LOADED = [...KEYED, OFFSETS, TRANSACTIONS]
 /** Most seeds wait less for nodes that are down, so that a late one costs less time. */
 const SHORT_WAITS: Settings = {
   'ottla.unclean.recovery.timeout.ms': '1000',
   'broker.session.timeout.ms': '2000',
 }
+const EARLIEST = -2
 const LIMIT_MS = 600_000
 const HEAL_LIMIT_MS = 120_000
 const IN_A_SNAPSHOT = /the process exits.*another history.*snapshot/
@@ -62,6 +79,10 @@ class RestoreSimulation {
   readonly #held = new Map<SimBroker, Set<string>>()
   readonly #copies = new Map<SimBroker, (() => void)[]>()
   readonly #running = new Set<SimBroker>()
+  /** The values of the trimmed topic that were read, and may have been deleted since. */
+  readonly #consumed = new Set<string>()
+  /** Counts the times that all nodes have ended. */
+  #era = 0
   #hasRestored = false
   #isEnding = false
 
@@ -83,7 +104,9 @@ class RestoreSimulation {
       'default.replication.factor': '3',
       'min.insync.replicas': random.pick(['1', '2']),
       'replica.high.watermark.checkpoint.interval.ms': '5000',
-      'log.cleaner.backoff.ms': '2000',
+      ...COMPACTION,
+      // This applies to the internal topics. The others have values of their own.
+      'unclean.leader.election.enable': String(!this.#isSound && random.oneIn(3)),
       'metadata.log.max.record.bytes.between.snapshots': random.oneIn(4) ? '3000' : '20000000',
     }
     for (const id of ids) {
@@ -92,6 +115,10 @@ class RestoreSimulation {
       this.#held.set(run.node(id), new Set())
       this.#copies.set(run.node(id), [])
     }
+  }
+
+  get #isSound(): boolean {
+    return this.#run.world.seed % 3 === 0
   }
 
   async result(): Promise<SimulationResult> {
@@ -120,17 +147,29 @@ class RestoreSimulation {
     await run.until(() => nodes.every(({ isUp }) => isUp))
     for (const { topic } of PARTITIONS) {
       const tiered = this.#tiering && { ...this.#tiering.topicConfigs, 'segment.bytes': '600' }
-      await run.createTopic(topic, topic === 'compacted' ? COMPACTED : tiered)
+      const configs = topic === 'compacted' ? COMPACTED : tiered
+      await run.createTopic(topic, { ...configs, 'unclean.leader.election.enable': 'false' })
     }
+    await run.createTopic(UNCLEAN.topic, {
+      ...COMPACTED,
+      'min.insync.replicas': '1',
+      'unclean.leader.election.enable': String(!this.#isSound),
+    })
+    const first = world.random.below(3)
+    await run.finish(run.client.reassign(UNCLEAN, [first, (first + 1) % 3]))
     await run.finish(run.client.reassign({ topic: 'single', index: 0 }, [world.random.below(3)]))
     const producers = Object.entries(PAUSES_MS).map((each) => this.#produce(...each))
-    const work = Promise.all([...producers, this.#watch()])
+    const writers = ['one', 'other'].map((name) =>
+      new KeyedWriter(run.clientOptions(name)).run(world, KEYED, () => this.#isEnding),
+    )
+    const work = Promise.all([...producers, ...writers, this.#trim(), this.#watch()])
     for (let left = world.random.between(2, 3); left > 0; left--) {
       await world.finish(this.#round(left === 1), LIMIT_MS, 'a round')
     }
     await world.finish(this.#heal(), HEAL_LIMIT_MS, 'all in sync')
     this.#isEnding = true
     await world.finish(work, LIMIT_MS, 'the clients end')
+    await world.finish(this.#compareAll(), HEAL_LIMIT_MS, 'all replicas are compared')
     await world.finish(this.#checkLosses(), HEAL_LIMIT_MS, 'the last reading')
   }
 
@@ -163,7 +202,7 @@ class RestoreSimulation {
     this.#copyDisks()
     const first = random.below(nodes.length)
     const down = [...nodes.slice(first), ...nodes.slice(0, first)]
-    if (world.seed % 3 !== 0) this.#restoreSome(random.oneIn(4) ? down : down.slice(0, -1))
+    if (!this.#isSound) this.#restoreSome(random.oneIn(4) ? down : down.slice(0, -1))
     if (this.#hasRestored) this.#promised.clear()
     // A node may miss a whole round.
     for (const absent = !isLast && random.oneIn(3) ? 1 : 0; down.length > absent; ) {
@@ -185,6 +224,7 @@ class RestoreSimulation {
     })
     await Promise.all(ends)
     this.#running.clear()
+    this.#era++
   }
 
   /** Disks mostly go back to the same time, as they do after a restore of several machines. */
@@ -225,6 +265,36 @@ class RestoreSimulation {
     }
   }
 
+  /** Deletes the records that it has read, as Kafka Streams does. */
+  async #trim(): Promise<void> {
+    const { world } = this.#run
+    const client = this.#run.clientOf(TRIMMED)
+    const step = async () => {
+      const era = this.#era
+      const { offset } = await client.listOffset(TRIMMED, EARLIEST)
+      const answer = await client.fetch({ ...TRIMMED, offset }, 0)
+      const bytes = Buffer.concat(answer.records ?? [])
+      const last = [...batchesOf(bytes)].at(-1)
+      if (last === undefined || era !== this.#era) return
+      for (const value of valuesIn(bytes)) this.#consumed.add(value)
+      await client.deleteRecords(TRIMMED, lastOffsetOf(last, 0) + 1)
+    }
+    while (!this.#isEnding) {
+      await step().catch(() => undefined)
+      await world.sleep(2_000)
+    }
+  }
+
+  /** Waits until each follower of the compacted logs has been compared with its leader. */
+  async #compareAll(): Promise<void> {
+    const { world, nodes } = this.#run
+    for (const partition of LOADED) {
+      const count = () =>
+        nodes[0]!.image?.topicsByName.get(partition.topic)?.partitions[0]?.replicas.length ?? 1
+      while (requireSameState(nodes, partition) < count() - 1) await world.sleep(100)
+    }
+  }
+
   /** Compares the replicas, and does what the error of a node that has stopped asks of its operator. */
   async #watch(): Promise<void> {
     const { world, nodes } = this.#run
@@ -232,6 +302,7 @@ class RestoreSimulation {
     while (!this.#isEnding) {
       await world.sleep(1_000)
       for (const partition of PARTITIONS) requireAgreement(nodes, partition)
+      for (const partition of LOADED) requireSameState(nodes, partition)
       for (const [id, node] of nodes.entries()) {
         const exit = node.logger.lines
           .slice(seen[id])
@@ -270,7 +341,7 @@ class RestoreSimulation {
   async #checkLosses(): Promise<void> {
     const { nodes, errors } = this.#run
     const kept = new Set((await Promise.all(PARTITIONS.map((each) => this.#read(each)))).flat())
-    const lost = [...this.#acknowledged].filter((value) => !kept.has(value))
+    const lost = [...this.#acknowledged].filter((it) => !kept.has(it) && !this.#consumed.has(it))
     const promised = lost.filter((value) => this.#promised.has(value))
     if (promised.length > 0) throw new Error(`acknowledged-records-stay: ${promised} are lost`)
     for (const node of nodes) {
@@ -280,6 +351,8 @@ class RestoreSimulation {
       if (dropped.length > 0) throw new Error(`losses-are-reported: ${node.name} had ${dropped}`)
     }
     if (this.#hasRestored) return
+    const [copy] = this.#isSound ? copiesAgainOn(nodes) : []
+    if (copy !== undefined) throw new Error(`no-needless-copy: ${copy}`)
     const folders = nodes.flatMap(({ disk }) => disk.files())
     const alarm = [...errors, ...folders].find((it) => /\.truncated_|lost|lacks|history/.test(it))
     if (alarm !== undefined) throw new Error(`no-false-alarm: ${alarm}`)
@@ -289,6 +362,9 @@ class RestoreSimulation {
     const client = this.#run.clientOf(partition)
     const values: string[] = []
     for (let offset = 0, end = 1; offset < end; await this.#run.world.sleep(10)) {
+      if (partition.topic === TRIMMED.topic) {
+        offset = Math.max(offset, (await client.listOffset(partition, EARLIEST)).offset)
+      }
       const answer = await client.fetch({ ...partition, offset }, 100)
       if (answer.errorCode !== ErrorCode.NONE) continue
       const bytes = Buffer.concat(answer.records ?? [])
